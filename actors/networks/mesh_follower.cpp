@@ -85,7 +85,7 @@ std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
     }
   }
   told_ = std::move(now);
-  health_.watch(std::move(checks));
+  health_.watch(checks);
   if (told_.empty()) {
     if (!host_doors::is_open(data_dir_)) return failed;
     host_.close(data_dir_);

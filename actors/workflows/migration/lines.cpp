@@ -44,7 +44,8 @@ result<lines> open_lines(const other_end& to) {
     ask.host = at->host_port;
     ask.target = at->path + "/websocket?secret=" + text_rules::percent_encode(to.secrets.at(name));
     ask.headers = {{"Sec-WebSocket-Key", websocket_key()}, {"Sec-WebSocket-Version", "13"}};
-    auto up = tls::upgrade(**stream, ask, "websocket", clock::now() + meet_time_max);
+    auto up =
+        tls::upgrade(**stream, ask, "websocket", std::chrono::steady_clock::now() + meet_time_max);
     if (!up) return fail(errc::unavailable, "the server " + at->host_port + " opens no WebSocket");
     streams[name] = *std::move(stream);
   }

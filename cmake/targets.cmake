@@ -71,10 +71,24 @@ function(muster_executable name)
   muster_headers(${name} ${ARG_LINKS})
 endfunction()
 
-# muster_test(NAME SOURCES ... LINKS ...): a Boost.Test program that ctest runs by its own name.
+# Cases of tests run once: optimising them takes far longer than they do. What they call is optimised.
+add_library(muster_test_headers STATIC ${CMAKE_SOURCE_DIR}/cmake/empty.cpp)
+target_link_libraries(muster_test_headers PRIVATE muster_warnings)
+target_compile_options(muster_test_headers PRIVATE -O0)
+target_precompile_headers(muster_test_headers PRIVATE ${standard_headers} <boost/test/unit_test.hpp>)
+
+# muster_test(NAME [HOT] SOURCES ... LINKS ...): a Boost.Test program that ctest runs by its own name.
+# HOT: it computes much, or measures time.
 function(muster_test name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;LINKS" ${ARGN})
-  muster_executable(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS} muster_test_main)
+  cmake_parse_arguments(ARG "HOT" "" "SOURCES;LINKS" ${ARGN})
+  if(ARG_HOT)
+    muster_executable(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS} muster_test_main)
+  else()
+    add_executable(${name} ${ARG_SOURCES})
+    target_link_libraries(${name} PRIVATE ${ARG_LINKS} muster_test_main muster_warnings)
+    target_compile_options(${name} PRIVATE -O0)
+    target_precompile_headers(${name} REUSE_FROM muster_test_headers)
+  endif()
   add_test(NAME ${name} COMMAND ${name} --log_level=test_suite --color_output=no)
   set_tests_properties(${name} PROPERTIES TIMEOUT 300)
 endfunction()

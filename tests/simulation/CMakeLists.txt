@@ -20,7 +20,7 @@ add_dependencies(muster_seeds simulation_commit)
 muster_executable(muster-sim SOURCES sim_main.cpp LINKS muster_seeds)
 muster_executable(muster-scenarios SOURCES scenario/scenario_main.cpp LINKS muster_scenario)
 
-muster_test(simulation_test
+muster_test(simulation_test HOT
   SOURCES simulation_test.cpp large_test.cpp rules/invariants_test.cpp scenario/scenario_test.cpp
   LINKS muster_scenario)
 add_test(NAME scenarios COMMAND muster-scenarios ${CMAKE_CURRENT_SOURCE_DIR}/scenarios)

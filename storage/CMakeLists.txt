@@ -4,6 +4,10 @@ muster_library(muster_files
   SOURCES disk/sha256.cpp disk/disk_room.cpp disk/steady_file.cpp disk/log_pace.cpp written_disk.cpp disk/folder_modes.cpp identity.cpp condemned.cpp owners/set_back.cpp owners/pool_mark.cpp owners/settled_clock.cpp owners/running_clock.cpp
           sizes/counted_folder.cpp sizes/subvolumes.cpp sizes/projects.cpp moments/kept_moment.cpp
   LINKS muster_records OpenSSL::Crypto)
+# What differs between two trees of files.
+muster_library(muster_differences
+  SOURCES differences/frames.cpp differences/file_facts.cpp differences/tree_list.cpp differences/blocks.cpp differences/tree_scan.cpp differences/difference.cpp differences/replay.cpp
+  LINKS muster_records)
 muster_library(muster_raft_log
   SOURCES log/log_record.cpp log/log_replay.cpp log/log_disk.cpp log/log_file.cpp log/file_content.cpp log/raft_store.cpp
   LINKS muster_codec muster_files)

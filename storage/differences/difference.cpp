@@ -1,0 +1,186 @@
+#include "storage/differences/difference.hpp"
+
+#include "storage/differences/steps.hpp"
+#include "storage/disk/descriptor.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
+
+namespace muster::storage {
+
+namespace {
+
+using namespace std::chrono_literals;
+using std::chrono::steady_clock;
+constexpr auto sign_of_life_every = 5s;
+constexpr auto held_time_max = 3s;
+constexpr std::uint64_t held_bytes_max = 2ULL << 30;
+constexpr std::uint64_t little_bytes = 32U << 20;  ///< not worth another pass before the pause
+constexpr std::uint64_t few_files = 500;           ///< the same
+constexpr int passes_max = 4;
+constexpr std::uint64_t shared_bytes_min = 256U << 10;
+constexpr std::size_t shared_files_max = 400;  ///< a descriptor each
+
+int open_scratch(const std::string& folder) {
+  return ::open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+}
+
+bool shares_blocks(const std::string& folder) {
+  const descriptor one(open_scratch(folder));
+  const descriptor other(open_scratch(folder));
+  return ::ioctl(one.fd, FICLONE, other.fd) == 0;
+}
+
+failure too_busy(const std::string& what) {
+  return fail(errc::refused, "it would stand still for too long, as " + what +
+                                 ": move it to a storage pool of type btrfs");
+}
+
+result<bool> scan_all(const std::vector<tree_place>& trees, tree_list& list, const scan_wish& how) {
+  bool has_read = false;
+  for (const auto& tree : trees) {
+    const auto read = scan_tree(tree, list.trees[tree.name], how);
+    if (!read) return read;
+    has_read = has_read || *read;
+  }
+  return has_read;
+}
+
+/// Steps that are found while somebody waits, kept in a file without a name. Where the file system
+/// shares blocks, large files are only shared meanwhile.
+class held_pass {
+public:
+  explicit held_pass(std::string scratch)
+      : scratch_(std::move(scratch)), kept_(open_scratch(scratch_)), steps_(sink_of(kept_.fd)) {}
+
+  status find(const std::vector<tree_place>& trees, tree_list& list, bool shares) {
+    const auto end = steady_clock::now() + held_time_max;
+    scan_wish how{&steps_, list.seed};
+    how.is_hurried = true;
+    how.goes_on = [&]() -> status {
+      if (!steps_.is_good())
+        return fail(errc::unavailable, "nothing can be written to " + scratch_);
+      return steady_clock::now() < end ? ok() : too_busy("its changes were not read within 3 s");
+    };
+    if (shares) how.put_off = [this](int fd, listed_file& listed) { return share(fd, listed); };
+    if (const auto read = scan_all(trees, list, how); !read) return read.error();
+    steps_.flush();
+    return how.goes_on();
+  }
+
+  status tell(const scan_wish& how) {
+    for (const auto& one : shared_) {
+      if (auto told = tell_up_to(one.at, *how.to); !told) return told;
+      if (auto told = scan_blocks(one.copy.fd, *one.listed, how); !told) return told;
+    }
+    return tell_up_to(kept_bytes(), *how.to);
+  }
+
+private:
+  struct shared_file {
+    explicit shared_file(int fd) : copy(fd) {}
+    descriptor copy;
+    listed_file* listed = nullptr;
+    std::uint64_t at = 0;  ///< among the steps
+  };
+
+  std::uint64_t kept_bytes() {
+    steps_.flush();
+    return static_cast<std::uint64_t>(::lseek(kept_.fd, 0, SEEK_CUR));
+  }
+
+  bool share(int fd, listed_file& listed) {
+    if (listed.facts.size < shared_bytes_min || shared_.size() == shared_files_max) return false;
+    auto& one = shared_.emplace_back(open_scratch(scratch_));
+    if (::ioctl(one.copy.fd, FICLONE, fd) != 0) {
+      shared_.pop_back();
+      return false;
+    }
+    one.listed = &listed;
+    one.at = kept_bytes();
+    return true;
+  }
+
+  status tell_up_to(std::uint64_t end, frame_writer& to) {
+    constexpr std::uint64_t piece_bytes = 256U << 10;
+    for (std::string piece; told_ < end; told_ += piece.size()) {
+      piece.resize(std::min(piece_bytes, end - told_));
+      if (read_at(kept_.fd, told_, piece.data(), piece.size()) != piece.size())
+        return fail(errc::refused, "cannot read what was kept in " + scratch_);
+      to.pass_on(piece);
+    }
+    return ok();
+  }
+
+  const std::string scratch_;
+  const descriptor kept_;
+  frame_writer steps_;
+  std::deque<shared_file> shared_;
+  std::uint64_t told_ = 0;
+};
+
+/// Passes for as long as each leaves much less to the next. Gives what is left.
+result<unread> catch_up(const std::vector<tree_place>& trees, tree_list& list,
+                        const scan_wish& how) {
+  std::optional<unread> before;
+  for (int pass = 1;; ++pass) {
+    unread left;
+    for (const auto& tree : trees) count_unread(tree, list.trees[tree.name], left);
+    const bool is_little = left.bytes < little_bytes && left.files < few_files;
+    const bool stays = before && left.bytes > before->bytes / 2 && left.files > before->files / 2;
+    if (is_little || stays || pass == passes_max) return left;
+    before = left;
+    if (const auto read = scan_all(trees, list, how); !read) return read.error();
+  }
+}
+
+status end_at_one_moment(const std::vector<tree_place>& trees, tree_list& list,
+                         const scan_wish& how, const pause_wish& pause) {
+  const auto left = catch_up(trees, list, how);
+  if (!left) return left.error();
+  if (left->files == 0) return ok();  // all was as it is listed when the last pass ended
+  const bool shares = shares_blocks(pause.scratch);
+  if (!shares && left->bytes > held_bytes_max)
+    return too_busy("files of more than 2 GiB keep changing");
+  held_pass last(pause.scratch);
+  const auto found = pause.hold([&] { return last.find(trees, list, shares); });
+  return found ? last.tell(how) : found;
+}
+
+}  // namespace
+
+result<bool> write_difference(const std::vector<tree_place>& trees, tree_list& list,
+                              frame_writer& to, const std::optional<pause_wish>& pause) {
+  const auto gone = std::erase_if(list.trees, [&](const auto& listed) {
+    return std::none_of(trees.begin(), trees.end(),
+                        [&](const tree_place& one) { return one.name == listed.first; });
+  });
+  auto next_sign = steady_clock::now() + sign_of_life_every;
+  const scan_wish how{&to, list.seed, [&]() -> status {
+                        if (const auto now = steady_clock::now(); now > next_sign) {
+                          say(to, step::nothing).flush();
+                          next_sign = now + sign_of_life_every;
+                        }
+                        return to.is_good() ? ok()
+                                            : fail(errc::unavailable, "nobody takes the files");
+                      }};
+  const auto read = scan_all(trees, list, how);
+  if (!read) return read;
+  if (*read && pause)
+    if (auto ended = end_at_one_moment(trees, list, how, *pause); !ended) return ended.error();
+  to.flush();
+  return *read || gone != 0;
+}
+
+result<tree_list> list_trees(const std::vector<tree_place>& trees) {
+  auto list = new_list();
+  scan_wish how{nullptr, list.seed};
+  how.is_hurried = true;
+  const auto read = scan_all(trees, list, how);
+  return read ? result<tree_list>(std::move(list)) : read.error();
+}
+
+}  // namespace muster::storage

@@ -1,0 +1,217 @@
+#include "storage/differences/replay.hpp"
+
+#include "storage/differences/steps.hpp"
+#include "storage/differences/tree_list.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
+
+#include <cstring>
+#include <deque>
+
+namespace muster::storage {
+
+namespace {
+
+constexpr int as_folder = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+
+bool is_one_name(std::string_view name) {
+  return !name.empty() && name != "." && name != ".." &&
+         name.find_first_of(std::string_view("/\0", 2)) == std::string_view::npos;
+}
+
+/// Its functions give false with errno; EBADMSG: the steps make no sense.
+class replay {
+public:
+  replay(frame_reader& steps, const replay_wish& how) : steps_(steps), how_(how) {}
+
+  status run() {
+    constexpr std::uint64_t look_each_bytes = 32U << 20;
+    constexpr std::uint64_t bytes_a_step = 512;
+    while (steps_.has_more()) {
+      const auto what = static_cast<step>(steps_.number());
+      if (what == step::tree && way_.empty()) {
+        if (auto begun = begin_tree(); !begun) return begun;
+      } else if (what != step::nothing && !take(what)) {
+        return failed();
+      }
+      if ((written_ += bytes_a_step) < look_each_bytes) continue;
+      written_ = 0;
+      if (auto may = how_.goes_on(); !may) return may;
+    }
+    errno = EBADMSG;
+    return steps_.is_good() && way_.empty() ? ok() : failed();
+  }
+
+private:
+  static bool nonsense() {
+    errno = EBADMSG;
+    return false;
+  }
+
+  [[nodiscard]] failure failed() const {
+    const int why = errno;
+    if (why == EBADMSG || !steps_.is_good())
+      return fail(errc::corrupt, "what has changed in the files has not come whole");
+    const bool is_the_disk = why == ENOSPC || why == EDQUOT || why == EIO || why == EROFS;
+    return fail(is_the_disk ? errc::unavailable : errc::refused,
+                "cannot write the file " + name_ + ": " + std::strerror(why));
+  }
+
+  [[nodiscard]] int here() const { return way_.back().fd; }
+
+  status begin_tree() {
+    const auto folder = how_.folder_of(std::string(steps_.text()));
+    if (!folder) return folder.error();
+    name_ = *folder;
+    if (::mkdir(name_.c_str(), S_IRWXU) != 0 && errno != EEXIST) return failed();
+    return way_.emplace_back(::open(name_.c_str(), as_folder)).fd >= 0 ? ok() : failed();
+  }
+
+  bool take(step what) {
+    if (way_.empty() || way_.size() > folder_depth_max + 1) return nonsense();
+    if (what == step::bytes) return gather_bytes();
+    if (!write_gathered()) return false;
+    if (what == step::zeros) return write_zeros();
+    if (what == step::done) return leave();
+    name_ = steps_.text();
+    if (!is_one_name(name_)) return nonsense();
+    switch (what) {
+      case step::folder:
+        return enter_folder();
+      case step::file:
+        return enter_file(false);
+      case step::new_file:
+        return enter_file(true);
+      case step::other:
+        return make_other();
+      case step::alias:
+        return make_alias();
+      case step::gone:
+        return remove_below(here(), name_);
+      default:
+        return nonsense();
+    }
+  }
+
+  [[nodiscard]] std::optional<struct stat> what_is_there() const {
+    struct stat about {};
+    if (::fstatat(here(), name_.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0) return about;
+    return errno == ENOENT ? std::optional(about) : std::nullopt;
+  }
+
+  bool enter_folder() {
+    const auto there = what_is_there();
+    if (!there || (!S_ISDIR(there->st_mode) && (!remove_below(here(), name_) ||
+                                                ::mkdirat(here(), name_.c_str(), S_IRWXU) != 0)))
+      return false;
+    return way_.emplace_back(::openat(here(), name_.c_str(), as_folder)).fd >= 0;
+  }
+
+  bool enter_file(bool is_new) {
+    const auto size = static_cast<off_t>(steps_.number());
+    const auto there = what_is_there();
+    if (!there || !steps_.is_good()) return false;
+    const bool is_it = S_ISREG(there->st_mode) && there->st_nlink == 1;
+    errno = ESTALE;  // somebody has changed the tree
+    if (!is_new && !is_it && !how_.is_again) return false;
+    if ((is_new || !is_it) && !remove_below(here(), name_)) return false;
+    way_.emplace_back(::openat(here(), name_.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC,
+                               S_IRUSR | S_IWUSR));
+    return here() >= 0 && ::ftruncate(here(), size) == 0;
+  }
+
+  /// Blocks that follow each other are one write.
+  bool gather_bytes() {
+    constexpr std::size_t gathered_max = 256U << 10;
+    const auto at = steps_.number();
+    if ((at != gathered_at_ + gathered_.size() || gathered_.size() >= gathered_max) &&
+        !write_gathered())
+      return false;
+    if (gathered_.empty()) gathered_at_ = at;
+    gathered_ += steps_.text();
+    return steps_.is_good();
+  }
+
+  bool write_gathered() {
+    if (gathered_.empty()) return true;
+    written_ += gathered_.size();
+    const bool is_written = ::lseek(here(), static_cast<off_t>(gathered_at_), SEEK_SET) >= 0 &&
+                            write_all(here(), gathered_);
+    gathered_.clear();
+    return is_written;
+  }
+
+  bool write_zeros() {
+    constexpr std::uint64_t zeros_max = 1U << 20;
+    gathered_at_ = steps_.number();
+    const auto size = steps_.number();
+    if (size > zeros_max) return nonsense();
+    if (::fallocate(here(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                    static_cast<off_t>(gathered_at_), static_cast<off_t>(size)) != 0)
+      gathered_.assign(size, '\0');
+    return true;
+  }
+
+  bool leave() {
+    const auto facts = read_facts(steps_);
+    if (!steps_.is_good() || !give_facts(here(), facts)) return false;
+    way_.pop_back();
+    return true;
+  }
+
+  bool make_other() {
+    const auto facts = read_facts(steps_);
+    if (!steps_.is_good() || !remove_below(here(), name_)) return false;
+    const int made = S_ISLNK(facts.mode)
+                         ? ::symlinkat(facts.target.c_str(), here(), name_.c_str())
+                         : ::mknodat(here(), name_.c_str(), facts.mode & S_IFMT, facts.size);
+    if (made != 0) return false;
+    const descriptor it(::openat(here(), name_.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+    return it.fd >= 0 && give_facts(it.fd, facts);
+  }
+
+  [[nodiscard]] bool link_from(int folder, std::string_view path) const {
+    const auto slash = path.find('/');
+    const std::string first(path.substr(0, slash));
+    if (!is_one_name(first)) return nonsense();
+    if (slash == std::string_view::npos)
+      return ::linkat(folder, first.c_str(), here(), name_.c_str(), 0) == 0;
+    const descriptor next(::openat(folder, first.c_str(), as_folder));
+    return next.fd >= 0 && link_from(next.fd, path.substr(slash + 1));
+  }
+
+  /// Where a later step has taken its first name away, another one says what this name is.
+  bool make_alias() {
+    if (!remove_below(here(), name_)) return false;
+    return link_from(way_.front().fd, steps_.text()) ||
+           (how_.is_again &&
+            (errno == ENOENT || errno == ENOTDIR || errno == ELOOP || errno == EPERM));
+  }
+
+  frame_reader& steps_;
+  const replay_wish& how_;
+  std::deque<descriptor> way_;  ///< from the tree to what is being written
+  std::string name_;            ///< the last that was told
+  std::string gathered_;
+  std::uint64_t gathered_at_ = 0;
+  std::uint64_t written_ = 0;
+};
+
+}  // namespace
+
+bool remove_below(int folder, const std::string& name) {
+  if (::unlinkat(folder, name.c_str(), 0) == 0 || errno == ENOENT) return true;
+  if (errno != EISDIR) return false;
+  const descriptor it(::openat(folder, name.c_str(), as_folder));
+  const auto names = it.fd < 0 ? std::nullopt : names_in_folder(it.fd);
+  if (!names) return false;
+  for (const auto& one : *names)
+    if (!remove_below(it.fd, one)) return false;
+  return ::unlinkat(folder, name.c_str(), AT_REMOVEDIR) == 0;
+}
+
+status replay_difference(frame_reader& steps, const replay_wish& how) {
+  return replay(steps, how).run();
+}
+
+}  // namespace muster::storage

@@ -1,0 +1,271 @@
+#include "storage/differences/tree_scan.hpp"
+
+#include "storage/differences/blocks.hpp"
+#include "storage/differences/steps.hpp"
+#include "storage/disk/descriptor.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+namespace muster::storage {
+
+namespace {
+
+constexpr int only_its_place = O_PATH | O_NOFOLLOW | O_CLOEXEC;
+
+std::int64_t nanoseconds_of(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv_nsec; }
+
+file_stamp stamp_of(const struct stat& about) {
+  return {about.st_ino, static_cast<std::uint64_t>(nanoseconds_of(about.st_ctim))};
+}
+
+/// Two changes within a tick of the file system's clock have the same time.
+file_stamp lasting_stamp(const struct stat& about) {
+  const std::int64_t tick_ns = about.st_ctim.tv_nsec == 0 ? 1'100'000'000 : 20'000'000;
+  timespec now{};
+  ::clock_gettime(CLOCK_REALTIME, &now);
+  const auto age_ns = nanoseconds_of(now) - nanoseconds_of(about.st_ctim);
+  return std::abs(age_ns) > tick_ns ? stamp_of(about) : file_stamp{};
+}
+
+bool has_other_names(const struct stat& about) {
+  return S_ISREG(about.st_mode) && about.st_nlink > 1;
+}
+
+/// Those of the list, unless the folder has changed.
+std::optional<std::vector<std::string>> names_now(int folder, const struct stat& about,
+                                                  const listed_file& listed) {
+  if (listed.stamp != stamp_of(about)) return names_in_folder(folder);
+  std::vector<std::string> all;
+  all.reserve(listed.within.size());
+  for (const auto& [name, one] : listed.within) all.push_back(name);
+  return all;
+}
+
+/// @param writer gives where a step goes; null: nowhere
+status tell_blocks(int fd, listed_file& listed, const scan_wish& how,
+                   const std::function<frame_writer*()>& writer) {
+  status goes_on = ok();
+  const auto differs = [&](std::uint64_t at, std::uint64_t size, std::string_view content) {
+    auto* to = writer();
+    if (to && content.empty()) say(*to, step::zeros).number(at).number(size);
+    if (to && !content.empty()) say(*to, step::bytes).number(at).text(content);
+  };
+  if (compare_blocks(fd, listed, how.seed,
+                     {differs, [&] { return (goes_on = how.goes_on()).ok(); }}))
+    return ok();
+  return goes_on ? fail(errc::refused, std::string("cannot read a file: ") + std::strerror(errno))
+                 : goes_on;
+}
+
+class tree_scan {
+public:
+  tree_scan(const tree_place& tree, const scan_wish& how) : tree_(tree), how_(how) {}
+
+  result<bool> run(listed_file& listed) {
+    const descriptor root(::open(tree_.folder.c_str(), only_its_place | O_DIRECTORY));
+    struct stat about {};
+    if (::fstat(root.fd, &about) != 0) return fail(errc::changed, tree_.folder + " is not there");
+    way_.push_back({step::tree, tree_.name});
+    const auto done = scan_folder(root.fd, about, listed);
+    return done ? result<bool>(has_read_) : done.error();
+  }
+
+private:
+  /// A folder or file that the pass is in. It is told once something in it differs.
+  struct opened {
+    step as;
+    std::string name;
+    std::optional<std::uint64_t> size{};
+    bool is_told = false;
+  };
+  struct first_name {
+    std::string path;
+    bool is_new = false;
+  };
+
+  frame_writer* writer() {
+    if (!how_.to || way_.back().is_told) return how_.to;
+    for (auto& one : way_) {
+      if (std::exchange(one.is_told, true)) continue;
+      say(*how_.to, one.as).text(one.name);
+      if (one.size) how_.to->number(*one.size);
+    }
+    return how_.to;
+  }
+
+  void leave(const listed_file& listed) {
+    if (way_.back().is_told) write_facts(say(*how_.to, step::done), listed.facts);
+    way_.pop_back();
+  }
+
+  [[nodiscard]] std::string path_of(const std::string& name) const {
+    std::string path;
+    for (std::size_t n = 1; n < way_.size(); ++n) path += way_[n].name + "/";
+    return path + name;
+  }
+
+  [[nodiscard]] failure unreadable(const std::string& name) const {
+    const std::string why = std::strerror(errno);
+    return fail(errc::refused, "cannot read /" + path_of(name) + ": " + why);
+  }
+
+  void forget(listed_file& folder, const std::string& name) {
+    if (auto* to = writer()) say(*to, step::gone).text(name);
+    folder.within.erase(name);
+    has_read_ = true;
+  }
+
+  status scan_folder(int fd, const struct stat& about, listed_file& listed) {
+    if (way_.size() > folder_depth_max)
+      return fail(errc::refused, "folders below /" + way_[1].name + " lie more than " +
+                                     std::to_string(folder_depth_max) + " deep in each other");
+    const auto stamp = lasting_stamp(about);
+    const auto names = names_now(fd, about, listed);
+    if (!names) return unreadable("");
+    if (listed.stamp != stamp_of(about)) {
+      has_read_ = true;
+      const auto facts = facts_of(fd, about);
+      if (!facts) return unreadable("");
+      if (std::exchange(listed.facts, *facts) != *facts) writer();
+      listed.stamp = stamp;
+      for (auto at = listed.within.begin(); at != listed.within.end();)
+        if (const auto name = (at++)->first;
+            !std::binary_search(names->begin(), names->end(), name))
+          forget(listed, name);
+    }
+    for (const auto& name : *names)
+      if (auto done = scan_name(fd, name, listed); !done) return done;
+    leave(listed);
+    return ok();
+  }
+
+  status scan_name(int above, const std::string& name, listed_file& folder) {
+    if (auto may = how_.goes_on(); !may) return may;
+    auto& listed = folder.within[name];
+    struct stat about {};
+    if (::fstatat(above, name.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 &&
+        listed.stamp == stamp_of(about) && !S_ISDIR(about.st_mode) && !has_other_names(about))
+      return ok();
+    const descriptor it(::openat(above, name.c_str(), only_its_place));
+    if (it.fd < 0 && errno == ENOENT) {
+      forget(folder, name);
+      return ok();
+    }
+    if (it.fd < 0 || ::fstat(it.fd, &about) != 0) return unreadable(name);
+    if (has_other_names(about)) return scan_linked(it.fd, about, name, listed);
+    if ((listed.facts.mode & S_IFMT) != (about.st_mode & S_IFMT) || !listed.first_name.empty())
+      listed = {};
+    if (S_ISREG(about.st_mode)) return scan_file(it.fd, about, name, listed, true);
+    if (!S_ISDIR(about.st_mode)) return scan_other(it.fd, about, name, listed);
+    way_.push_back({step::folder, name});
+    return scan_folder(it.fd, about, listed);
+  }
+
+  status scan_other(int fd, const struct stat& about, const std::string& name,
+                    listed_file& listed) {
+    has_read_ = true;
+    listed.stamp = lasting_stamp(about);
+    const auto facts = facts_of(fd, about);
+    if (!facts) return unreadable(name);
+    if (std::exchange(listed.facts, *facts) != *facts)
+      if (auto* to = writer()) write_facts(say(*to, step::other).text(name), *facts);
+    return ok();
+  }
+
+  /// A store into a mapped page changes no time while that page is dirty: all are written back
+  /// between the look at its time and the reading.
+  status scan_file(int place, const struct stat& about, const std::string& name,
+                   listed_file& listed, bool tells) {
+    constexpr unsigned write_back =
+        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    has_read_ = true;
+    listed.stamp = lasting_stamp(about);
+    const int flags = O_RDONLY | O_NOATIME | O_CLOEXEC | (how_.is_hurried ? O_NONBLOCK : 0);
+    const descriptor file(::open(path_of_descriptor(place).c_str(), flags));
+    const auto facts = file.fd < 0 ? std::nullopt : facts_of(file.fd, about);
+    if (!facts) return unreadable(name);
+    if (how_.is_hurried || listed.stamp.inode == 0 ||
+        ::sync_file_range(file.fd, 0, 0, write_back) != 0)
+      listed.stamp = {};
+    way_.push_back({listed.facts.mode == 0 ? step::new_file : step::file, name, facts->size});
+    const bool may_wait = tells && how_.put_off;
+    if ((std::exchange(listed.facts, *facts) != *facts && tells) || may_wait) writer();
+    auto done =
+        may_wait && how_.put_off(file.fd, listed)
+            ? ok()
+            : tell_blocks(file.fd, listed, how_, [&] { return tells ? writer() : nullptr; });
+    leave(listed);
+    return done;
+  }
+
+  /// A file with several names is made anew if anything of it differs: a replay that is begun again
+  /// would else write into what has become another file's.
+  status scan_linked(int fd, const struct stat& about, const std::string& name,
+                     listed_file& listed) {
+    const auto [at, is_first] =
+        linked_.try_emplace({about.st_dev, about.st_ino}, first_name{path_of(name)});
+    auto& first = at->second;
+    const bool was_so = listed.first_name == first.path && !first.is_new;
+    if (was_so && listed.stamp == stamp_of(about)) return ok();
+    has_read_ = true;
+    if (!is_first) {
+      listed = {{}, lasting_stamp(about), first.path};
+      if (auto* to = was_so ? nullptr : writer()) say(*to, step::alias).text(name).text(first.path);
+      return ok();
+    }
+    if (was_so) {
+      const auto before = listed;
+      if (auto read = scan_file(fd, about, name, listed, false); !read) return read;
+      if (listed.facts == before.facts && listed.blocks == before.blocks) return ok();
+    }
+    first.is_new = true;
+    listed = {{}, {}, first.path};
+    return scan_file(fd, about, name, listed, true);
+  }
+
+  const tree_place& tree_;
+  const scan_wish& how_;
+  std::vector<opened> way_;
+  std::map<std::pair<dev_t, ino_t>, first_name> linked_;
+  bool has_read_ = false;
+};
+
+/// What cannot be looked at counts as changed: a pass says what is wrong.
+void count_below(int above, const std::string& name, const listed_file& listed, std::size_t depth,
+                 unread& all) {
+  constexpr std::uint64_t sector = 512;
+  static const listed_file unknown;
+  struct stat about {};
+  if (::fstatat(above, name.c_str(), &about, AT_SYMLINK_NOFOLLOW) != 0 ||
+      listed.stamp != stamp_of(about)) {
+    ++all.files;
+    all.bytes += static_cast<std::uint64_t>(about.st_blocks) * sector;
+  }
+  if (!S_ISDIR(about.st_mode) || depth > folder_depth_max) return;
+  const descriptor folder(::openat(above, name.c_str(), only_its_place | O_DIRECTORY));
+  for (const auto& one : names_now(folder.fd, about, listed).value_or(std::vector<std::string>{})) {
+    const auto at = listed.within.find(one);
+    count_below(folder.fd, one, at == listed.within.end() ? unknown : at->second, depth + 1, all);
+  }
+}
+
+}  // namespace
+
+result<bool> scan_tree(const tree_place& tree, listed_file& listed, const scan_wish& how) {
+  if (listed.is_final) return false;
+  auto done = tree_scan(tree, how).run(listed);
+  if (done && tree.is_final) listed = {.is_final = true};
+  return done;
+}
+
+status scan_blocks(int fd, listed_file& listed, const scan_wish& how) {
+  return tell_blocks(fd, listed, how, [&] { return how.to; });
+}
+
+void count_unread(const tree_place& tree, const listed_file& listed, unread& all) {
+  if (!listed.is_final) count_below(AT_FDCWD, tree.folder, listed, 0, all);
+}
+
+}  // namespace muster::storage

@@ -1,0 +1,260 @@
+#include "storage/differences/difference.hpp"
+#include "storage/differences/replay.hpp"
+#include "storage/differences/steps.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <filesystem>
+#include <fstream>
+#include <random>
+#include <set>
+#include <sstream>
+#include <sys/mman.h>
+#include <sys/xattr.h>
+#include <thread>
+
+namespace {
+
+using namespace muster;
+using namespace muster::storage;
+namespace fs = std::filesystem;
+
+/// All that is to be the same, read in another way than the product does.
+std::string picture_of(const fs::path& root) {
+  std::set<fs::path> all{root};
+  for (const auto& one : fs::recursive_directory_iterator(root)) all.insert(one.path());
+  std::map<ino_t, std::string> first;
+  std::ostringstream out;
+  for (const auto& path : all) {
+    struct stat about {};
+    ::lstat(path.c_str(), &about);
+    const auto name = path.lexically_relative(root).string();
+    char note[16]{};
+    ::lgetxattr(path.c_str(), "user.note", note, sizeof note - 1);
+    out << name << ' ' << about.st_mode << ' ' << about.st_uid << ' ' << about.st_mtim.tv_sec << '.'
+        << about.st_mtim.tv_nsec << ' ' << note << ' ';
+    if (S_ISLNK(about.st_mode)) out << fs::read_symlink(path);
+    if (S_ISREG(about.st_mode)) {
+      std::ostringstream content;
+      content << std::ifstream(path).rdbuf();
+      out << first.try_emplace(about.st_ino, name).first->second << ' '
+          << std::hash<std::string>{}(content.str());
+    }
+    out << '\n';
+  }
+  return out.str();
+}
+
+void write_at(const fs::path& path, off_t at, const std::string& content) {
+  const descriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0644));
+  ::lseek(file.fd, at, SEEK_SET);
+  write_all(file.fd, content);
+}
+
+/// Times of files are believed once a tick of the clock has passed.
+void let_a_tick_pass() { std::this_thread::sleep_for(std::chrono::milliseconds(30)); }
+
+struct two_trees {
+  two_trees() {
+    std::string name = "/var/tmp/differences.XXXXXX";
+    above = ::mkdtemp(name.data());
+    from = above / "from";
+    to = above / "to";
+    fs::create_directory(from);
+  }
+  ~two_trees() {
+    std::error_code ignored;
+    fs::remove_all(above, ignored);
+  }
+
+  /// @param meanwhile happens between the first pass and the pause
+  std::string difference(const std::function<void()>& meanwhile = [] {}) {
+    std::string bytes;
+    frame_writer out([&](std::string_view some) { return !bytes.append(some).empty(); });
+    const auto hold = [&](const std::function<status()>& work) {
+      ++pauses;
+      meanwhile();
+      return work();
+    };
+    BOOST_REQUIRE(write_difference({{"tree", from}}, list, out, pause_wish{hold, above}).ok());
+    BOOST_REQUIRE(out.end());
+    return bytes;
+  }
+
+  status replay(const std::string& bytes, bool is_again = false) const {
+    const descriptor file(::memfd_create("steps", 0));
+    write_all(file.fd, bytes);
+    ::lseek(file.fd, 0, SEEK_SET);
+    frame_reader in(file.fd);
+    return replay_difference(in,
+                             {[&](const std::string&) { return result<std::string>(to.string()); },
+                              [] { return ok(); }, is_again});
+  }
+
+  /// Gives how many bytes it took.
+  std::size_t bring() {
+    const auto bytes = difference();
+    BOOST_REQUIRE(replay(bytes).ok());
+    BOOST_REQUIRE_EQUAL(picture_of(from), picture_of(to));
+    return bytes.size();
+  }
+
+  /// Few names, so that each is often something else than it was. Much of it fails.
+  void change(std::mt19937& chance) const {
+    const auto any = [&] {
+      auto path = from;
+      do path /= std::string(1, static_cast<char>('a' + chance() % 3));
+      while (fs::is_directory(fs::symlink_status(path)) && chance() % 4 != 0);
+      return path;
+    };
+    const auto path = any();
+    const auto n = static_cast<unsigned>(chance() % 20'000);
+    std::error_code failed;
+    switch (chance() % 14) {
+      case 0:
+        fs::remove_all(path, failed);
+        break;
+      case 1:
+        fs::create_directory(path, failed);
+        break;
+      case 2:
+        fs::rename(path, any(), failed);
+        break;
+      case 3:
+        fs::create_symlink("nowhere", path, failed);
+        break;
+      case 4:
+        fs::resize_file(path, n, failed);
+        break;
+      case 5:
+        ::chmod(path.c_str(), 0700 | (n & 07077));
+        break;
+      case 6:
+        ::lsetxattr(path.c_str(), "user.note", "written", n % 8, 0);
+        break;
+      case 7:
+        ::lremovexattr(path.c_str(), "user.note");
+        break;
+      case 8:
+        (void)!::lchown(path.c_str(), n, n);
+        break;
+      case 9:
+        ::mkfifo(path.c_str(), 0600);
+        break;
+      case 10:
+      case 11:
+        fs::create_hard_link(any(), path, failed);
+        break;
+      default:
+        write_at(path, n, std::string(chance() % 9000, static_cast<char>(chance() % 3)));
+    }
+  }
+
+  fs::path above;
+  fs::path from;
+  fs::path to;
+  tree_list list = new_list();
+  int pauses = 0;
+};
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_CASE(any_changes_come_there_also_if_they_are_replayed_twice, two_trees) {
+  std::mt19937 chance(1);
+  const auto some = [&] {
+    for (auto left = chance() % 12; left != 0; --left) change(chance);
+  };
+  for (int round = 0; round < 1000; ++round) {
+    some();
+    if (round % 20 == 0) let_a_tick_pass();
+    if (round % 50 == 49) list = *list_trees({{"tree", to}});
+    const auto bytes = difference(some);
+    for (const bool is_again : {false, true}) {
+      const auto done = replay(bytes, is_again);
+      BOOST_REQUIRE_MESSAGE(done.ok(), round << ": " << (done ? "" : done.error().detail));
+      BOOST_REQUIRE_EQUAL(picture_of(from), picture_of(to));
+    }
+  }
+  BOOST_TEST(pauses > 0);
+}
+
+BOOST_FIXTURE_TEST_CASE(only_blocks_that_differ_are_sent, two_trees) {
+  write_at(from / "large", 0, std::string(8U << 20, 'x'));
+  write_at(from / "large", 32 << 20, "behind a hole");
+  let_a_tick_pass();
+  BOOST_TEST(bring() < (8U << 20) * 101 / 100);
+  BOOST_TEST(bring() == 16U);  // the end alone
+  BOOST_TEST(pauses == 0);
+  for (off_t n = 0; n < 100; ++n) write_at(from / "large", n << 16, std::string(4096, 'y'));
+  BOOST_TEST(bring() < 101U * 4096);
+}
+
+BOOST_FIXTURE_TEST_CASE(changes_that_hide_from_times_are_found, two_trees) {
+  write_at(from / "file", 0, "first");
+  const descriptor file(::open((from / "file").c_str(), O_RDWR));
+  auto* mapped = static_cast<char*>(::mmap(nullptr, 5, PROT_WRITE, MAP_SHARED, file.fd, 0));
+  for (const char letter : {'a', 'b', 'c'}) {
+    *mapped = letter;
+    let_a_tick_pass();
+    bring();
+  }
+  ::munmap(mapped, 5);
+  const auto before = fs::last_write_time(from / "file");
+  write_at(from / "file", 0, "other");
+  fs::last_write_time(from / "file", before);
+  bring();
+}
+
+BOOST_FIXTURE_TEST_CASE(a_replay_that_meets_a_link_stays_in_its_tree, two_trees) {
+  for (const auto& folder : {above / "outside", from / "d"}) {
+    fs::create_directory(folder);
+    for (const char* name : {"x", "y"}) write_at(folder / name, 0, "mine");
+  }
+  bring();
+  const auto outside = picture_of(above / "outside");
+  fs::remove(from / "d/x");
+  write_at(from / "d/y", 0, "else");
+  const auto bytes = difference();
+  fs::remove_all(to / "d");
+  fs::create_symlink(above / "outside", to / "d");
+  BOOST_TEST(replay(bytes, true).ok());
+  for (const char* name : {"../outside", ".."}) {
+    std::string forged;
+    frame_writer out([&](std::string_view some) { return !forged.append(some).empty(); });
+    BOOST_TEST(say(say(out, step::tree).text("tree"), step::gone).text(name).end());
+    BOOST_TEST(!replay(forged).ok());
+  }
+  BOOST_TEST(picture_of(above / "outside") == outside);
+}
+
+BOOST_FIXTURE_TEST_CASE(what_is_damaged_or_cut_short_is_refused, two_trees) {
+  write_at(from / "file", 0, "content");
+  const auto bytes = difference();
+  for (std::size_t at = 0; at < bytes.size(); ++at) {
+    auto damaged = bytes;
+    damaged[at] ^= 1;
+    BOOST_TEST(!replay(damaged).ok());
+    BOOST_TEST(!replay(bytes.substr(0, at)).ok());
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(paths_may_be_longer_than_the_system_takes_at_once, two_trees) {
+  const auto descend = [](const fs::path& root, int depth, bool makes) {
+    const std::string name(200, 'n');
+    int at = ::open(root.c_str(), O_RDONLY);
+    for (; depth != 0; --depth) {
+      const descriptor last(at);
+      if (makes) ::mkdirat(at, name.c_str(), 0700);
+      at = ::openat(at, name.c_str(), O_RDONLY);
+    }
+    return descriptor(at).fd >= 0;
+  };
+  BOOST_TEST(descend(from, 30, true));
+  BOOST_TEST(replay(difference()).ok());
+  BOOST_TEST(descend(to, 30, false));
+  BOOST_TEST(descend(from, 401, true));
+  BOOST_TEST(list_trees({{"tree", from}}).error().detail.ends_with("400 deep in each other"));
+  BOOST_TEST(remove_below(AT_FDCWD, above));
+}

@@ -29,11 +29,16 @@ std::string what_bars(const state_view& s, const instance& i, const device_map& 
 
 std::string what_bars_rounds(const state_view& s, const std::string& pool) {
   const auto row = s.by_name<storage_pool>({}, pool.empty() ? "default" : pool);
-  if (!row || row->driver != "btrfs")
-    return "its storage pool " + in_quotes(row ? row->name : pool) + " is not of type btrfs";
-  if (row->name == "default")
-    return "files of the storage pool \"default\" lie in the data directory: use another pool";
+  if (!row) return "its storage pool " + in_quotes(pool) + " is not there";
+  if (row->driver == "tmpfs")
+    return "its storage pool " + in_quotes(row->name) +
+           " lies in memory, where not all changes show";
   return {};
+}
+
+bool has_subvolume_rounds(const state_view& s, const std::string& pool) {
+  const auto row = s.by_name<storage_pool>({}, pool);
+  return row && row->driver == "btrfs" && pool != "default";
 }
 
 std::optional<std::uint64_t> replica_interval_ms(std::string_view text) {

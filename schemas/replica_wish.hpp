@@ -16,6 +16,9 @@ replica_wish replica_wish_of(const state_view& s, const instance& i);
 
 /// Why what changes in files of this pool cannot be told; empty: it can.
 std::string what_bars_rounds(const state_view& s, const std::string& pool);
+/// Whether btrfs tells it on every member; else files are compared. Instances of the pool `default`
+/// lie in the data directory, whatever its type.
+bool has_subvolume_rounds(const state_view& s, const std::string& pool);
 
 constexpr std::uint64_t replicas_most = 5;
 /// `cluster.replicas.interval`: "10s", "10", "5M"; none: it is damaged, or out of bounds.

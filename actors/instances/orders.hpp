@@ -36,6 +36,8 @@ struct parcel_wish {
   std::function<status()> is_there{};            ///< what was taken has not been thrown away since
   /// Instead of `take`: has them laid ready there. Gives its volumes, as in `carry_instance`.
   std::function<result<string_map>()> bring{};
+  /// Of one that stays: the file with a list of what is there. Only what differs is taken.
+  std::string list{};
 };
 
 /// What can be done with an instance, each with what it needs.

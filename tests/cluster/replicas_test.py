@@ -3,6 +3,7 @@ import glob
 import os
 import re
 import signal
+import subprocess
 import time
 import unittest
 from typing import Any
@@ -49,18 +50,31 @@ def end_of(member: Member) -> float:
 
 class Replicas(unittest.TestCase):
     size = "400MiB"  # of the pools
+    disks = "btrfs"  # their file system
+    servers = Cluster
 
     @classmethod
     def setUpClass(cls) -> None:
         assert os.geteuid() == 0, "pools on loop files are made by root only"
-        cls.cluster = Cluster(3)
+        cls.cluster = cls.servers(3)
         cls.cluster.wait_voters(3)
         cls.unix = cls.cluster[2].unix(60)
         upload_image(cls.unix, cls.cluster.folder)
+        pool = {"name": "fast", "driver": "btrfs" if cls.disks == "btrfs" else "dir"}
         for member in cls.cluster.members:
-            cls.unix.done("POST", f"{POOLS}?target={member.name}", {"name": "fast", "driver": "btrfs", "config": {"size": cls.size}})
-        cls.unix.done("POST", POOLS, {"name": "fast", "driver": "btrfs"})
+            config = {"size": cls.size} if cls.disks == "btrfs" else {"source": cls.make_disk(member)}
+            cls.unix.done("POST", f"{POOLS}?target={member.name}", {**pool, "config": config})
+        cls.unix.done("POST", POOLS, pool)
         cls.unix.done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": str(SECONDS), "cluster.offline_threshold": "10"}})
+
+    @classmethod
+    def make_disk(cls, member: Member) -> str:
+        """Gives an empty folder on it."""
+        place = os.path.join(cls.cluster.folder, f"disk-of-{member.name}")
+        for command in (["truncate", f"--size={cls.size}", f"{place}.img"], [f"mkfs.{cls.disks}", "-q", f"{place}.img"],
+                        ["mount", "--mkdir", "-o", "loop", f"{place}.img", place], ["mkdir", f"{place}/pool"]):
+            subprocess.run(command, check=True)
+        return f"{place}/pool"
 
     @classmethod
     def tearDownClass(cls) -> None:
@@ -99,6 +113,15 @@ class Replicas(unittest.TestCase):
         self.unix.done("POST", f"/1.0/instances/{name}/files?path=/writer", WRITER, headers={"X-Incus-type": "file"})
         run_in(self.unix, name, "sh", "-c", "echo 0 0 > /lines; echo '::respawn:/bin/sh /writer' >> /etc/inittab; echo old > /mark; "
                "dd if=/dev/urandom of=/noise bs=1M count=20")
+
+    def limit(self, name: str) -> None:
+        root = self.shown(name)["devices"]["root"]
+        self.unix.done("PATCH", f"/1.0/instances/{name}", {"devices": {"root": {**root, "size": "40MiB"}}})
+
+    def check_limit(self, name: str) -> None:
+        """What it has brought along counts. The other disks of these tests count no folders."""
+        filled = run_in(self.unix, name, "sh", "-c", "fallocate -l 30M /more; echo $?; rm /more")[1]
+        self.assertEqual(filled, "1\n" if self.disks == "btrfs" else "0\n")
 
     def move(self, name: str, target: str) -> None:
         """What it writes until it stops comes along."""
@@ -139,6 +162,7 @@ class Replicas(unittest.TestCase):
     def test_a_server_dies_and_its_container_goes_on_with_its_files(self) -> None:
         self.launch("w1", "n1", REPLICATED, "data")
         self.begin_writer("w1")
+        self.limit("w1")
         self.unix.done("POST", "/1.0/instances/w1/snapshots", {"name": "before"})
         run_in(self.unix, "w1", "sh", "-c", "echo new > /mark")
         self.unix.done("PUT", "/1.0/instances/w1/state", {"action": "restart", "force": True})
@@ -164,6 +188,7 @@ class Replicas(unittest.TestCase):
         self.assertEqual(now["config"]["volatile.uuid"], before["config"]["volatile.uuid"])  # MAC addresses follow from it
         self.assertEqual(run_in(self.unix, "w1", "cat", "/mark")[1], "new\n")
         self.check_volume("w1")
+        self.check_limit("w1")
         self.unix.done("PUT", "/1.0/instances/w1", {**now, "restore": "before"})
         self.assertEqual(run_in(self.unix, "w1", "cat", "/mark")[1], "old\n")
         warned = [w["last_message"] for w in self.unix.get("/1.0/warnings?recursion=1").metadata if "replica" in w["type"]]

@@ -25,7 +25,35 @@ def write(path: str, text: bytes) -> None:
         f.write(text)
 
 
-class Rounds(unittest.TestCase):
+class Helper(unittest.TestCase):
+    """Verbs of muster-box on folders of a test."""
+    folder: str
+    live: list[str]
+
+    def box(self, *words: str, message: str = "", data: bytes = b"") -> subprocess.CompletedProcess[bytes]:
+        write(f"{self.folder}/message", message.encode())
+        return subprocess.run(["sh", "-c", 'exec "$0" "$@" 3< "$MESSAGE"', f"{BIN}/muster-box", *words], input=data, capture_output=True,
+                              env={**os.environ, "MESSAGE": f"{self.folder}/message"}, check=False)
+
+    def done(self, *words: str, message: str = "", data: bytes = b"") -> bytes:
+        ended = self.box(*words, message=message, data=data)
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+        return ended.stdout
+
+    def change(self) -> None:
+        for place in self.live:
+            for n in range(0, 200, 7):
+                write(f"{place}/small{n}", os.urandom(3000))
+            write(f"{place}/new", os.urandom(2 << 20))
+
+    def whole_in(self, store: str) -> tuple[int, list[str]]:
+        """Number of the round that counts, and the parts that are there."""
+        with open(f"{store}/round") as f:
+            number = int(f.read().split("number: ")[1].split()[0])
+        return number, sorted(name for name in os.listdir(store) if os.path.isdir(f"{store}/{name}"))
+
+
+class Rounds(Helper):
     def setUp(self) -> None:
         assert os.geteuid() == 0, "file systems are made by root only"
         self.folder = tempfile.mkdtemp(dir="/var/tmp")
@@ -54,16 +82,6 @@ class Rounds(unittest.TestCase):
         os.symlink("../storage-pools/fast/containers/i7", f"{server}/containers/i7")
         return server
 
-    def box(self, *words: str, message: str = "", data: bytes = b"") -> subprocess.CompletedProcess[bytes]:
-        write(f"{self.folder}/message", message.encode())
-        return subprocess.run(["sh", "-c", 'exec "$0" "$@" 3< "$MESSAGE"', f"{BIN}/muster-box", *words], input=data, capture_output=True,
-                              env={**os.environ, "MESSAGE": f"{self.folder}/message"}, check=False)
-
-    def done(self, *words: str, message: str = "", data: bytes = b"") -> bytes:
-        ended = self.box(*words, message=message, data=data)
-        self.assertEqual(ended.returncode, 0, ended.stderr)
-        return ended.stdout
-
     def make_round(self, number: int, held: int = 0) -> bytes:
         """What goes to a holder that has that one."""
         store = f"{self.source}/{STORE}"
@@ -72,18 +90,6 @@ class Rounds(unittest.TestCase):
         for name in (f"round-1-{held}", f"volume-12-1-{held}") if held else ():
             has += f"{name} {run('btrfs', 'subvolume', 'show', f'{store}/{name}').split('UUID:')[1].split()[0].replace('-', '')}\n"
         return self.done("send-round", store, message=has)
-
-    def change(self) -> None:
-        for place in self.live:
-            for n in range(0, 200, 7):
-                write(f"{place}/small{n}", os.urandom(3000))
-            write(f"{place}/new", os.urandom(2 << 20))
-
-    def whole_in(self, store: str) -> tuple[int, list[str]]:
-        """Number of the round that counts, and the parts that are there."""
-        with open(f"{store}/round") as f:
-            number = int(f.read().split("number: ")[1].split()[0])
-        return number, sorted(name for name in os.listdir(store) if os.path.isdir(f"{store}/{name}"))
 
     def check_like_source(self, store: str, number: int, alone: bool = True) -> None:
         parts = [f"round-1-{number}", f"volume-12-1-{number}"]

@@ -405,6 +405,9 @@ status send(const wish& w) {
 
 status hand_out(const wish& w) { return with_its_files(w, give_rsync); }
 status receive(const wish& w) { return with_its_files(w, take_rsync); }
+status begin_receiving(const wish& w) {
+  return with_its_files(w, [](const wish& of, layout how) { return seed_rsync(of, how, tell); });
+}
 status keep_received(const wish& w) {
   return with_its_files(w, [](const wish& of, layout) { return keep_rsynced(of, tell); });
 }
@@ -490,6 +493,7 @@ int helper_main(int argc, char** argv) {
                                                              {"leave", leave},
                                                              {"send", send},
                                                              {"hand-out", hand_out},
+                                                             {"begin-receiving", begin_receiving},
                                                              {"receive", receive},
                                                              {"keep-received", keep_received},
                                                              {"take", take},

@@ -9,6 +9,7 @@
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/lxc/lxcfs.hpp"
 #include "actors/instances/lxc/mounts.hpp"
+#include "actors/instances/replicas/replica_store.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/parcel.hpp"
 #include "actors/instances/travel/settling.hpp"
@@ -195,6 +196,11 @@ status lxc_driver::create(const container& c) {
   if (auto aside = set_strangers_aside(c); !aside) return aside;
   auto who = identify(c);
   if (!who) return who.error();
+  if (waits_in_mirror(directory))
+    if (auto laid = ended_well(run_box_into({"go-on", directory}, silence_max, {},
+                                            [](std::string_view) { return ok(); }));
+        !laid)
+      return laid;
   if (auto opened = open_parcel(c); !opened) return opened;
   if (auto unpacked = unpack(pool_of(data_dir_, c.id), c); !unpacked) return unpacked;
   if (who->how == layout::copy) return run_long("copy", {c, {}, {}, {}}, {});
@@ -359,7 +365,10 @@ status lxc_driver::hand_out(const container& c, const backup_wish& what) {
 status lxc_driver::receive(const container& c, const backup_wish& what) {
   if (auto there = check_pool(pool_of(data_dir_, c.id)); !there) return there;
   for (std::size_t i = 0; i < what.snapshots.size(); ++i) {
-    const auto& tree = what.snapshots[i].second;
+    const auto& [like, tree] = what.snapshots[i];
+    if (i == 0 || !like.empty())
+      if (auto begun = run_long("begin-receiving", {c, {{"like", like}}, {}, {}}, {}); !begun)
+        return begun;
     const bool is_last = i + 1 == what.snapshots.size();
     auto ended = run_box_with(arguments_of("receive", c), silence_max,
                               encode({c, what.rsync, {}, {}}), what.talk);

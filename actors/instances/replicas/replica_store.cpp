@@ -1,6 +1,6 @@
 #include "actors/instances/replicas/replica_store.hpp"
 
-#include "actors/instances/container.hpp"
+#include "actors/instances/container_files.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
 #include "storage/moments/kept_moment.hpp"
@@ -9,12 +9,14 @@
 #include <algorithm>
 #include <filesystem>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace muster::instances {
 
 namespace {
 
 constexpr const char* whose_name = "/whose";
+constexpr const char* list_prefix = "/list-";
 constexpr std::size_t note_bytes_max = 1U << 20;
 
 /// Whether the note says so of its store.
@@ -103,8 +105,12 @@ std::vector<std::string> parts_in(const std::string& store) {
 
 std::map<std::string, std::string> held_parts(const std::string& store) {
   const auto round = load_round(store, round_name);
-  const auto named = round ? parts_of(*round) : std::vector<std::string>{};
   std::map<std::string, std::string> held;
+  if (round && !round->mark.empty()) {
+    for (const auto& part : mirror_parts(*round)) held[part.name] = round->mark;
+    return held;
+  }
+  const auto named = round ? parts_of(*round) : std::vector<std::string>{};
   for (const auto& name : parts_in(store)) {
     const auto facts = storage::look_at_subvolume(store + "/" + name);
     const bool was_made_here = facts && facts->origin == facts->uuid;
@@ -113,6 +119,31 @@ std::map<std::string, std::string> held_parts(const std::string& store) {
       held[name] = facts->origin;
   }
   return held;
+}
+
+std::string mirror_mark(const std::string& store) {
+  const auto mark = storage::read_file(store + mirror_mark_name);
+  return mark ? *mark : std::string{};
+}
+
+std::string list_of_mirror(const std::string& store, member_id on) {
+  return store + list_prefix + std::to_string(on.value);
+}
+
+void drop_lists(const std::string& store, const std::vector<member_id>& but_of) {
+  std::error_code failed;
+  for (const auto& entry : std::filesystem::directory_iterator(store, failed)) {
+    const auto path = store + "/" + entry.path().filename().string() + ".";
+    const auto is_its = [&](member_id on) {
+      return path.starts_with(list_of_mirror(store, on) + ".");
+    };
+    if (path.starts_with(store + list_prefix) && std::none_of(but_of.begin(), but_of.end(), is_its))
+      std::filesystem::remove(entry.path(), failed);
+  }
+}
+
+bool waits_in_mirror(const std::string& directory) {
+  return ::access((directory + "/" + arrived_name + in_mirror_name).c_str(), F_OK) == 0;
 }
 
 }  // namespace muster::instances

@@ -47,15 +47,15 @@ bool take_volume(round_note& note, std::string_view key, std::string_view value)
 /// False: the line is damaged.
 bool take_line(round_note& note, std::string_view key, std::string_view value) {
   const std::pair<std::string_view, std::string round_note::*> names[]{
-      {"cluster", &round_note::cluster},
-      {"instance", &round_note::instance},
-      {"layout", &round_note::layout},
-      {"folder", &round_note::folder}};
+      {"cluster", &round_note::cluster}, {"instance", &round_note::instance},
+      {"layout", &round_note::layout},   {"base", &round_note::base},
+      {"mark", &round_note::mark},       {"folder", &round_note::folder}};
   for (const auto& [name, member] : names)
     if (key == name) {
       note.*member = value;
       return is_plain_name(value);
     }
+  if (key == "ahead") note.is_ahead = true;
   if (key == "tree") {
     note.of.tree = value;
     return value.empty() || is_plain_name(value);
@@ -90,6 +90,8 @@ std::string text_of(const round_note& note) {
               "\nnumber: " + std::to_string(note.number) + "\nlayout: " + note.layout +
               "\nfolder: " + note.folder + "\ncoming: " + std::to_string(note.coming) +
               "\ncame: " + std::to_string(note.came_ms) + "\n";
+  if (!note.mark.empty()) text += "base: " + note.base + "\nmark: " + note.mark + "\n";
+  if (note.is_ahead) text += "ahead: yes\n";
   for (const auto& uuid : note.snapshots) text += "snapshot: " + uuid + "\n";
   for (const auto& v : note.volumes) {
     text += "volume: " + std::to_string(v.id) + " " + v.uuid + "\n";
@@ -183,6 +185,18 @@ std::optional<round_number> number_of_part(const std::string& name, std::uint64_
   const auto number = number_in(numbers.substr(std::min(dash + 1, numbers.size())));
   if (!generation || !number) return std::nullopt;
   return round_number{*generation, *number};
+}
+
+std::vector<mirror_part> mirror_parts(const round_note& note) {
+  std::vector<mirror_part> all;
+  for (const auto& v : note.volumes)
+    for (const auto& uuid : v.snapshots) all.push_back({snapshot_part(uuid), uuid, true, true});
+  for (const auto& uuid : note.snapshots)
+    all.push_back({snapshot_part(uuid), "snapshots/" + uuid, false, true});
+  all.push_back({"own", note.folder});
+  for (const auto& v : note.volumes)
+    all.push_back({std::string(volume_prefix) + std::to_string(v.id), v.uuid, true});
+  return all;
 }
 
 bool may_follow(const std::optional<round_note>& held, const round_note& next) {

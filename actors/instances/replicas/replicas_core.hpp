@@ -42,6 +42,9 @@ struct round_note {
   std::vector<round_volume> volumes{};
   std::uint64_t coming = 0;   ///< how many of its parts follow, on their way
   std::uint64_t came_ms = 0;  ///< when it began to come, by the holder's clock
+  std::string base{};         ///< for a mirror: the mark that it has before
+  std::string mark{};         ///< and afterwards; empty: it is a round of subvolumes
+  bool is_ahead = false;      ///< of a move: its files are not of one moment, and it never counts
   bool operator==(const round_note&) const = default;
 };
 /// Ends with `round_end`.
@@ -73,6 +76,16 @@ struct part_chain {
   std::string last;                    ///< what goes on changing
 };
 std::vector<part_chain> chains_of(const round_note& note);
+
+/// A folder of a mirror. Its name stays from round to round.
+struct mirror_part {
+  std::string name;
+  std::string folder;  ///< with the owner: in the instance's directory, or among the volumes
+  bool is_volume = false;
+  bool is_snapshot = false;
+};
+/// Snapshots first: the rest changes while they are read.
+std::vector<mirror_part> mirror_parts(const round_note& note);
 
 /// A holder: whether a round may take the place of the one that it has. What a former owner had
 /// sent may come late.

@@ -2,14 +2,11 @@
 
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/container_files.hpp"
-#include "actors/instances/limits/cgroups.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
-#include "actors/instances/trash.hpp"
-#include "storage/disk/disk_room.hpp"
+#include "actors/instances/replicas/round_steps.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "storage/moments/kept_moment.hpp"
-#include "storage/owners/set_back.hpp"
 #include "storage/sizes/counted_folder.hpp"
 #include "storage/written_disk.hpp"
 
@@ -20,7 +17,6 @@
 #include <functional>
 #include <map>
 #include <sstream>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -31,10 +27,6 @@ namespace {
 
 namespace fs = std::filesystem;
 using names = std::vector<std::string>;
-
-failure cannot_make_part(const std::string& what) {
-  return fail(errc::refused, "cannot make " + what + ": " + std::strerror(errno));
-}
 
 /// It says what is wrong itself.
 status run_btrfs(names words) {
@@ -107,20 +99,6 @@ status plan_chain(const std::string& store, const part_chain& chain,
   return ok();
 }
 
-/// Byte by byte: what follows is for btrfs.
-result<round_note> read_note_from(int fd) {
-  constexpr std::size_t bytes_max = 1U << 20;
-  std::string text;
-  for (char c = 0; !text.ends_with("\n" + std::string(round_end));) {
-    const auto n = ::read(fd, &c, 1);
-    if (n < 0 && errno == EINTR) continue;
-    if (n <= 0 || text.size() == bytes_max)
-      return fail(errc::corrupt, "what comes is no round of a replica");
-    text += c;
-  }
-  return read_round(text);
-}
-
 /// What `goes`; if it cannot, the next round tries again.
 void drop_if(const std::string& store, const std::function<bool(const std::string&)>& goes) {
   for (const auto& name : parts_in(store))
@@ -149,10 +127,6 @@ status settle_round(const std::string& store, const round_note& note,
   return ok();
 }
 
-}  // namespace
-
-namespace {
-
 /// Folders, and the parts that they are kept as.
 using kept_folders = std::vector<std::pair<std::string, std::string>>;
 
@@ -162,26 +136,10 @@ status keep_all(const kept_folders& all) {
   return ok();
 }
 
-/// The shortest pause: what has to be written was written before.
-status keep_at_once(const kept_folders& all, const std::string& directory) {
-  constexpr int before_others = -15;
-  const auto lock = container_lock::take(directory);  // nobody else stops it, or has it go on
-  if (!lock) return lock.error();
-  const fs::path place = directory;
-  const auto data_dir = place.parent_path().parent_path().string();
-  const auto id = container_of_name(place.filename().string());
-  if (container_groups(data_dir, id).is_frozen()) return keep_all(all);
-  ::setpriority(PRIO_PROCESS, 0, before_others);
-  const auto still = standstill::begin(data_dir, id);
-  return still ? keep_all(all) : status(still.error());
-}
-
 }  // namespace
 
 status begin_round(const std::string& store, const std::string& directory, bool is_running) {
-  const auto message = take_message();
-  if (!message) return message.error();
-  auto note = read_round(*message);
+  auto note = note_in_message();
   if (!note) return note.error();
   const auto alone = container_lock::take(store);
   if (!alone) return alone.error();
@@ -206,7 +164,8 @@ status begin_round(const std::string& store, const std::string& directory, bool 
     for (const auto& uuid : v.snapshots) add_snapshot(volumes + uuid, uuid);
   }
   auto kept = keep_all(snapshots);
-  if (kept) kept = is_running && now.size() > 1 ? keep_at_once(now, directory) : keep_all(now);
+  const auto keep_now = [&] { return keep_all(now); };
+  if (kept) kept = is_running && now.size() > 1 ? while_still(directory, keep_now) : keep_now();
   return kept ? storage::write_passing_file(store + sent_name, text_of(*note)) : kept;
 }
 
@@ -228,18 +187,10 @@ status send_round(const std::string& store) {
 }
 
 status take_round(const std::string& store, const std::string& came_ms) {
-  const auto alone = container_lock::take(store);
+  const auto alone = take_store(store);
   if (!alone) return alone.error();
-  auto note = read_note_from(STDIN_FILENO);
+  const auto note = accept_round(store, came_ms);
   if (!note) return note.error();
-  const auto held = load_round(store, round_name);
-  const auto before = held ? std::optional(*held) : std::nullopt;
-  if (before && (before->cluster != note->cluster || before->instance != note->instance))
-    return fail(errc::refused, store + " holds the replica of another instance: move it away");
-  if (!may_follow(before, *note))
-    return fail(errc::changed, "a later round of the replica has come already");
-  if (auto room = storage::check_room(store, 0); !room) return room;
-  note->came_ms = std::strtoull(came_ms.c_str(), nullptr, 10);
   const storage::written_disk disk(store);
   drop_unfinished(store);
   if (auto taken = note->coming == 0 ? ok() : run_btrfs({"btrfs", "-q", "receive", "-C", store});
@@ -247,6 +198,7 @@ status take_round(const std::string& store, const std::string& came_ms) {
     drop_unfinished(store);
     return taken;
   }
+  note_waiting(store, false);
   return settle_round(store, *note, disk);
 }
 
@@ -258,19 +210,11 @@ status lay_volume(const std::string& store, const std::string& part, const conta
   const auto there = volumes_beside(store) + "/" + who.instance;
   if (::access(there.c_str(), F_OK) == 0) return ok();  // an earlier try has laid it
   std::error_code failed;
-  fs::create_directories(volumes_beside(store), failed);
-  ::chmod(volumes_beside(store).c_str(), 0711);
   const auto coming = store + "/coming-" + who.instance;
   if (fs::exists(coming, failed))
     if (auto gone = storage::drop_subvolume(coming); !gone) return gone;
   if (!storage::make_like(store + "/" + part, coming)) return cannot_make_part(coming);
-  for (const char* of_old : {record_name, replaced_name, lost_name})
-    fs::remove(coming + of_old, failed);
-  auto own = who;
-  own.birth = storage::birth_of(data_dir, there);
-  if (auto known = store_container_identity(coming, own); !known) return known;
-  if (::rename(coming.c_str(), there.c_str()) != 0) return cannot_make_part(there);
-  return storage::sync_directory(volumes_beside(store));
+  return settle_volume(coming, there, who, data_dir);
 }
 
 /// Snapshots that were made since the round are not in it.
@@ -292,13 +236,13 @@ status lay_volumes(const std::string& store, const round_note& note, const std::
 
 status open_round(const std::string& store, const std::string& directory,
                   const std::string& number) {
-  const auto alone = container_lock::take(store);
+  const auto alone = take_store(store);
   if (!alone) return alone.error();
   const auto note = load_round(store, round_name);
   if (!note) return note.error();
   if (std::to_string(note->number) != number)
     return fail(errc::changed, "the replica has another round by now");
-  const auto data_dir = fs::path(directory).parent_path().parent_path().string();
+  const auto data_dir = data_dir_above(directory);
   if (auto laid = lay_volumes(store, *note, data_dir); !laid) return laid;
   const auto whole = directory + "/" + arrived_name;
   const auto unfinished = whole + ".new";

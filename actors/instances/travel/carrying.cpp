@@ -71,6 +71,14 @@ result<std::vector<std::pair<std::string, std::string>>> trees_of(const subject&
   return all;
 }
 
+status send_differences(const subject& of, const parcel_wish& parcel,
+                        const std::vector<std::pair<std::string, std::string>>& trees) {
+  std::vector<std::string> words{
+      "send-tree-changes", container_directory(of.with.data_dir, of.row.head.id), parcel.list};
+  for (const auto& [here, there] : trees) words.insert(words.end(), {here, there});
+  return ended_well(run_box_into(words, std::chrono::minutes(2), {}, parcel.take));
+}
+
 /// What runs stands still only while its files are copied, not while they are on their way.
 status send_copy(const subject& of, const parcel_wish& parcel) {
   auto& driver = *of.with.driver;
@@ -84,7 +92,8 @@ status send_copy(const subject& of, const parcel_wish& parcel) {
     if (auto kept = driver.keep(of.box, trees.front().first); !kept) return kept;
   }
   fault_point("send.before_copy");
-  auto sent = driver.send(of.box, trees, take);
+  auto sent =
+      parcel.list.empty() ? driver.send(of.box, trees, take) : send_differences(of, parcel, trees);
   if (sent) sent = take({});
   if (runs) (void)driver.drop(of.box, {trees.front().first}).ok();
   return sent;

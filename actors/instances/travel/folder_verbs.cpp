@@ -1,8 +1,11 @@
 #include "actors/instances/travel/folder_verbs.hpp"
 
+#include "actors/instances/replicas/mirrors.hpp"
+#include "actors/instances/replicas/round_steps.hpp"
 #include "actors/instances/replicas/rounds.hpp"
 #include "actors/instances/travel/foreign.hpp"
 #include "actors/instances/travel/parcel.hpp"
+#include "actors/instances/travel/refreshing.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
 
 #include <map>
@@ -52,6 +55,29 @@ const std::map<std::string, folder_verb>& folder_verbs() {
        {3, [](const texts& of, const teller&) { return open_round(of[0], of[1], of[2]); }}},
       {"drop-parts",
        {2, [](const texts& of, const teller&) { return drop_parts(of[0], behind_first(of)); }}},
+      {"end-sessions",
+       {1, [](const texts& of, const teller&) { return end_file_sessions(of[0]); }}},
+      {"send-changes",
+       {3, [](const texts& of, const teller&) { return send_changes(of[0], of[1], of[2]); }}},
+      {"list-mirror",
+       {2, [](const texts& of, const teller&) { return list_mirror(of[0], of[1]); }}},
+      {"take-changes",
+       {2, [](const texts& of, const teller&) { return take_changes(of[0], of[1]); }}},
+      {"open-mirror",
+       {3, [](const texts& of, const teller&) { return open_mirror(of[0], of[1], of[2]); }}},
+      {"go-on",
+       {1, [](const texts& of, const teller& tell) { return go_on_from_mirror(of[0], tell); }}},
+      {"lay-volumes",
+       {2, [](const texts& of, const teller&) { return lay_mirrored_volumes(of[0], of[1]); }}},
+      {"offer-trees",
+       {3, [](const texts& of, const teller&) { return offer_trees(of[0], behind_first(of)); }}},
+      {"send-tree-changes",
+       {4,
+        [](const texts& of, const teller&) {
+          return send_tree_changes(of[0], of[1], {of.begin() + 2, of.end()});
+        }}},
+      {"take-tree-changes",
+       {1, [](const texts& of, const teller&) { return take_tree_changes(of[0]); }}},
       {"hand-out-folder",
        {5, [](const texts& of, const teller&) { return give_folder(rsync_wish(of)); }}},
       {"receive-folder",

@@ -217,6 +217,21 @@ status give_from(const helper_wish& w, int files, const std::string& stage,
 
 }  // namespace
 
+status seed_rsync(const helper_wish& w, layout how, const std::function<void()>& tell) {
+  const auto ids = begin_alone(w.what);
+  if (!ids) return ids.error();
+  const auto owners = how == layout::overlay ? *ids : id_range{};
+  const auto gathered = gathered_in(w.what);
+  std::error_code failed;
+  fs::remove_all(gathered, failed);
+  if (w.option("like").empty()) return ok();
+  const auto like =
+      files_in(container_directory(w.what.data_dir, w.what.id) + "/" + w.option("like"));
+  if (!fs::exists(like, failed) || ids_on_disk(like).base != owners.base) return ok();
+  if (auto begun = begin_gathering(gathered, owners); !begun) return begun;
+  return copy_tree(like, gathered + "/rootfs", tell);
+}
+
 status take_rsync(const helper_wish& w, layout how) {
   const auto ids = begin_alone(w.what);
   if (!ids) return ids.error();

@@ -7,6 +7,8 @@
 /// programs in /usr and these files, and has no rights but those over files.
 namespace muster::instances {
 
+/// What comes next is compared with a copy of the tree `like`, an option; without it with nothing.
+status seed_rsync(const helper_wish& w, layout how, const std::function<void()>& tell);
 /// Descriptors 0 and 1 are those of the other side's rsync. The folder `tree` goes there.
 status give_rsync(const helper_wish& w, layout how);
 /// What is there comes to a folder that is kept until the last time, without its devices.

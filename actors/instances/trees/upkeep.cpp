@@ -1,6 +1,7 @@
 #include "actors/instances/trees/upkeep.hpp"
 
 #include "actors/instances/trash.hpp"
+#include "actors/instances/travel/refreshing.hpp"
 #include "actors/instances/trees/schedule.hpp"
 #include "actors/instances/trees/snapshot_names.hpp"
 #include "schemas/basic/units.hpp"
@@ -21,9 +22,11 @@ namespace {
 constexpr std::time_t left_over_min_s = 20;
 
 bool is_left_over(const std::string& path, std::uint64_t now_ms) {
+  constexpr std::time_t offered_for_s = 3600;
+  const auto least_s = path.ends_with(offered_name) ? offered_for_s : left_over_min_s;
   struct stat about {};
   return ::lstat(path.c_str(), &about) == 0 &&
-         static_cast<std::time_t>(now_ms / 1000) - about.st_ctim.tv_sec >= left_over_min_s;
+         static_cast<std::time_t>(now_ms / 1000) - about.st_ctim.tv_sec >= least_s;
 }
 
 /// Adds the rows whose time is over, and their files to `kept` of the others.

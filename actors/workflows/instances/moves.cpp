@@ -6,7 +6,6 @@
 #include "actors/workflows/peers/parcel_post.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/replicas/journeys.hpp"
-#include "actors/workflows/replicas/own_replicas.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
@@ -165,11 +164,16 @@ status send_trees(const context& ctx, const caller& by, const departure& d) {
   const auto post = parcel_post::begin(ctx, by, d.to, d.path + (is_overlay ? "" : "&layout=copy"),
                                        instances::pool_of(box.data_dir, box.id));
   auto parcel = std::make_shared<const instances::parcel_wish>(
-      instances::parcel_wish{d.of, d.own_tree, d.with_snapshots, d.owner,
+      instances::parcel_wish{d.of,
+                             d.own_tree,
+                             d.with_snapshots,
+                             d.owner,
                              [post](std::string_view part) { return post->take(part); },
                              [&ctx, by, to = d.to, path = d.path] {
                                return ask_member(ctx, by, to, "GET", path + "&came=1");
-                             }});
+                             },
+                             {},
+                             d.list});
   return ctx.order(by, key_of(d.of), instances::orders::send{std::move(parcel)});
 }
 
@@ -196,7 +200,7 @@ status move_here_to(const context& ctx, const caller& by, const instance& i, con
     const auto is_there = [&ctx, by, to, path = arrival(*now)] {
       return ask_member(ctx, by, to, "GET", path + "&came=1");
     };
-    const auto sent = has_rounds(ctx, *now)
+    const auto sent = goes_by_rounds(ctx, *now, to)
                           ? send_rest(ctx, by, *now, to, is_there)
                           : send_trees(ctx, by, {*now, *now, to, arrival(*now), "", true, to.id()});
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;

@@ -49,7 +49,8 @@ struct departure {
   std::string path;        ///< of the request that takes them
   std::string own_tree{};  ///< what its own are called there; empty: as here
   bool with_snapshots = true;
-  member_id owner{};  ///< it follows them; none: it stays, and may run
+  member_id owner{};   ///< it follows them; none: it stays, and may run
+  std::string list{};  ///< as in `parcel_wish`
 };
 /// Blocks. @errors errc::unavailable, errc::unknown_outcome
 status send_trees(const context& ctx, const caller& by, const departure& d);

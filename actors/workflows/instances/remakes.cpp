@@ -4,6 +4,7 @@
 #include "actors/node/secrets.hpp"
 #include "actors/state/restrictions/notes.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/instances/refresh_changes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
@@ -172,7 +173,7 @@ status refresh_there(const context& ctx, const caller& by, instance i, const ins
   const auto path = refresh_path(i, from, with_snapshots, own_tree);
   i.image_fingerprint = from.image_fingerprint;
   const departure files{from, std::move(i), *to, path, own_tree, with_snapshots, {}};
-  if (auto sent = send_trees(ctx, by, files); !sent) return sent;
+  if (auto sent = send_refresh(ctx, by, files); !sent) return sent;
   return ask_member(ctx, by, *to, "POST", path);
 }
 
@@ -211,10 +212,17 @@ status refresh_instance(const context& ctx, const caller& by, const instance& i,
   return order_remake(ctx, by, key_of(i), std::move(wish));
 }
 
+result<std::string> begin_refresh(const context& ctx, const refresh_notice& about) {
+  const auto wish = refresh_asked(ctx, about);
+  if (!wish) return wish.error();
+  return list_for_refresh(ctx, about.of, wish->from, about.tree, about.with_snapshots);
+}
+
 status take_refresh(const context& ctx, const refresh_notice& about, instances::layout how,
                     const instances::part_source& read) {
   const auto wish = refresh_asked(ctx, about);
   if (!wish) return wish.error();
+  if (about.is_difference) return take_refresh_changes(ctx, about.of, how, read);
   const auto& i = std::get<instance>(wish->what.value);
   const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
   return ctx.driver().take_beside(box, how, about.tree, read);

@@ -47,7 +47,10 @@ struct refresh_notice {
   std::string image_was;  ///< of the source
   std::string tree;       ///< of its own new files
   bool with_snapshots = false;
+  bool is_difference = false;  ///< from what `begin_refresh` has listed
 };
+/// Gives the list of what it has. Blocks.
+result<std::string> begin_refresh(const context& ctx, const refresh_notice& about);
 /// Files come for it. @errors errc::changed
 status take_refresh(const context& ctx, const refresh_notice& about, instances::layout how,
                     const instances::part_source& read);

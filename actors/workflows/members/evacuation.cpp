@@ -5,10 +5,12 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/members/healing.hpp"
 #include "actors/workflows/placement/placement.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/replica_wish.hpp"
 
 #include <algorithm>
 #include <array>
@@ -48,9 +50,12 @@ constexpr const char* left_behind = "Instance stopped by an evacuation";  ///< t
 /// The device that exists on this server alone; none: the instance finds the like of all elsewhere.
 std::string local_device(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
+  const auto wish = replica_wish_of(s, i);
+  const bool has_replicas = wish.count != 0 && wish.barred_by.empty();  // its volumes go along
   for (const auto& [name, device] : devices) {
     const auto type = value_in(device, "type");
-    const bool is_disk_here = type == "disk" && !value_in(device, "source").empty();
+    const bool is_disk_here =
+        type == "disk" && !value_in(device, "source").empty() && !has_replicas;
     if (is_disk_here || type.starts_with("unix-")) return name;
   }
   return {};
@@ -118,6 +123,12 @@ status move_out(const context& ctx, const caller& by, const instance& i,
   auto wish = i;
   const auto to = choose_member(ctx, by, *s, wish, {.reason = "evacuation"});
   if (!to) return to.error();
+  const auto own = volumes_of(*s, i);
+  const auto is_twice = [&](const auto& v) { return has_namesake(*s, v.row, to->id()); };
+  if (!i.holders.empty() && std::any_of(own.begin(), own.end(), is_twice))
+    return fail(
+        errc::refused,
+        "\"" + to->name + "\" has another storage volume of the name of its own: rename one");
   tell(h, "Migrating", i, to->name);
   auto origin = value_in(i.config, origin_key);
   if (origin.empty()) origin = ctx.server().name();

@@ -33,16 +33,38 @@ struct arriving_files {
   std::shared_ptr<const instances::backup_wish> files;
 };
 
-arriving_files files_for(const instance& i, const wire::offer& agreed, const file_way& way) {
+/// Trees that a copy has from the last time: only what differs from them has to come.
+struct known_trees {
+  std::string own{};
+  string_map snapshots{};  ///< by name
+};
+
+/// What lies over an image is no whole root, and without deletions old files would stay.
+known_trees trees_known(const state_view& s, const instance& i, const wire::offer& agreed) {
+  if (!i.image_fingerprint.empty() || !agreed.with_deletions) return {};
+  known_trees known{i.tree};
+  for (const auto& one : s.all<instance_snapshot>(within(i)))
+    known.snapshots[one.name] = instances::snapshot_tree(one);
+  return known;
+}
+
+/// The first tree that is new begins with the copy's own, each later one with the one before.
+arriving_files files_for(const instance& i, const wire::offer& agreed, const file_way& way,
+                         known_trees known = {}) {
+  const auto like = [&](const std::string& snapshot) {
+    const auto same = value_in(known.snapshots, snapshot);
+    return same.empty() ? std::exchange(known.own, {}) : same;
+  };
   arriving_files all;
   instances::backup_wish files;
   for (const auto& offered : agreed.snapshots) {
     auto one = arriving_snapshot(i, offered);
-    files.snapshots.emplace_back("", instances::snapshot_tree(one));
+    files.snapshots.emplace_back(like(one.name), instances::snapshot_tree(one));
     all.kept.emplace_back(std::move(one));
   }
-  if (agreed.runs) files.snapshots.emplace_back();  // and then what was written meanwhile
-  files.snapshots.emplace_back("", i.tree);         // last: when it is there, all is
+  if (agreed.runs)
+    files.snapshots.emplace_back(like({}), "");    // and then what was written meanwhile
+  files.snapshots.emplace_back(like({}), i.tree);  // last: when it is there, all is
   files.rsync = way.options;
   files.talk = way.talk;
   all.files = std::make_shared<const instances::backup_wish>(std::move(files));
@@ -62,7 +84,7 @@ status take_again(const context& ctx, const caller& by, const instance& i,
   if (const auto base = value_in(i.config, state::base_image_key); !base.empty())
     notes[state::base_image_key] = base;
   const auto next = with_image(i, "", i.architecture, notes);
-  auto came = files_for(next, agreed, way);
+  auto came = files_for(next, agreed, way, trees_known(*ctx.server().local_view(), i, agreed));
   return refresh_instance(ctx, by, i, next,
                           with_snapshots ? std::optional(std::move(came.kept)) : std::nullopt,
                           came.files);

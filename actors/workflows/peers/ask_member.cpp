@@ -40,6 +40,13 @@ failure unreachable(const std::string& member, const failure& why) {
 
 status ask_member(const context& ctx, const caller& by, const member& to, const std::string& method,
                   const std::string& path) {
+  const auto answer = fetch_from_member(ctx, by, to, method, path);
+  return answer ? ok() : answer.error();
+}
+
+result<std::string> fetch_from_member(const context& ctx, const caller& by, const member& to,
+                                      const std::string& method, const std::string& path) {
+  constexpr std::size_t answer_bytes_max = 2ULL << 30;
   auto way =
       ctx.server().dial_member(to.address, to.fingerprint, clock::now() + limits::dial_deadline);
   if (!way) return unreachable(to.name, way.error());
@@ -48,7 +55,9 @@ status ask_member(const context& ctx, const caller& by, const member& to, const 
   ask.target = path;
   ask.headers = headers_of_member(by);
   const heard_while there(ctx.heard(), to.id(), [on = *way] { on->shutdown(); });
-  return told_by(tls::ask(**way, ask, {by.end_of(limits::order_time_max), 1u << 20, {}}));
+  auto answer = tls::ask(**way, ask, {by.end_of(limits::order_time_max), answer_bytes_max, {}});
+  if (auto told = told_by(answer); !told) return told.error();
+  return std::move(answer->body);
 }
 
 }  // namespace muster::workflows

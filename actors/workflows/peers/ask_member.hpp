@@ -23,5 +23,8 @@ failure unreachable(const std::string& member, const failure& why);
 /// Blocks until the work is done. @errors errc::unavailable
 status ask_member(const context& ctx, const caller& by, const member& to, const std::string& method,
                   const std::string& path);
+/// The same, and gives its answer, which may be large.
+result<std::string> fetch_from_member(const context& ctx, const caller& by, const member& to,
+                                      const std::string& method, const std::string& path);
 
 }  // namespace muster::workflows

@@ -5,7 +5,9 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
+#include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/replica_wish.hpp"
@@ -24,6 +26,7 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr auto round_silence_max = 2min;
+constexpr auto mirror_time_max = 60min;  ///< to read all of one, or to replay a journal
 constexpr auto open_time_max = 30s;
 
 struct found_store {
@@ -31,13 +34,32 @@ struct found_store {
   std::string folder;
 };
 
-/// The record may name another pool by now.
-std::optional<found_store> find_store(const std::string& data_dir, object_id id) {
+/// In the pool that its record names, if it has been in others before.
+std::optional<found_store> find_store(const context& ctx, object_id id) {
+  const auto& data_dir = ctx.server().data_dir();
+  const auto s = ctx.server().local_view();
+  const auto rows = s->referring<instance>(by_id(table::instance, id));
+  const auto named = rows.empty() ? std::string{} : root_pool_of(expand(*s, rows[0]).devices);
+  std::optional<found_store> found;
   for (const auto& pool : storage::own_pools(data_dir)) {
     auto folder = instances::replica_store(data_dir, pool, id);
-    if (::access(folder.c_str(), F_OK) == 0) return found_store{pool, std::move(folder)};
+    if (::access(folder.c_str(), F_OK) == 0 && (!found || pool == named))
+      found = {pool, std::move(folder)};
   }
-  return std::nullopt;
+  return found;
+}
+
+/// Where a round of it may come.
+result<std::string> store_for(const context& ctx, const instance& i, const std::string& pool) {
+  const auto& data_dir = ctx.server().data_dir();
+  if (!storage::is_own_pool(data_dir, pool))
+    return fail(errc::unavailable, "the storage pool \"" + pool + "\" is not on this member");
+  auto may = ctx.driver().check_pool(pool);
+  if (may) may = storage::check_room(data_dir + "/storage-pools/" + pool, 0);
+  const auto store = instances::replica_store(data_dir, pool, i.head.id);
+  const auto info = ctx.server().local_view()->only<cluster>().value_or(cluster{});
+  if (may) may = instances::claim_store(data_dir, store, info.uuid, i.uuid);
+  return may ? result<std::string>(store) : may.error();
 }
 
 bool is_holder(const instance& i, member_id self) {
@@ -50,11 +72,11 @@ std::string describe_replica(const context& ctx, object_id id, std::uint64_t sti
                              std::chrono::milliseconds ago) {
   json_writer w;
   w.begin_object();
-  const auto store = find_store(ctx.server().data_dir(), id);
+  const auto store = find_store(ctx, id);
   const auto round = store ? instances::load_round(store->folder, instances::round_name)
                            : result<instances::round_note>(fail(errc::not_found, ""));
   const auto parts = store ? instances::held_parts(store->folder) : string_map{};
-  if (round && parts.contains(own_part(*round))) {
+  if (round && (!round->mark.empty() || parts.contains(own_part(*round)))) {
     if (still == round->number) ctx.replicas().confirm(id, still, clock::now() - ago);
     const auto now = wall_ms();
     std::uint64_t age_ms = now - std::min(now, round->came_ms);
@@ -68,6 +90,7 @@ std::string describe_replica(const context& ctx, object_id id, std::uint64_t sti
     w.field("volumes", volumes);
   }
   w.field("parts", parts);
+  w.field("mark", store ? instances::mirror_mark(store->folder) : std::string{});
   return w.end_object().take();
 }
 
@@ -82,27 +105,43 @@ std::optional<described_replica> read_description(const std::string& json, membe
                static_cast<std::uint64_t>(said->number("age_ms"))};
   d.parts = said->map("parts").value_or(string_map{});
   d.volumes = said->map("volumes").value_or(string_map{});
+  if (said->has("mark")) d.mark = said->text("mark");
   return d;
 }
 
 status take_replica(const context& ctx, const instance& i, const std::string& pool,
                     const instances::part_source& read) {
-  const auto& data_dir = ctx.server().data_dir();
-  const auto place = data_dir + "/storage-pools/" + pool;
-  if (!storage::is_own_pool(data_dir, pool))
-    return fail(errc::unavailable, "the storage pool \"" + pool + "\" is not on this member");
-  if (auto there = ctx.driver().check_pool(pool); !there) return there;
-  if (auto room = storage::check_room(place, 0); !room) return room;
-  const auto store = instances::replica_store(data_dir, pool, i.head.id);
-  const auto info = ctx.server().local_view()->only<cluster>().value_or(cluster{});
-  if (auto ours = instances::claim_store(data_dir, store, info.uuid, i.uuid); !ours) return ours;
-  return instances::ended_well(instances::run_box_from(
-      {"take-round", store, std::to_string(wall_ms())}, round_silence_max, {}, read));
+  const auto store = store_for(ctx, i, pool);
+  if (!store) return store.error();
+  const bool is_mirror = !has_subvolume_rounds(*ctx.server().local_view(), pool);
+  fault_point("arrival.before_files");
+  auto taken = instances::ended_well(instances::run_box_from(
+      {is_mirror ? "take-changes" : "take-round", *store, std::to_string(wall_ms())},
+      is_mirror ? mirror_time_max : round_silence_max, {}, read));
+  fault_point("arrival.after_files");
+  return taken;
+}
+
+result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool) {
+  const auto store = store_for(ctx, i, pool);
+  if (!store) return store.error();
+  return list_by_helper(
+      {"list-mirror", *store, instances::container_directory(ctx.server().data_dir(), i.head.id)});
+}
+
+result<std::string> list_by_helper(const std::vector<std::string>& words) {
+  std::string list;
+  const auto done = instances::ended_well(
+      instances::run_box_into(words, mirror_time_max, {}, [&](std::string_view part) {
+        list += part;
+        return ok();
+      }));
+  return done ? result<std::string>(std::move(list)) : done.error();
 }
 
 status open_replica(const context& ctx, const instance& i, std::uint64_t round) {
   const auto& data_dir = ctx.server().data_dir();
-  const auto store = find_store(data_dir, i.head.id);
+  const auto store = find_store(ctx, i.head.id);
   if (!store) return fail(errc::changed, "its replica has gone");
   const auto note = instances::load_round(store->folder, instances::round_name);
   if (!note) return note.error();
@@ -124,6 +163,9 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t round) 
   if (!how) return how.error();
   if (note->layout != (*how == instances::layout::copy ? "copy" : "overlay"))
     return fail(errc::refused, "its member lays containers over their image, and this one cannot");
+  if (!note->mark.empty())
+    return instances::ended_well(instances::run_box(
+        {"open-mirror", store->folder, directory, std::to_string(round)}, mirror_time_max));
   auto opened = instances::ended_well(instances::run_box(
       {"open-round", store->folder, directory, std::to_string(round)}, open_time_max));
   if (!opened) return opened;
@@ -148,7 +190,11 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
   const auto rows = s.referring<instance>(by_id(table::instance, id));
   if (rows.empty()) return false;
   const auto& i = rows.front();
-  if (is_in_use(store)) return true;
+  if (is_in_use(store) ||
+      instances::waits_in_mirror(instances::container_directory(ctx.server().data_dir(), id)))
+    return true;
+  if (const auto now = find_store(ctx, id); now && now->folder != store)
+    return i.seeded.empty() && !i.holders.empty();  // it has gone to another pool
   if (i.owner == self) return !i.holders.empty() || i.status == instance_status::creating;
   if (is_holder(i, self)) return true;
   const instances::former_holder here{replica_wish_of(s, i).count != 0,
@@ -167,9 +213,20 @@ void make_ready(const context& ctx, const state_view& s, const instance& i,
     ctx.log("warning", "replica of " + i.name + ": " + there.error().detail);
 }
 
-}  // namespace
-
-namespace {
+/// An instance may be deleted before it has taken its files out of the mirror: its volumes stay.
+status save_volumes(const context& ctx, const state_view& s, object_id id,
+                    const std::string& store) {
+  const auto opened = instances::load_round(store, instances::opened_name);
+  if (!opened) return ok();
+  const auto there = volumes_there(*opened);
+  for (const auto& v : s.all<volume>())
+    for (const auto& [old, uuid] : there)
+      if (v.uuid == uuid && v.owner == ctx.server().self() && !instances::parts_in(store).empty())
+        return instances::ended_well(instances::run_box(
+            {"lay-volumes", store, instances::container_directory(ctx.server().data_dir(), id)},
+            open_time_max));
+  return ok();
+}
 
 /// Kernels before 6.11 go on counting what has gone, until there is so much of it that btrfs slows
 /// down.
@@ -195,12 +252,16 @@ void tend_replicas(const context& ctx) {
       if (!id || !me || !instances::is_own_store(data_dir, entry.path(), me->cluster)) continue;
       if (is_needed(ctx, *me->view, id, me->self, entry.path())) {
         const auto rows = me->view->referring<instance>(by_id(table::instance, id));
-        if (rows.front().owner != me->self) make_ready(ctx, *me->view, rows.front(), pool);
+        if (is_holder(rows.front(), me->self)) make_ready(ctx, *me->view, rows.front(), pool);
         continue;
       }
       // The records may be old.
       const auto now = ctx.server().wait_readable() ? ctx.server().acting() : std::nullopt;
       if (!now || is_needed(ctx, *now->view, id, now->self, entry.path())) continue;
+      if (auto saved = save_volumes(ctx, *now->view, id, entry.path()); !saved) {
+        ctx.log("warning", saved.error().detail);
+        continue;
+      }
       ctx.log("info", "the replica in " + entry.path().string() + " goes to the trash");
       ctx.replicas().forget(id);
       if (auto moved = instances::move_to_pool_trash(data_dir, pool, entry.path()); !moved)

@@ -14,12 +14,17 @@ struct described_replica {
   std::optional<instances::held_replica> whole{};
   string_map parts{};    ///< and where each was kept first
   string_map volumes{};  ///< in the round, by the uuids of their folders with the owner
+  std::optional<std::string> mark{};  ///< of its mirror; none: its build knows no mirrors
 };
 std::optional<described_replica> read_description(const std::string& json, member_id on);
 
 /// A round comes from its owner. Blocks. @errors errc::unavailable: it has no room, or no such pool
 status take_replica(const context& ctx, const instance& i, const std::string& pool,
                     const instances::part_source& read);
+/// What lies in its mirror, as a `storage::tree_list`. Blocks. @errors the same
+result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool);
+/// What a helper writes that lists trees. Blocks.
+result<std::string> list_by_helper(const std::vector<std::string>& words);
 /// The instance is about to go on here: its files lie ready. Blocks. @errors errc::changed
 status open_replica(const context& ctx, const instance& i, std::uint64_t round);
 /// What a start needs beside the replica is here, too; what nobody wants any more goes to the

@@ -5,6 +5,7 @@
 #include "actors/workflows/replicas/replica_board.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/attached_volumes.hpp"
+#include "schemas/replica_wish.hpp"
 
 #include <filesystem>
 
@@ -59,12 +60,20 @@ void send_ahead(const context& ctx, const caller& by, const instance& i, const m
   if (!has_rounds(ctx, i)) return;
   auto before = clock::duration::max();
   for (int n = 0; n < rounds_ahead_max; ++n) {
-    const auto made = bring_round(ctx, by, key_of(i), to);
+    const auto made = bring_round(ctx, by, key_of(i), to, round_for::going_ahead);
     if (!made)
       return ctx.log("warning", i.name + " on its way to " + to.name + ": " + made.error().detail);
     if (made->took < short_round || made->took >= before) return;
     before = made->took;
   }
+}
+
+bool goes_by_rounds(const context& ctx, const instance& i, const member& to) {
+  if (!has_rounds(ctx, i)) return false;
+  const auto pool = instances::pool_of(ctx.server().data_dir(), i.head.id);
+  const auto there = ctx.replicas().find(i.head.id)[to.id()];
+  return has_subvolume_rounds(*ctx.server().local_view(), pool) ||
+         (there.as_of && there.failed.empty()) || !volumes_to(ctx, i, to).empty();
 }
 
 status send_rest(const context& ctx, const caller& by, const instance& i, const member& to,
@@ -78,7 +87,7 @@ status send_rest(const context& ctx, const caller& by, const instance& i, const 
   }
   instances::parcel_wish parcel{i, "", true, to.id(), {}, is_there};
   parcel.bring = [&ctx, by, key = key_of(i), to, go]() -> result<string_map> {
-    const auto last = bring_round(ctx, by, key, to);
+    const auto last = bring_round(ctx, by, key, to, round_for::the_rest);
     if (!last) return last.error();
     const auto path = "/internal/replicas/" + std::to_string(key.id.value) +
                       "?home=" + std::to_string(key.project.value) +

@@ -9,6 +9,8 @@ namespace muster::workflows {
 status check_volumes_go(const context& ctx, const instance& i, const member& to);
 /// What has been written so far is there, or nearly; what fails is left to the last round. Blocks.
 void send_ahead(const context& ctx, const caller& by, const instance& i, const member& to);
+/// Whether the rest goes by a round. A tarball is the shorter way where nothing is there yet.
+bool goes_by_rounds(const context& ctx, const instance& i, const member& to);
 /// One that does not run any more gets there with the rest, and belongs to `to` then. Blocks.
 /// @errors as of `send_trees`
 status send_rest(const context& ctx, const caller& by, const instance& i, const member& to,

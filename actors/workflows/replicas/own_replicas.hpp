@@ -10,6 +10,14 @@ status bring_up_to_date(const context& ctx, const row_key& of);
 /// Whether what has changed in an instance of this member can be told. @errors why not
 status check_rounds(const context& ctx, const instance& i);
 inline bool has_rounds(const context& ctx, const instance& i) { return check_rounds(ctx, i).ok(); }
+/// From one round to the next: as is wanted, unless its file system needs more.
+std::chrono::milliseconds interval_here(const context& ctx, const state_view& s, const instance& i);
+
+enum class round_for : unsigned char {
+  replicas,
+  going_ahead,  ///< of an instance that is about to move
+  the_rest,     ///< it has stopped
+};
 struct made_round {
   std::uint64_t number = 0;
   clock::duration took{};
@@ -17,6 +25,6 @@ struct made_round {
 };
 /// A member that is to have the instance gets what has changed. Blocks.
 result<made_round> bring_round(const context& ctx, const caller& by, const row_key& of,
-                               const member& to);
+                               const member& to, round_for purpose);
 
 }  // namespace muster::workflows

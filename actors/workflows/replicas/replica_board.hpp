@@ -87,8 +87,10 @@ public:
   /// @return when it was on the disk last
   clock::time_point settle_pool(const std::string& pool, const std::function<void()>& sync) {
     constexpr std::chrono::seconds shared_for{2};
-    const std::lock_guard one_at_a_time(settling_);
-    auto& at = settled_[pool];
+    std::unique_lock guard(lock_);
+    auto& [turn, at] = settled_[pool];
+    guard.unlock();
+    const std::lock_guard one_at_a_time(turn);
     if (at != clock::time_point{} && clock::now() - at < shared_for) return at;
     const auto begun = clock::now();
     sync();
@@ -107,8 +109,7 @@ public:
 
 private:
   mutable std::mutex lock_;
-  std::mutex settling_;
-  std::map<std::string, clock::time_point> settled_;
+  std::map<std::string, std::pair<std::mutex, clock::time_point>> settled_;
   std::map<std::string, clock::time_point> forgot_;
   std::map<object_id, of_holders> own_;
   std::map<object_id, std::string> failed_;

@@ -5,7 +5,6 @@
 #include "actors/workflows/replicas/holders.hpp"
 #include "actors/workflows/replicas/own_replicas.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
-#include "schemas/replica_wish.hpp"
 
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
@@ -28,14 +27,21 @@ void begin_beside(replicas_pointer self, const replica_settings_pointer& with,
   self->spawn<caf::detached>([](const std::function<void()>& what) { what(); }, std::move(work));
 }
 
-/// A round that took longer than the interval is followed by the next one at once.
+/// Who has waited longest comes first: those whose rounds take longer than their interval are
+/// always due.
 void begin_due_rounds(replicas_pointer self, const replica_settings_pointer& with) {
   auto& state = self->state;
   const auto now = with->now();
   std::map<object_id, std::chrono::steady_clock::time_point> next;
-  for (const auto& one : with->own()) {
-    const auto known = state.next.find(one.key.id);
-    auto& at = next[one.key.id] = known == state.next.end() ? now : known->second;
+  auto own = with->own();
+  const auto due_at = [&](const due_replica& one) {
+    return state.next.try_emplace(one.key.id, now).first->second;
+  };
+  std::stable_sort(own.begin(), own.end(),
+                   [&](const auto& a, const auto& b) { return due_at(a) < due_at(b); });
+  for (const auto& one : own) {
+    auto& at = next[one.key.id] = due_at(one);
+    at = std::min(at, now + one.interval);  // it may have been made shorter
     if (at > now || state.under_way.contains(one.key.id) ||
         state.under_way.size() >= rounds_at_once)
       continue;
@@ -89,9 +95,7 @@ replica_settings replicas_of(const context& ctx, raft::stop_member stop) {
     const auto me = ctx.server().acting();
     if (!me) return all;
     for (const auto& i : me->view->referring<instance>(by_id(table::member, me->self)))
-      if (!i.holders.empty())
-        all.push_back(
-            {key_of(i), std::chrono::milliseconds(replica_wish_of(*me->view, i).interval_ms)});
+      if (!i.holders.empty()) all.push_back({key_of(i), interval_here(ctx, *me->view, i)});
     return all;
   };
   with.bring_up_to_date = [&ctx](const row_key& of) {

@@ -1,5 +1,6 @@
 #include "actors/workflows/replicas/replica_report.hpp"
 
+#include "actors/workflows/replicas/own_replicas.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_wish.hpp"
@@ -21,8 +22,9 @@ std::vector<shown_replica> replicas_here(const context& ctx) {
   for (const auto& i : s->referring<instance>(by_id(table::member, ctx.server().self()))) {
     const auto wish = replica_wish_of(*s, i);
     if (wish.count == 0 && i.holders.empty()) continue;
-    shown_replica one{key_of(i), i.name, project_name(*s, i.head.project),
-                      "",        {},     wish.interval_ms};
+    shown_replica one{
+        key_of(i), i.name, project_name(*s, i.head.project),
+        "",        {},     static_cast<std::uint64_t>(interval_here(ctx, *s, i).count())};
     const auto standings = ctx.replicas().find(i.head.id);
     const auto why_not = ctx.replicas().why_not(i.head.id);
     for (const auto id : i.holders) {

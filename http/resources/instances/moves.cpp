@@ -73,10 +73,9 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   const bool runs = i.wanted != power::stopped || a.driver().pid_of(i.head.id) != 0;
   if (runs && !body.flag("live"))
     return error(400, "Instance must be stopped to be moved statelessly");
-  if (runs && !workflows::has_rounds(a.work(), i))
+  if (const auto may = runs ? workflows::check_rounds(a.work(), i) : ok(); !may)
     return error(400,
-                 "Containers can be moved while they run only from a storage pool of type btrfs: "
-                 "stop it first");
+                 "It cannot be moved while it runs, as " + may.error().detail + ": stop it first");
   const auto next = read_moved(a, r, s, i, body);
   if (!next) return error(next.error());
   const auto wish = workflows::remake_for(a.work(), s, i, *next, !body.text("pool").empty(),

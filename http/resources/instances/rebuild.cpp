@@ -55,7 +55,17 @@ result<workflows::refresh_notice> refresh_in(api& a, const request& r) {
                                    {number("like")},
                                    r.parameter("image_was"),
                                    r.parameter("tree"),
-                                   !r.parameter("snapshots").empty()};
+                                   !r.parameter("snapshots").empty(),
+                                   !r.parameter("changes").empty()};
+}
+
+response begin_refresh(api& a, const request& r) {
+  const auto about = refresh_in(a, r);
+  auto list = about ? workflows::begin_refresh(a.work(), *about) : about.error();
+  if (!list) return error(list.error());
+  response out;
+  out.body = *std::move(list);
+  return out;
 }
 
 response take_refresh(api& a, const request& r) {
@@ -90,6 +100,8 @@ response refresh_instance(api& a, const request& r, const state_view& s, const i
 void add_rebuild_routes(router& routes, api& a) {
   routes.add("POST", "/1.0/instances/{name}/rebuild",
              [&a](const request& r, const captures&) { return rebuild_instance(a, r); });
+  routes.add("GET", "/internal/arrivals/refreshes/{id}",
+             [&a](const request& r, const captures&) { return begin_refresh(a, r); });
   routes.add("PUT", "/internal/arrivals/refreshes/{id}",
              [&a](const request& r, const captures&) { return take_refresh(a, r); });
   routes.add("POST", "/internal/arrivals/refreshes/{id}",

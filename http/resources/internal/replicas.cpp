@@ -37,9 +37,19 @@ response take_round(api& a, const request& r) {
   });
 }
 
+response list_replica(api& a, const request& r, const instance& i) {
+  if (!is_from_owner(a, r, i)) return error(409, "The instance belongs to another member now");
+  auto list = workflows::list_replica(a.work(), i, r.parameter("pool"));
+  if (!list) return error(list.error());
+  response out;
+  out.body = *std::move(list);
+  return out;
+}
+
 response open_replica(api& a, const request& r) {
   const auto i = arrival_in(a, r);
   if (!i) return error(i.error());
+  if (!r.parameter("list").empty()) return list_replica(a, r, *i);
   return answer_of(
       workflows::open_replica(a.work(), *i, units::number(r.parameter("round")).value_or(0)));
 }

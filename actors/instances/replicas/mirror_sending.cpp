@@ -1,0 +1,91 @@
+#include "actors/instances/replicas/mirrors.hpp"
+#include "actors/instances/replicas/replica_store.hpp"
+#include "actors/instances/replicas/round_steps.hpp"
+#include "storage/differences/difference.hpp"
+#include "storage/differences/replay.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
+#include "storage/identity.hpp"
+
+#include <cstdio>
+
+namespace muster::instances {
+
+namespace {
+
+/// Snapshots of which only the record is there are left out of the note.
+std::vector<storage::tree_place> trees_to_mirror(round_note& note, const std::string& directory,
+                                                 const std::string& volumes) {
+  const auto leave_out_lost = [](std::vector<std::string>& all, const std::string& above) {
+    std::erase_if(all,
+                  [&](const auto& uuid) { return ::access((above + uuid).c_str(), F_OK) != 0; });
+  };
+  leave_out_lost(note.snapshots, directory + "/snapshots/");
+  for (auto& v : note.volumes) leave_out_lost(v.snapshots, volumes + "/");
+  std::vector<storage::tree_place> all;
+  for (const auto& part : mirror_parts(note))
+    all.push_back({part.name,
+                   part.is_volume ? volumes + "/" + part.folder + "/files"
+                                  : files_in(directory + "/" + part.folder),
+                   part.is_snapshot});
+  return all;
+}
+
+/// Not synced: a list that is lost is asked of the holder.
+status keep_list(const storage::tree_list& list, const std::string& path) {
+  const auto unfinished = path + ".new";
+  const storage::descriptor file(
+      ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  const bool is_kept =
+      storage::write_list(storage::sink_of(file.fd), list, storage::list_for::this_server) &&
+      std::rename(unfinished.c_str(), path.c_str()) == 0;
+  return is_kept ? ok() : cannot_make_part(path);
+}
+
+/// What this server held before the instance came here another way.
+void drop_own_mirror(const std::string& store) {
+  const auto alone = container_lock::take(store, container_lock::when_held::refuse);
+  if (!alone || parts_in(store).empty()) return;
+  for (const char* name : {journal_name, round_name, mirror_mark_name})
+    ::unlink((store + name).c_str());
+  if (!storage::sync_directory(store)) return;
+  for (const auto& name : parts_in(store)) storage::remove_below(AT_FDCWD, store + "/" + name);
+}
+
+}  // namespace
+
+status send_changes(const std::string& store, const std::string& directory,
+                    const std::string& list_path) {
+  auto note = note_in_message();
+  if (!note) return note.error();
+  auto list = storage::load_list(list_path);
+  if (!list) {
+    ::unlink(list_path.c_str());
+    return list.error();
+  }
+  drop_own_mirror(store);
+  const auto trees = trees_to_mirror(*note, directory, volumes_beside(store));
+  auto any_round = *note;
+  any_round.number = 1;
+  const bool has_other_parts = std::exchange(list->about, text_of(any_round)) != text_of(any_round);
+  if (has_other_parts)
+    (void)storage::write_passing_file(store + sent_name, list->about).ok();  // see `list_mirror`
+  note->base = list->mark;
+  note->mark = storage::new_mark();
+  bool has_begun = false;
+  storage::frame_writer steps([&](std::string_view bytes) {
+    return (std::exchange(has_begun, true) || storage::write_all(STDOUT_FILENO, text_of(*note))) &&
+           storage::write_all(STDOUT_FILENO, bytes);
+  });
+  std::optional<storage::pause_wish> pause;
+  if (!note->is_ahead)
+    pause = {[&](const auto& work) { return while_still(directory, work); }, store};
+  const auto has_read = storage::write_difference(trees, *list, steps, pause);
+  if (!has_read) return has_read.error();
+  if (!has_begun && !has_other_parts) return *has_read ? keep_list(*list, list_path) : ok();
+  list->mark = note->mark;
+  (void)keep_list(*list, list_path + next_list).ok();  // a full disk keeps nobody from leaving it
+  return steps.end() ? ok() : fail(errc::unavailable, "nobody takes the round");
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,183 @@
+#include "actors/instances/replicas/mirrors.hpp"
+#include "actors/instances/replicas/replica_store.hpp"
+#include "actors/instances/replicas/round_steps.hpp"
+#include "actors/instances/trash.hpp"
+#include "actors/instances/trees/copy_tree.hpp"
+#include "storage/differences/difference.hpp"
+#include "storage/differences/replay.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/disk/write_all.hpp"
+#include "storage/identity.hpp"
+#include "storage/sizes/counted_folder.hpp"
+
+#include <algorithm>
+
+namespace muster::instances {
+
+namespace {
+
+bool is_in_store(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
+
+/// Gives where its files lie. It is counted from its first byte, so a size holds once it runs.
+result<std::string> begin_part(const std::string& store, const std::string& name) {
+  constexpr mode_t passage = 0711;
+  const auto part = store + "/" + name;
+  if (!is_in_store(part)) {
+    const auto counted = storage::make_counted(part);
+    if (!counted) return counted.error();
+    if (!*counted && ::mkdir(part.c_str(), passage) != 0) return cannot_make_part(part);
+    ::chmod(part.c_str(), passage);
+  }
+  return part + "/files";
+}
+
+/// Parts that the round has not go first: they may take the room that it needs.
+status replay_round(const std::string& store, const round_note& note, int from, bool is_again) {
+  const auto parts = mirror_parts(note);
+  const auto is_part = [&](const std::string& name) {
+    return std::any_of(parts.begin(), parts.end(), [&](const auto& p) { return p.name == name; });
+  };
+  const storage::written_disk disk(store);
+  ::unlink((store + mirror_mark_name).c_str());
+  if (auto synced = storage::sync_directory(store); !synced) return synced;
+  for (const auto& name : parts_in(store))
+    if (!is_part(name) && !storage::remove_below(AT_FDCWD, store + "/" + name))
+      return fail(errc::unavailable, "cannot remove " + store + "/" + name);
+  const auto folder_of = [&](const std::string& name) -> result<std::string> {
+    if (!is_part(name)) return fail(errc::corrupt, "the round has a part that it does not name");
+    return begin_part(store, name);
+  };
+  const auto goes_on = [&] {  // a journal has asked for its room before
+    auto room = from == STDIN_FILENO ? storage::check_room(store, 0) : ok();
+    return room ? disk.sync() : room;
+  };
+  storage::frame_reader steps(from);
+  if (auto done = storage::replay_difference(steps, {folder_of, goes_on, is_again}); !done)
+    return done;
+  note_waiting(store, false);
+  for (const auto& part : parts)
+    if (!is_in_store(store + "/" + part.name + "/files"))
+      return fail(errc::refused, "the round has come without its part " + part.name);
+  if (auto synced = disk.sync(); !synced) return synced;
+  if (!note.is_ahead)
+    if (auto noted = storage::write_file_durably(store + round_name, text_of(note)); !noted)
+      return noted;
+  return storage::write_passing_file(store + mirror_mark_name, note.mark);
+}
+
+/// One that can never be replayed leaves a mirror that is not whole, and says so.
+status replay_journal(const std::string& store, bool is_again) {
+  const auto path = store + journal_name;
+  const storage::descriptor journal(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (journal.fd < 0)
+    return errno == ENOENT ? ok() : fail(errc::unavailable, "cannot read " + path);
+  const auto note = read_note_from(journal.fd);
+  auto done = note ? replay_round(store, *note, journal.fd, is_again) : note.error();
+  if (!done) {
+    if (done.error().code == errc::unavailable || !storage::check_room(store, 0)) return done;
+    for (const char* name : {round_name, mirror_mark_name}) ::unlink((store + name).c_str());
+    if (auto synced = storage::sync_directory(store); !synced) return synced;
+  }
+  ::unlink(path.c_str());
+  return done;
+}
+
+/// It has no name until it is whole and on the disk, with room for its replay.
+status keep_journal(const std::string& store, const round_note& note) {
+  constexpr std::uint64_t sync_each_bytes = 32U << 20;
+  const storage::descriptor file(::open(store.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
+  const auto path = store + journal_name;
+  if (file.fd < 0 || !storage::write_all(file.fd, text_of(note))) return cannot_make_part(path);
+  std::uint64_t bytes = 0;
+  status kept = ok();
+  const auto settle = [&] {
+    return ::fsync(file.fd) == 0 ? storage::check_room(store, bytes) : cannot_make_part(path);
+  };
+  const bool is_whole = storage::frame_reader(STDIN_FILENO).copy_to([&](std::string_view some) {
+    const auto before = std::exchange(bytes, bytes + some.size());
+    if (!storage::write_all(file.fd, some))
+      kept = cannot_make_part(path);
+    else if (before / sync_each_bytes != bytes / sync_each_bytes)
+      kept = settle();
+    return kept.ok();
+  });
+  note_waiting(store, false);
+  if (kept) kept = is_whole ? settle() : fail(errc::corrupt, "the round has not come whole");
+  if (!kept) return kept;
+  return ::linkat(AT_FDCWD, storage::path_of_descriptor(file.fd).c_str(), AT_FDCWD, path.c_str(),
+                  AT_SYMLINK_FOLLOW) == 0
+             ? ok()
+             : cannot_make_part(path);
+}
+
+/// Where this server still has the folder with that uuid, in its place or thrown away.
+std::string find_former(const std::string& place, const std::string& uuid,
+                        const std::string& data_dir) {
+  const auto is_it = [&](const std::string& folder) {
+    const auto who = load_container_identity(folder);
+    return who && who->instance == uuid;
+  };
+  if (is_it(place)) return place;
+  for (const auto& one : look_into_trash(data_dir))
+    if (is_it(one.path)) return one.path;
+  return {};
+}
+
+/// A former owner copies what it had. Whatever comes of that is listed, and put right by a round.
+void seed_mirror(const std::string& store, const std::string& directory) {
+  const auto had = load_round(store, sent_name);
+  if (!had) return;
+  const auto data_dir = data_dir_above(directory);
+  for (const auto& part : mirror_parts(*had)) {
+    if (part.is_volume && part.is_snapshot) continue;  // it has another name by now
+    const auto former = part.is_volume ? find_former(volumes_beside(store) + "/" + part.folder,
+                                                     part.folder, data_dir)
+                                       : find_former(directory, had->instance, data_dir);
+    if (former.empty()) continue;
+    const auto from = part.is_volume ? former + "/files" : files_in(former + "/" + part.folder);
+    if (const auto to = begin_part(store, part.name); to && is_in_store(from))
+      (void)copy_tree(from, *to, [] {}).ok();
+  }
+}
+
+}  // namespace
+
+status finish_journal(const std::string& store) { return replay_journal(store, true); }
+
+status list_mirror(const std::string& store, const std::string& directory) {
+  const auto alone = take_store(store);
+  if (!alone) return alone.error();
+  if (auto finished = finish_journal(store); !finished) return finished;
+  const storage::written_disk disk(store);
+  for (const char* name : {going_name, mirror_mark_name}) ::unlink((store + name).c_str());
+  if (parts_in(store).empty()) seed_mirror(store, directory);
+  drop_lists(store, {});
+  std::vector<storage::tree_place> trees;
+  for (const auto& name : parts_in(store))
+    if (auto files = store + "/" + name + "/files"; is_in_store(files))
+      trees.push_back({name, std::move(files)});
+  const auto list = storage::list_trees(trees);
+  if (!list) return list.error();
+  if (auto synced = trees.empty() ? ok() : disk.sync(); !synced) return synced;
+  if (auto noted = storage::write_passing_file(store + mirror_mark_name, list->mark); !noted)
+    return noted;
+  return storage::write_list(storage::sink_of(STDOUT_FILENO), *list, storage::list_for::another)
+             ? ok()
+             : fail(errc::unavailable, "nobody takes the list");
+}
+
+status take_changes(const std::string& store, const std::string& came_ms) {
+  const auto alone = take_store(store);
+  if (!alone) return alone.error();
+  if (auto finished = finish_journal(store); !finished) return finished;
+  const auto note = accept_round(store, came_ms);
+  if (!note) return note.error();
+  const bool is_whole = is_in_store(store + round_name);
+  if (note->base.empty() || note->base != mirror_mark(store) || (is_whole && note->is_ahead))
+    return fail(errc::changed, "the replica is not what the round was made for");
+  if (!is_whole) return replay_round(store, *note, STDIN_FILENO, false);
+  const auto kept = keep_journal(store, *note);
+  return kept ? replay_journal(store, false) : kept;
+}
+
+}  // namespace muster::instances

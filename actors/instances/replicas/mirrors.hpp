@@ -1,0 +1,40 @@
+#pragma once
+#include "schemas/basic/result.hpp"
+
+#include <functional>
+#include <string>
+
+/// Replicas where the file system keeps no moments, for helper processes. A holder has a mirror: a
+/// plain folder for each part, brought up to date by differences. The owner has only the list of
+/// what lies there; the file `mark` with the holder says whether that list is true.
+namespace muster::instances {
+
+// --- with the owner: mirror_sending.cpp
+
+/// The round in the message to descriptor 1, as what differs from `list`; nothing if nothing does.
+/// The list of what the holder has then lies beside it, with `next_list` behind its name.
+status send_changes(const std::string& store, const std::string& directory,
+                    const std::string& list);
+
+// --- with the holder: mirror_taking.cpp
+
+/// Its list to descriptor 1. A mirror begins with what this server still has of the instance.
+status list_mirror(const std::string& store, const std::string& directory);
+/// From descriptor 0. A round that replaces a whole one is kept as a journal first, and counts from
+/// then on.
+status take_changes(const std::string& store, const std::string& came_ms);
+/// What a journal says is in the mirror. The store is locked.
+status finish_journal(const std::string& store);
+
+// --- with the next owner: mirror_opening.cpp
+
+/// `directory` says that its files are those of this round. They stay in the mirror, which is
+/// whole if the instance does not follow. @errors errc::changed: there is another round by now
+status open_mirror(const std::string& store, const std::string& directory,
+                   const std::string& number);
+/// It has followed: the parts lie as if another member had carried them there. Can be repeated.
+status go_on_from_mirror(const std::string& directory, const std::function<void()>& tell);
+/// The same of its volumes alone, as it was deleted before that.
+status lay_mirrored_volumes(const std::string& store, const std::string& directory);
+
+}  // namespace muster::instances

@@ -1,0 +1,135 @@
+#include "actors/instances/replicas/round_steps.hpp"
+
+#include "actors/instances/box/process.hpp"
+#include "actors/instances/files/file_server.hpp"
+#include "actors/instances/limits/cgroups.hpp"
+#include "actors/instances/replicas/replica_store.hpp"
+#include "actors/instances/trash.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/identity.hpp"
+#include "storage/owners/set_back.hpp"
+
+#include <csignal>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+namespace fs = std::filesystem;
+constexpr const char* waiting_name = "/waiting";
+
+}  // namespace
+
+std::string data_dir_above(const std::string& directory) {
+  return fs::path(directory).parent_path().parent_path().string();
+}
+
+failure cannot_make_part(const std::string& what) {
+  return fail(errc::refused, "cannot make " + what + ": " + std::strerror(errno));
+}
+
+result<round_note> note_in_message() {
+  const auto message = take_message();
+  return message ? read_round(*message) : message.error();
+}
+
+result<round_note> read_note_from(int fd) {
+  constexpr std::size_t bytes_max = 1U << 20;
+  const auto end = "\n" + std::string(round_end);
+  std::string text;
+  for (char c = 0; !text.ends_with(end);) {
+    const auto n = ::read(fd, &c, 1);
+    if (n < 0 && errno == EINTR) continue;
+    if (n <= 0 || text.size() == bytes_max)
+      return fail(errc::corrupt, "what comes is no round of a replica");
+    text += c;
+  }
+  return read_round(text);
+}
+
+status while_still(const std::string& directory, const std::function<status()>& work) {
+  constexpr int before_others = -15;
+  const auto lock = container_lock::take(directory);
+  if (!lock) return lock.error();
+  const auto data_dir = data_dir_above(directory);
+  const auto id = container_of_name(fs::path(directory).filename().string());
+  const auto run = load_run_mark(directory);
+  const bool runs = run && (is_alive(run->init) || is_alive(run->monitor));
+  if (!runs || container_groups(data_dir, id).is_frozen()) return work();
+  const int usual = ::getpriority(PRIO_PROCESS, 0);
+  ::setpriority(PRIO_PROCESS, 0, before_others);
+  auto done = [&] {
+    const auto still = standstill::begin(data_dir, id);
+    return still ? work() : status(still.error());
+  }();
+  ::setpriority(PRIO_PROCESS, 0, usual);
+  return done;
+}
+
+status end_file_sessions(const std::string& directory) {
+  const auto lock = container_lock::take(directory);
+  return lock ? end_file_servers(directory) : lock.error();
+}
+
+result<container_lock> take_store(const std::string& store) {
+  if (auto at_once = container_lock::take(store, container_lock::when_held::refuse);
+      at_once || at_once.error().code != errc::busy) {
+    note_waiting(store, false);
+    return at_once;
+  }
+  process_mark who;
+  std::ifstream(store + waiting_name) >> who.pid >> who.since;
+  if (who.pid > 1 && is_alive(who)) {
+    constexpr int end_time_max_ms = 5000;
+    const auto child = child_of(who.pid);
+    if (child) begin_kill(*child, SIGKILL);
+    begin_kill(who, SIGKILL);
+    if (child) wait_until_ended(*child, end_time_max_ms);
+  }
+  return container_lock::take(store);
+}
+
+void note_waiting(const std::string& store, bool waits) {
+  if (const auto self = waits ? mark_of(::getpid()) : std::nullopt)
+    std::ofstream(store + waiting_name) << self->pid << ' ' << self->since << '\n';
+  else
+    ::unlink((store + waiting_name).c_str());
+}
+
+result<round_note> accept_round(const std::string& store, const std::string& came_ms) {
+  note_waiting(store, true);
+  auto note = read_note_from(STDIN_FILENO);
+  if (!note) return note;
+  const auto held = load_round(store, round_name);
+  const auto before = held ? std::optional(*held) : std::nullopt;
+  if (before && (before->cluster != note->cluster || before->instance != note->instance))
+    return fail(errc::refused, store + " holds the replica of another instance: move it away");
+  if (!may_follow(before, *note))
+    return fail(errc::changed, "a later round of the replica has come already");
+  if (auto room = storage::check_room(store, 0); !room) return room.error();
+  note->came_ms = std::strtoull(came_ms.c_str(), nullptr, 10);
+  return note;
+}
+
+status settle_volume(const std::string& coming, const std::string& there, container_identity who,
+                     const std::string& data_dir) {
+  constexpr mode_t passage = 0711;
+  const auto above = fs::path(there).parent_path();
+  std::error_code failed;
+  fs::create_directories(above, failed);
+  ::chmod(above.c_str(), passage);
+  for (const char* of_old : {record_name, replaced_name, lost_name})
+    fs::remove(coming + of_old, failed);
+  who.birth = storage::birth_of(data_dir, there);
+  if (auto known = store_container_identity(coming, who); !known) return known;
+  if (::rename(coming.c_str(), there.c_str()) != 0) return cannot_make_part(there);
+  return storage::sync_directory(above);
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,74 @@
+#include "actors/workflows/instances/refresh_changes.hpp"
+
+#include "actors/instances/travel/settling.hpp"
+#include "actors/instances/trees/upkeep.hpp"
+#include "actors/workflows/instances/creation.hpp"
+#include "actors/workflows/peers/ask_member.hpp"
+#include "actors/workflows/replicas/held_replicas.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
+
+#include <sys/mman.h>
+
+namespace muster::workflows {
+
+namespace {
+
+struct own_files {
+  std::string directory;
+  std::string tree;
+  instances::layout how;
+};
+
+result<own_files> find_own_files(const context& ctx, const instance& i) {
+  if (::geteuid() != 0) return fail(errc::refused, "this member does not run as root");
+  const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
+  if (auto there = ctx.driver().check_pool(instances::pool_of(box.data_dir, box.id)); !there)
+    return there.error();
+  const auto directory = instances::container_directory(box.data_dir, box.id);
+  const auto who = instances::load_container_identity(directory);
+  if (!who) return who.error();
+  if (auto ours = instances::check_container_identity(*who, box); !ours) return ours.error();
+  return own_files{directory, instances::tree_name(box, who->how), who->how};
+}
+
+}  // namespace
+
+status send_refresh(const context& ctx, const caller& by, departure files) {
+  const auto own = find_own_files(ctx, files.of);
+  if (!own || ::access((own->directory + "/" + own->tree).c_str(), F_OK) != 0)
+    return send_trees(ctx, by, files);
+  const auto list = fetch_from_member(ctx, by, files.to, "GET", files.path);
+  const storage::descriptor kept(::memfd_create("list", MFD_CLOEXEC));
+  if (list && storage::write_all(kept.fd, *list)) {
+    files.list = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(kept.fd);
+    files.path += "&changes=1";
+  }
+  return send_trees(ctx, by, files);
+}
+
+result<std::string> list_for_refresh(const context& ctx, const instance& i, const instance& from,
+                                     const std::string& own_tree, bool with_snapshots) {
+  const auto own = find_own_files(ctx, i);
+  if (!own) return own.error();
+  const auto s = ctx.server().local_view();
+  std::vector<std::string> words{"offer-trees", own->directory, own->tree, own_tree};
+  if (with_snapshots)
+    for (const auto& one : s->all<instance_snapshot>(within(from))) {
+      const auto same = s->by_name<instance_snapshot>(within(i), one.name);
+      words.push_back(same ? instances::snapshot_tree(*same) : own->tree);
+      words.push_back(instances::snapshot_tree(one));
+    }
+  return list_by_helper(words);
+}
+
+status take_refresh_changes(const context& ctx, const instance& i, instances::layout how,
+                            const instances::part_source& read) {
+  const auto own = find_own_files(ctx, i);
+  if (!own) return own.error();
+  if (own->how != how) return instances::different_layouts();
+  return instances::ended_well(instances::run_box_from({"take-tree-changes", own->directory},
+                                                       std::chrono::minutes(2), {}, read));
+}
+
+}  // namespace muster::workflows

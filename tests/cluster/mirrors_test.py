@@ -1,0 +1,99 @@
+"""Rounds of replicas where the file system keeps no moments, made by the helper for a holder on an ext4 of its own. Needs root."""
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from loopback import BIN, wait_for
+from rounds_test import STORE, VOLUME, Helper, note_of, run, write
+
+
+class Mirrors(Helper):
+    def setUp(self) -> None:
+        self.folder = tempfile.mkdtemp(dir="/var/tmp")
+        self.addCleanup(shutil.rmtree, self.folder)
+        self.source, self.holder = f"{self.folder}/source", f"{self.folder}/holder"
+        run("truncate", "--size=100M", f"{self.holder}.img")
+        run("mkfs.ext4", "-q", "-m0", f"{self.holder}.img")
+        self.mount(self.holder)
+        self.live = [f"{self.source}/containers/i7/upper", f"{self.source}/storage-pools/fast/custom/{VOLUME}/files"]
+        self.store, self.there = f"{self.holder}/{STORE}", f"{self.holder}/containers/i7"
+        for place in (*self.live, self.store, self.there, f"{self.source}/{STORE}"):
+            os.makedirs(place)
+        for place in self.live:
+            write(f"{place}/large", os.urandom(4 << 20))
+        self.change()
+        self.take(self.make_round(1))
+
+    def mount(self, place: str) -> None:
+        os.mkdir(place)
+        run("mount", "-o", "loop", f"{place}.img", place)
+        self.addCleanup(run, "umount", place)
+
+    def make_round(self, number: int) -> bytes:
+        write(f"{self.folder}/list", self.done("list-mirror", self.store, self.there))
+        for n, place in enumerate(self.live):
+            shutil.copytree(place, f"{self.folder}/was-{number}-{n}")
+        return self.done("send-changes", f"{self.source}/{STORE}", f"{self.source}/containers/i7", f"{self.folder}/list",
+                         message=note_of(number))
+
+    def take(self, changes: bytes) -> None:
+        self.done("take-changes", self.store, "1", data=changes)
+
+    def check_whole(self, number: int, store: str = "") -> None:
+        store = store or self.store
+        self.assertEqual(self.whole_in(store), (number, ["own", "volume-12"]))
+        for n, part in enumerate(("own", "volume-12")):
+            run("diff", "--recursive", "--brief", f"{self.folder}/was-{number}-{n}", f"{store}/{part}/files")
+
+    def test_a_round_that_has_come_survives_a_power_cut(self) -> None:
+        self.change()
+        changes = self.make_round(2)
+        self.assertLess(len(changes), 4.5 * 2**20)
+        self.take(changes)
+        run("cp", "--sparse=always", f"{self.holder}.img", f"{self.folder}/cut.img")
+        self.mount(f"{self.folder}/cut")
+        self.check_whole(2, f"{self.folder}/cut/{STORE}")
+
+    def test_what_is_cut_short_leaves_the_round_before(self) -> None:
+        self.change()
+        changes, before = self.make_round(2), set(os.listdir(self.store))
+        for length in (0, 100, 400, len(changes) // 2, len(changes) - 1):
+            self.assertNotEqual(self.box("take-changes", self.store, "1", data=changes[:length]).returncode, 0, length)
+            self.check_whole(1)
+        self.assertEqual(set(os.listdir(self.store)), before)
+        self.take(changes)
+        self.check_whole(2)
+        self.assertNotEqual(self.box("take-changes", self.store, "1", data=changes).returncode, 0)  # it came late
+
+    def test_a_replay_that_was_cut_short_is_ended_before_anything_starts(self) -> None:
+        self.change()
+        write(f"{self.store}/journal", self.make_round(2))
+        write(f"{self.store}/own/files/new", b"half")
+        self.assertIn(b"another round", self.box("open-mirror", self.store, self.there, "1").stderr)
+        self.check_whole(2)
+
+    def test_a_full_holder_keeps_the_round_before(self) -> None:
+        write(f"{self.live[0]}/more", os.urandom(50 << 20))
+        refused = self.box("take-changes", self.store, "1", data=self.make_round(2))
+        self.assertIn(b"disk", refused.stderr)
+        self.check_whole(1)
+
+    def test_it_goes_on_though_a_round_of_the_lost_server_never_ends(self) -> None:
+        with subprocess.Popen([f"{BIN}/muster-box", "take-changes", self.store, "1"], stdin=subprocess.PIPE) as waits:
+            wait_for(lambda: os.path.exists(f"{self.store}/waiting") and os.path.getsize(f"{self.store}/waiting"))
+            self.done("open-mirror", self.store, self.there, "1")
+            self.assertEqual(waits.wait(20), -9)
+        self.check_whole(1)  # the instance may not follow
+        custom = f"{self.holder}/storage-pools/fast/custom"
+        for _ in range(2):
+            self.done("go-on", self.there)
+            [volume] = os.listdir(custom)
+            for old, new in zip(self.live, (f"{self.there}/arrived/upper", f"{custom}/{volume}/files")):
+                run("diff", "--recursive", "--brief", old, new)
+        self.assertEqual(os.listdir(self.store), ["lock"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,5 +1,8 @@
 add_library(muster_test_main STATIC support/test_main.cpp)
 target_include_directories(muster_test_main PUBLIC ${CMAKE_SOURCE_DIR})
+find_library(BOOST_TEST libboost_unit_test_framework.a REQUIRED)
+target_link_libraries(muster_test_main PUBLIC ${BOOST_TEST})
+target_link_options(muster_test_main PUBLIC -Wl,--undefined=muster_test_module)
 foreach(folder lint checkers unit simulation actors cluster clients page chaos deploy fuzz)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})

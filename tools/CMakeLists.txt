@@ -40,6 +40,9 @@ muster_executable(muster
   SOURCES muster.cpp ${commands}
           page/door.cpp status/screen.cpp status/status.cpp support/masked.cpp support/support.cpp
   LINKS muster_offline PkgConfig::ARCHIVE)
+# CLI11 is compiled once for all subcommands.
+set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_MODE GROUP)
+set_source_files_properties(muster.cpp ${commands} PROPERTIES UNITY_GROUP commands)
 muster_library(muster_load
   SOURCES load/wire.cpp load/http_speaker.cpp load/grpc_speaker.cpp
   LINKS muster_records OpenSSL::SSL OpenSSL::Crypto)

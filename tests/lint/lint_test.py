@@ -3,7 +3,6 @@ import concurrent.futures
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -36,37 +35,30 @@ def sources_of(unit: str) -> list[str]:
     return [os.path.relpath(os.path.join(os.path.dirname(unit), one), ROOT) for one in inner]
 
 
-def commands_of(wanted: set[str], folder: str) -> dict[str, list[str]]:
-    """The wanted sources by the command that compiles them, in which FILE stands for theirs. Headers lie in `folder`."""
+def flags_of(wanted: set[str]) -> dict[str, set[str]]:
+    """The wanted sources, with what their compiler is told of macros and of folders with headers."""
     with open(os.path.join(BUILD, "compile_commands.json"), encoding="utf-8") as f:
         entries = json.load(f)
-    found: dict[str, list[str]] = {}
-    for entry in entries:
-        command = entry["command"]
-        for header in set(re.findall(r"-include (\S+/cmake_pch\.hxx)", command)):  # as text: gcc has precompiled it
-            copy = os.path.join(folder, os.path.basename(os.path.dirname(header)) + ".hpp")
-            shutil.copyfile(header, copy)
-            command = command.replace(header, copy)
-        command = re.sub(r" -W\S+| -o \S+| -c \S+", "", command) + " -w -c FILE"
-        names = [one for one in sources_of(os.path.join(entry["directory"], entry["file"])) if one in wanted]
-        found.setdefault(command, []).extend(names)
-    return found
+    return {name: set(re.findall(r"(?<= )(?:-[DI]|-isystem |-std=|-include )\S+", entry["command"]))
+            for entry in entries for name in sources_of(os.path.join(entry["directory"], entry["file"])) if name in wanted}
 
 
-def units_of(commands: dict[str, list[str]], folder: str, most: int) -> list[tuple[str, list[str]]]:
-    """Units in `folder` that include up to `most` sources each: what these include is read once."""
-    units, entries = [], []
-    for command, names in commands.items():
-        for at in range(0, len(names), most):
-            some = names[at:at + most]
-            unit = os.path.join(folder, f"unit_{most}_{len(units)}.cpp")
-            with open(unit, "w", encoding="utf-8") as f:
-                f.writelines(f'#include "{os.path.join(ROOT, name)}"\n' for name in some)
-            units.append((unit, some))
-            entries.append({"directory": BUILD, "file": unit, "command": command.replace("FILE", unit)})
+def units_of(groups: list[list[str]], flags: dict[str, set[str]], folder: str) -> list[str]:
+    """A unit in `folder` for each group of sources. Most time goes into the headers of libraries, which it has once."""
+    entries = []
+    for names in groups:
+        unit = os.path.join(folder, f"unit_{len(entries)}.cpp")
+        told = sorted(set().union(*(flags[name] for name in names)))
+        with open(unit, "w", encoding="utf-8") as f:
+            for header in (flag.split()[1] for flag in told if flag.startswith("-include ")):  # as text: gcc has precompiled it
+                with open(header, encoding="utf-8") as lines:
+                    f.writelines(line for line in lines if line.startswith("#include"))
+            f.writelines(f'#include "{os.path.join(ROOT, name)}"\n' for name in names)
+        rest = " ".join(flag for flag in told if not flag.startswith("-include "))
+        entries.append({"directory": BUILD, "file": unit, "command": f"/usr/bin/c++ {rest} -w -c {unit}"})
     with open(os.path.join(folder, "compile_commands.json"), "w", encoding="utf-8") as f:
         json.dump(entries, f)
-    return units
+    return [entry["file"] for entry in entries]
 
 
 def tidy(folder: str, unit: str, names: list[str]) -> list[str]:
@@ -77,22 +69,28 @@ def tidy(folder: str, unit: str, names: list[str]) -> list[str]:
 
 
 def read_all(wanted: set[str]) -> list[str]:
-    """What is found in the wanted files. Sources that do not go together are read again, each alone."""
+    """What is found in the wanted files. Sources that do not compile among others are read again among fewer, at last alone."""
     headers = [name for name in wanted if name.endswith(".hpp")]
+    flags = flags_of(wanted)
+    assert flags
+    left, found = sorted(flags), []
     with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        commands = commands_of(wanted, folder)
-        found: list[str] = []
-        for most in (12, 1):
-            units = units_of(commands, folder, most)
-            assert units
-            said = list(pool.map(lambda unit: tidy(folder, unit[0], unit[1] + headers), units))
-            apart = {name for one, (_, names) in zip(said, units) if most > 1 and any("clang-diagnostic-error" in line for line in one)
-                     for name in names}
-            found += [line for one, (_, names) in zip(said, units) if not apart.intersection(names) for line in one]
-            commands = {command: [name for name in names if name in apart] for command, names in commands.items()}
-            if not apart:
-                break
+        for most in (50, 8, 1):
+            rooms = [[name for name in left if name.split("/")[0] == top] for top in TOPS]
+            groups = [names[at:at + most] for names in rooms for at in range(0, len(names), most)]
+            said = list(pool.map(lambda unit, names: tidy(folder, unit, names + headers), units_of(groups, flags, folder), groups))
+            left = []
+            for names, lines in zip(groups, said):
+                broken = {file_in(line) for line in lines if "clang-diagnostic-error" in line and len(names) > 1}
+                again = broken if broken <= set(names) else set(names)
+                left += sorted(again)
+                found += [line for line in lines if again != set(names) and file_in(line) not in again]
+            print(f"{len(groups)} units of up to {most} sources; to be read again: {left}", flush=True)
     return sorted(set(found))
+
+
+def file_in(line: str) -> str:
+    return os.path.relpath(line.split(":")[0], ROOT)
 
 
 class Lint(unittest.TestCase):

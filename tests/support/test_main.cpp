@@ -1,7 +1,7 @@
 #define BOOST_TEST_MODULE muster
 #include "schemas/basic/fault_point.hpp"
 
-#include <boost/test/included/unit_test.hpp>
+#include <boost/test/unit_test.hpp>
 
 #include <csignal>
 
@@ -13,3 +13,6 @@ struct as_musterd {
   }
 };
 BOOST_TEST_GLOBAL_CONFIGURATION(as_musterd);
+
+/// The linker is asked for this, and so takes this file before Boost's `main` needs it.
+extern "C" void muster_test_module() {}

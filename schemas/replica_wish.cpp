@@ -58,6 +58,8 @@ replica_wish replica_wish_of(const state_view& s, const instance& i) {
   replica_wish w;
   w.count = units::number(wanted("cluster.replicas"), replicas_most).value_or(0);
   w.interval_ms = replica_interval_ms(wanted("cluster.replicas.interval")).value_or(w.interval_ms);
+  w.oldest_ms = units::span_ms(wanted("cluster.replicas.oldest")).value_or(0);
+  if (w.oldest_ms == 0) w.oldest_ms = 2 * interval_ms_most;
   w.healing = wanted("cluster.healing");
   if (w.count != 0) w.barred_by = what_bars(s, i, all.devices);
   return w;

@@ -9,8 +9,9 @@ namespace muster {
 struct replica_wish {
   std::uint64_t count = 0;  ///< how many other members are to have one
   std::uint64_t interval_ms = 10'000;
-  std::string healing{};    ///< recreate, replica, or empty
-  std::string barred_by{};  ///< why it can have none; empty: it can
+  std::uint64_t oldest_ms = 0;  ///< it never goes on by itself from one that lacks more
+  std::string healing{};        ///< recreate, replica, or empty
+  std::string barred_by{};      ///< why it can have none; empty: it can
 };
 replica_wish replica_wish_of(const state_view& s, const instance& i);
 

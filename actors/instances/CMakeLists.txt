@@ -14,7 +14,7 @@ muster_library(muster_sftp SOURCES files/packets.cpp files/server.cpp LINKS must
 muster_library(muster_box_verbs
   SOURCES ids/user_ids.cpp lxc/mounts.cpp lxc/lxcfs.cpp lxc/lxc_config.cpp box/attaching.cpp box/container_helper.cpp devices/disks.cpp devices/ends/lent_link.cpp devices/nics.cpp devices/held_filter.cpp devices/wires.cpp devices/routed.cpp devices/proxies.cpp devices/proxy_rules.cpp devices/fit.cpp
           trees/copy_tree.cpp trees/pack.cpp travel/parcel.cpp travel/foreign.cpp travel/folder_verbs.cpp files/file_server.cpp files/image_texts.cpp templates/template_files.cpp
-          travel/refreshing.cpp replicas/rounds.cpp replicas/round_steps.cpp replicas/mirror_sending.cpp replicas/mirror_taking.cpp replicas/mirror_opening.cpp
+          travel/refreshing.cpp replicas/rounds.cpp replicas/round_steps.cpp replicas/mirror_sending.cpp replicas/mirror_taking.cpp replicas/mirror_opening.cpp replicas/pauses.cpp
   LINKS muster_differences muster_sftp muster_container_files muster_image_files PkgConfig::LXC)
 
 muster_library(muster_instances

@@ -1,4 +1,7 @@
 """What replicas_test.py shows, in pools of type dir on XFS; and the pool `default`, whatever it lies on."""
+import glob
+import os
+import shutil
 import unittest
 
 import replicas_test
@@ -8,6 +11,28 @@ from loopback import wait_for
 
 class OnXfs(replicas_test.Replicas):
     disks = "xfs"
+
+    def test_the_holder_is_full_and_another_one_takes_over(self) -> None:
+        self.launch("f1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "5s"})
+        wait_for(lambda: self.is_whole("f1"))
+        full = self.replicas("f1")[0]["on"]
+        with open(f"{self.cluster.folder}/disk-of-{full}/filler", "wb") as filler:
+            self.addCleanup(os.remove, filler.name)
+            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(filler.name).free - (4 << 20))
+        wait_for(lambda: self.is_whole("f1") and self.replicas("f1")[0]["on"] != full, 60, 0.2)
+
+    def test_a_pause_that_a_killed_round_has_left_ends(self) -> None:
+        self.launch("p1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "5s"})
+        wait_for(lambda: self.is_whole("p1"))
+        place = os.path.realpath(f"{self.cluster[1].dir}/containers/p1")
+        group = f"muster/{self.cluster[1].dir.replace('/', '-')}/{os.path.basename(place)}/container"
+        order = (glob.glob(f"/sys/fs/cgroup/freezer/{group}/freezer.state") or [f"/sys/fs/cgroup/{group}/cgroup.freeze"])[0]
+        frozen = "FROZEN" if order.endswith("state") else "1"
+        for path, text in ((order, frozen), (f"{place}/paused", "")):
+            with open(path, "w") as f:
+                f.write(text)
+        wait_for(lambda: not os.path.exists(f"{place}/paused"))
+        self.assertEqual(run_in(self.unix, "p1", "echo", "here")[1], "here\n")
 
     def test_the_pool_that_everybody_has(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n2", {"name": "d1", "start": True, "source": {"type": "image", "alias": "tiny"}})

@@ -167,6 +167,7 @@ class Replicas(unittest.TestCase):
         run_in(self.unix, "w1", "sh", "-c", "echo new > /mark")
         self.unix.done("PUT", "/1.0/instances/w1/state", {"action": "restart", "force": True})
         self.launch("h1", "n1", {"cluster.replicas": "1", "cluster.replicas.interval": "5s"})
+        self.launch("o1", "n1", {**REPLICATED, "cluster.replicas.interval": "1H", "cluster.replicas.oldest": "1S"})
         wait_for(lambda: self.is_whole("h1"))
         run_in(self.unix, "h1", "sh", "-c", "echo mine > /mark")
         wait_for(lambda: self.is_whole("w1") and self.lines("w1")[-1][0] > 100, 30)
@@ -193,7 +194,10 @@ class Replicas(unittest.TestCase):
         self.assertEqual(run_in(self.unix, "w1", "cat", "/mark")[1], "old\n")
         warned = [w["last_message"] for w in self.unix.get("/1.0/warnings?recursion=1").metadata if "replica" in w["type"]]
         self.assertIn("muster undelete", warned[0])
+        self.assertIn(warned[0], self.unix.get("/1.0/instances/w1/logs/lxc.log").body.decode())
+        self.assertEqual(self.shown("o1")["location"], "n1")  # its replica is too old
         self.go_on_at_request("h1")
+        wait_for(lambda: self.shown("o1")["location"] != "n1")
         self.come_back("w1")
 
     def go_on_at_request(self, name: str) -> None:

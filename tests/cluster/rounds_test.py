@@ -54,6 +54,8 @@ class Helper(unittest.TestCase):
 
 
 class Rounds(Helper):
+    size = "300M"
+
     def setUp(self) -> None:
         assert os.geteuid() == 0, "file systems are made by root only"
         self.folder = tempfile.mkdtemp(dir="/var/tmp")
@@ -73,7 +75,7 @@ class Rounds(Helper):
         pool = f"{server}/storage-pools/fast"
         os.makedirs(pool)
         os.makedirs(f"{server}/containers")
-        run("truncate", "--size=300M", image)
+        run("truncate", f"--size={self.size}", image)
         run("mkfs.btrfs", "-q", image)
         run("mount", "-o", "loop,noatime", image, pool)
         self.addCleanup(run, "umount", pool)

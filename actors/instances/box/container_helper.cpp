@@ -13,6 +13,7 @@
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/lxc/lxcfs.hpp"
 #include "actors/instances/lxc/mounts.hpp"
+#include "actors/instances/replicas/pauses.hpp"
 #include "actors/instances/templates/template_files.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/folder_verbs.hpp"
@@ -438,12 +439,14 @@ int locked(status (*verb)(const wish&), const wish& w) {
 }
 
 status freeze(const wish& w) {
+  forget_left_pause(container_directory(w.what.data_dir, w.what.id));
   auto lxc = open_container(w.what);
   if (lxc && lxc->freeze(lxc.get())) return ok();
   return fail(errc::refused, "the container could not be frozen (no cgroups for this user?)");
 }
 
 status unfreeze(const wish& w) {
+  thaw(w.what.data_dir, w.what.id);  // a round may have used another freezer than liblxc does
   auto lxc = open_container(w.what);
   if (lxc && lxc->unfreeze(lxc.get())) return ok();
   return fail(errc::refused, "the container could not be unfrozen");

@@ -1,4 +1,5 @@
 #include "actors/instances/replicas/mirrors.hpp"
+#include "actors/instances/replicas/pauses.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/instances/replicas/round_steps.hpp"
 #include "storage/differences/difference.hpp"

@@ -2,7 +2,6 @@
 
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/files/file_server.hpp"
-#include "actors/instances/limits/cgroups.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/instances/trash.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -13,7 +12,6 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -51,25 +49,6 @@ result<round_note> read_note_from(int fd) {
     text += c;
   }
   return read_round(text);
-}
-
-status while_still(const std::string& directory, const std::function<status()>& work) {
-  constexpr int before_others = -15;
-  const auto lock = container_lock::take(directory);
-  if (!lock) return lock.error();
-  const auto data_dir = data_dir_above(directory);
-  const auto id = container_of_name(fs::path(directory).filename().string());
-  const auto run = load_run_mark(directory);
-  const bool runs = run && (is_alive(run->init) || is_alive(run->monitor));
-  if (!runs || container_groups(data_dir, id).is_frozen()) return work();
-  const int usual = ::getpriority(PRIO_PROCESS, 0);
-  ::setpriority(PRIO_PROCESS, 0, before_others);
-  auto done = [&] {
-    const auto still = standstill::begin(data_dir, id);
-    return still ? work() : status(still.error());
-  }();
-  ::setpriority(PRIO_PROCESS, 0, usual);
-  return done;
 }
 
 status end_file_sessions(const std::string& directory) {

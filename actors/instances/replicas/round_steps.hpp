@@ -2,8 +2,6 @@
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/replicas/replicas_core.hpp"
 
-#include <functional>
-
 /// What rounds of subvolumes and of folders have in common, for helper processes.
 namespace muster::instances {
 
@@ -17,8 +15,6 @@ result<round_note> note_in_message();
 /// Nothing behind it is read.
 result<round_note> read_note_from(int fd);
 
-/// Does `work` while nobody starts, stops or pauses the instance, and nothing of it runs.
-status while_still(const std::string& directory, const std::function<status()>& work);
 /// Ends sessions with its files: what they wrote later would stay behind.
 status end_file_sessions(const std::string& directory);
 

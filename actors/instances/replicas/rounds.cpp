@@ -2,6 +2,7 @@
 
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/container_files.hpp"
+#include "actors/instances/replicas/pauses.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/instances/replicas/round_steps.hpp"
 #include "storage/disk/write_all.hpp"

@@ -6,6 +6,7 @@
 #include "actors/workflows/peers/parcel_post.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/replicas/journeys.hpp"
+#include "actors/workflows/replicas/replica_board.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
@@ -254,8 +255,51 @@ status take_down(const context& ctx, const caller& by, const instance& i, bool f
   return stop_here(ctx, by, i, force);
 }
 
+namespace {
+
+/// @param ran what `was_running_key` says while it is stopped
+status stop_and_move(const context& ctx, const caller& by, const instance& asked, const member& to,
+                     const string_map& notes, const char* ran) {
+  string_map before;
+  string_map after{{was_running_key, ""}};
+  for (const auto& [key, value] : notes) {
+    auto& when = value.empty() ? after : before;
+    when[key] = value;
+  }
+  // Before it is stopped for nothing.
+  const auto as_it_may_go = [&]() -> result<instance> {
+    const auto s = ctx.server().local_view();
+    const auto now = s->row<instance>(asked.head.project, asked.head.id);
+    if (!now) return fail(errc::not_found, "Instance not found");
+    if (now->owner != ctx.server().self())
+      return fail(errc::changed, "The instance has moved meanwhile");
+    auto may = check_move(*s, *now, to, true);
+    if (may) may = check_volumes_go(ctx, *now, to);
+    return may ? result<instance>(*now) : may.error();
+  };
+  auto i = as_it_may_go();
+  if (i && ctx.driver().pid_of(i->head.id) != 0) {
+    send_ahead(ctx, by, *i, to);
+    i = as_it_may_go();
+  }
+  if (!i) return i.error();
+  const bool is_wanted = i->wanted != power::stopped;
+  if (is_wanted) before[was_running_key] = ran;
+  if (auto noted = edit_config(ctx, by, key_of(*i), before); !noted) return noted;
+  if (is_wanted || ctx.driver().pid_of(i->head.id) != 0)
+    if (auto down = stop_here(ctx, by, *i, false); !down) return down;
+  const bool starts = is_wanted || !value_in(i->config, was_running_key).empty();
+  if (auto moved = move_here_to(ctx, by, *i, to, starts); !moved) return moved;
+  return edit_config(ctx, by, key_of(*i), after);
+}
+
+}  // namespace
+
 status relocate_or_stay(const context& ctx, const caller& by, const instance& i, const member& to) {
-  auto moved = relocate(ctx, by, i, to, {{origin_key, ""}, {"volatile.placement", ""}});
+  const auto alone = ctx.replicas().begin_move(i.head.id);
+  if (!alone) return fail(errc::busy, "The instance is being moved already: wait for that");
+  auto moved = stop_and_move(ctx, by, i, to, {{origin_key, ""}, {"volatile.placement", ""}},
+                             stopped_to_move);
   if (moved) return moved;
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (now && now->owner == ctx.server().self() && !value_in(now->config, was_running_key).empty())
@@ -279,23 +323,7 @@ status send_off(const context& ctx, const caller& by, const instance& i, const m
 
 status relocate(const context& ctx, const caller& by, const instance& i, const member& to,
                 const string_map& notes) {
-  string_map before;
-  string_map after{{was_running_key, ""}};
-  for (const auto& [key, value] : notes) {
-    auto& when = value.empty() ? after : before;
-    when[key] = value;
-  }
-  // Before it is stopped for nothing.
-  if (auto may = check_move(*ctx.server().local_view(), i, to, true); !may) return may;
-  if (auto may = check_volumes_go(ctx, i, to); !may) return may;
-  if (ctx.driver().pid_of(i.head.id) != 0) send_ahead(ctx, by, i, to);
-  if (auto noted = edit_config(ctx, by, key_of(i), before); !noted) return noted;
-  if (auto down = take_down(ctx, by, i, false); !down) return down;
-  const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
-  if (!now) return fail(errc::not_found, "Instance not found");
-  const bool starts = !value_in(now->config, was_running_key).empty();
-  if (auto moved = move_here_to(ctx, by, *now, to, starts); !moved) return moved;
-  return edit_config(ctx, by, key_of(i), after);
+  return stop_and_move(ctx, by, i, to, notes, "RUNNING");
 }
 
 status start_there(const context& ctx, const caller& by, const instance& i) {

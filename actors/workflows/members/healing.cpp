@@ -138,12 +138,12 @@ status begin_elsewhere(const context& ctx, const caller& by, const member& lost,
   const auto anew = std::stable_partition(all.begin(), all.end(), [&](const instance& i) {
     return is_known_to_be_off || has_replicas(*s, i);
   });
-  const auto silent_ms = silent_ms_of(ctx, lost);
+  const member_loss loss{silent_ms_of(ctx, lost), is_known_to_be_off, is_back};
   begun_elsewhere begun(is_back);
   constexpr std::size_t opened_at_once = 8;
   at_once(static_cast<std::size_t>(anew - all.begin()), opened_at_once, [&] {
     return [&](std::size_t n) {
-      begun.add(all[n], [&] { return go_on_from_replica(ctx, by, all[n], lost, silent_ms); });
+      begun.add(all[n], [&] { return go_on_from_replica(ctx, by, all[n], lost, loss); });
     };
   });
   std::for_each(anew, all.end(), [&](const instance& i) {

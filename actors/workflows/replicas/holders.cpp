@@ -86,8 +86,23 @@ std::vector<instances::holder_to_be> find_candidates(const context& ctx, const s
   return all;
 }
 
+/// Members that take no more files, by pool; the scheduler is asked once for each.
+using full_members = std::map<std::string, std::set<member_id>>;
+
+bool is_full_for(const context& ctx, const state_view& s, const instance& i, member_id on,
+                 full_members& known) {
+  scheduler::placement_wish asked{i.head.project, i.name, {}};
+  asked.bounds.takes.pool = scheduler::wish_of(s, i).takes.pool;
+  const auto [at, is_new] = known.try_emplace(asked.bounds.takes.pool);
+  if (is_new)
+    if (const auto seen = look_at_members(ctx, asked))
+      for (const auto& v : seen->verdicts)
+        if (v.rejected_by.ends_with("disk is full")) at->second.insert(v.id);
+  return at->second.contains(on);
+}
+
 void place_replicas_of(const context& ctx, const state_view& s, const instance& i,
-                       replica_counts& counts) {
+                       replica_counts& counts, full_members& full) {
   const auto wish = replica_wish_of(s, i);
   const auto wanted = wish.barred_by.empty() ? wish.count : 0;
   const auto online = ctx.online();
@@ -96,7 +111,8 @@ void place_replicas_of(const context& ctx, const state_view& s, const instance& 
   const auto volumes = volumes_of(s, i);
   for (const auto id : i.holders) {
     now.push_back(standing_of_holder(s, i, id, online));
-    now.back().is_able = now.back().is_able && has_room_for(s, volumes, id);
+    now.back().is_able =
+        now.back().is_able && has_room_for(s, volumes, id) && !is_full_for(ctx, s, i, id, full);
   }
   std::vector<instances::holder_to_be> others;
   if (instances::holders_missing(wanted, now) != 0) {
@@ -128,7 +144,8 @@ void place_replicas_of_all(const context& ctx) {
       some.push_back(i);
     return true;
   });
-  for (const auto& i : some) place_replicas_of(ctx, *s, i, counts);
+  full_members full;
+  for (const auto& i : some) place_replicas_of(ctx, *s, i, counts, full);
 }
 
 }  // namespace muster::workflows

@@ -1,5 +1,6 @@
 #include "actors/workflows/replicas/journeys.hpp"
 
+#include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/replicas/own_replicas.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
@@ -43,6 +44,27 @@ void note_volumes_move(const context& ctx, const std::vector<volume>& all,
 }
 
 }  // namespace
+
+void end_cut_moves(const context& ctx) {
+  const auto self = ctx.server().self();
+  const auto waits = [&](const instance& i) {
+    return i.owner == self && value_in(i.config, was_running_key) == stopped_to_move &&
+           i.status != instance_status::creating;
+  };
+  const auto by = the_cluster("move");
+  const auto me = ctx.server().acting();
+  if (!me) return;
+  for (const auto& listed : me->view->referring<instance>(by_id(table::member, self))) {
+    const auto alone = waits(listed) ? ctx.replicas().begin_move(listed.head.id) : nullptr;
+    if (!alone) continue;
+    const auto i = find_arrival(ctx, listed.head.project, listed.head.id);
+    if (!i || !waits(*i)) continue;
+    if (const auto runs = make_run(ctx, by, *i); !runs)
+      ctx.log("warning",
+              i->name + " was stopped for a move, and does not start: " + runs.error().detail);
+    (void)edit_config(ctx, by, key_of(*i), {{was_running_key, ""}}).ok();
+  }
+}
 
 status check_volumes_go(const context& ctx, const instance& i, const member& to) {
   const auto all = volumes_to(ctx, i, to);

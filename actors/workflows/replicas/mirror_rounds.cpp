@@ -1,3 +1,4 @@
+#include "actors/instances/replicas/pauses.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/replicas/round_ways.hpp"
@@ -39,7 +40,7 @@ result<sent_round> send_to_mirror(const context& ctx, const caller& by, const re
   const auto bytes =
       post_round(ctx, by, r, to.who, {"send-changes", r.store, r.directory, list}, text_of(note));
   if (!bytes) {
-    undo_pause(ctx, by, r);
+    instances::end_left_pause(r.directory);
     return bytes.error();
   }
   if (*bytes != 0 || note.is_ahead) return sent_round{note.number, *bytes};
@@ -50,9 +51,7 @@ result<sent_round> send_to_mirror(const context& ctx, const caller& by, const re
   return fail(errc::changed, "its replica on \"" + to.who.name + "\" was changed meanwhile");
 }
 
-status begin_mirrors(const context& ctx, const caller&, replicated& r) {
-  return claim_store_of(ctx, r);
-}
+status begin_mirrors(const context& ctx, replicated& r) { return claim_store_of(ctx, r); }
 
 void drop_other_lists(const context&, const replicated& r, const replica_board::of_holders& all) {
   std::vector<member_id> kept;

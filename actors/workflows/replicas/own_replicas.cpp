@@ -1,5 +1,6 @@
 #include "actors/workflows/replicas/own_replicas.hpp"
 
+#include "actors/instances/replicas/pauses.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/workflows/at_once.hpp"
@@ -56,6 +57,7 @@ result<replicated> look_at_files(const context& ctx, const acting_member& me, in
   const auto who = instances::load_container_identity(r.directory);
   if (!who) return who.error();
   if (auto ours = instances::check_container_identity(*who, box); !ours) return ours.error();
+  instances::end_left_pause(r.directory);
   r.row = std::move(row);
   r.next.cluster = me.cluster;
   r.next.instance = r.row.uuid;
@@ -124,7 +126,7 @@ status bring_up_to_date(const context& ctx, const row_key& of) {
   const bool is_anybody_there = std::any_of(holders.begin(), holders.end(),
                                             [&](member_id id) { return online.contains(id); });
   if (is_anybody_there)
-    if (auto kept = r->way->begin(ctx, by, *r); !kept) return kept;
+    if (auto kept = r->way->begin(ctx, *r); !kept) return kept;
   std::vector<std::pair<member, replica_standing>> all;
   auto now = ctx.replicas().find(of.id);
   for (const auto id : holders)
@@ -184,7 +186,7 @@ result<made_round> bring_round(const context& ctx, const caller& by, const row_k
             instances::run_box({"end-sessions", r->directory}, keep_time_max));
         !ended)
       return ended.error();
-  if (auto kept = r->way->begin(ctx, by, *r); !kept) return kept.error();
+  if (auto kept = r->way->begin(ctx, *r); !kept) return kept.error();
   auto all = ctx.replicas().find(of.id);
   auto standing = all[to.id()];
   standing.is_moving = true;

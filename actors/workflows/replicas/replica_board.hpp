@@ -54,6 +54,13 @@ public:
     if (!turn) turn = std::make_shared<std::mutex>();
     return turn;
   }
+  /// Held by whoever moves it while it runs. Null: somebody else does.
+  std::shared_ptr<void> begin_move(object_id of) {
+    const std::lock_guard guard(lock_);
+    std::erase_if(moves_, [](const auto& one) { return one.second.expired(); });
+    const auto mine = std::make_shared<object_id>(of);
+    return moves_.emplace(of, mine).second ? mine : nullptr;
+  }
   /// Why no holder gets anything of it; empty: they do. False: that was known.
   bool note_failure(object_id of, const std::string& why) {
     const std::lock_guard guard(lock_);
@@ -111,6 +118,7 @@ private:
   mutable std::mutex lock_;
   std::map<std::string, std::pair<std::mutex, clock::time_point>> settled_;
   std::map<std::string, clock::time_point> forgot_;
+  std::map<object_id, std::weak_ptr<void>> moves_;
   std::map<object_id, of_holders> own_;
   std::map<object_id, std::string> failed_;
   std::map<object_id, std::shared_ptr<std::mutex>> turns_;

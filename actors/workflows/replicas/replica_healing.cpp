@@ -7,6 +7,7 @@
 #include "actors/workflows/replicas/held_replicas.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/attached_volumes.hpp"
+#include "schemas/replica_wish.hpp"
 
 #include <algorithm>
 
@@ -101,10 +102,8 @@ void tell_people(const context& ctx, const caller& by, const instance& i, const 
       .ok();
 }
 
-}  // namespace
-
-status go_on_from_replica(const context& ctx, const caller& by, const instance& i,
-                          const member& lost, std::uint64_t silent_ms) {
+status go_on_once(const context& ctx, const caller& by, const instance& i, const member& lost,
+                  const member_loss& how) {
   const auto s = ctx.server().local_view();
   const auto volumes = volumes_of(*s, i);
   const auto described = ask_holders(ctx, *s, i, volumes);
@@ -116,11 +115,16 @@ status go_on_from_replica(const context& ctx, const caller& by, const instance& 
   if (!on)
     return fail(errc::unavailable,
                 "no member that is online has a whole replica of its files as they were last");
+  const auto lost_ms = newest->age_ms - std::min(newest->age_ms, how.silent_ms);
+  if (!how.is_said_by_a_person && lost_ms > replica_wish_of(*s, i).oldest_ms)
+    return fail(errc::refused,
+                "its newest replica lacks " + std::to_string(lost_ms / 1000) +
+                    " s, more than cluster.replicas.oldest. To take it: incus cluster evacuate " +
+                    lost.name + " --action heal --force");
   const auto path = replica_path(i) + "&round=" + std::to_string(newest->number);
   auto opened = on->id() == ctx.server().self() ? open_replica(ctx, i, newest->number)
                                                 : ask_member(ctx, by, *on, "POST", path);
-  if (!opened) return opened;
-  const auto lost_ms = newest->age_ms - std::min(newest->age_ms, silent_ms);
+  if (!opened) return fail(errc::busy, opened.error().detail);
   auto origin = value_in(i.config, origin_key);
   if (origin.empty()) origin = lost.name;
   if (auto noted =
@@ -128,6 +132,7 @@ status go_on_from_replica(const context& ctx, const caller& by, const instance& 
                       {{origin_key, origin}, {choice_key, on->name + ": had its newest replica"}});
       !noted)
     return noted;
+  if (how.is_back()) return fail(errc::conflict, "its member is back");  // opening may take long
   const auto healed =
       ctx.submit(by, heal_instance{key_of(i), on->id(), i.generation, lost_ms,
                                    folders_there(*s, volumes, {i.generation, newest->number})});
@@ -138,6 +143,23 @@ status go_on_from_replica(const context& ctx, const caller& by, const instance& 
   const auto missing = drop_missing(ctx, by, *s, i, volumes, its->parts);
   tell_people(ctx, by, i, lost, *on, lost_ms, missing);
   return ok();
+}
+
+}  // namespace
+
+/// A holder that is asked to open its round may finish a later one first.
+status go_on_from_replica(const context& ctx, const caller& by, const instance& i,
+                          const member& lost, const member_loss& how) {
+  auto done = go_on_once(ctx, by, i, lost, how);
+  return !done && done.error().code == errc::busy ? go_on_once(ctx, by, i, lost, how) : done;
+}
+
+std::string losses_of(const state_view& s, const instance& i) {
+  std::string lines;
+  if (i.lost.empty()) return lines;
+  for (const auto& w : s.all<warning>())
+    if (w.type == went_on && w.about == key_of(i)) lines += w.type + ": " + w.message + "\n";
+  return lines;
 }
 
 }  // namespace muster::workflows

@@ -3,6 +3,7 @@
 #include "actors/raft/guarded.hpp"
 #include "actors/workflows/replicas/held_replicas.hpp"
 #include "actors/workflows/replicas/holders.hpp"
+#include "actors/workflows/replicas/journeys.hpp"
 #include "actors/workflows/replicas/own_replicas.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
 
@@ -69,6 +70,16 @@ void do_chore(replicas_pointer self, const replica_settings_pointer& with, repli
   });
 }
 
+/// A holder that has nothing whole does not wait for a long interval.
+std::chrono::milliseconds until_next(const context& ctx, const state_view& s, const instance& i) {
+  const auto usual = interval_here(ctx, s, i);
+  const auto standings = ctx.replicas().find(i.head.id);
+  const bool is_untried = std::any_of(i.holders.begin(), i.holders.end(),
+                                      [&](member_id id) { return !standings.contains(id); });
+  if (is_untried && ctx.replicas().why_not(i.head.id).empty()) return 2s;
+  return i.seeded.empty() ? std::min<std::chrono::milliseconds>(usual, 30s) : usual;
+}
+
 }  // namespace
 
 replicas_handle::behavior_type replica_keeper(replicas_pointer self, replica_settings with) {
@@ -95,7 +106,7 @@ replica_settings replicas_of(const context& ctx, raft::stop_member stop) {
     const auto me = ctx.server().acting();
     if (!me) return all;
     for (const auto& i : me->view->referring<instance>(by_id(table::member, me->self)))
-      if (!i.holders.empty()) all.push_back({key_of(i), interval_here(ctx, *me->view, i)});
+      if (!i.holders.empty()) all.push_back({key_of(i), until_next(ctx, *me->view, i)});
     return all;
   };
   with.bring_up_to_date = [&ctx](const row_key& of) {
@@ -109,7 +120,10 @@ replica_settings replicas_of(const context& ctx, raft::stop_member stop) {
     if (running && (*running)->board().raft.now == raft::role::leader && (*running)->has_leader())
       place_replicas_of_all(ctx);
   };
-  with.tend = [&ctx] { tend_replicas(ctx); };
+  with.tend = [&ctx] {
+    end_cut_moves(ctx);
+    tend_replicas(ctx);
+  };
   with.stop = std::move(stop);
   return with;
 }

@@ -1,6 +1,5 @@
 #include "actors/workflows/replicas/round_ways.hpp"
 
-#include "actors/instances/limits/cgroups.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/workflows/peers/parcel_post.hpp"
 
@@ -41,14 +40,6 @@ result<std::uint64_t> post_round(const context& ctx, const caller& by, const rep
       }));
   if (sent && bytes != 0) sent = post->take({});
   return sent ? result<std::uint64_t>(bytes) : sent.error();
-}
-
-void undo_pause(const context& ctx, const caller& by, const replicated& r) {
-  const auto id = r.row.head.id;
-  if (!instances::container_groups(ctx.server().data_dir(), id).is_frozen()) return;
-  if (const auto now = ctx.server().local_view()->row<instance>(r.row.head.project, id);
-      now && now->wanted == power::running)
-    (void)ctx.order(by, key_of(*now), instances::orders::unfreeze{}).ok();
 }
 
 }  // namespace muster::workflows

@@ -35,7 +35,7 @@ struct sent_round {
 
 struct round_way {
   /// What is done once for all who get it.
-  status (*begin)(const context& ctx, const caller& by, replicated& r);
+  status (*begin)(const context& ctx, replicated& r);
   result<sent_round> (*send)(const context& ctx, const caller& by, const replicated& r,
                              const round_taker& to);
   /// What none of them needs goes.
@@ -53,7 +53,5 @@ result<described_replica> ask_holder(const context& ctx, const replicated& r, co
 result<std::uint64_t> post_round(const context& ctx, const caller& by, const replicated& r,
                                  const member& to, const std::vector<std::string>& helper,
                                  const std::string& message);
-/// A helper that has failed may have been killed while the instance stood still.
-void undo_pause(const context& ctx, const caller& by, const replicated& r);
 
 }  // namespace muster::workflows

@@ -1,3 +1,4 @@
+#include "actors/instances/replicas/pauses.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/workflows/replicas/round_ways.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -49,7 +50,7 @@ bool is_as_last(const context& ctx, replicated& r) {
 
 /// What runs with volumes stands still for a moment. A move always has a new round: what was
 /// written last may not show yet.
-status keep_files(const context& ctx, const caller& by, replicated& r) {
+status keep_files(const context& ctx, replicated& r) {
   if (r.purpose == round_for::replicas && is_as_last(ctx, r)) return ok();
   if (auto ours = claim_store_of(ctx, r); !ours) return ours;
   const bool pauses = !r.next.volumes.empty() && ctx.driver().pid_of(r.row.head.id) != 0;
@@ -57,7 +58,7 @@ status keep_files(const context& ctx, const caller& by, replicated& r) {
   auto kept = instances::ended_well(
       instances::run_box({"begin-round", r.store, r.directory, pauses ? "running" : "still"},
                          keep_time_max, text_of(r.next)));
-  if (!kept && pauses) undo_pause(ctx, by, r);
+  if (!kept) instances::end_left_pause(r.directory);
   return kept;
 }
 

@@ -1,6 +1,7 @@
 #include "http/resources/files/logs.hpp"
 
 #include "actors/instances/container.hpp"
+#include "actors/workflows/replicas/replica_healing.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -31,7 +32,8 @@ std::optional<std::string> log_of(api& a, const instance& i, const std::string& 
   const auto size = static_cast<std::uint64_t>(about.st_size);
   std::string text(std::min<std::uint64_t>(size, log_bytes_max), '\0');
   text.resize(storage::read_at(file.fd, size - text.size(), text.data(), text.size()).value_or(0));
-  return text;
+  // The one text of the server's that `incus info` shows.
+  return name == "lxc.log" ? workflows::losses_of(*a.server().local_view(), i) + text : text;
 }
 
 void clear_log(api& a, const instance& i, const std::string& name) {

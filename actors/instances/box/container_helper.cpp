@@ -37,6 +37,7 @@
 #include <fstream>
 #include <grp.h>
 #include <sched.h>
+#include <set>
 #include <signal.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
@@ -164,6 +165,17 @@ status load_modules(const container& c) {
   return ok();
 }
 
+/// Nobody copies them meanwhile. Each once, though several disks may show it, and all containers in
+/// one order: else they would wait for themselves, or for each other.
+std::vector<container_lock> hold_volumes(const container& c) {
+  std::set<std::string> folders;
+  for (const auto& d : c.disks) folders.insert(d.directory);
+  std::vector<container_lock> held;
+  for (const auto& folder : folders)
+    if (auto lock = container_lock::take(folder)) held.push_back(*std::move(lock));
+  return held;
+}
+
 status begin(container c, opened& o) {
   name_nics(c.nics);
   const auto directory = container_directory(c.data_dir, c.id);
@@ -176,11 +188,7 @@ status begin(container c, opened& o) {
       !marked)
     return marked;
   if (auto loaded = load_modules(c); !loaded) return loaded;
-  std::vector<container_lock> held;  // nobody copies them now
-  for (const auto& d : c.disks) {
-    auto lock = container_lock::take(d.directory);
-    if (lock) held.push_back(*std::move(lock));
-  }
+  const auto held = hold_volumes(c);
   auto* lxc = o.lxc.get();
   ::unlink((directory + "/lxc.log").c_str());
   if (auto written = write_templates(c, who->how); !written) return written;
@@ -216,11 +224,7 @@ status fit_devices(const wish& w) {
   auto o = open_and_look(w.what);
   if (!o) return o.error();
   if (!o->is.is_reachable) return ok();
-  std::vector<container_lock> held;
-  for (const auto& d : w.what.disks) {
-    auto lock = container_lock::take(d.directory);
-    if (lock) held.push_back(*std::move(lock));
-  }
+  const auto held = hold_volumes(w.what);
   const auto init = o->lxc->init_pid(o->lxc.get());
   const auto ids = ids_inside(init);
   auto fitted = fit(w.what, init, ids);

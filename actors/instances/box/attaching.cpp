@@ -2,6 +2,8 @@
 
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
+#include "actors/instances/lxc/mounts.hpp"
+#include "storage/disk/descriptor.hpp"
 
 #include <lxc/attach_options.h>
 #include <lxc/lxccontainer.h>
@@ -11,6 +13,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fcntl.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -64,6 +67,38 @@ int run_command(void* argument) {
   return errno == ENOENT ? 127 : 126;
 }
 
+/// Runs inside the container, which may have put anything in its console's place.
+status resize_console(const winsize& size) {
+  constexpr unsigned within_s = 5;
+  ::alarm(within_s);
+  const storage::descriptor console(
+      ::open("/dev/console", O_RDONLY | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC));
+  if (console.fd >= 0 && ::ioctl(console.fd, TIOCSWINSZ, &size) == 0) return ok();
+  return fail(errc::refused, std::string("the console keeps its size: ") + std::strerror(errno));
+}
+
+/// liblxc gives the size of this terminal only to one of its own that lies before the console. A
+/// child, which ends with this process, takes it the rest of the way.
+void pass_sizes_on(lxc_container& lxc) {
+  const pid_t parent = ::getpid();
+  if (::fork() != 0) return;
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  sigset_t resized;
+  ::sigemptyset(&resized);
+  ::sigaddset(&resized, SIGWINCH);
+  ::sigprocmask(SIG_BLOCK, &resized, nullptr);
+  winsize size{};
+  while (::getppid() == parent && ::ioctl(0, TIOCGWINSZ, &size) == 0) {
+    if (const pid_t init = lxc.init_pid(&lxc);
+        init > 0)  // a console of another size is of use, too
+      (void)run_inside(init, ids_inside(init).count == 0, [&] {
+        return resize_console(size);
+      }).ok();
+    ::sigwaitinfo(&resized, nullptr);
+  }
+  ::_exit(0);
+}
+
 }  // namespace
 
 int run_in_container(helper_wish& w) {
@@ -109,6 +144,7 @@ int be_console(const helper_wish& w) {
   ::ioctl(0, TIOCSCTTY, 0);  // a new size is told by a signal
   auto lxc = open_container(w.what);
   if (!lxc || !lxc->is_running(lxc.get())) return cannot("Instance is not running");
+  pass_sizes_on(*lxc);
   if (lxc->console(lxc.get(), of_init, 0, 1, 2, no_escape) == 0) return 0;
   return cannot("the console is not to be had: somebody else has it");
 }

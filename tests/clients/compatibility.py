@@ -19,8 +19,6 @@ WHY = {
     "clustering_projects": SQL,
     "clustering_remove_raft_node": SQL,
     "clustering_shutdown_nodes": "wants no answers without a quorum: reads are answered, and marked as stale",
-    "clustering_storage": "wants a pool that failed on a member to wait for another `storage create` when its source was mended: "
-                          "the member makes it at once",
     "container_devices_nic_bridged_filtering": "ends the DHCP server by a file of Incus's own form",
     "container_devices_proxy": SQL,
     "container_recover": "loses its records by SQL, which only reads here; `incus admin recover` works",
@@ -37,7 +35,7 @@ WHY = {
     "storage_volume_attach": "reads owners of a volume's files on disk, where they are as the container sees them",
     "snap_restore": "compares folders of the data directory: snapshots of an overlay are its upper layers",
 }
-TESTS = ["incus_test", "projects_test", "journeys_test", "abroad_test"]
+TESTS = ["incus_test", "projects_test", "journeys_test", "abroad_test", "console_test"]
 
 
 def of_client(path):

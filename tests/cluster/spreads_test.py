@@ -67,6 +67,19 @@ class TwoPhases(OnThree):
         self.assertEqual(old.status, 412)
         self.assertEqual(c.ask("POST", url, {"name": "q"}).status, 400)
 
+    def test_a_source_is_mended_as_with_incus(self) -> None:
+        pools, wish = "/1.0/storage-pools", {"name": "mended", "driver": "dir"}
+        c, at = self.cluster[0].unix(), pools + "/mended"
+        define(c, pools, "mended", "dir", self.cluster.members, {"n2": {"source": os.path.join(self.cluster.folder, "never")}})
+        self.addCleanup(c.done, "DELETE", at)
+        for asked, status in ((self.cluster[1].unix(), "Pending"), (c, "Errored")):
+            self.assertIn('failed on member "n2": Source path', asked.ask("POST", pools, wish).json["error"])
+            self.assertEqual(c.get(at).metadata["status"], status)
+        c.done("PUT", at + "?target=n2", {"config": {}})
+        self.assertEqual([c.get(at).metadata[what] for what in ("status", "config")], ["Created", {}])
+        self.assertEqual(c.ask("POST", pools, wish).status, 201)
+        self.assertIn("already created", c.ask("POST", pools, wish).json["error"])
+
     def test_a_member_that_cannot_is_named_and_the_rest_can_be_done_again(self):
         c = self.cluster[0].unix()
         pools = "/1.0/storage-pools"

@@ -13,15 +13,24 @@ namespace {
 
 bool is_copy_rate(std::string_view v) { return instances::copy_rate(v).has_value(); }
 
+status check_dir_source(const wish& w) {
+  const auto place = pool_place(w.data_dir, w.name);
+  const auto source = source_of(w, place);
+  if (source == place) return ok();
+  std::error_code failed;
+  if (!source.starts_with('/'))
+    return fail(errc::refused, "Source path \"" + source + "\" must be absolute");
+  if (!fs::is_directory(source, failed))
+    return fail(errc::refused, "Source path \"" + source + "\" doesn't exist");
+  return ok();
+}
+
 result<string_map> make_dir_pool(const wish& w) {
   const auto place = pool_place(w.data_dir, w.name);
   const auto source = source_of(w, place);
   std::error_code failed;
   if (source != place) {
-    if (!source.starts_with('/'))
-      return fail(errc::refused, "Source path \"" + source + "\" must be absolute");
-    if (!fs::is_directory(source, failed))
-      return fail(errc::refused, "Source path \"" + source + "\" doesn't exist");
+    if (auto good = check_dir_source(w); !good) return good.error();
     if (auto claimed = claim_pool(w, source, false); !claimed) return claimed.error();
     if (auto linked = link_place(place, source); !linked) return linked.error();
   } else {
@@ -62,6 +71,7 @@ pool_driver dir_driver() {
             {"rsync.compression", values::flag, effect::none, "Whether those copies are compressed",
              "true"}};
   d.chosen = {"source"};
+  d.check_source = check_dir_source;
   d.make = make_dir_pool;
   d.remove = remove_dir_pool;
   return d;

@@ -6,6 +6,8 @@ namespace muster::keeper {
 
 struct pool_driver : driver {
   std::vector<std::string> programs;  ///< of the system, that it needs to make a pool by itself
+  /// What speaks against a source on this server, seen without making anything.
+  std::function<status(const wish&)> check_source = [](const wish&) { return ok(); };
 };
 
 const std::vector<pool_driver>& pool_drivers();

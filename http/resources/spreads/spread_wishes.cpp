@@ -10,6 +10,10 @@ namespace muster::http {
 
 namespace {
 
+/// Noted of a pool when keys of a part that has failed are changed. The member makes it at once;
+/// Incus waits for another `storage create`, so scripts send one, and that is no error. Not shown.
+constexpr const char* mended_note = "volatile.mended";
+
 object new_row(const spread_wish& w) {
   if (w.noun->where == table::storage_pool) {
     storage_pool p;
@@ -89,7 +93,8 @@ status check_parents(const state_view& s, const object& row) {
 
 /// Again, after it has failed on some member.
 result<command_body> create_again(const spread_wish& w, object row) {
-  if (!has_errors(*spread_of(row))) return already_created(w);
+  const bool was_mended = config_of(row).erase(mended_note) != 0;
+  if (!was_mended && !has_errors(*spread_of(row))) return already_created(w);
   if (!w.config.empty())
     return fail(errc::bad_request,
                 std::string(w.noun->title) +
@@ -115,6 +120,7 @@ std::optional<object> find_spread(const state_view& s, const spread_noun& n, std
 
 string_map shown_config(const object& row, std::optional<member_id> of) {
   auto all = config_of(row);
+  all.erase(mended_note);
   if (!of) return all;
   const auto& parts = spread_of(row)->parts;
   if (const auto at = parts.find(*of); at != parts.end())
@@ -264,6 +270,10 @@ result<command_body> change_spread(const state_view& s, object row, spread_wish 
   const auto before = shown_config(row, of);
   if (w.target.empty()) drop_left_out(config_of(row), w);
   if (of) drop_left_out(spread_of(row)->parts[*of].config, w);
+  if (table_of(row) == table::storage_pool && !w.target.empty() && has_failed(row, of)) {
+    config_of(row)[mended_note] = "true";
+    if (w.is_whole) spread_of(row)->parts[*of].config.erase("source");  // it may be unset, too
+  }
   std::erase_if(w.config, [&](const auto& item) {
     return is_member_key(w.noun->where, item.first) ? !of : !w.target.empty();
   });

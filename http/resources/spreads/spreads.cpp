@@ -1,4 +1,5 @@
 #include "actors/host/net_interfaces.hpp"
+#include "actors/keeper/pools/pool_driver.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -137,6 +138,21 @@ result<spread_wish> read_wish(api& a, const spread_noun& n, const request& r) {
   return w;
 }
 
+/// A pool that the asked member cannot make stays pending: no other member begins with it.
+status check_own_source(api& a, const spread_wish& w) {
+  if (w.noun->where != table::storage_pool || !w.target.empty()) return ok();
+  const auto now = a.server().read(node::freshness::strict);
+  if (!now) return now.error();
+  const auto row = find_spread(*now->state, pool_noun, w.name);
+  const auto* driver = keeper::find_driver(keeper::pool_drivers(), w.kind);
+  if (!row || !driver || kind_of(*row) != w.kind || !spread_of(*row)->is_pending) return ok();
+  const auto good = driver->check_source(
+      {a.server().data_dir(), w.name, shown_config(*row, w.self), std::nullopt, false});
+  if (good) return ok();
+  return fail(errc::refused,
+              "failed on member \"" + a.server().name() + "\": " + good.error().detail);
+}
+
 response create(api& a, const spread_noun& n, const request& r) {
   auto read = read_wish(a, n, r);
   if (!read) return error(read.error());
@@ -148,6 +164,7 @@ response create(api& a, const spread_noun& n, const request& r) {
   if (auto good = check_kind(n, w.kind); !good) return error(good.error());
   if (w.target.empty())
     if (auto good = check_keys(n, w.kind, w.name, w.config); !good) return error(good.error());
+  if (auto good = check_own_source(a, w); !good) return error(good.error());
   return a.changing(r, [&a, &n, w](const request& q, const state_view& s) -> api::change {
     const auto level = s.only<cluster>().value_or(cluster{}).level;
     if (auto known = check_known(n, w.kind, level); !known) return error(known.error());

@@ -54,6 +54,9 @@ class Metrics(OnThree):
         self.assertRegex(page, r'incus_cpu_seconds_total\{cpu="0",mode="user",name="c1"')
         self.assertNotIn('name="c1"', self.page(self.cluster[1]), "it runs on another member")
         self.assertIn('muster_member_lag_entries{member="', self.page(self.cluster.leader()))
+        for line in ('status{member="n2",status="Online"}', 'status{member="n2",status="online"}', 'role{member="n2",role="database"}',
+                     'group{group="default",member="n2"}'):
+            self.assertIn(f"incus_cluster_member_{line} 1\n", self.page(self.cluster[1]))
 
     def test_where_metrics_alone_are_served(self):
         node = self.cluster[1]

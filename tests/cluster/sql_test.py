@@ -30,6 +30,8 @@ class Sql(OnThree):
         self.assertEqual(self.rows("SELECT value FROM config WHERE key = 'user.a'"), [["b"]])
         for table in ("images", "images_nodes", "projects", "profiles", "instances", "networks", "networks_nodes"):
             self.rows(f"SELECT * FROM {table}")
+        by_project = self.rows("SELECT sql FROM sqlite_master WHERE name = 'images'")[0][0]  # rows come in Incus's order by it
+        self.assertIn("UNIQUE (project_id, fingerprint)", by_project)
         both = self.ask("SELECT 1; SELECT 2.5, NULL").metadata["Results"]
         self.assertEqual([r["rows"] for r in both], [[[1]], [[2.5, None]]])
 

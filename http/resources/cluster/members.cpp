@@ -31,6 +31,8 @@ std::string writable(const member& m) {
   return w.end_object().take();
 }
 
+}  // namespace
+
 std::vector<std::string> roles_of(api& a, const member& m) {
   auto roles = m.roles;
   auto r = a.server().now();
@@ -41,8 +43,6 @@ std::vector<std::string> roles_of(api& a, const member& m) {
   if (holds(raft.members.standbys, m.id())) roles.emplace_back("database-standby");
   return roles;
 }
-
-}  // namespace
 
 std::string render::member(api& a, const state_view& s, const muster::member& m) {
   const auto roles = roles_of(a, m);

@@ -3,8 +3,10 @@
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/replicas/replica_report.hpp"
 #include "http/resources/cluster/member_status.hpp"
+#include "schemas/basic/text_rules.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace muster::http {
 
@@ -12,23 +14,36 @@ namespace {
 
 double seconds(clock::duration d) { return std::chrono::duration<double>(d).count(); }
 
+/// Each thing in the words of Incus 7, and in those of muster, which alerts and dashboards use.
 void write_members(metric_page& page, api& a, const state_view& s) {
+  constexpr std::uint64_t is_so = 1;
   const auto members = s.all<member>();
-  page.begin({"incus_cluster_member_info", gauge, "What a member is; always 1."});
-  for (const auto& m : members)
-    page.line({{"member", m.name},
-               {"architecture", m.architecture},
-               {"failure_domain", m.failure_domain}},
-              std::uint64_t{1});
-  page.begin({"incus_cluster_member_status", gauge, "How a member stands: 1 for what it is."});
+  for (const char* name : {"incus_cluster_member", "incus_cluster_member_info"}) {
+    page.begin({name, gauge, "What a member is; always 1."});
+    for (const auto& m : members)
+      page.line({{"architecture", m.architecture},
+                 {"failure_domain", m.failure_domain},
+                 {"member", m.name}},
+                is_so);
+  }
+  page.begin({"incus_cluster_member_status", gauge,
+              "How a member stands: 1 for what it is, spelled both Online and online."});
   for (const auto& m : members)
     for (const auto now = status_of(a, s, m).status;
-         const char* one : {"Online", "Offline", "Evacuated", "Blocked"})
-      page.line({{"member", m.name}, {"status", one}}, std::uint64_t{now == one});
-  page.begin({"incus_cluster_member_role", gauge, "The role of a member in the log; always 1."});
+         const std::string one : {"Online", "Offline", "Evacuated", "Blocked"})
+      for (const auto& spelled : {one, text_rules::lower(one)})
+        page.line({{"member", m.name}, {"status", spelled}}, std::uint64_t{now == one});
+  page.begin({"incus_cluster_member_role", gauge,
+              "The role of a member in the log, and its roles in the API; always 1."});
+  for (const auto& m : members) {
+    const auto named = roles_of(a, m);
+    std::set<std::string> roles(named.begin(), named.end());
+    if (const auto standing = s.row<member_standing>({}, m.head.id)) roles.insert(standing->role);
+    for (const auto& role : roles) page.line({{"member", m.name}, {"role", role}}, is_so);
+  }
+  page.begin({"incus_cluster_member_group", gauge, "The groups of a member; always 1."});
   for (const auto& m : members)
-    if (const auto standing = s.row<member_standing>({}, m.head.id))
-      page.line({{"member", m.name}, {"role", standing->role}}, std::uint64_t{1});
+    for (const auto& group : m.groups) page.line({{"group", group}, {"member", m.name}}, is_so);
 }
 
 std::string name_in(const state_view& s, member_id id) {

@@ -20,7 +20,7 @@ CREATE TABLE certificates (id INTEGER PRIMARY KEY, fingerprint TEXT, type INTEGE
 CREATE TABLE config (id INTEGER PRIMARY KEY, key TEXT, value TEXT);
 CREATE TABLE projects (id INTEGER PRIMARY KEY, name TEXT, description TEXT);
 CREATE TABLE profiles (id INTEGER PRIMARY KEY, name TEXT, description TEXT, project_id INTEGER);
-CREATE TABLE images (id INTEGER PRIMARY KEY, fingerprint TEXT, filename TEXT, size INTEGER, public INTEGER, architecture TEXT, creation_date INTEGER, expiry_date INTEGER, upload_date INTEGER, cached INTEGER, auto_update INTEGER, project_id INTEGER, type TEXT);
+CREATE TABLE images (id INTEGER PRIMARY KEY, fingerprint TEXT, filename TEXT, size INTEGER, public INTEGER, architecture TEXT, creation_date INTEGER, expiry_date INTEGER, upload_date INTEGER, cached INTEGER, auto_update INTEGER, project_id INTEGER, type TEXT, UNIQUE (project_id, fingerprint));
 CREATE TABLE images_aliases (id INTEGER PRIMARY KEY, name TEXT, image_id INTEGER, description TEXT, project_id INTEGER);
 CREATE TABLE images_nodes (id INTEGER PRIMARY KEY, image_id INTEGER, node_id INTEGER);
 CREATE TABLE instances (id INTEGER PRIMARY KEY, node_id INTEGER, name TEXT, architecture TEXT, type TEXT, ephemeral INTEGER, creation_date INTEGER, stateful INTEGER, last_use_date INTEGER, description TEXT, project_id INTEGER);

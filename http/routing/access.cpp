@@ -21,6 +21,17 @@ bool is_join(const request& r) { return takes_token(r) && r.segments[0] == "inte
 
 bool is_read(const request& r) { return r.method == "GET" || r.method == "HEAD"; }
 
+/// SFTP is asked for by GET, and writes all the same; single files go by it.
+bool opens_files(const endpoint& asked) {
+  return asked.path.ends_with("/sftp") || asked.path.ends_with("/files");
+}
+
+/// `incus webui` shows the page at a port of its user's computer, without TLS, and passes on what
+/// the browser says. Nobody else can have made a page of the very port that the browser asks.
+bool is_of_own_door(const std::string& origin, const std::string& host) {
+  return host.starts_with("127.0.0.1:") && origin == "http://" + host;
+}
+
 caller client_of(const node::trusted& who) {
   const auto now_s = static_cast<std::int64_t>(wall_ms() / 1000);
   if (now_s < who.good_from_s || now_s > who.good_until_s) return {};
@@ -89,6 +100,7 @@ bool api::is_foreign(const request& r, bool is_upgrade) const {
   const auto origin = text_rules::lower(r.header("origin"));
   const auto host = text_rules::lower(r.header("host"));
   if (origin.empty() || origin == "https://" + host || origin == "wss://" + host) return false;
+  if (is_of_own_door(origin, host)) return false;
   const auto config = server_config_now();
   auto allowed = value_in(config, "core.https_allowed_origin");
   if (const auto more = value_in(config, "core.https_allowed_websocket_origin");
@@ -116,7 +128,7 @@ std::map<std::string, std::string> api::cross_site_headers(const request& r) con
 bool api::sees_home(const request& r, const caller& asks) const {
   if (!asks.sees(project_asked(r))) return false;
   const auto& feature = r.way->row->feature;
-  if (feature.empty() || is_read(r)) return true;
+  if (feature.empty() || (is_read(r) && !opens_files(*r.way->row))) return true;
   const auto view = node_.local_view();
   const auto home = project_of(*view, r, feature);
   return home && asks.sees(project_name(*view, home));

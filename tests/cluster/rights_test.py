@@ -193,6 +193,8 @@ class Rights(unittest.TestCase):
             return self.node.tls(*full).ask("POST", "/1.0/profiles", {"name": name}, headers).status
 
         self.assertEqual(wrote({"Origin": "https://evil.example"}, "o1"), 403)
+        for origin, host, status in (("127.0.0.1:5", "127.0.0.1:6", 403), ("n1:8443", "n1:8443", 403), ("127.0.0.1:5", "127.0.0.1:5", 201)):
+            self.assertEqual(wrote({"Origin": "http://" + origin, "Host": host}, "webui"), status, origin)
         self.assertEqual(wrote({"Origin": "null"}, "o2"), 403)
         self.assertEqual(wrote({"Sec-Fetch-Site": "cross-site"}, "o3"), 403)
         self.assertEqual(wrote({"Sec-Fetch-Site": "same-site"}, "o4"), 403)

@@ -74,7 +74,8 @@ void serve(muster::tools::daemon& d, const sigset_t& ends) {
   using clock = std::chrono::steady_clock;
   muster::tools::watchdog watched;
   auto kept = clock::now();
-  while (!is_told_to_end(ends, std::chrono::seconds(1))) {
+  constexpr std::chrono::milliseconds turn(250);  // the page shows a lost member within a second
+  while (!is_told_to_end(ends, turn)) {
     watched.feed(d.has_member());
     d.tell_of_links();
     if (clock::now() - kept < std::chrono::minutes(1) && !d.has_new_settings()) continue;

@@ -7,6 +7,7 @@ import unittest
 
 from browser import Browser
 from clients import run_in
+from incus_test import INCUS, Incus
 from loopback import Cluster, wait_for
 from on_three import WithImage
 
@@ -37,16 +38,16 @@ class Page(WithImage):
         return str(self.unix.get("/1.0/instances/web").metadata["status"])
 
     def picture(self, name: str) -> None:
-        if "MUSTER_PICTURES" in os.environ:
-            self.browser.picture(os.path.join(os.environ["MUSTER_PICTURES"], name + ".png"))
+        """What is shown fits each screen."""
+        for width, scheme in ((400, "dark"), (400, "light"), (1200, "dark"), (1200, "light")):
+            self.browser.show_as(width, scheme)
+            wait_for(lambda width=width: self.browser.value("document.documentElement.scrollWidth") <= width)
+            if "MUSTER_PICTURES" in os.environ:
+                self.browser.picture(os.path.join(os.environ["MUSTER_PICTURES"], f"{name}-{width}-{scheme}.png"))
 
     def test_it_tells_of_the_cluster(self) -> None:
-        for width, scheme in ((1200, "light"), (1200, "dark"), (400, "light")):
-            self.browser.show_as(width, scheme)
-            self.browser.wait_text("All is well")
-            self.assertEqual(self.browser.value("document.documentElement.scrollWidth <= innerWidth"), True, width)
-            self.picture(f"overview-{width}-{scheme}")
-        self.browser.show_as(1200, "light")
+        self.browser.wait_text("All is well")
+        self.picture("overview")
         for name in ("n1", "n2", "n3"):
             self.assertIn(name, self.browser.text())
 
@@ -82,12 +83,76 @@ class Page(WithImage):
         wait_for(lambda: self.browser.value(f"{drawn}(document.querySelector('.xterm-text-layer'))"))
         self.picture("terminal")
 
+    def test_what_is_typed_at_the_console_is_in_the_log(self) -> None:
+        self.browser.value("location.hash = '#/instance/default/web'")
+        self.browser.click("Console")
+        wait_for(lambda: self.browser.value("document.activeElement.matches('.xterm-helper-textarea')"))
+
+        def is_echoed() -> bool:
+            self.browser.type("<img src=x>\n")
+            return b"<img src=x>" in self.unix.get("/1.0/instances/web/console").body
+        wait_for(is_echoed, 20, 0.2)
+        self.picture("console")
+        self.browser.click("Log")
+        self.browser.wait_text("<img src=x>")
+        self.picture("log")
+
+    def test_replicas_are_listed(self) -> None:
+        self.unix.done("PATCH", "/1.0/instances/web", {"config": {"cluster.replicas": "1"}})
+        self.addCleanup(self.unix.done, "PATCH", "/1.0/instances/web", {"config": {"cluster.replicas": ""}})
+        wait_for(lambda: self.unix.get("/1.0/cluster/overview").metadata["replicas"])
+        self.browser.value("location.hash = '#/?again'")
+        self.browser.wait_text("Replica on")
+        self.browser.click("web")
+        self.browser.wait_text("Why there")
+
+    def test_the_keyboard_stays_where_it_is(self) -> None:
+        self.browser.value("(window.before = document.querySelectorAll('tbody a')[1]).focus()")
+        self.unix.done("PATCH", "/1.0/profiles/default", {"description": "news"})
+        wait_for(lambda: not self.browser.value("before.isConnected"))
+        self.assertEqual(self.browser.value("document.activeElement.innerText"), "n2")
+
+    def open_by_client(self, project: str) -> None:
+        """By `incus webui`, over TLS, with a certificate that is bounded to the project."""
+        folder = self.cluster.folder
+        token = Incus(folder, self.cluster[0].dir)("config", "trust", "add", project, "-q", "--restricted", "--projects", project)
+        incus = Incus(folder)
+        incus("remote", "add", "there", token.split()[-1], "--project", project)
+        door = subprocess.Popen([INCUS, "webui", "there:"], stdout=subprocess.PIPE, text=True, env={**incus.env, "BROWSER": "none"})
+        self.addCleanup(door.wait)
+        self.addCleanup(door.kill)
+        self.addCleanup(self.browser.open, self.browser.value("location.href"))
+        self.browser.open(door.stdout.readline().split()[-1])
+
+    def test_who_has_bounds_sees_its_own(self) -> None:
+        self.unix.done("POST", "/1.0/projects", {"name": "red", "config": {"features.images": "false", "features.profiles": "false"}})
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/projects/red?force=1")
+        self.open_by_client("red")
+        self.browser.wait_text("0 of 0")
+        self.unix.done("POST", "/1.0/instances?project=red", {"name": "mine", "source": {"type": "image", "alias": "tiny"}})
+        self.browser.click("Start", "mine")  # an event has brought it
+        self.browser.wait_text("Running")
+        self.assertEqual(self.unix.get("/1.0/instances/mine?project=red").metadata["status"], "Running")
+        self.assertNotIn("web", self.browser.text())
+        self.picture("bounded")
+        self.browser.value("location.hash = '#/instance/default/web'")
+        self.browser.wait_text("does not let it see this")
+        self.browser.click("Overview")
+        self.browser.wait_text("1 of 1")
+        self.assertNotIn("voters", self.browser.text())
+
     def test_a_lost_member_is_seen_at_once(self) -> None:
         lost = self.cluster[2]
         lost.kill()
-        self.addCleanup(self.cluster.restart, lost)
-        self.browser.wait_text("Cannot be reached", 5)
-        self.picture("lost")
+        try:
+            self.browser.wait_text("Cannot be reached", 5)
+            self.picture("lost")
+            self.browser.click("Instances")
+            self.browser.wait_text("1 of 1")
+            self.assertIn("degraded", self.browser.text())
+        finally:
+            self.cluster.restart(lost)
+        self.browser.wait_text("well")
 
     def test_a_member_is_emptied_and_filled(self) -> None:
         def is_as_before() -> bool:

@@ -42,6 +42,21 @@ export function sure(question: string, verb: string): Promise<boolean> {
   });
 }
 
+/** Gives what leads the keyboard back to where it is, after that was drawn anew. */
+export function noteFocus(): () => void {
+  const nameOf = (e: Element): string => [e.tagName, e.textContent, e.closest("tr")?.querySelector("a")?.href].join();
+  const was = document.activeElement;
+  if (!was || was === document.body) return () => undefined;
+  const name = nameOf(was);
+  const cursor = was instanceof HTMLInputElement ? was.selectionStart : null;
+  return () => {
+    if (was.isConnected) return;
+    const now = Array.from(document.querySelectorAll<HTMLElement>("a, button, input")).find((e) => nameOf(e) === name);
+    now?.focus({ preventScroll: true });
+    if (now instanceof HTMLInputElement) now.setSelectionRange(cursor, cursor);
+  };
+}
+
 export function size(bytes: number): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
   let at = 0;

@@ -4,7 +4,7 @@ import { View } from "./view.js";
 
 const shownMax = 200;
 
-export function linkTo(i: Instance, below = ""): string {
+export function linkTo(i: { name: string; project: string }, below = ""): string {
   return `#/instance/${encodeURIComponent(i.project)}/${encodeURIComponent(i.name)}${below}`;
 }
 

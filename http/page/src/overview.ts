@@ -1,5 +1,6 @@
 import { el, mark, size, sure, table } from "./dom.js";
-import { change, Member, Overview, read } from "./server.js";
+import { linkTo } from "./instances.js";
+import { change, Member, Overview, read, Replica } from "./server.js";
 import { View } from "./view.js";
 
 /** Commands in what the server tells stand out, so that they can be copied. */
@@ -39,16 +40,33 @@ function tile(value: string, what: string): HTMLElement {
   return el("div", { class: "tile" }, el("b", {}, value), el("span", { class: "faint" }, what));
 }
 
+const replicasMax = 10;
+
+/** What would be lost with a member: those that are late, and the oldest. */
+function showReplicas(all: Replica[]): HTMLElement {
+  const age = (r: Replica): number => r.age_ms ?? Number.MAX_SAFE_INTEGER;
+  const worst = [...all].sort((a, b) => Number(b.late) - Number(a.late) || age(b) - age(a)).slice(0, replicasMax);
+  return el("div", {}, el("h2", {}, all.length > replicasMax ? `The oldest of ${all.length} replicas` : "Replicas"),
+    table(["Instance", "On", "Replica on", "Age"], worst.map((r) => [el("a", { href: linkTo(r) }, r.name), r.member, r.on || "nobody",
+      mark(!r.late, r.age_ms === null ? "none yet" : `${Math.round(r.age_ms / 1000)} s`)])));
+}
+
+/** Asks how the cluster is, and says so in the head of the page. */
+export async function readOverview(view: View): Promise<Overview> {
+  const o = await read<Overview>("/1.0/cluster/overview");
+  view.tellState(o.state === "well", o.state);
+  return o;
+}
+
 const noQuorum = "Start the members that are missing. If they are gone for good, stop this one, and then: muster recover";
 
 /** What an operator wants to know at night: is it well, and if not, what helps. */
 export async function showOverview(view: View): Promise<HTMLElement> {
-  const o = await read<Overview>("/1.0/cluster/overview");
+  const o = await readOverview(view);
   const q = o.quorum;
   const total = (count: (m: Member) => number): number => o.members.reduce((sum, m) => sum + count(m), 0);
   const state = o.state === "well" ? "All is well" : o.state === "degraded" ? "Something needs a look" : "No quorum: nothing can be changed";
   const reasons = o.state === "no quorum" ? [noQuorum, ...o.reasons] : o.reasons;
-  view.tellState(o.state === "well", o.state);
   return el("section", {},
     el("h1", {}, mark(o.state === "well", state)),
     reasons.length > 0 && el("ul", { class: "told", "aria-label": "What is wrong" }, ...reasons.map(withCommands)),
@@ -60,6 +78,7 @@ export async function showOverview(view: View): Promise<HTMLElement> {
       tile(`${total((m) => m.instances_running)} of ${total((m) => m.instances)}`, "instances running")),
     el("h2", {}, "Members"),
     table(["Name", "State", "Role", "Running", "Disk", ""], o.members.map((m) => rowOf(m, view))),
+    o.replicas?.length ? showReplicas(o.replicas) : null,
     el("h2", {}, "Under way"),
     o.operations.length === 0 ? el("p", { class: "faint" }, "Nothing") :
       table(["What", "On", "Since"], o.operations.map((w) => [w.description, w.member, new Date(w.since).toLocaleTimeString()])),

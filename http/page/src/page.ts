@@ -1,7 +1,7 @@
-import { el, mark } from "./dom.js";
+import { el, mark, noteFocus } from "./dom.js";
 import { showInstance } from "./instance.js";
 import { showInstances } from "./instances.js";
-import { showOverview } from "./overview.js";
+import { readOverview, showOverview } from "./overview.js";
 import { Refusal, socket } from "./server.js";
 import { View } from "./view.js";
 
@@ -61,11 +61,11 @@ function refused(why: unknown): HTMLElement | null {
   if (!(why instanceof Refusal)) return el("p", { class: "bad" }, `This member does not answer: ${String(why)}`);
   if (why.status !== 403) return el("p", { class: "bad" }, why.message);
   if (place().parts[0] === "") {
-    location.hash = "#/instances";
+    location.replace("#/instances");
     return null;
   }
   return el("section", {}, el("h1", {}, "Who are you?"),
-    el("p", {}, "This member does not know your browser. On a member, this command opens the page for you:"), el("pre", {}, "muster page"),
+    el("p", {}, "This member does not know your browser, or does not let it see this. On a member, this command opens the page for you:"), el("pre", {}, "muster page"),
     el("p", {}, "Or trust a certificate that the browser shows: ", el("code", {}, "incus config trust add-certificate FILE"), "."));
 }
 
@@ -79,16 +79,12 @@ async function show(isNew: boolean): Promise<void> {
   const made = await choose().then(seen).catch(refused);
   if (mine !== turn || !made) return;
   if (isNew) for (const end of ends.splice(0)) end();
-  const typing = document.activeElement instanceof HTMLInputElement ? document.activeElement.selectionStart : null;
+  const focusAgain = noteFocus();
   shown.replaceChildren(made);
-  const search = shown.querySelector("input");
-  if (typing !== null && search) {
-    search.focus();
-    search.setSelectionRange(typing, typing);
-  }
   const { parts } = place();
   nav.replaceChildren(...Object.entries(links).map(([to, name]) =>
     el("a", { href: to, ...((to === "#/") === (parts[0] === "") && { "aria-current": "page" }) }, name)));
+  focusAgain();
 }
 
 /** A terminal stays as it is while others work. */
@@ -106,15 +102,35 @@ function lookAgain(): void {
   }, Math.max(together, Math.min(rest * tookMs, restMost))) as unknown as number;
 }
 
+let isAsking = false;
+let hasNews = false;
+/** How the members are is told at once, in whatever view; many events cost one request at a time. */
+async function lookAtMembers(): Promise<void> {
+  hasNews = true;
+  if (isAsking) return;
+  isAsking = true;
+  while (hasNews) {
+    hasNews = false;
+    if (place().parts[0] === "" && !isStill()) await show(false);
+    else await readOverview(view).catch(() => state.replaceChildren()); // not all may ask
+  }
+  isAsking = false;
+}
+
 function listen(): void {
   const events = socket("/1.0/events?type=lifecycle,operation&all-projects=true");
   let wasOpen = false;
   events.addEventListener("open", () => {
     wasOpen = true;
     told.replaceChildren();
+    if (place().parts[0] !== "") void lookAtMembers();
     lookAgain();
   });
-  events.addEventListener("message", lookAgain);
+  events.addEventListener("message", (said: MessageEvent<string>) => {
+    const { metadata } = JSON.parse(said.data) as { metadata: { action?: string } };
+    if (metadata.action?.startsWith("cluster-member-")) void lookAtMembers();
+    lookAgain();
+  });
   events.addEventListener("close", () => {
     if (wasOpen) told.replaceChildren(el("ul", { class: "told" }, el("li", {}, "The member that shows this page does not answer. It is tried again each second; the page is at every other member, too.")));
     setTimeout(listen, again);

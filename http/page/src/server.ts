@@ -18,6 +18,15 @@ export interface Work {
   since: string;
 }
 
+export interface Replica {
+  name: string;
+  project: string;
+  member: string;
+  on: string;
+  age_ms: number | null;
+  late: boolean;
+}
+
 export interface Overview {
   state: string;
   reasons: string[];
@@ -27,6 +36,7 @@ export interface Overview {
   quorum: { voters: number; needed: number; reachable: number; may_fail: number };
   members: Member[];
   operations: Work[];
+  replicas?: Replica[]; // a leader of an older build tells none
 }
 
 export interface Instance {

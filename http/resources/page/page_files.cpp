@@ -87,10 +87,12 @@ response file_of(const std::string& folder, const std::vector<std::string>& part
 
 response show_page(const request& r, const std::string& folder) {
   const auto& parts = r.segments;
-  const std::size_t above = folder.empty() ? 1 : 2;
+  // Its files are always below /ui/cluster/: `incus webui` shows the page at /ui, without a slash.
+  const bool is_below = parts.size() > 1 && parts[1] == "cluster";
+  const std::size_t above = is_below ? 2 : 1;
   // Incus's page has places below /ui/cluster/, too: of ours there are only its files.
-  const bool is_own = folder.empty() || (parts.size() > 1 && parts[1] == "cluster" &&
-                                         (parts.size() == above || find_own(parts[above])));
+  const bool is_own =
+      folder.empty() || (is_below && (parts.size() == above || find_own(parts[above])));
   if (!is_own)
     return parts.size() == 1 && !r.path.ends_with('/') ? to("/ui/") : file_of(folder, parts);
   if (parts.size() > above + 1) return error(404, "not found");

@@ -2,10 +2,13 @@
 from collections.abc import Callable
 from typing import Any
 
-Step = str | tuple[str, str]  # a button by its name; a field with its value; "row", and words of the row whose button it is
+Step = str | tuple[str, str]  # a button by its name; a field with its value; or one of the VERBS of ./incus with its value
 C1 = "project/default/instance/c1"
 OF_C1 = C1 + "/configuration"
 THE_C1 = "/1.0/instances/c1"
+ALL = "project/default/instances"
+EDITOR = ("at", ".view-line")
+SCREEN = ("at", ".xterm-helper-textarea")
 
 
 def has(field: str, value: Any) -> Callable[[Any], bool]:
@@ -14,6 +17,10 @@ def has(field: str, value: Any) -> Callable[[Any], bool]:
 
 def is_set(key: str, value: str) -> Callable[[Any], bool]:
     return lambda said: bool(said and said["config"].get(key) == value)
+
+
+def has_device(key: str, value: str) -> Callable[[Any], bool]:
+    return lambda said: any(device.get(key) == value for device in said["devices"].values())
 
 
 def is_there(said: Any) -> bool:
@@ -26,6 +33,11 @@ TASKS: list[tuple[str, str, list[Step], str, Callable[[Any], bool]]] = [
     ("freeze", C1, ["Freeze", "Freeze"], THE_C1, has("status", "Frozen")),
     ("unfreeze", C1, ["Start"], THE_C1, has("status", "Running")),
     ("restart", C1, ["Restart", "Restart"], THE_C1, has("status", "Running")),
+    ("use the terminal", C1 + "/terminal", [("see", "#"), SCREEN, ("type", "echo typed > /root/typed\n")],
+     THE_C1 + "/files?path=/root/typed", lambda said: said == b"typed\n"),
+    ("use the console", C1 + "/console", [SCREEN, SCREEN, ("type", "knock\n"), ("see", "knock")],
+     THE_C1 + "/console", lambda said: b"knock" in said),
+    ("read a log", C1 + "/logs", ["Toggle console.log visibility", ("see", "knock")], THE_C1 + "/logs", is_there),
     ("snapshot", C1 + "/snapshots", ["Create snapshot", ("name", "s1"), "Create snapshot"], THE_C1 + "/snapshots/s1", is_there),
     ("restore a snapshot", C1 + "/snapshots", ["Restore snapshot", "Restore snapshot"], THE_C1, has("status", "Running")),
     ("export", C1, ["Export", "Export instance"], THE_C1 + "/backups", is_there),
@@ -37,8 +49,37 @@ TASKS: list[tuple[str, str, list[Step], str, Callable[[Any], bool]]] = [
      THE_C1, is_set("limits.memory", "512GiB")),
     ("schedule snapshots", OF_C1 + "/snapshots", [("row", "Schedule"), ("snapshots_schedule", "@daily"), "Save 1 change"],
      THE_C1, is_set("snapshots.schedule", "@daily")),
+    ("attach a proxy", OF_C1 + "/proxy",
+     ["New Proxy Device", ("devices.0.listen.address", "127.0.0.1"), ("devices.0.listen.port", "18093"),
+      ("devices.0.connect.address", "127.0.0.1"), ("devices.0.connect.port", "80"), "Save 1 change"],
+     THE_C1, has_device("listen", "tcp:127.0.0.1:18093")),
     ("attach a network", OF_C1 + "/network", ["Attach network", ("name", "eth0"), "Apply changes", "Save 1 change"],
      THE_C1, lambda said: "eth0" in said["devices"]),
+    ("attach a disk", OF_C1 + "/disk",
+     ["Attach disk device", "Attach custom volume", "Select", ("at", "input[placeholder^='Enter full path']"), ("type", "/data"), "Save 1 change"],
+     THE_C1, has_device("source", "v1")),
+    ("edit cloud-init", OF_C1 + "/cloud-init", [("row", "User data"), EDITOR, ("edit", "packages: []"), "Save 1 change"],
+     THE_C1, lambda said: "packages: []" in said["config"].get("cloud-init.user-data", "")),
+    ("edit YAML", OF_C1 + "/yaml-configuration", [EDITOR, ("edit", "description: by YAML"), "Save changes"],
+     THE_C1, has("description", "by YAML")),
+    ("upload a backup", ALL + "/create",
+     ["Upload instance file", ("file", "backup.tar.gz"), ("upload-instance-name", "back"), "Upload and create"], "/1.0/instances/back", is_there),
+    ("rename", "project/default/instance/back", [("at", "[title='Rename back']"), ("name", "forth"), "Save"], "/1.0/instances/forth", is_there),
+    ("migrate", "project/default/instance/forth",
+     ["Migrate instance", "Migrate instance to a different cluster member", ("row", "n3"), "Migrate"], "/1.0/instances/forth", has("location", "n3")),
+    # That page asks 1 ms after Enter, on a busy machine with the filter of before.
+    ("search", ALL, [("see", "c1"), ("at", "[name=search-instance]"), ("type", "fort\n"), ("type", "\n"), ("miss", "c1"), ("see", "forth")],
+     "/1.0/instances/forth", is_there),
+    ("follow operations", C1, ["Restart", "Restart", ("at", "a[href$='/operations']"), ("see", "Restarting instance")],
+     THE_C1, has("status", "Running")),
+    ("upload an image", "project/default/local-images",
+     [("at", "button:has(.p-icon--import)"), ("file", "image.tar.gz"), ("alias", "uploaded"), "Import image"],
+     "/1.0/images/aliases/uploaded", is_there),
+    ("make a network", "project/default/networks/create", [("name", "uibr0"), "Create"], "/1.0/networks/uibr0", is_there),
+    ("make a volume", "project/default/storage/volumes/create", [("name", "v2"), "Create"], "/1.0/storage-pools/default/volumes/custom/v2", is_there),
+    ("make a project with limits", "projects/create",
+     [("name", "small"), "Resource limits", ("row", "Max number of instances"), ("limits_instances", "3"), "Create"],
+     "/1.0/projects/small", is_set("limits.instances", "3")),
     ("make a profile", "project/default/profiles/create", [("name", "prof"), "Create"], "/1.0/profiles/prof", is_there),
     ("make a project", "projects/create", [("name", "proj"), "Create"], "/1.0/projects/proj", is_there),
     ("make a pool", "project/default/storage/pools/create", [("name", "pool2"), "Create"], "/1.0/storage-pools/pool2", is_there),
@@ -54,8 +95,12 @@ TASKS: list[tuple[str, str, list[Step], str, Callable[[Any], bool]]] = [
      "/1.0", is_set("cluster.offline_threshold", "30")),
     ("create and start", "project/default/instances/create",
      [("name", "c2"), "Browse images", "Select", "Create and start"], "/1.0/instances/c2", has("status", "Running")),
-    ("create on a member", "project/default/instances/create",
-     [("name", "c3"), "Browse images", "Select", ("target", "Cluster member"), "Create"], "/1.0/instances/c3", is_there),
+    ("create on a member with limits", "project/default/instances/create",
+     [("name", "c3"), "Browse images", "Select", ("target", "clusterMember"), ("clusterMember", "n1"), "Resource limits",
+      ("row", "Memory limit"), ("limits_memory", "1"), "Create"],
+     "/1.0/instances/c3", lambda said: has("location", "n1")(said) and is_set("limits.memory", "1GiB")(said)),
+    ("stop many at once", ALL, [("see", "c1"), ("at", "thead input[type=checkbox]"), "Stop", "Stop"], "/1.0/instances?recursion=1",
+     lambda said: {one["status"] for one in said} == {"Stopped"}),
     ("delete", "project/default/instance/c1-copy", ["Delete", "Delete"], "/1.0/instances",
      lambda said: "/1.0/instances/c1-copy" not in said),
 ]

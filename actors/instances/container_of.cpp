@@ -172,6 +172,20 @@ disk node_of(const std::string& name, const string_map& device) {
   return d;
 }
 
+/// Owner, group and mode of a part of a volume that is made if it is missing. Empty: it is not
+/// made.
+std::string first_owner_of(const string_map& device) {
+  std::string all;
+  bool is_wished = false;
+  for (const auto& [key, otherwise] :
+       {std::pair{"initial.uid", "0"}, {"initial.gid", "0"}, {"initial.mode", "0711"}}) {
+    const auto value = value_in(device, key);
+    is_wished = is_wished || !value.empty();
+    all += (value.empty() ? otherwise : value) + " ";
+  }
+  return is_wished ? all : std::string{};
+}
+
 std::vector<disk> disks_of(const state_view& state, const device_map& devices, const instance& row,
                            const std::string& data_dir) {
   std::vector<disk> all;
@@ -200,6 +214,7 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
     if (const auto part = source.find('/'); !d.directory.empty() && part != source.npos) {
       d.below = d.directory + "/files";
       d.host_path = d.below + source.substr(part);
+      d.options = first_owner_of(device);
     }
     all.push_back(std::move(d));
   }

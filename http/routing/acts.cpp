@@ -8,6 +8,8 @@ namespace muster::http {
 namespace {
 
 constexpr act known_acts[] = {
+    {"GET", "/1.0/images/{fingerprint}/export", "image-retrieved", 3},
+    {"POST", "/1.0/images/{fingerprint}/refresh", "image-refreshed", 3},
     {"POST", "/1.0/images/{fingerprint}/secret", "image-secret-created", 3},
     {"POST", "/1.0/instances/{name}/console", "instance-console", 3},
     {"GET", "/1.0/instances/{name}/console", "instance-console-retrieved", 3},
@@ -19,8 +21,19 @@ constexpr act known_acts[] = {
     {"GET", "/1.0/instances/{name}/logs/{file}", "instance-log-retrieved", 5},
     {"DELETE", "/1.0/instances/{name}/logs/{file}", "instance-log-deleted", 5},
     {"GET", "/1.0/instances/{name}/metadata", "instance-metadata-retrieved", 3},
+    {"PUT", "/1.0/instances/{name}/metadata", "instance-metadata-updated", 3},
+    {"PATCH", "/1.0/instances/{name}/metadata", "instance-metadata-updated", 3},
+    {"GET", "/1.0/instances/{name}/metadata/templates", "instance-metadata-template-retrieved", 5},
+    {"POST", "/1.0/instances/{name}/metadata/templates", "instance-metadata-template-created", 5},
+    {"DELETE", "/1.0/instances/{name}/metadata/templates", "instance-metadata-template-deleted", 5},
     {"GET", "/1.0/instances/{name}/backups/{backup}/export", "instance-backup-retrieved", 5},
     {"DELETE", "/1.0/operations/{id}", "operation-cancelled", 3},
+    {"GET", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/files",
+     "storage-volume-file-retrieved", 6},
+    {"POST", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/files", "storage-volume-file-pushed",
+     6},
+    {"DELETE", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/files",
+     "storage-volume-file-deleted", 6},
     {"GET", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/backups/{backup}/export",
      "storage-volume-backup-retrieved", 8}};
 

@@ -46,7 +46,7 @@ void api::keep_house() {
   caf::anon_send(with_.newer_images, workflows::look_at_images{});
 }
 
-/// Images, files of an instance, and instances and volumes that come from another member or from a
+/// Images, single files, and instances and volumes that come from another member or from a
 /// backup.
 bool api::is_upload(const request& r) {
   const auto& method = r.method;
@@ -58,11 +58,12 @@ bool api::is_upload(const request& r) {
     return method == "POST" && r.header("content-type") == "application/octet-stream";
   if (path.starts_with("/internal/arrivals/") || path.starts_with("/internal/replicas/"))
     return method == "PUT";
-  const auto is_of = [&](std::string_view kind) {
-    return path.starts_with(kind) && std::count(path.begin(), path.end(), '/') == 4;
+  const auto is_of = [&](std::string_view kind, int parts) {
+    return path.starts_with(kind) && std::count(path.begin(), path.end(), '/') == parts;
   };
   return method == "POST" && path.ends_with("/files") &&
-         (is_of("/1.0/instances/") || is_of("/1.0/containers/"));
+         (is_of("/1.0/instances/", 4) || is_of("/1.0/containers/", 4) ||
+          is_of("/1.0/storage-pools/", 7));
 }
 
 // --- who may what

@@ -67,7 +67,10 @@ class Abroad(unittest.TestCase):
         self.inside("far:c1", "echo four > /srv/f")
         self.incus("stop", "far:c1", "--force")
         self.incus("snapshot", "create", "far:c1", "s3")
+        self.incus("project", "set", "near:default", f"limits.instances={len(self.incus.rows('list', 'near:'))}")
+        self.assertIn("Reached maximum", self.incus.run("copy", "far:c1", "near:more", "--refresh").stderr)
         self.incus("copy", "far:c1", "near:relay", "--refresh")  # its member is not the one that is asked
+        self.incus("project", "unset", "near:default", "limits.instances")
         self.assertEqual([row[0] for row in self.incus.rows("snapshot", "list", "near:relay")], ["s1", "s2", "s3"])
         self.incus("start", "near:relay")
         self.assertEqual(self.inside("near:relay", LOOK), seen("four"))

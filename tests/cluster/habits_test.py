@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from typing import Any
 
-from clients import raw_unix, run_in
+from clients import make_certificate, raw_unix, run_in, trust
 from loopback import WebSocket, wait_for
 from on_three import WithImage
 
@@ -85,6 +85,51 @@ class Habits(WithImage):
                 self.unix.done("PUT", "/1.0/instances/part/state", {"action": "stop", "force": True})
             self.unix.done("DELETE", "/1.0/instances/part")
 
+    def test_disks_begin_as_their_initial_keys_say(self) -> None:
+        volumes = "/1.0/storage-pools/default/volumes"
+        self.unix.done("POST", volumes + "/custom?target=n2", {"name": "parts"})
+        disk = {"type": "disk", "pool": "default"}
+        at = self.launch("i1", devices={"root": {**disk, "path": "/", "initial.user.tier": "gold"},
+                                        "all": {**disk, "source": "parts", "path": "/all"},
+                                        "d": {**disk, "source": "parts/a/b", "path": "/srv", "initial.uid": "33", "initial.mode": "0750"}})
+        self.assertEqual(self.unix.get(volumes + "/container/i1").metadata["config"]["user.tier"], "gold")
+        self.assertEqual(run_in(self.unix, "i1", "stat", "-c", "%u %g %a", "/all", "/all/a", "/srv")[1], "0 0 711\n33 0 750\n33 0 750\n")
+        outside = tempfile.mkdtemp(dir=self.cluster.folder)
+        run_in(self.unix, "i1", "ln", "-s", outside, "/all/out")
+        refused = self.unix.ask("PATCH", at, {"devices": {"e": {**disk, "source": "parts/out/new", "path": "/e", "initial.uid": "1"}}})
+        self.assertIn("Missing source path", refused.json["error"])
+        self.unix.done("PATCH", at, {"devices": {"e": {**disk, "source": "parts/a", "path": "/e", "initial.uid": "1"}}})
+        self.assertEqual((os.listdir(outside), run_in(self.unix, "i1", "stat", "-c", "%u", "/e")[1]), ([], "33\n"))
+
+    def test_single_files_of_a_volume_and_their_events(self) -> None:
+        volume = "/1.0/storage-pools/default/volumes/custom/single"
+        file, data = volume + "/files?path=/f", os.urandom(3 << 20)
+        self.unix.done("POST", os.path.dirname(volume) + "?target=n2", {"name": "single"})
+        events = WebSocket.unix(self.cluster[0].socket, "/1.0/events?type=lifecycle")
+        self.addCleanup(events.close)
+        self.unix.done("POST", file, data, headers={"X-Incus-uid": "33"})
+        self.unix.done("POST", volume + "/snapshots", {"name": "s"})
+        self.unix.done("DELETE", file)
+        self.assertEqual(self.unix.get(file).status, 404)
+        self.unix.done("PUT", volume, {"restore": "s"})
+        for member in self.cluster.members:
+            got = member.unix().get(file)
+            self.assertEqual((got.body == data, got.headers["X-Incus-uid"]), (True, "33"))
+        unheard = {("storage-volume-" + what, volume) for what in ("file-pushed", "file-deleted", "restored", "file-retrieved")}
+        while unheard:
+            told = json.loads(events.read()[1])["metadata"]
+            unheard.discard((told["action"], told["source"]))
+
+    def test_files_of_a_volume_are_for_who_sees_its_project(self) -> None:
+        volumes = "/1.0/storage-pools/default/volumes/custom"
+        self.unix.done("POST", volumes + "?target=n1", {"name": "ours"})
+        self.unix.done("POST", "/1.0/projects", {"name": "guest", "config": {"features.storage.volumes": "false"}})
+        pair = make_certificate(self.cluster.folder, "guest")
+        trust(self.cluster[0], "guest", pair, restricted=True, projects=["guest"])
+        for below, headers, status in (("", {}, 200), ("/sftp", {"Connection": "Upgrade", "Upgrade": "sftp"}, 403), ("/files", {}, 403)):
+            said = self.cluster[0].tls(*pair).get(f"{volumes}/ours{below}?project=guest&path=/", headers=headers)
+            self.assertEqual(said.status, status, below)
+
     def open_console(self, at: str, force: bool = False) -> tuple[Any, dict[str, WebSocket]]:
         opened = self.unix.ask("POST", at + "/console", {"width": 80, "height": 24, "type": "console", "force": force}).metadata
         return opened, {name: WebSocket.unix(self.cluster[0].socket, f"/1.0/operations/{opened['id']}/websocket?secret={secret}")
@@ -155,9 +200,11 @@ class Habits(WithImage):
         at = self.launch("t1", config={"user.a": "1"})
         before = self.unix.get(at).metadata
         for wrong in ({"description": 1}, {"config": []}, {"devices": {"a": "b"}}, {"profiles": "default"},
-                      {"ephemeral": "yes"}, {"config": {"user.a": {}}}, [], "text"):
+                      {"ephemeral": "yes"}, {"disk_only": "yes"}, {"config": {"user.a": {}}}, [], "text"):
             for method in ("PUT", "PATCH"):
                 self.assertEqual(self.unix.ask(method, at, wrong).status, 400, (method, wrong))
+        self.assertIn("disk_only", self.unix.ask("PUT", at, {"restore": "s", "disk_only": True}).json["error"])
+        self.assertIn("S3", self.unix.ask("POST", at + "/backups", {"target": {"url": "https://s3.invalid"}}).json["error"])
         self.assertEqual(self.unix.get(at).metadata, before)
 
     def test_a_snapshot_is_changed_by_who_has_seen_it(self) -> None:

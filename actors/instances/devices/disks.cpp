@@ -74,17 +74,48 @@ void make_place(const std::string& path, bool as_folder) {
         ::open(path.c_str(), O_CREAT | O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC, 0644));
 }
 
-/// A file or folder, wherever links lead on the way: not out of the folder that may be seen.
-result<std::string> hold_beneath(const container& c, const disk& d) {
-  const storage::descriptor above(::open(d.below.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+/// Wherever links lead on the way: not out of the folder that may be seen. Gives a descriptor, or
+/// -1.
+int open_beneath(const std::string& folder, const std::string& path) {
+  const storage::descriptor above(::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   open_how how{};
   how.flags = O_PATH | O_CLOEXEC;
-  const bool is_all = d.below == "/";
+  const bool is_all = folder == "/";
   how.resolve = (is_all ? RESOLVE_IN_ROOT : RESOLVE_BENEATH) | RESOLVE_NO_MAGICLINKS;
-  const auto rest =
-      "." + d.host_path.substr(is_all ? 0 : std::min(d.below.size(), d.host_path.size()));
-  const storage::descriptor it(
-      static_cast<int>(::syscall(SYS_openat2, above.fd, rest.c_str(), &how, sizeof how)));
+  const auto rest = "." + path.substr(is_all ? 0 : std::min(folder.size(), path.size()));
+  return static_cast<int>(::syscall(SYS_openat2, above.fd, rest.c_str(), &how, sizeof how));
+}
+
+/// The folders that a part of a volume lacks, if its options name their owner, group and mode.
+status make_part(const disk& d) {
+  std::istringstream fields(d.options);
+  uid_t uid = 0;
+  gid_t gid = 0;
+  mode_t mode = 0;
+  if (d.directory.empty() || !(fields >> uid >> gid >> std::oct >> mode)) return ok();
+  auto way = d.below;
+  std::istringstream names(d.host_path.substr(d.below.size()));
+  for (std::string name; std::getline(names, name, '/');) {
+    if (name.empty()) continue;
+    const storage::descriptor above(open_beneath(d.below, way));
+    if (above.fd < 0) return ok();  // who opens the part tells that it is missing
+    way += "/" + name;
+    const bool is_new = ::mkdirat(above.fd, name.c_str(), 0700) == 0;
+    if (!is_new && errno == EEXIST) continue;
+    const storage::descriptor made(
+        is_new ? ::openat(above.fd, name.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+               : -1);
+    if (made.fd < 0 || ::fchown(made.fd, uid, gid) != 0 || ::fchmod(made.fd, mode) != 0)
+      return fail(errc::refused, "Failed to start device \"" + d.device + "\": cannot make " + way +
+                                     ": " + std::strerror(errno));
+  }
+  return ok();
+}
+
+/// A file or folder within the folder that may be seen.
+result<std::string> hold_beneath(const container& c, const disk& d) {
+  if (auto made = make_part(d); !made && d.is_required) return made.error();
+  const storage::descriptor it(open_beneath(d.below, d.host_path));
   struct stat about {};
   if (it.fd < 0 || ::fstat(it.fd, &about) != 0 ||
       !(S_ISDIR(about.st_mode) || S_ISREG(about.st_mode)))

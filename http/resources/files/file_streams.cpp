@@ -1,3 +1,5 @@
+#include "http/resources/files/file_streams.hpp"
+
 #include "actors/instances/instances_actor.hpp"
 #include "actors/link/tls/https_client.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
@@ -51,6 +53,8 @@ bool is_passed_on(const api& a, const request& r) {
   return a.is_of_member(r) && r.way && r.way->row->path.ends_with("/sftp");
 }
 
+}  // namespace
+
 stream_or_not dial_volume(api& a, const request& r, const state_view& s) {
   const auto v = volume_asked(s, r);
   if (!v) return v.error();
@@ -71,8 +75,6 @@ stream_or_not dial_volume(api& a, const request& r, const state_view& s) {
                         "&target=" + percent_encode(owner ? owner->name : std::string{}),
                     a.for_whom(r));
 }
-
-}  // namespace
 
 stream_or_not api::dial_files(const request& r, const state_view& s, const instance& i,
                               access rights) {

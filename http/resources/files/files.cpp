@@ -1,5 +1,6 @@
 #include "actors/instances/instances_actor.hpp"
 #include "http/resources/files/file_sessions.hpp"
+#include "http/resources/files/file_streams.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
@@ -8,7 +9,7 @@
 #include <ctime>
 #include <sys/stat.h>
 
-/// Files of instances: by SFTP, or a request for each, which is answered by SFTP too.
+/// Files of instances and volumes: by SFTP, or a request for each, which is answered by SFTP too.
 namespace muster::http {
 
 namespace {
@@ -16,33 +17,42 @@ namespace {
 constexpr const char* no_instance = "Instance not found";
 constexpr std::size_t link_bytes_max = 4096;
 
-/// A connection to the files of an instance, for as long as a request needs it.
+/// A connection to the files of an instance or a volume, for as long as a request needs it.
 class lease {
 public:
   static result<std::shared_ptr<lease>> take(api& a, const request& r) {
     auto state = a.server().read(node::freshness::usual);
     if (!state) return state.error();
     const auto& s = *state->state;
+    // Not kept for the next request: a restore gives a volume another folder, and nothing tells.
+    if (r.found.contains("pool"))
+      return begin(std::make_shared<lease>(a, ""), dial_volume(a, r, s));
     const auto i = s.by_name<instance>(api::project_of(s, r, ""), r.found.at("name"));
     if (!i) return fail(errc::not_found, no_instance);
     auto l =
         std::make_shared<lease>(a, i->uuid + "/" + std::to_string(i->generation) + "/" + i->tree);
     l->client_ = a.files().take(l->key_);
     if (l->client_) return l;
-    auto on = a.dial_files(r, s, *i, access::member);
+    return begin(std::move(l), a.dial_files(r, s, *i, access::member));
+  }
+  lease(api& a, std::string key) : files_(a.files()), key_(std::move(key)) {}
+  ~lease() {
+    if (!key_.empty()) files_.give_back(key_, std::move(client_));
+  }
+  lease(const lease&) = delete;
+  lease& operator=(const lease&) = delete;
+  sftp_client* operator->() { return client_.get(); }
+
+private:
+  static result<std::shared_ptr<lease>> begin(std::shared_ptr<lease> l,
+                                              result<std::shared_ptr<tls::stream>> on) {
     if (!on) return on.error();
     auto client = sftp_client::begin(*std::move(on));
     if (!client) return client.error();
     l->client_ = *std::move(client);
     return l;
   }
-  lease(api& a, std::string key) : files_(a.files()), key_(std::move(key)) {}
-  ~lease() { files_.give_back(key_, std::move(client_)); }
-  lease(const lease&) = delete;
-  lease& operator=(const lease&) = delete;
-  sftp_client* operator->() { return client_.get(); }
 
-private:
   file_sessions& files_;
   const std::string key_;
   std::unique_ptr<sftp_client> client_;
@@ -269,10 +279,12 @@ response remove(api& a, const request& r) {
 }  // namespace
 
 void add_file_routes(router& routes, api& a) {
-  constexpr const char* files = "/1.0/instances/{name}/files";
-  routes.add("GET", files, [&a](const request& r, const captures&) { return show(a, r); });
-  routes.add("POST", files, [&a](const request& r, const captures&) { return make(a, r); });
-  routes.add("DELETE", files, [&a](const request& r, const captures&) { return remove(a, r); });
+  for (const char* files :
+       {"/1.0/instances/{name}/files", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/files"}) {
+    routes.add("GET", files, [&a](const request& r, const captures&) { return show(a, r); });
+    routes.add("POST", files, [&a](const request& r, const captures&) { return make(a, r); });
+    routes.add("DELETE", files, [&a](const request& r, const captures&) { return remove(a, r); });
+  }
   for (const char* stream :
        {"/1.0/instances/{name}/sftp", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/sftp"})
     routes.add("GET", stream, [](const request&, const captures&) {

@@ -80,6 +80,24 @@ string_map take_notes(string_map& config) {
   return kept;
 }
 
+/// Its root disk, as a volume, begins with the keys of users that the device has behind "initial.".
+void note_initial_keys(const state_view& s, instance& i) {
+  constexpr std::string_view initial = "initial.";
+  const auto all = expand(s, i);
+  for (const auto& [name, device] : all.devices)
+    for (const auto& [key, value] : device)
+      if (key.starts_with("initial.user.") && !value.empty() && value_in(device, "path") == "/")
+        i.config.try_emplace(std::string(volume_notes) + key.substr(initial.size()), value);
+}
+
+/// The instance that is there, and is to get the files of one on another server.
+std::optional<instance> find_refreshed(const state_view& s, const request& r,
+                                       const json_object& body) {
+  const auto source = body.object("source");
+  if (source.text("type") != "migration" || !source.flag("refresh")) return std::nullopt;
+  return find_instance(s, r, body.text("name"));
+}
+
 /// The record of a new instance; its owner is not chosen yet.
 result<instance> read_wish(api& a, const state_view& s, const request& r, const json_object& body) {
   instance i;
@@ -109,6 +127,7 @@ result<instance> read_wish(api& a, const state_view& s, const request& r, const 
   if (auto good = state::check_restrictions(s, nullptr, i); !good) return good.error();
   i.image_fingerprint = from->fingerprint;
   i.config.merge(std::move(notes));
+  note_initial_keys(s, i);
   i.architecture = from->architecture;
   for (const auto& [key, value] : from->properties) i.config["image." + key] = value;
   workflows::note_due_templates(s, i, "create");
@@ -117,14 +136,15 @@ result<instance> read_wish(api& a, const state_view& s, const request& r, const 
   return i;
 }
 
-/// @param base the image that it began with there
+/// It keeps its own configuration, so it takes no more of its project than it has.
 response refresh_from_server(api& a, const request& r, const state_view& s, instance i,
-                             const json_object& body, const std::string& base) {
+                             const json_object& body) {
   if (auto there = a.passed_to_owner(r, s, i)) return *std::move(there);
   if (i.wanted != power::stopped) return error(400, "Instance must be stopped to be refreshed");
   auto o = a.new_operation("Refreshing instance", project_name(s, i.head.project));
   o.resources["instances"] = {instance_json::url(s, i)};
-  i.config[state::base_image_key] = base;
+  i.config[state::base_image_key] =
+      value_in(body.map("config").value_or(string_map{}), state::base_image_key);
   return receive_instance(a, r, i, body, std::move(o));
 }
 
@@ -136,13 +156,12 @@ response create_instance(api& a, const request& r) {
   auto state = a.server().read(node::freshness::strict);
   if (!state) return error(state.error());
   const auto& s = *state->state;
+  if (const auto there = find_refreshed(s, r, *body))
+    return refresh_from_server(a, r, s, *there, *body);
   auto wish = read_wish(a, s, r, *body);
   if (!wish) return error(wish.error());
-  const auto taken = s.by_name<instance>(wish->head.project, wish->name);
-  if (taken && body->object("source").flag("refresh"))
-    return refresh_from_server(a, r, s, *taken, *body,
-                               value_in(wish->config, state::base_image_key));
-  if (taken) return error(409, "Instance \"" + wish->name + "\" already exists");
+  if (s.find(table::instance, wish->head.project, wish->name))
+    return error(409, "Instance \"" + wish->name + "\" already exists");
   const auto by = a.for_whom(r);
   const auto asked = place_asked(a, r);
   auto target = workflows::choose_member(a.work(), by, s, *wish, asked);
@@ -402,6 +421,10 @@ response change_running(api& a, const request& r, const json_object& body) {
 response update_instance(api& a, const request& r, const state_view& s, const instance& i) {
   const auto body = std::make_shared<result<json_object>>(json_object::parse(r.body));
   if (!*body) return error(body->error());
+  if ((*body)->flag("disk_only"))
+    return error(400,
+                 "A snapshot is restored with its configuration: leave out \"disk_only\", and set "
+                 "the keys again afterwards");
   if (auto from = (*body)->text("restore"); !from.empty())
     return restore_instance_from(a, r, s, i, std::move(from));
   const bool is_running = a.driver().pid_of(i.head.id) != 0;

@@ -163,7 +163,9 @@ response restore_from(api& a, const request& r, const state_view& s, const volum
                       const std::string& name) {
   const auto from = s.by_name<volume_snapshot>(workflows::within(v), name);
   if (!from) return error(404, "Storage volume snapshot not found");
-  return answer_of(workflows::restore_volume(a.work(), a.for_whom(r), v, *from));
+  const auto restored = workflows::restore_volume(a.work(), a.for_whom(r), v, *from);
+  if (restored) a.tell(r, "storage-volume-restored", r.path, {{"snapshot", name}});
+  return answer_of(restored);
 }
 
 response update_volume(api& a, const request& r, const state_view& s, const volume& v) {

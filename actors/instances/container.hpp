@@ -47,7 +47,9 @@ struct disk {
   std::string node{};
   std::string owners{};       ///< of it that are others inside: lines of raw.idmap
   std::string propagation{};  ///< of later mounts there, as mount(8) calls it; empty: as it is
-  std::string options{};      ///< of the file system on a block device, as mount(8) takes them
+  /// Of the file system on a block device, as mount(8) takes them. Of a part of a volume: owner,
+  /// group and mode of folders that are made for it.
+  std::string options{};
   bool operator==(const disk&) const = default;
 };
 

@@ -1,15 +1,16 @@
 #pragma once
+#include "actors/networks/other_firewalls.hpp"
 #include "schemas/acting_member.hpp"
 #include "schemas/basic/result.hpp"
 
 #include <chrono>
+#include <optional>
 #include <string>
 
 namespace muster::networks {
 
 /// What the server itself has to let pass for networks that are the same on all members: tunnels to
-/// members and nobody else, and the way out. Firewalls of others that drop what they do not know
-/// get a rule in the chain that drops: no other place helps. For one thread.
+/// members and nobody else, and the way out. For one thread.
 class host_doors {
 public:
   /// Cheap if all is as it was. @param doors rules that lead connections from outside on
@@ -21,7 +22,8 @@ public:
 
 private:
   std::string loaded_;                                 ///< rules of our own
-  std::chrono::steady_clock::time_point looked_at_{};  ///< firewalls of others
+  std::chrono::steady_clock::time_point looked_at_{};  ///< whether they are there
+  std::optional<other_firewalls> others_;
 };
 
 }  // namespace muster::networks

@@ -1,5 +1,7 @@
 #include "schemas/spread.hpp"
 
+#include "schemas/tunnel_keys.hpp"
+
 #include <algorithm>
 #include <array>
 
@@ -12,9 +14,10 @@ constexpr std::array pool_keys{
     std::string_view("size"),          std::string_view("volatile.initial_source"),
     std::string_view("zfs.pool_name"), std::string_view("lvm.thinpool_name"),
     std::string_view("lvm.vg_name"),   std::string_view("lvm.vg.force_reuse")};
-constexpr std::array network_keys{
-    std::string_view("bgp.ipv4.nexthop"), std::string_view("bgp.ipv6.nexthop"),
-    std::string_view("bridge.external_interfaces"), std::string_view("parent")};
+constexpr std::array network_keys{std::string_view("bgp.ipv4.nexthop"),
+                                  std::string_view("bgp.ipv6.nexthop"),
+                                  std::string_view("bridge.external_interfaces"),
+                                  std::string_view("parent"), std::string_view(public_tunnel_key)};
 
 }  // namespace
 

@@ -7,6 +7,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/network_places.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/tunnel_keys.hpp"
 
 #include <caf/event_based_actor.hpp>
 #include <caf/send.hpp>
@@ -45,6 +46,12 @@ string_map config_on(const object& row, member_id self) {
   if (const auto own = parts.find(self); own != parts.end())
     for (const auto& [key, value] : own->second.config) all[key] = value;
   return all;
+}
+
+/// A server that was restored from a backup has another one than its records say.
+bool has_other_key(const string_map& chosen, const string_map& reported) {
+  const auto own = chosen.find(public_tunnel_key);
+  return own != chosen.end() && own->second != value_in(reported, public_tunnel_key);
 }
 
 /// One look, with what it needs at hand.
@@ -238,7 +245,7 @@ private:
     const auto part = parts.find(self_);
     if (chosen) {
       if (is_due(*spread_of(row), self_) || part == parts.end() ||
-          part->second.state != part_state::created)
+          part->second.state != part_state::created || has_other_key(*chosen, part->second.config))
         report(key, version, part_state::created, {}, *chosen);
       return;
     }

@@ -1,11 +1,13 @@
 #include "actors/networks/host_doors.hpp"
 
 #include "actors/instances/devices/ends/link_commands.hpp"
+#include "actors/networks/encryption/wireguard_text.hpp"
 #include "actors/networks/firewall.hpp"
 #include "actors/networks/rules/mesh_ways.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
 
+#include <algorithm>
 #include <fstream>
 #include <unistd.h>
 
@@ -67,6 +69,9 @@ status host_doors::open(const std::string& data_dir, const acting_member& me,
   }
   std::vector<unsigned> ports;
   if (here) ports.push_back(port);
+  const auto all = me.view->all<network>();
+  if (here && std::any_of(all.begin(), all.end(), is_encrypted))
+    ports.push_back(wireguard_port(*here));
   if (!others_ || others_->ports() != ports) others_.emplace(std::move(ports));
   return ok();
 }

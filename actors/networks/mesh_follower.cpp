@@ -3,6 +3,7 @@
 #include "actors/instances/devices/ends/link_commands.hpp"
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/keeper/networks/ovn.hpp"
+#include "actors/networks/encryption/wireguard_text.hpp"
 #include "actors/networks/firewall.hpp"
 #include "actors/networks/mesh_cards.hpp"
 #include "actors/state/networks/acls.hpp"
@@ -44,6 +45,7 @@ mesh_follower::mesh_follower(std::string data_dir)
     : data_dir_(std::move(data_dir)),
       generation_(static_cast<unsigned>(wall_ms() / 1000 % generations)),
       chassis_(data_dir_),
+      wireguard_(data_dir_),
       health_(health_file(data_dir_)) {}
 
 std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
@@ -58,14 +60,24 @@ std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
   std::set<std::string> shared;
   row_key with_doors;
   std::map<std::string, std::vector<backend_check>> checks;
-  for (const auto& n : me.view->all<network>()) {
+  tunnel_probes probes;
+  const auto all = me.view->all<network>();
+  for (const auto& n : all) {
     if (!kind_of_network(n.type).is_cluster_wide || n.across.is_pending) continue;
     const auto key = key_of(n);
     const auto entered_by = instances::router_of(data_dir_, place_name(n));
-    subject one{me, n, {}, members, doors_of(*me.view, n, health_.offline(entered_by)), entered_by};
-    const auto router = inode_of(one.router);
+    const auto router = inode_of(entered_by);
     if (router == 0) continue;
-    one.cards = cards_on(*me.view, n);
+    auto& last = now[key] = std::move(told_[key]);
+    if (last.router != router) (last = told{}).router = router;
+    if (std::exchange(last.seen, me.view->applied()) != me.view->applied())
+      last.cards = cards_on(*me.view, n);
+    const subject one{
+        me, n, last.cards, members, doors_of(*me.view, n, health_.offline(entered_by)), entered_by};
+    // Tunnels of all networks take the same two ways.
+    probes.try_emplace(
+        is_encrypted(n),
+        tunnel_probe{entered_by, units::number(value_in(n.config, "bridge.mtu")).value_or(1280)});
     auto looked_at = checks_of(*me.view, n);
     // By IPv6 all routers have one address, and answers would end at another member's.
     std::erase_if(looked_at, [&](const backend_check& c) {
@@ -75,8 +87,6 @@ std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
              });
     });
     if (!looked_at.empty()) checks[one.router] = std::move(looked_at);
-    auto& last = now[key] = told_[key];
-    if (last.router != router) (last = told{}).router = router;
     if (auto done = follow_one(one, last); !done) failed[key] = done.error().detail;
     doors += host_doors_text(one.doors, is_own);
     for (const auto& d : one.doors) {
@@ -86,6 +96,8 @@ std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
   }
   told_ = std::move(now);
   health_.watch(checks);
+  watch_.look(probes, members, me.self);
+  if (std::none_of(all.begin(), all.end(), is_encrypted)) wireguard_.close();
   if (told_.empty()) {
     if (!host_doors::is_open(data_dir_)) return failed;
     host_.close(data_dir_);
@@ -101,19 +113,22 @@ std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
 
 status mesh_follower::follow_one(const subject& n, told& last) {
   if (auto done = follow_rules(n, last); !done) return done;  // before anybody comes
+  auto reached = follow_others(n, last);  // who is here has names without them, too
+  if (auto done = follow_names(n, last); !done) return done;
+  if (auto done = follow_doors(n, last); !done) return done;
+  return reached;
+}
+
+status mesh_follower::follow_others(const subject& n, told& last) {
   const auto here = std::find_if(n.peers.begin(), n.peers.end(),
                                  [&](const mesh_peer& p) { return p.id == n.me.self; });
-  if (here != n.peers.end() && n.peers.size() > 1) {
-    if (auto done = follow_tunnel(n, *here, last); !done) return done;
-    if (auto done = follow_peers(n, last); !done) return done;
-    if (auto done = follow_ways(n, last); !done) return done;
-    auto others = n.peers;
-    std::erase_if(others, [&](const mesh_peer& p) { return p.id == n.me.self; });
-    watch_.look(n.router, others,
-                units::number(value_in(n.of.config, "bridge.mtu")).value_or(1280));
-  }
-  if (auto done = follow_names(n, last); !done) return done;
-  return follow_doors(n, last);
+  if (here == n.peers.end() || n.peers.size() == 1) return ok();
+  auto opened = is_encrypted(n.of) ? wireguard_.open(n.me, n.peers, *here) : ok();
+  auto made = follow_tunnel(n, *here, last);  // in any case: a plain one must not stay
+  if (!opened) return opened;
+  if (!made) return made;
+  if (auto done = follow_peers(n, last); !done) return done;
+  return follow_ways(n, last);
 }
 
 status mesh_follower::batch(const std::vector<std::string>& program, const std::string& router,
@@ -128,20 +143,32 @@ status mesh_follower::batch(const std::vector<std::string>& program, const std::
   return done;
 }
 
-/// It is made among the server's own interfaces, where its packets travel, for the router.
-status mesh_follower::follow_tunnel(const subject& n, const mesh_peer& here, told& last) const {
+/// It is made where its packets travel, for the router: among the server's own interfaces, or
+/// beside WireGuard's.
+status mesh_follower::follow_tunnel(const subject& n, mesh_peer here, told& last) const {
+  const bool is_within = is_encrypted(n.of);
+  if (is_within) here = within_wireguard(here);
+  const std::string kind = is_within ? "encrypted" : "plain";
   const auto mtu = value_in(n.of.config, "bridge.mtu");
   const auto port = std::to_string(here.port);
-  const auto tunnel = here.address + " " + port + " " + mtu;
+  const auto tunnel = here.address + " " + port + " " + mtu + " " + kind;
   if (tunnel == last.tunnel) return ok();
+  last.tunnel.clear();
   const auto shown = instances::say_in(n.router, {"ip", "-d", "link", "show", "dev", "tun0"});
-  if (!shown || shown->find("local " + here.address + " ") == std::string::npos ||
-      shown->find("dstport " + port + " ") == std::string::npos) {
+  const auto has = [&](const std::string& part) {
+    return shown && shown->find(part) != std::string::npos;
+  };
+  if (!has("local " + here.address + " ") || !has("dstport " + port + " ") ||
+      !has("alias " + kind)) {
     (void)instances::run_in(n.router, {"ip", "link", "del", "dev", "tun0"}).ok();
-    if (auto made = instances::run({"ip", "link", "add", "dev", "tun0", "netns", n.router,
-                                    "address", tunnel_mac(n.me.self), "type", "vxlan", "id",
-                                    std::to_string(n.of.head.id.value & 0xffffff), "dstport", port,
-                                    "local", here.address, "nolearning"});
+    const auto number = std::to_string(n.of.head.id.value & 0xffffff);
+    const instances::command_words make{"ip",     "link",       "add",
+                                        "dev",    "tun0",       "netns",
+                                        n.router, "address",    tunnel_mac(n.me.self),
+                                        "type",   "vxlan",      "id",
+                                        number,   "dstport",    port,
+                                        "local",  here.address, "nolearning"};
+    if (auto made = is_within ? instances::run_in(wireguard_.space(), make) : instances::run(make);
         !made)
       return made;
     last.peers.clear();
@@ -150,7 +177,8 @@ status mesh_follower::follow_tunnel(const subject& n, const mesh_peer& here, tol
   (void)instances::run_in(
       n.router, {"ip", "addr", "replace", hop_address(n.me.self, true) + "/32", "dev", "lo"})
       .ok();
-  auto up = instances::run_in(n.router, {"ip", "link", "set", "dev", "tun0", "mtu", mtu, "up"});
+  auto up = instances::run_in(
+      n.router, {"ip", "link", "set", "dev", "tun0", "mtu", mtu, "alias", kind, "up"});
   if (up) last.tunnel = tunnel;
   return up;
 }
@@ -163,7 +191,7 @@ status mesh_follower::follow_peers(const subject& n, told& last) const {
   for (const auto& p : n.peers) {
     if (p.id == n.me.self) continue;
     hops += hops_to(p);
-    ends += end_of(p);
+    ends += end_of(is_encrypted(n.of) ? within_wireguard(p) : p);
     back[0] += ways_back_to(p, true);
     back[1] += ways_back_to(p, false);
   }

@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/networks/chassis_keeper.hpp"
+#include "actors/networks/encryption/wireguard.hpp"
 #include "actors/networks/health/health_watch.hpp"
 #include "actors/networks/host_doors.hpp"
 #include "actors/networks/rules/doors.hpp"
@@ -25,6 +26,8 @@ private:
   /// What a router was told last.
   struct told {
     std::uint64_t router = 0;  ///< inode of its network namespace: another one knows nothing
+    log_index seen{};          ///< records that the cards are of
+    std::vector<mesh_card> cards{};
     std::string tunnel{};
     std::vector<mesh_peer> peers{};
     std::map<std::string, std::string> ways{};
@@ -36,14 +39,15 @@ private:
   struct subject {
     const acting_member& me;
     const network& of;
-    std::vector<mesh_card> cards;
+    const std::vector<mesh_card>& cards;
     std::vector<mesh_peer> peers;  ///< all other members
     std::vector<door> doors;
     std::string router;  ///< the file by which it is entered
   };
   status follow_one(const subject& n, told& last);
+  status follow_others(const subject& n, told& last);
   status follow_rules(const subject& n, told& last);
-  status follow_tunnel(const subject& n, const mesh_peer& here, told& last) const;
+  status follow_tunnel(const subject& n, mesh_peer here, told& last) const;
   status follow_peers(const subject& n, told& last) const;
   status follow_ways(const subject& n, told& last) const;
   status follow_names(const subject& n, told& last) const;
@@ -57,6 +61,7 @@ private:
   unsigned generation_;  ///< of rules
   host_doors host_;
   chassis_keeper chassis_;
+  wireguard wireguard_;
   tunnel_watch watch_;
   health_watch health_;
 };

@@ -1,6 +1,7 @@
 #include "actors/networks/tunnel_watch.hpp"
 
 #include "actors/instances/box/process.hpp"
+#include "actors/networks/encryption/wireguard_text.hpp"
 
 namespace muster::networks {
 
@@ -20,15 +21,17 @@ bool is_answered(const std::string& router, const std::string& address, std::uin
       .ok();
 }
 
-std::string wrong_with(const std::string& router, const mesh_peer& p, std::uint64_t mtu) {
+std::string wrong_with(const tunnel_probe& by, const mesh_peer& p, bool is_within) {
+  const auto& [router, mtu] = by;
   const auto address = hop_address(p.id, true);
   constexpr std::uint64_t small = 56;
   if (is_answered(router, address, mtu - headers)) return {};
   if (is_answered(router, address, small))
     return "packets of " + std::to_string(mtu) +
-           " bytes are lost on the way: set bridge.mtu of the networks to 70 less than the MTU of "
-           "the links between members";
-  return "no answer comes by UDP from " + p.address + ", port " + std::to_string(p.port) +
+           " bytes are lost on the way: set bridge.mtu of the networks to " +
+           (is_within ? "150" : "70") + " less than the MTU of the links between members";
+  return "no answer comes by UDP from " + p.address + ", port " +
+         std::to_string(is_within ? wireguard_port(p) : p.port) +
          ": a firewall between the members has to let it pass, in both directions";
 }
 
@@ -39,17 +42,24 @@ tunnel_watch::~tunnel_watch() {
   if (round_.joinable()) round_.join();
 }
 
-void tunnel_watch::look(const std::string& router, const std::vector<mesh_peer>& others,
-                        std::uint64_t mtu) {
+void tunnel_watch::look(const tunnel_probes& by, const std::vector<mesh_peer>& members,
+                        member_id self) {
+  if (by.empty()) {  // no way is needed
+    const std::lock_guard guard(lock_);
+    for (auto& [id, why] : found_) why.clear();
+    return;
+  }
   const auto now = std::chrono::steady_clock::now();
   if (is_busy_ || now - last_ < round_every || !instances::has_program("ping")) return;
   last_ = now;
   is_busy_ = true;
   if (round_.joinable()) round_.join();
-  round_ = std::thread([this, router, others, mtu] {
+  round_ = std::thread([this, by, members, self] {
     std::map<member_id, std::string> all;
-    for (const auto& p : others)
-      if (!ends_) all[p.id] = wrong_with(router, p, mtu);
+    for (const auto& p : members)
+      for (const auto& [is_within, probe] : by)
+        if (!ends_ && p.id != self && all[p.id].empty())
+          all[p.id] = wrong_with(probe, p, is_within);
     {
       const std::lock_guard guard(lock_);
       found_ = std::move(all);

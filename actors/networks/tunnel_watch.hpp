@@ -9,6 +9,14 @@
 
 namespace muster::networks {
 
+/// A network by which ways are tried.
+struct tunnel_probe {
+  std::string router;
+  std::uint64_t mtu = 0;
+};
+/// By whether it is encrypted.
+using tunnel_probes = std::map<bool, tunnel_probe>;
+
 /// Tries the tunnels to other members, with small packets and with the largest. It has a thread of
 /// its own while it does.
 class tunnel_watch {
@@ -19,8 +27,7 @@ public:
   ~tunnel_watch();
 
   /// Begins to try them, if it is time and the last round is over.
-  /// @param router of any network: tunnels of all take the same way. @param mtu of that network
-  void look(const std::string& router, const std::vector<mesh_peer>& others, std::uint64_t mtu);
+  void look(const tunnel_probes& by, const std::vector<mesh_peer>& members, member_id self);
   /// What is wrong with the way to each, in words; empty: nothing. Of the last round.
   [[nodiscard]] std::map<member_id, std::string> found() const;
 

@@ -3,7 +3,10 @@
 #include "actors/instances/devices/ends/link_commands.hpp"
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/keeper/networks/dhcp.hpp"
+#include "actors/networks/encryption/key_pair.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/tunnel_keys.hpp"
 #include "storage/identity.hpp"
 
 #include <filesystem>
@@ -45,7 +48,10 @@ result<string_map> make_ovn(const wish& w) {
   if (auto made = say(w, router_script(w), true); !made) return made.error();
   if (auto led = say(w, way_out_script(w, router_file(w)), false); !led) return led.error();
   if (auto served = serve_router(w); !served) return served.error();
-  return string_map{};
+  if (!units::is_true(w.value(encryption_key))) return string_map{};
+  const auto keys = networks::key_pair_of(w.data_dir, w.cluster);
+  if (!keys) return keys.error();
+  return string_map{{public_tunnel_key, keys->shown}};
 }
 
 /// Its interfaces go first: a network namespace ends some time after it is told to.

@@ -3,6 +3,7 @@
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/relations/identities.hpp"
+#include "schemas/tunnel_keys.hpp"
 
 #include <cstdio>
 
@@ -13,6 +14,7 @@ namespace {
 
 /// What a packet of a server's link has room for, within a tunnel over IPv4 or IPv6.
 constexpr const char* usual_mtu = "1430";
+constexpr const char* encrypted_mtu = "1350";
 
 bool is_mtu_of_tunnel(std::string_view v) {
   constexpr std::uint64_t least = 1280;
@@ -64,12 +66,14 @@ std::vector<config_key> ovn_keys() {
       {"bridge.mtu",
        {"integer", is_mtu_of_tunnel},
        acts,
-       "MTU: what a link between two members takes, less 70",
+       "MTU: what a link between two members takes, less 70; with encryption less 150",
        usual_mtu},
       {"dns.domain", values::plain, acts, "Domain of its instances", "incus"},
       {"dns.mode", {"string", is_name_mode}, acts, "none: no names", "managed"},
       {"dns.nameservers", {"string", n::is_ip_list}, acts, "Name servers, if not the gateway"},
-      {"dns.search", {"string", n::is_list}, acts, "Search domains"}};
+      {"dns.search", {"string", n::is_list}, acts, "Search domains"},
+      {encryption_key, values::flag, acts, "Whether WireGuard encrypts what passes between members",
+       "false"}};
   for (const auto& more : {rule_keys(), zone_keys()})
     all.insert(all.end(), more.begin(), more.end());
   return all;
@@ -98,7 +102,8 @@ void fill_ovn(const state_view& state, string_map& config, const any_number& cha
     v6 = private_subnet6(chance());
     config.try_emplace("ipv6.nat", "true");
   }
-  config.try_emplace("bridge.mtu", usual_mtu);
+  config.try_emplace("bridge.mtu",
+                     units::is_true(value_in(config, encryption_key)) ? encrypted_mtu : usual_mtu);
   const auto any = chance();
   char text[10];
   (void)std::snprintf(text, sizeof text, "%02x:%02x:%02x", static_cast<unsigned>(any & 0xff),

@@ -6,6 +6,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/spread.hpp"
+#include "schemas/tunnel_keys.hpp"
 
 namespace muster::state {
 
@@ -143,6 +144,7 @@ outcome handle(transaction& tx, const requestor&, const report_part& b) {
   p.version = std::min(b.version, across.version);
   p.state = b.state;
   p.reason = b.reason.substr(0, log_rules::reason_bytes_max);
+  if (b.config.contains(public_tunnel_key)) p.config.erase(public_tunnel_key);  // the newest counts
   for (const auto& [key, value] : b.config)
     if (is_member_key(b.key.where, key)) p.config.try_emplace(key, value);
   const bool has_failed = p.state == part_state::errored;

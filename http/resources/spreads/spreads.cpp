@@ -9,6 +9,7 @@
 #include "http/resources/spreads/spread_wishes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/tunnel_keys.hpp"
 
 #include <set>
 #include <unistd.h>
@@ -130,6 +131,7 @@ result<spread_wish> read_wish(api& a, const spread_noun& n, const request& r) {
   w.has_description = body->has("description") || r.method == "PUT";
   w.description = body->text("description");
   w.config = body->map("config").value_or(string_map{});
+  w.config.erase(public_tunnel_key);  // who could set it could stand in for the member
   w.target = r.parameter("target");
   w.self = a.server().self();
   w.is_whole = r.method == "PUT";

@@ -1,0 +1,44 @@
+#include "actors/networks/encryption/key_pair.hpp"
+
+#include "storage/identity.hpp"
+
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+
+#include <array>
+#include <memory>
+
+namespace muster::networks {
+
+namespace {
+
+using key_bytes = std::array<unsigned char, 32>;
+
+std::string key_text(const key_bytes& key) {
+  std::array<unsigned char, 48> text{};
+  const auto size = ::EVP_EncodeBlock(text.data(), key.data(), static_cast<int>(key.size()));
+  return {text.begin(), text.begin() + size};
+}
+
+}  // namespace
+
+result<key_pair> key_pair_of(const std::string& data_dir, const std::string& cluster) {
+  const auto own = storage::read_file(data_dir + "/server.key");
+  if (!own || own->empty())
+    return fail(errc::refused, "cannot read " + data_dir + "/server.key: put it back");
+  const auto purpose = "muster wireguard " + cluster;
+  key_bytes secret{};
+  key_bytes shown{};
+  const auto* derived = ::HMAC(::EVP_sha256(), own->data(), static_cast<int>(own->size()),
+                               reinterpret_cast<const unsigned char*>(purpose.data()),
+                               purpose.size(), secret.data(), nullptr);
+  const std::unique_ptr<EVP_PKEY, decltype(&::EVP_PKEY_free)> pair(
+      ::EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, nullptr, secret.data(), secret.size()),
+      ::EVP_PKEY_free);
+  auto size = shown.size();
+  if (!derived || !pair || ::EVP_PKEY_get_raw_public_key(pair.get(), shown.data(), &size) != 1)
+    return fail(errc::refused, "OpenSSL makes no X25519 key here: allow that in its configuration");
+  return key_pair{key_text(secret), key_text(shown)};
+}
+
+}  // namespace muster::networks

@@ -226,7 +226,7 @@ void daemon::spawn_networks() {
   networks_ = system_.spawn<caf::detached>(networks::networks_actor, std::move(n));
 }
 
-/// Waits until what the records say now is in force here. Gives whether it is.
+/// Waits until what the records say now is in force here, or has a warning.
 bool daemon::follow_networks() {
   const auto done = std::make_shared<std::promise<bool>>();
   caf::anon_send(networks_, networks::follow{done});

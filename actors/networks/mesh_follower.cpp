@@ -58,7 +58,8 @@ std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
   };
   std::string doors;
   std::set<std::string> shared;
-  row_key with_doors;
+  std::set<row_key> with_shared;
+  unanswered_.clear();
   std::map<std::string, std::vector<backend_check>> checks;
   tunnel_probes probes;
   const auto all = me.view->all<network>();
@@ -90,8 +91,9 @@ std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
     if (auto done = follow_one(one, last); !done) failed[key] = done.error().detail;
     doors += host_doors_text(one.doors, is_own);
     for (const auto& d : one.doors) {
-      with_doors = key;
-      if (!is_own(d.listen)) shared.insert(d.listen);
+      if (is_own(d.listen)) continue;
+      with_shared.insert(key);
+      shared.insert(d.listen);
     }
   }
   told_ = std::move(now);
@@ -107,7 +109,7 @@ std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
   if (auto open = host_.open(data_dir_, me, doors); !open)
     failed[told_.begin()->first] = open.error().detail;
   if (auto answered = chassis_.follow(me, shared); !answered)
-    failed[with_doors] = answered.error().detail;
+    for (const auto& key : with_shared) unanswered_[key] = answered.error().detail;
   return failed;
 }
 

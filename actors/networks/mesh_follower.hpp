@@ -21,6 +21,8 @@ public:
   std::map<row_key, std::string> follow(const acting_member& me);
   /// What is wrong with the ways to other members; empty texts: nothing.
   [[nodiscard]] std::map<member_id, std::string> ways() const { return watch_.found(); }
+  /// Networks with addresses for outside that this member cannot answer for, and why.
+  [[nodiscard]] const std::map<row_key, std::string>& unanswered() const { return unanswered_; }
 
 private:
   /// What a router was told last.
@@ -58,6 +60,7 @@ private:
 
   std::string data_dir_;
   std::map<row_key, told> told_;
+  std::map<row_key, std::string> unanswered_;
   unsigned generation_;  ///< of rules
   host_doors host_;
   chassis_keeper chassis_;

@@ -1,7 +1,9 @@
 #include "actors/networks/networks_actor.hpp"
 
 #include "actors/instances/container.hpp"
+#include "actors/networks/warning_types.hpp"
 #include "actors/state/networks/acls.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_places.hpp"
@@ -24,22 +26,20 @@ constexpr auto changes_together = std::chrono::milliseconds(5);
 constexpr auto look_every = std::chrono::seconds(3);
 constexpr auto first_try_after = std::chrono::milliseconds(50);
 
-/// Says it once: a warning, and a line of the log.
-void tell(networks_state& state, const acting_member& me, const problem& what,
+/// Says it once: a warning, and a line of the log. Gives whether the records have it.
+bool tell(networks_state& state, const acting_member& me, const problem& what,
           const std::string& why) {
-  if (!why.empty() == state.failed.contains(what)) return;
   const auto& with = *state.with;
   const auto& [type, about] = what;
-  const auto said =
-      why.empty()
-          ? with.write(settle_warning{std::string(type), me.self, about})
-          : with.write(raise_warning{std::string(type), me.self, about, why, severity::high});
-  if (!why.empty()) with.log(std::string(type) + ": " + why);
-  if (!said) return;  // at the next look
-  if (why.empty())
-    state.failed.erase(what);
-  else
-    state.failed.insert(what);
+  const bool is_raised = state::is_raised(*me.view, type, me.self, about);
+  if (why.empty()) {
+    state.said.erase(what);
+    return !is_raised || with.write(settle_warning{std::string(type), me.self, about}).ok();
+  }
+  const bool is_new = std::exchange(state.said[what], why) != why;
+  if (is_new) with.log(std::string(type) + ": " + why);
+  return (is_raised && !is_new) ||
+         with.write(raise_warning{std::string(type), me.self, about, why, severity::high}).ok();
 }
 
 /// Where a rule or a default is logged.
@@ -79,35 +79,41 @@ std::map<problem, std::string> follow_records(networks_state& state, const actin
   };
   auto failed = state.bridges->follow(me);
   failed.merge(state.meshes->follow(me));
-  for (const auto& n : me.view->all<network>()) wrong[{rules_missing, key_of(n)}];
+  for (const auto& n : me.view->all<network>())
+    for (const char* type : {rules_missing, doors_missing}) wrong[{type, key_of(n)}];
+  for (const auto& [about, why] : state.meshes->unanswered()) wrong[{doors_missing, about}] = why;
   for (const auto& [about, why] : failed) wrong[{rules_missing, about}] = why;
   const auto places = state.places->follow(me, is_whole);
   if (is_whole) {
     note(routes_missing, here, places);
     note(zones_missing, here, state.zones->follow(me));
+    for (const auto& w : me.view->all<warning>())  // its zone can be mended, or gone
+      if (w.type == zones_missing) wrong[{zones_missing, w.about}];
+    for (const auto& [zone, why] : state.zones->unreadable()) wrong[{zones_missing, zone}] = why;
   }
   state.log->listen_in(places_with_logs(me, state.with->data_dir));
   return wrong;
 }
 
 /// @param is_whole not only what has changed: others may have changed what was made. Gives whether
-/// all that the records say is in force.
+/// warnings name all that is not in force.
 bool look(network_self self, bool is_whole) {
   auto& state = self->state;
   const auto me = state.with->acting();
   if (!me) return false;  // a join is not complete
   auto wrong =
       ::geteuid() == 0 ? follow_records(state, *me, is_whole) : std::map<problem, std::string>{};
-  const bool is_in_force =
-      std::all_of(wrong.begin(), wrong.end(), [](const auto& one) { return one.second.empty(); });
   for (const auto& [id, why] : state.meshes->ways())  // one that is off is told by others
     if (why.empty() || state.with->is_online(id))
       wrong[{way_missing, {table::member, {}, {id.value}}}] = why;
-  for (const auto& what : std::set<problem>(state.failed))
+  for (const auto& [what, why] : state.said)
     if (what.second.where == table::network) wrong[what];  // it can be gone
-  for (const auto& [what, why] : wrong) tell(state, *me, what, why);
+  // Without a quorum the first one fails, and the others would wait in vain.
+  const bool is_told = std::all_of(wrong.begin(), wrong.end(), [&](const auto& one) {
+    return tell(state, *me, one.first, one.second);
+  });
   if (!std::exchange(state.is_ready, true)) state.with->told_ready();
-  return is_in_force;
+  return is_told;
 }
 
 }  // namespace

@@ -11,8 +11,8 @@
 
 #include <functional>
 #include <future>
+#include <map>
 #include <memory>
-#include <set>
 
 /// What passes on the networks of this server. The keeper makes them; this has rules, ways in and
 /// ways to other members follow the records.
@@ -29,7 +29,7 @@ struct networks_settings {
 };
 
 /// The records have changed. Somebody may wait until what they say then is in force, and is told
-/// whether it is.
+/// whether warnings name all that is not.
 struct follow {
   std::shared_ptr<std::promise<bool>> done{};
 };
@@ -49,21 +49,11 @@ struct networks_state {
   std::unique_ptr<instance_places> places;
   std::unique_ptr<acl_log> log;
   std::unique_ptr<zone_server> zones;
-  std::set<problem> failed;
-  bool is_due = false;  ///< a look is on its way
+  std::map<problem, std::string> said;  ///< what is wrong, as it was told last
+  bool is_due = false;                  ///< a look is on its way
   bool is_ready = false;
   static inline const char* name = "networks";
 };
-
-/// Type of the warning that a network has not the rules that it is to have.
-constexpr const char* rules_missing = "Network rules are not in force";
-
-/// Of a member that is online.
-constexpr const char* way_missing = "Networks do not reach a member";
-
-/// Of this member.
-constexpr const char* routes_missing = "Routes to instances are missing";
-constexpr const char* zones_missing = "Network zones are not answered";
 
 /// Detached: it runs programs.
 networks_handle::behavior_type networks_actor(

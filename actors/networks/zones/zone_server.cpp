@@ -125,6 +125,7 @@ result<bool> zone_server::write_zone(const acting_member& me, const network_zone
 }
 
 status zone_server::follow(const acting_member& me) {
+  unreadable_.clear();
   const auto self = me.view->row<member>({}, {me.self.value});
   const auto address = self ? value_in(self->own_config, "core.dns_address") : std::string{};
   std::error_code failed;
@@ -136,7 +137,6 @@ status zone_server::follow(const acting_member& me) {
   }
   fs::create_directories(folder_, failed);
   for (const auto& folder : {data_dir_ + "/networks", folder_}) ::chmod(folder.c_str(), 0711);
-  status all = ok();
   bool has_changed = false;
   std::vector<served_zone> zones;
   for (const auto& z : me.view->all<network_zone>()) {
@@ -144,7 +144,7 @@ status zone_server::follow(const acting_member& me) {
     if (peers.empty()) continue;  // nobody may ask
     const auto file = folder_ + "/" + std::to_string(z.head.id.value) + ".zone";
     const auto written = write_zone(me, z, file);
-    if (!written) all = written.error();
+    if (!written) unreadable_[key_of(z)] = written.error().detail;
     has_changed = has_changed || (written && *written);
     if (fs::exists(file, failed)) zones.push_back({z.name, file, std::move(peers)});
   }
@@ -159,7 +159,7 @@ status zone_server::follow(const acting_member& me) {
   } else if (has_changed) {
     instances::begin_kill(*mark_in(folder_ + "/running"), SIGHUP);
   }
-  return all;
+  return ok();
 }
 
 }  // namespace muster::networks

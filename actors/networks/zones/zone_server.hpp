@@ -12,8 +12,10 @@ class zone_server {
 public:
   explicit zone_server(std::string data_dir)
       : data_dir_(std::move(data_dir)), folder_(data_dir_ + "/networks/.zones") {}
-  /// @errors errc::refused with what is wrong: with a zone, or with the server
+  /// @errors errc::refused with what is wrong with the server
   status follow(const acting_member& me);
+  /// Zones that it could not read when it followed last, and why.
+  [[nodiscard]] const std::map<row_key, std::string>& unreadable() const { return unreadable_; }
 
 private:
   /// Writes what has changed of a zone, if the server can read it. Gives whether it was written.
@@ -24,6 +26,7 @@ private:
 
   std::string data_dir_;
   std::string folder_;
+  std::map<row_key, std::string> unreadable_;
 };
 
 }  // namespace muster::networks

@@ -4,12 +4,14 @@
 #include "actors/instances/lost/lost.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/networks/in_force.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/network_places.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -104,7 +106,7 @@ bool is_as_written(const instance& now, const instance& written) {
          now.profiles == written.profiles;
 }
 
-/// What may pass is what the change says once it has its answer. @errors errc::unavailable
+/// What may pass is what the change says once it has its answer. @errors errc::refused
 status follow_rules(const context& ctx, const row_key& key) {
   const auto state = ctx.server().local_view();
   const auto i = state->row<instance>(key.project, key.id);
@@ -112,16 +114,16 @@ status follow_rules(const context& ctx, const row_key& key) {
   const auto nics = instances::container_of(*state, *i, ctx.server().data_dir()).nics;
   const auto is_wire = [](const instances::nic& n) { return n.type == instances::wire_type; };
   if (nics.empty()) return ok();
-  std::vector<std::string> missing;
-  if (std::any_of(nics.begin(), nics.end(), is_wire))
-    missing = ctx.networks_follow();
-  else if (!ctx.follow_networks_here())
-    missing.push_back(ctx.server().name());
-  if (missing.empty()) return ok();
-  std::string names;
-  for (const auto& one : missing) names += (names.empty() ? "" : ", ") + one;
-  return fail(errc::unavailable, "The change is kept, and its rules are not yet in force on " +
-                                     names + ": `incus warning list` tells why, and they follow");
+  const auto has_any = [&](const auto& is_so) {
+    return std::any_of(nics.begin(), nics.end(), is_so);
+  };
+  std::vector<row_key> about;
+  if (has_any([](const instances::nic& n) { return !n.routes.empty(); })) about.push_back(key);
+  for (const auto& on : state->all<network>())
+    if (has_any([&](const instances::nic& n) { return n.link == place_name(on); }))
+      about.push_back(key_of(on));
+  return check_in_force(ctx, about,
+                        has_any(is_wire) ? ctx.networks_follow() : networks_follow_here(ctx));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "actors/workflows/at_once.hpp"
 #include "actors/workflows/context.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/codec/levels.hpp"
 
 namespace muster::workflows {
 
@@ -10,6 +11,7 @@ constexpr auto answer_within = std::chrono::seconds(1);
 /// Roles move one by one, each with a catch-up and two changes of the configuration.
 constexpr auto rest_deadline = std::chrono::seconds(15);
 constexpr std::size_t askers_max = 32;
+constexpr const char* networks_current = "/internal/networks/current";
 
 }  // namespace
 
@@ -50,24 +52,31 @@ std::vector<std::string> context::ask_others(const state_view& s, const std::str
 void context::seen_everywhere() const { (void)ask_until_answered("/internal/current"); }
 
 std::vector<std::string> context::networks_follow() const {
-  std::vector<std::string> missing;
-  if (!follow_networks_here()) missing.push_back(server().name());
-  for (const auto& [name, said] : ask_until_answered("/internal/networks/current"))
-    if (said.find(R"("metadata":true)") == std::string::npos) missing.push_back(name);
-  return missing;
+  auto here = std::async(std::launch::async, [this] { return follow_networks_here(); });
+  std::vector<std::string> silent;
+  // Members of an earlier version have nothing that follows.
+  if (server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::fourth)
+    for (const auto& [name, said] : ask_until_answered(networks_current))
+      if (said.find(R"("metadata":true)") == std::string::npos) silent.push_back(name);
+  if (!here.get()) silent.push_back(server().name());
+  return silent;
 }
 
 /// Of every other member that is online. What each says, by its name; empty: it has
 /// not answered in time.
 std::map<std::string, std::string> context::ask_until_answered(const char* target) const {
-  const auto deadline = clock::now() + limits::seen_deadline;
+  const bool takes_work = std::string_view(target) == networks_current;
+  const auto begun = clock::now();
+  const auto deadline = begun + (takes_work ? limits::parts_deadline : limits::seen_deadline);
   auto waiting = others_online(*server().local_view());
   std::map<std::string, std::string> answers;
   for (const auto& m : waiting) answers[m.name];
   while (!waiting.empty() && clock::now() < deadline) {
+    // Work begins anew with each question, so each gets more time.
+    const auto more = takes_work ? clock::now() - begun : clock::duration{};
     const auto said = ask_each(
         waiting, [target](const auto&) { return target; },
-        std::min(deadline, clock::now() + answer_within));
+        std::min(deadline, clock::now() + answer_within + more));
     std::vector<member> silent;
     const auto who = online();
     for (std::size_t i = 0; i < waiting.size(); ++i) {

@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/state/commands/lifecycle.hpp"
+#include "http/resources/networks/followed.hpp"
 #include "http/resources/resources.hpp"
 
 /// What belongs to networks is asked for by name, and changed alike: ACLs, address sets, forwards,
@@ -42,10 +43,15 @@ inline result<object_place> place_in_project(const state_view& s, const request&
 }
 
 /// The answer once the change is in force on every member that is online.
-inline response once_followed(api& a, response done) {
+template <class Row>
+response once_followed(api& a, const Row& row, response done) {
   response answer;
-  answer.later = [&a, done = std::move(done)](const deliver& give) {
-    give([&a, done] { return naming_missing(done, a.work().networks_follow()); });
+  answer.later = [&a, row, done = std::move(done)](const deliver& give) {
+    give([&a, row, done] {
+      const auto now = a.server().local_view()->by_name<Row>(row.head.project,
+                                                             row.name);  // a new one has its number
+      return as_followed(a, key_of(now.value_or(row)), a.work().networks_follow(), done);
+    });
   };
   return answer;
 }
@@ -141,7 +147,7 @@ response create(api& a, const object_kind<Row>& k, const request& r) {
     if constexpr (requires { wanted.home; }) wanted.home = at->home;
     if (auto settled = k.settle(a, q, s, wanted); !settled) return error(settled.error());
     auto done = created(state::path_of(s, wanted));
-    return {create_object{std::move(wanted)}, once_followed(a, std::move(done))};
+    return {create_object{wanted}, once_followed(a, wanted, std::move(done))};
   });
 }
 
@@ -156,7 +162,7 @@ response change(api& a, const object_kind<Row>& k, const request& r) {
     if (!row) return missing(k);
     if (auto match = check_etag(q, [&] { return writable(k, *row); }); !match)
       return error(match.error());
-    const auto then = [&](response done) { return once_followed(a, std::move(done)); };
+    const auto then = [&](response done) { return once_followed(a, *row, std::move(done)); };
     const auto seen = row->head.modified;
     if (q.method == "DELETE") return {erase_object{key_of(*row), seen}, then(empty_sync())};
     if (q.method == "POST") {

@@ -3,6 +3,7 @@
 #include "actors/state/volumes.hpp"
 #include "actors/volumes/server_folders.hpp"
 #include "http/config/server_keys.hpp"
+#include "http/resources/networks/followed.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
 
@@ -384,9 +385,8 @@ response after_dns(api& a) {
   response answer;
   answer.later = [&a](const deliver& give) {
     give([&a] {
-      return naming_missing(empty_sync(), a.work().follow_networks_here()
-                                              ? std::vector<std::string>{}
-                                              : std::vector{a.server().name()});
+      return as_followed(a, {table::member, {}, {a.server().self().value}},
+                         workflows::networks_follow_here(a.work()), empty_sync());
     });
   };
   return answer;

@@ -3,6 +3,7 @@
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/networks/in_force.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/spreads/seen_networks.hpp"
 #include "http/resources/spreads/spread_json.hpp"
@@ -102,9 +103,12 @@ response after_members(api& a, const request& r, const spread_noun& n, const std
   std::set<std::string> missing;
   for (const auto* list : {&last.absent, &last.late})
     for (const auto& m : *list) missing.insert(m.name);
-  if (n.where == table::network)
-    for (auto& member : a.work().networks_follow()) missing.insert(std::move(member));
   warn(a, r, *of, name, last.absent);
+  if (n.where == table::network) {
+    auto silent = last.is_done ? a.work().networks_follow() : std::vector<std::string>{};
+    for (const auto& m : last.late) silent.push_back(m.name);
+    if (auto is = workflows::check_in_force(a.work(), {*of}, silent); !is) return error(is.error());
+  }
   return naming_missing(std::move(done), {missing.begin(), missing.end()});
 }
 

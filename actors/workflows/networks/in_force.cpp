@@ -1,0 +1,79 @@
+#include "actors/workflows/networks/in_force.hpp"
+
+#include "actors/networks/warning_types.hpp"
+#include "actors/state/networks/acls.hpp"
+
+#include <algorithm>
+
+namespace muster::workflows {
+
+namespace {
+
+/// Rows of a network or zone have its number where others have their project.
+bool is_about(const state_view& s, const warning& w, const row_key& changed) {
+  const bool is_of_rules = w.type == networks::rules_missing;
+  const bool is_of_zones = w.type == networks::zones_missing;
+  const bool is_of_holder = w.about.id.value == changed.project.value;
+  switch (changed.where) {
+    case table::network_forward:
+    case table::load_balancer:
+      return (is_of_rules || w.type == networks::doors_missing) && is_of_holder;
+    case table::network_zone:
+      return is_of_zones && (w.about.where == table::member || w.about == changed);
+    case table::zone_record:
+      return is_of_zones && (w.about.where == table::member || is_of_holder);
+    case table::network_acl:
+    case table::address_set: {
+      const auto on = is_of_rules ? s.row<network>(w.about.project, w.about.id) : std::nullopt;
+      return on && state::home_of_acls(s, *on) == changed.project;
+    }
+    case table::instance: {
+      const auto i = s.row<instance>(changed.project, changed.id);
+      return w.type == networks::routes_missing && i && i->owner == w.location;
+    }
+    default:
+      return (is_of_rules || is_of_zones) && w.about == changed;
+  }
+}
+
+}  // namespace
+
+result<string_map> failed_on(const context& ctx, const std::vector<row_key>& about,
+                             const std::vector<std::string>& silent) {
+  std::string names;
+  for (const auto& one : silent) names += (names.empty() ? "" : ", ") + one;
+  if (!names.empty())
+    return fail(errc::refused, "The change is kept, but was not confirmed in time by " + names +
+                                   ": it follows there by itself. See `muster status`");
+  if (auto current = ctx.server().wait_readable(); !current)
+    return fail(errc::refused, "The change is kept, but it is not known where it is in force: " +
+                                   current.error().detail);
+  const auto s = ctx.server().local_view();
+  const auto online = ctx.online();
+  string_map failed;
+  for (const auto& w : s->all<warning>()) {
+    if (w.status == warning_status::resolved || !online.contains(w.location)) continue;
+    const auto m = s->row<member>({}, {w.location.value});
+    if (m && std::any_of(about.begin(), about.end(),
+                         [&](const row_key& one) { return is_about(*s, w, one); }))
+      failed[m->name] = w.message;
+  }
+  return failed;
+}
+
+status check_in_force(const context& ctx, const std::vector<row_key>& about,
+                      const std::vector<std::string>& silent) {
+  const auto failed = failed_on(ctx, about, silent);
+  if (!failed) return failed.error();
+  if (failed->empty()) return ok();
+  const auto& [name, why] = *failed->begin();
+  return fail(errc::refused, "The change is kept, and is not yet in force on " + name +
+                                 ", which goes on trying: " + why);
+}
+
+std::vector<std::string> networks_follow_here(const context& ctx) {
+  if (ctx.follow_networks_here()) return {};
+  return {ctx.server().name()};
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,18 @@
+#pragma once
+#include "actors/workflows/networks/in_force.hpp"
+#include "http/resources/resources.hpp"
+
+namespace muster::http {
+
+/// The answer to a change once members have followed it: it names those that could not, and is an
+/// error if some are `silent`. Blocks.
+inline response as_followed(api& a, const row_key& about, const std::vector<std::string>& silent,
+                            response done) {
+  const auto failed = workflows::failed_on(a.work(), {about}, silent);
+  if (!failed) return error(failed.error());
+  std::vector<std::string> names;
+  for (const auto& [name, why] : *failed) names.push_back(name);
+  return naming_missing(std::move(done), names);
+}
+
+}  // namespace muster::http

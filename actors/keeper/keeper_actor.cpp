@@ -215,12 +215,18 @@ private:
   }
 
   /// It was made under another name.
-  void remove_renamed(const object& row, const driver& how) {
+  status follow_name(const object& row) {
     const auto before = state_.made->all().find(key_of(row));
-    if (before == state_.made->all().end() || name_of(before->second.row) == name_of(row)) return;
-    if (auto gone = how.remove(wish_of(before->second.row)); !gone)
-      with_.log(std::string(name_of(before->second.row)) +
-                " is left under its old name: " + gone.error().detail);
+    const auto* type =
+        table_of(row) == table::network ? find_driver(with_.networks, kind_of(row)) : nullptr;
+    if (!type || before == state_.made->all().end() || name_of(before->second.row) == name_of(row))
+      return ok();
+    const auto old = wish_of(before->second.row);
+    if (auto named = type->rename(old, wish_of(row)); !named) return named;
+    if (auto gone = type->remove(old); !gone) return gone;
+    auto renamed = before->second;
+    std::get<network>(renamed.row).name = name_of(row);
+    return state_.made->keep(renamed);
   }
 
   void make(const object& row) {
@@ -229,7 +235,7 @@ private:
     const auto how = driver_of(with_, row);
     auto chosen = how ? begin(row) : result<string_map>(how.error());
     const auto w = wish_of(row);
-    if (chosen) remove_renamed(row, **how);
+    if (auto named = chosen ? follow_name(row) : ok(); !named) chosen = named.error();
     if (chosen) chosen = (*how)->make(w);
     fault_point("keeper.after_make");
     if (key.where == table::storage_pool) {

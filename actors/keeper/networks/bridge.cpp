@@ -223,6 +223,17 @@ status remove_bridge(const wish& w) {
   return run({"ip", "link", "del", "dev", w.name});
 }
 
+/// It keeps its ports and addresses.
+status rename_bridge(const wish& old, const wish& next) {
+  if (::if_nametoindex(old.name.c_str()) == 0 || !is_ours(old)) return ok();
+  (void)run({"ip", "link", "set", "dev", old.name, "down"}).ok();
+  auto named = run({"ip", "link", "set", "dev", old.name, "name", next.name});
+  if (named) return named;
+  (void)make(old).ok();
+  return fail(errc::refused, "the bridge is still called " + old.name + " (" +
+                                 named.error().detail + "): choose another name");
+}
+
 result<string_map> make_bridge(const wish& w) {
   if (::geteuid() != 0)
     return fail(errc::refused, "a bridge needs root: this server runs as an ordinary user");
@@ -258,6 +269,7 @@ network_driver bridge_driver() {
   d.check = check_bridge;
   d.make = make_bridge;
   d.remove = remove_bridge;
+  d.rename = rename_bridge;
   d.missing = missing_of_bridge;
   d.kept_from = kept_from_bridge;
   d.leases = leases_on;

@@ -20,6 +20,11 @@ struct network_driver : driver {
   std::function<std::string(const std::string& name)> kept_from = [](const std::string&) {
     return std::string{};
   };
+  /// Gives what was made its new name, before the rest of the old is removed and the new is made.
+  /// If it fails, all is as it was.
+  std::function<status(const wish& old, const wish& next)> rename = [](const auto&...) {
+    return ok();
+  };
   /// Null: others give out its addresses.
   std::function<std::vector<lease>(const std::string& data_dir, const network&)> leases;
 };

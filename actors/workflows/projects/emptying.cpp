@@ -1,12 +1,16 @@
 #include "actors/workflows/projects/emptying.hpp"
 
 #include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/networks/zones.hpp"
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
+#include "schemas/basic/limits.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/projects.hpp"
+
+#include <algorithm>
 
 namespace muster::workflows {
 
@@ -22,17 +26,12 @@ status may_empty(const context& ctx, const state_view& s, const project& p) {
     return fail(errc::unavailable, "Nothing was deleted: cluster member \"" + m->name +
                                        "\", which has " + what + ", is offline");
   };
-  for (const auto kind :
-       {table::network, table::network_acl, table::address_set, table::network_zone}) {
-    std::string name;
-    s.each(kind, within, [&](const object& row) {
-      name = state::path_of(s, row);
-      return false;
-    });
-    if (!name.empty())
-      return fail(errc::bad_request,
-                  "Nothing was deleted: the project has " + name + ", which is deleted by itself");
-  }
+  for (const auto& zone : s.all<network_zone>(within))
+    for (const auto& n : state::networks_in(s, zone))
+      if (n.head.project != within)
+        return fail(errc::bad_request,
+                    "Nothing was deleted: a network outside the project uses its zone \"" +
+                        zone.name + "\". Take it out of dns.zone.* there");
   for (const auto& i : s.all<instance>(within)) {
     if (!check_protection(s, i))
       return fail(errc::bad_request, "Nothing was deleted: instance \"" + i.name +
@@ -106,6 +105,36 @@ status empty_records(const context& ctx, const caller& by, const state_view& s, 
   return ok();
 }
 
+/// Each goes before what it may name.
+status empty_networks(const context& ctx, const caller& by, const state_view& s,
+                      project_id within) {
+  std::vector<command_body> steps;
+  const auto erase_all = [&](table kind) {
+    s.each(kind, within, [&](const object& row) {
+      steps.emplace_back(erase_object{key_of(row), {}});
+      return true;
+    });
+  };
+  erase_all(table::network);
+  for (auto& acl : s.all<network_acl>(within)) {  // they can name each other
+    acl.ingress.clear();
+    acl.egress.clear();
+    steps.emplace_back(replace_object{acl, acl.head.modified});
+  }
+  for (const auto kind : {table::network_acl, table::address_set, table::network_zone})
+    erase_all(kind);
+  for (auto& step : steps)
+    if (auto done = gone(ctx.submit(by, std::move(step))); !done) return done;
+  ctx.rows().wait_until(
+      clock::now() + limits::parts_deadline, [&] {  // who is late follows by itself
+        const auto left = ctx.server().local_view()->all<leftover>();
+        return std::none_of(left.begin(), left.end(), [&](const leftover& l) {
+          return l.of.project == within && l.reason.empty() && ctx.online().contains(l.on);
+        });
+      });
+  return ok();
+}
+
 /// As its record is now, if this member has its files. None: it is gone.
 template <class Row>
 result<std::optional<Row>> own_row(const context& ctx, const row_key& key) {
@@ -157,7 +186,7 @@ status empty_project(const context& ctx, const caller& by, const state_view& s, 
     if (auto done = end_at(ctx, by, key_of(v), "volumes", end_volume, owner_of<volume>(key_of(v)));
         !done)
       return refused("Storage volume \"" + v.name + "\"", done);
-  return ok();
+  return empty_networks(ctx, by, s, within);
 }
 
 }  // namespace muster::workflows

@@ -12,7 +12,7 @@ muster_library(muster_sftp SOURCES files/packets.cpp files/server.cpp LINKS must
 
 # What happens to containers, in processes of muster-box.
 muster_library(muster_box_verbs
-  SOURCES ids/user_ids.cpp lxc/mounts.cpp lxc/lxcfs.cpp lxc/lxc_config.cpp box/attaching.cpp box/container_helper.cpp devices/disks.cpp devices/ends/lent_link.cpp devices/nics.cpp devices/held_filter.cpp devices/wires.cpp devices/routed.cpp devices/proxies.cpp devices/proxy_rules.cpp devices/fit.cpp
+  SOURCES ids/user_ids.cpp lxc/mounts.cpp lxc/lxcfs.cpp lxc/lxc_config.cpp box/attaching.cpp box/container_helper.cpp devices/disks.cpp devices/ends/lent_link.cpp devices/nics.cpp devices/held_filter.cpp devices/wires.cpp devices/routed.cpp devices/nic_scripts.cpp devices/proxies.cpp devices/proxy_rules.cpp devices/fit.cpp
           trees/copy_tree.cpp trees/pack.cpp travel/parcel.cpp travel/foreign.cpp travel/folder_verbs.cpp replicas/rounds.cpp files/file_server.cpp files/image_texts.cpp templates/template_files.cpp
   LINKS muster_sftp muster_container_files muster_image_files PkgConfig::LXC)
 

@@ -4,8 +4,7 @@
 #include "actors/instances/devices/ends/lent_link.hpp"
 #include "actors/instances/devices/held_filter.hpp"
 #include "actors/instances/devices/nic_filter.hpp"
-#include "actors/instances/devices/routed.hpp"
-#include "actors/instances/devices/wires.hpp"
+#include "actors/instances/devices/nic_scripts.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
@@ -14,9 +13,6 @@
 namespace muster::instances {
 
 namespace {
-
-/// liblxc does not know them: scripts make them.
-bool has_script(const nic& n) { return n.type == wire_type || n.type == routed_type; }
 
 /// One of the server is as it was there, others as the link that they are on.
 link_sizes usual_sizes(const container& c, const nic& n) {
@@ -46,8 +42,7 @@ status make_veth(const container& c, const nic& n, pid_t init) {
 
 status make(const container& c, const nic& n, pid_t init) {
   const auto there = std::to_string(init);
-  if (n.type == wire_type) return plug_wire(c, n, init);
-  if (n.type == routed_type) return plug_routed(c, n, init);
+  if (has_script(n)) return plug_by_script(c, n, init);
   if (n.type == "veth") return make_veth(c, n, init);
   if (n.type == "macvlan")
     return run({"ip", "link", "add", "link", n.link, "name", n.name, "address", n.hwaddr, "netns",
@@ -99,12 +94,9 @@ result<lxc_lines> nic_lines(const container& c) {
   if (c.nics.empty()) return lxc_lines{{"lxc.net.0.type", "empty"}};
   if (::geteuid() != 0)
     return fail(errc::refused, "network devices need root: this server runs as an ordinary user");
-  auto wires = wire_lines(c);
-  if (!wires) return wires;
-  lxc_lines all = *std::move(wires);
-  auto led = routed_lines(c);
-  if (!led) return led;
-  all.insert(all.end(), led->begin(), led->end());
+  auto hooks = script_lines(c);
+  if (!hooks) return hooks;
+  lxc_lines all = *std::move(hooks);
   if (has_wires_only) all.emplace_back("lxc.net.0.type", "empty");
   std::size_t i = 0;
   for (const auto& n : c.nics) {
@@ -143,8 +135,7 @@ status plug(const container& c, const nic& n, pid_t init) {
 }
 
 status unplug(const container& c, const nic& n, pid_t init) {
-  if (n.type == wire_type) return unplug_wire(c, n);
-  if (n.type == routed_type) return unplug_routed(c, n);
+  if (has_script(n)) return unplug_by_script(c, n);
   if (n.type == "veth") {  // one that has gone is nobody else's
     auto gone = is_own_end(c.uuid, n) ? run({"ip", "link", "delete", "dev", n.host_name}) : ok();
     if (gone) end_filter(container_directory(c.data_dir, c.id), n.device);

@@ -28,6 +28,7 @@ struct nic {
   std::string ipv6{};
   std::string gate{};
   std::string routes{};  ///< further ranges that lead to it, with commas
+  std::string vlan{};    ///< PARENT.NUMBER: see vlans.hpp
   bool operator==(const nic&) const = default;
 };
 

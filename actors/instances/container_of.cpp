@@ -1,5 +1,6 @@
 #include "actors/instances/devices/nic_filter.hpp"
 #include "actors/instances/devices/node_watch.hpp"
+#include "actors/instances/devices/vlans.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "actors/instances/limits/rates.hpp"
 #include "actors/instances/trees/shown_names.hpp"
@@ -49,6 +50,8 @@ nic nic_on(const state_view& state, const string_map& device, member_id self, pr
   if (kind == "macvlan") n.type = "macvlan";
   if (kind == "routed") n.type = routed_type;
   if (kind == "physical") n.type = "phys";
+  const auto of_network = row ? value_in(row->config, "vlan") : std::string{};
+  put_into_vlan(n, of_network.empty() ? value_in(device, "vlan") : of_network);
   return n;
 }
 

@@ -236,7 +236,9 @@ std::vector<config_key> nic_keys() {
        "Whether it may send under its own IPv4 addresses only, on a bridge", "false"},
       {"security.ipv6_filtering", values::flag, acts, "The same for IPv6", "false"},
       {"security.mac_filtering", values::flag, acts,
-       "Whether it may send under its own MAC address only, on a bridge", "false"}};
+       "Whether it may send under its own MAC address only, on a bridge", "false"},
+      {"vlan", keeper::network_values::vlan, acts,
+       "VLAN of its bridge or parent that it is in, 1 to 4094"}};
 }
 
 /// Of devices that are files of the server.

@@ -5,6 +5,7 @@
 #include "actors/instances/devices/held_filter.hpp"
 #include "actors/instances/devices/nic_filter.hpp"
 #include "actors/instances/devices/nic_scripts.hpp"
+#include "actors/instances/devices/vlans.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
@@ -35,6 +36,7 @@ status make_veth(const container& c, const nic& n, pid_t init) {
                                ? ok()
                                : run({"ip", "link", "set", "dev", n.host_name, "master", n.link});
                   },
+                  [&] { return join_vlan(n); },
                   [&] {
                     return run({"ip", "link", "set", "dev", n.host_name, "up"});
                   }});
@@ -94,6 +96,8 @@ result<lxc_lines> nic_lines(const container& c) {
   if (c.nics.empty()) return lxc_lines{{"lxc.net.0.type", "empty"}};
   if (::geteuid() != 0)
     return fail(errc::refused, "network devices need root: this server runs as an ordinary user");
+  for (const auto& n : c.nics)
+    if (auto there = prepare_vlan(n); !there) return there.error();
   auto hooks = script_lines(c);
   if (!hooks) return hooks;
   lxc_lines all = *std::move(hooks);
@@ -106,6 +110,7 @@ result<lxc_lines> nic_lines(const container& c) {
     begun.host_name = first_name(c.uuid, n);
     if (n.type == "veth")
       if (auto held = hold_filter(c, begun); !held) return held.error();
+    for (auto& hook : vlan_hooks(begun)) all.emplace_back("lxc.hook.start-host", std::move(hook));
     const auto add = [&](const char* key, const std::string& value) {
       if (!value.empty()) all.emplace_back("lxc.net." + std::to_string(i) + "." + key, value);
     };
@@ -126,12 +131,12 @@ result<lxc_lines> nic_lines(const container& c) {
 status plug(const container& c, const nic& n, pid_t init) {
   const bool is_usual = (n.mtu + n.queue + n.ingress + n.egress + n.filter).empty() &&
                         (n.type != "phys" || n.hwaddr.empty());
-  return in_turn({[&] { return n.type == "veth" ? hold_filter(c, n) : ok(); },
-                  [&] { return make(c, n, init); },
-                  [&] { return is_usual ? ok() : tune(c, n, n, init); },
-                  [&] {
-                    return run_in(init, {"ip", "link", "set", "dev", n.name, "up"});
-                  }});
+  return in_turn(
+      {[&] { return prepare_vlan(n); }, [&] { return n.type == "veth" ? hold_filter(c, n) : ok(); },
+       [&] { return make(c, n, init); }, [&] { return is_usual ? ok() : tune(c, n, n, init); },
+       [&] {
+         return run_in(init, {"ip", "link", "set", "dev", n.name, "up"});
+       }});
 }
 
 status unplug(const container& c, const nic& n, pid_t init) {

@@ -4,6 +4,7 @@
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/devices/ends/host_end.hpp"
 #include "actors/instances/devices/fit.hpp"
+#include "actors/instances/devices/vlans.hpp"
 #include "actors/keeper/networks/addresses.hpp"
 #include "actors/keeper/networks/chains.hpp"
 #include "actors/keeper/networks/dhcp.hpp"
@@ -209,8 +210,9 @@ void join_again(const wish& w) {
     const auto who = instances::load_container_identity(folder.path());
     for (const auto& n : has->what.nics)
       if (n.link == w.name && !n.host_name.empty() && ::if_nametoindex(n.host_name.c_str()) != 0 &&
-          who && instances::is_own_end(who->instance, n))
-        (void)run({"ip", "link", "set", "dev", n.host_name, "master", w.name}).ok();
+          who && instances::is_own_end(who->instance, n) && instances::prepare_vlan(n) &&
+          run({"ip", "link", "set", "dev", n.host_name, "master", w.name}))
+        (void)instances::join_vlan(n).ok();
   }
 }
 

@@ -22,6 +22,8 @@ bool is_ip_list(std::string_view v);
 /// What becomes of a packet.
 bool is_verdict(std::string_view v);
 constexpr value_kind verdict{"string", is_verdict};
+bool is_vlan(std::string_view v);
+constexpr value_kind vlan{"integer", is_vlan};
 }  // namespace network_values
 /// A subnet that no network of the cluster has, and one that nobody has by chance.
 std::string free_subnet(const state_view& state, const any_number& chance);

@@ -227,6 +227,11 @@ status check_bridge(const string_map& before, const string_map& config) {
   return ok();
 }
 
+bool network_values::is_vlan(std::string_view v) {
+  constexpr std::uint64_t last = 4094;
+  return units::number(v, last) && !v.starts_with('0');
+}
+
 void fill_bridge(const state_view& state, string_map& config, const any_number& chance) {
   auto& v4 = config["ipv4.address"];
   if (v4.empty() || v4 == "auto") {

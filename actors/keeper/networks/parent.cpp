@@ -1,3 +1,4 @@
+#include "actors/keeper/networks/bridge.hpp"
 #include "actors/keeper/networks/network_driver.hpp"
 
 #include <net/if.h>
@@ -18,7 +19,8 @@ result<string_map> check_parent(const wish& w) {
 network_driver with_parent(std::string_view name) {
   network_driver d;
   d.name = name;
-  d.keys = {{"parent", values::plain, effect::acts, "Interface of the server"}};
+  d.keys = {{"parent", values::plain, effect::acts, "Interface of the server"},
+            {"vlan", network_values::vlan, effect::acts, "VLAN on it, 1 to 4094"}};
   d.make = check_parent;
   d.remove = [](const wish&) { return ok(); };
   return d;

@@ -100,6 +100,8 @@ std::string refused_nic(const state_view& s, const project& p, const string_map&
   });
   if (rule == "managed" && level >= levels::fourth && has_routes)
     return "Ranges that lead to it are not the project's to choose";
+  if (rule == "managed" && level >= levels::fourth && !value_in(device, "vlan").empty())
+    return "VLANs are not the project's to choose";
   const bool is_own = level >= levels::fourth && s.find(table::network, {p.head.id.value}, network);
   return is_own || may_use_network(p, network) ? "" : "Network is not allowed in project";
 }

@@ -158,6 +158,21 @@ status check_rules_of(const state_view& s, const tied& i, const std::string& nam
   return there ? ok() : status(bad_device(name, there.error().detail));
 }
 
+/// A key that keeps interfaces apart must not be taken where it does nothing.
+status check_vlan_of(const state_view& s, const tied& i, const std::string& name,
+                     const string_map& device) {
+  if (value_in(device, "vlan").empty() ||
+      s.only<cluster>().value_or(cluster{}).level < levels::fourth)
+    return ok();
+  const auto on = find_network(s, i.row.head.project, value_in(device, "network"));
+  if (link_of(device).empty() || value_in(device, "nictype") == "p2p" ||
+      (on && kind_of_network(on->type).is_cluster_wide))
+    return bad_device(name, "\"vlan\" needs a bridge or a parent: leave it out");
+  if (on && !value_in(on->config, "vlan").empty())
+    return bad_device(name, "its network sets \"vlan\": leave it out");
+  return ok();
+}
+
 status check_devices(const state_view& s, const tied& i) {
   for (const auto& [name, device] : i.now.devices) {
     if (auto good = check_dns_name(s, i, device); !good) return good;
@@ -165,6 +180,7 @@ status check_devices(const state_view& s, const tied& i) {
     if (before != i.was.devices.end() && before->second == device) continue;
     if (auto good = check_volume(s, i, name, device); !good) return good;
     if (auto good = check_rules_of(s, i, name, device); !good) return good;
+    if (auto good = check_vlan_of(s, i, name, device); !good) return good;
     const auto& old = before == i.was.devices.end() ? string_map{} : before->second;
     if (auto good = check_addresses(s, i, name, device, old); !good) return good;
   }

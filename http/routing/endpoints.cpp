@@ -54,6 +54,8 @@ constexpr std::array of_server{
     endpoint{"POST", "/1.0/networks/{name}", open_to::whole},
     endpoint{"DELETE", "/1.0/networks/{name}", open_to::owned, "networks"},
     endpoint{"GET", "/1.0/networks/{name}/leases", open_to::owned, "networks"},
+    endpoint{"GET", "/1.0/networks/{name}/peers", open_to::project},
+    endpoint{"POST", "/1.0/networks/{name}/peers", open_to::whole},
     endpoint{"GET", "/1.0/networks/{name}/state", open_to::owned, "networks"},
     endpoint{"GET", "/1.0/operations", open_to::bounded},
     endpoint{"GET", "/1.0/operations/{id}", open_to::bounded},

@@ -163,7 +163,15 @@ void add_network_state_routes(router& routes, api& a) {
              a.reading([&a](const request& r, const captures&, const state_view& s) {
                return show_leases(a, r, s);
              }));
-  // Whether networks here are what was written when it was asked.
+  // There are none. Pages that list them go on.
+  routes.add("GET", "/1.0/networks/{name}/peers",
+             [](const request&, const captures&) { return sync("[]"); });
+  routes.add("POST", "/1.0/networks/{name}/peers", [](const request&, const captures&) {
+    return error(400,
+                 "Network driver does not support peering: give instances an interface on each "
+                 "network, or use one network with ACLs");
+  });
+  // Whether networks here have followed what was written when it was asked.
   routes.add("GET", "/internal/networks/current", [&a](const request&, const captures&) {
     auto current = a.server().wait_readable();
     if (!current) return error(current.error());

@@ -125,17 +125,6 @@ status translate(const wish& w, const std::string& family, const std::string& ra
                          (own.empty() ? "masquerade" : "snat to " + own)});
 }
 
-/// A server that forwards would not take routes from its routers any more.
-void forward_v6() {
-  std::error_code none;
-  for (const auto& on : std::filesystem::directory_iterator("/proc/sys/net/ipv6/conf", none)) {
-    const auto taken = on.path() / "accept_ra";
-    const auto now = storage::read_file(taken);
-    if (now && *now == "1\n") std::ofstream(taken) << "2\n";
-  }
-  std::ofstream("/proc/sys/net/ipv6/conf/all/forwarding") << "1\n";
-}
-
 status set_nat(const wish& w) {
   drop_nat(w);
   const auto net = parse_subnet(w.value("ipv4.address"));
@@ -262,6 +251,22 @@ std::string kept_from_bridge(const std::string& name) {
 }
 
 }  // namespace
+
+/// A server that forwards would not take routes from its routers any more.
+void forward_v6() {
+  std::error_code none;
+  for (const auto& on : std::filesystem::directory_iterator("/proc/sys/net/ipv6/conf", none)) {
+    const auto taken = on.path() / "accept_ra";
+    const auto now = storage::read_file(taken);
+    if (now && *now == "1\n") std::ofstream(taken) << "2\n";
+  }
+  std::ofstream("/proc/sys/net/ipv6/conf/all/forwarding") << "1\n";
+}
+
+bool forwards_v6() {
+  const auto now = storage::read_file("/proc/sys/net/ipv6/conf/all/forwarding");
+  return now && *now == "1\n";
+}
 
 network_driver bridge_driver() {
   network_driver d;

@@ -31,5 +31,8 @@ std::string private_subnet6(std::uint64_t chance);
 void fill_bridge(const state_view& state, string_map& config, const any_number& chance);
 status check_bridge(const string_map& before, const string_map& config);
 std::string missing_of_bridge(const wish& w);
+/// The kernel forwards IPv6 for the whole server, or not at all.
+void forward_v6();
+bool forwards_v6();
 
 }  // namespace muster::keeper

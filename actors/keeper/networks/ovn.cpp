@@ -2,6 +2,7 @@
 
 #include "actors/instances/devices/ends/link_commands.hpp"
 #include "actors/instances/devices/reservations.hpp"
+#include "actors/keeper/networks/bridge.hpp"
 #include "actors/keeper/networks/dhcp.hpp"
 #include "actors/networks/encryption/key_pair.hpp"
 #include "schemas/basic/units.hpp"
@@ -47,6 +48,7 @@ result<string_map> make_ovn(const wish& w) {
   if (auto there = make_router(w); !there) return there.error();
   if (auto made = say(w, router_script(w), true); !made) return made.error();
   if (auto led = say(w, way_out_script(w, router_file(w)), false); !led) return led.error();
+  if (w.value("ipv6.address", "none") != "none" && w.value("network") != "none") forward_v6();
   if (auto served = serve_router(w); !served) return served.error();
   if (!units::is_true(w.value(encryption_key))) return string_map{};
   const auto keys = networks::key_pair_of(w.data_dir, w.cluster);

@@ -1,4 +1,5 @@
 #include "actors/host/net_interfaces.hpp"
+#include "actors/keeper/networks/bridge.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -150,6 +151,12 @@ response create(api& a, const spread_noun& n, const request& r) {
   const auto view = a.server().local_view();
   w.home = home_of_asked(*view, r, n);
   if (w.kind.empty() && n.where == table::network) w.kind = w.home ? "ovn" : "bridge";
+  // IPv6 is off unless set, lest a server begin to forward it unasked. Of members to come nothing
+  // is known.
+  if (w.kind == "bridge" && !w.config.contains("ipv4.address") &&
+      !w.config.contains("bridge.external_interfaces") && !w.config.contains("bridge.mtu") &&
+      !is_clustered(*view) && keeper::forwards_v6())
+    w.config.try_emplace("ipv6.address", "auto");
   if (w.name.empty()) return error(400, "No name provided");
   if (auto good = check_kind(n, w.kind); !good) return error(good.error());
   if (w.target.empty())

@@ -1,6 +1,6 @@
 #include "actors/instances/devices/reservations.hpp"
 
-#include "actors/instances/box/process.hpp"
+#include "actors/instances/devices/ends/link_commands.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -85,14 +85,15 @@ std::vector<lent> lent_in(const std::string& data_dir, const std::string& networ
 }
 
 /// dnsmasq gives an address to nobody else while it is lent, for an hour mostly.
-void give_back_lease(const std::string& data_dir, const std::string& network,
-                     const std::string& hwaddr) {
-  using namespace std::chrono_literals;
+void give_back_leases(const std::string& data_dir, const std::string& network,
+                      const std::function<bool(const lent&)>& is_meant) {
+  const auto router = router_of(data_dir, network);
   for (const auto& l : lent_in(data_dir, network)) {
-    if (l.mac != text_rules::lower(hwaddr)) continue;
-    std::vector<std::string> release{"dhcp_release", network, l.address, l.mac};
+    if (!is_meant(l)) continue;
+    const bool has_router = is_network(router);
+    command_words release{"dhcp_release", has_router ? "gw0" : network, l.address, l.mac};
     if (!l.client.empty() && l.client != "*") release.push_back(l.client);
-    (void)run_program(release, 5s).ok();  // else it ends by itself
+    (void)(has_router ? run_in(router, release) : run(release)).ok();  // else it ends by itself
   }
 }
 
@@ -102,7 +103,9 @@ void drop(const std::string& data_dir, const fs::path& file) {
   std::error_code ignored;
   if (!fs::remove(file, ignored)) return;
   read_again(data_dir, network);
-  if (line) give_back_lease(data_dir, network, line->substr(0, line->find_first_of(",\n")));
+  if (!line) return;
+  const auto mac = text_rules::lower(line->substr(0, line->find_first_of(",\n")));
+  give_back_leases(data_dir, network, [&](const lent& l) { return l.mac == mac; });
 }
 
 /// It gets its name when it is whole. Each start writes it: it need not outlive a power cut.
@@ -120,6 +123,11 @@ void keep(const std::string& data_dir, const reservation& r, const fs::path& fil
     return;  // the next start writes it
   ::rename(unfinished.c_str(), file.c_str());
   if (known) read_again(data_dir, r.network);
+  // The log gives all addresses of a router: who had this one before has it no more.
+  if (is_network(router_of(data_dir, r.network)))
+    give_back_leases(data_dir, r.network, [&](const lent& l) {
+      return l.address == r.address && l.mac != text_rules::lower(r.hwaddr);
+    });
 }
 
 }  // namespace

@@ -26,9 +26,8 @@ std::string old_addresses(const wish& w) {
     const auto was = w.before ? value_in(*w.before, key) : std::string{};
     if (!has_address(was) || was == w.value(key)) continue;
     const bool is_v4 = was.find(':') == std::string::npos;
-    text += "ip addr del " + (is_v4 ? ip_text::without_bits(was) + "/32" : was) +
-            " dev gw0 2>/dev/null || :\nip " + (is_v4 ? "-4" : "-6") + " route del unreachable " +
-            ip_text::range_of(was) + " metric 4000 2>/dev/null || :\n";
+    text += "ip addr del " + was + " dev gw0 2>/dev/null || :\nip " + (is_v4 ? "-4" : "-6") +
+            " route del unreachable " + ip_text::range_of(was) + " metric 4000 2>/dev/null || :\n";
   }
   return text;
 }
@@ -66,8 +65,8 @@ std::string router_script(const wish& w) {
                      old_addresses(w);
   // Who is in the range and nowhere else must not be looked for outside.
   if (has_address(v4))
-    text += "ip addr replace " + ip_text::without_bits(v4) +
-            "/32 dev gw0\nip route replace unreachable " + ip_text::range_of(v4) + " metric 4000\n";
+    text += "ip addr replace " + v4 + " dev gw0 noprefixroute\nip route replace unreachable " +
+            ip_text::range_of(v4) + " metric 4000\n";
   if (has_address(v6))
     text +=
         only_with_v6 + ("ip addr replace " + v6 + " dev gw0 nodad noprefixroute\n" +

@@ -1,0 +1,180 @@
+"""Five members, each in a network namespace of its own, with one network over them and a container on each; and ways to ask
+from within containers that start no program, so that milliseconds can be told."""
+import contextlib
+import itertools
+import os
+import socket
+import struct
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from apart import CLONE_NEWNET, Apart, in_libc
+from loopback import ROOT, Member, put_image, wait_for
+
+GATEWAY = "10.7.0.1"
+PATIENCE = 120  # seconds; an emulated machine needs them
+BOOT = {"etc/init.d/rcS": "#!/bin/sh\n: > /root/begun\nudhcpc -i eth0 -n -q -t 100 -T 1 -s /etc/lease &\n",
+        "etc/lease": '#!/bin/sh\n[ "$1" = bound ] || exit 0\nip addr add $ip/$mask dev eth0\nip route add default via $router\n: > /root/has\n'}
+numbers = itertools.count(1)
+
+
+def say(space: str, command: str) -> str:
+    """A shell command in a network namespace; gives what it wrote."""
+    done = subprocess.run(["nsenter", "--net=" + space, "sh", "-ec", command], capture_output=True, text=True, timeout=PATIENCE * 3, check=False)
+    assert done.returncode == 0, (command, done.stdout, done.stderr)
+    return done.stdout
+
+
+def host_of(member: Member) -> str:
+    return member.prefix[1].removeprefix("--net=") if member.prefix else f"/proc/{os.getpid()}/ns/net"
+
+
+def socket_in(space: str, *kind: int) -> socket.socket:
+    with open("/proc/thread-self/ns/net", "rb") as own, open(space, "rb") as other:
+        in_libc("setns", other.fileno(), CLONE_NEWNET)
+        try:
+            return socket.socket(*kind)
+        finally:
+            in_libc("setns", own.fileno(), CLONE_NEWNET)
+
+
+def resolve(space: str, name: str, family: int = socket.AF_INET, within: float = 1) -> str:
+    """Empty: the gateway knows none."""
+    kind, size = (1, 4) if family == socket.AF_INET else (28, 16)
+    with socket_in(space, socket.AF_INET, socket.SOCK_DGRAM) as s, contextlib.suppress(OSError):
+        s.settimeout(within)
+        s.sendto(struct.pack(">6HB", 7, 256, 1, 0, 0, 0, len(name)) + name.encode() + b"\5incus\0" + struct.pack(">2H", kind, 1), (GATEWAY, 53))
+        got = s.recv(512)
+        return socket.inet_ntop(family, got[-size:]) if got[7] else ""
+    return ""
+
+
+def answers(space: str, address: str, within: float = 1) -> bool:
+    """One ping."""
+    number, is_v6 = next(numbers) % 30000, ":" in address
+    family, protocol, ask, answer, head = (socket.AF_INET6, 58, 128, 129, 0) if is_v6 else (socket.AF_INET, 1, 8, 0, 20)
+    with socket_in(space, family, socket.SOCK_RAW, protocol) as s, contextlib.suppress(OSError):
+        end = time.monotonic() + within
+        s.sendto(struct.pack(">BB3H", ask, 0, 0xffff - (ask << 8) - number, 0, number), (address, 0))
+        while True:
+            s.settimeout(max(end - time.monotonic(), 1e-4))
+            if struct.unpack_from(">B5xH", s.recv(999), head) == (answer, number):
+                return True
+    return False
+
+
+def reaches(space: str, name: str, family: int = socket.AF_INET, within: float = 1) -> bool:
+    address = resolve(space, name, family)
+    return bool(address) and answers(space, address, within)
+
+
+def seconds_until(what: Callable[[], object]) -> float:
+    begun = time.monotonic()
+    wait_for(what, PATIENCE, 0.002)
+    return time.monotonic() - begun
+
+
+def report(what: str, figure: str) -> None:
+    print(f"{what}: {figure} (load {os.getloadavg()[0]:.1f})", flush=True)
+
+
+@contextlib.contextmanager
+def watched(what: str, ask: Callable[[], bool]) -> Iterator[list[float]]:
+    """Asks every 10 ms meanwhile. Gives when that has failed."""
+    good: list[float] = [time.monotonic()]
+    lost: list[float] = []
+    ends = threading.Event()
+
+    def run() -> None:
+        while not ends.wait(0.01):
+            (good if ask() else lost).append(time.monotonic())
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield lost
+        count = len(good)
+        wait_for(lambda: len(good) > count + 20, PATIENCE)
+    finally:
+        ends.set()
+        thread.join()
+    report(what, f"{len(lost)} of {len(good) + len(lost)} lost, longest silence {max(b - a for a, b in itertools.pairwise(good)):.2f} s")
+
+
+class Lan(Apart):
+    """Container cN is on member nN."""
+
+    def begin(self) -> None:
+        self.wait_voters(3)
+        self.outside = self.member("outside")
+        self.host(self.outside, 9)
+        for family in ("iptables", "ip6tables"):  # else n1 takes what passes its hub
+            say(host_of(self[0]), f"echo 0 > /proc/sys/net/bridge/bridge-nf-call-{family} || :")
+        put_image(self[0].unix(PATIENCE), self.make_image(), "dhcp")
+        self.traces_before = [self.traces(m) for m in self.members]
+        self.do("POST", "/networks", {"name": "lan", "type": "ovn", "config": {"ipv4.address": GATEWAY + "/16", "ipv4.nat": "true"}})
+        for m in self.members:
+            self.make("c" + m.name[1:], m.name, start=True)
+        self.all_reach_all()
+
+    def make_image(self) -> str:
+        path, tree = os.path.join(self.folder, "dhcp.tar.gz"), os.path.join(self.folder, "tree")
+        os.mkdir(tree)
+        subprocess.run([os.path.join(ROOT, "tools/make-image"), path], check=True)
+        subprocess.run(["tar", "-C", tree, "-xf", path], check=True)
+        for name, text in BOOT.items():
+            with open(os.path.join(tree, "rootfs", name), "w", encoding="ascii") as f:
+                f.write(text)
+                os.fchmod(f.fileno(), 0o755)
+        subprocess.run(["tar", "-C", tree, "-czf", path, "metadata.yaml", "rootfs"], check=True)
+        return path
+
+    def do(self, method: str, path: str, body: object = None) -> Any:
+        return self[0].unix(PATIENCE * 5).done(method, "/1.0" + path, body, PATIENCE * 5)
+
+    def make(self, name: str, target: str, nic: dict[str, str] | None = None, project: str = "default", **more: object) -> None:
+        self.do("POST", f"/instances?target={target}&project={project}", {
+            "name": name, "source": {"type": "image", "alias": "dhcp"}, "devices": {"eth0": {"type": "nic", **(nic or {"network": "lan"})}}, **more})
+
+    def power(self, name: str, action: str) -> None:
+        self.do("PUT", f"/instances/{name}/state", {"action": action, "force": True})
+
+    def remove(self, name: str) -> None:
+        if self.init(name) > 0:
+            self.power(name, "stop")
+        self.do("DELETE", f"/instances/{name}")
+
+    def init(self, name: str, project: str = "default") -> int:
+        return int(self.do("GET", f"/instances/{name}/state?project={project}")["pid"])
+
+    def space(self, name: str, project: str = "default") -> str:
+        return f"/proc/{self.init(name, project)}/ns/net"
+
+    def all_reach_all(self) -> None:
+        names = ["c" + m.name[1:] for m in self.members]
+        for space, name, family in itertools.product(map(self.space, names), names, (socket.AF_INET, socket.AF_INET6)):
+            wait_for(lambda: reaches(space, name, family), PATIENCE)
+
+    def cable(self, member: Member, how: str) -> None:
+        """`how`: words for its port of the hub."""
+        say(host_of(self[0]), f"ip link set dev v{member.name[1:]} {how}")
+
+    def back(self, *members: Member) -> None:
+        for m in members:
+            m.start()
+        for m in members:
+            m.wait_ready(PATIENCE)
+        self.all_online()
+
+    def all_online(self) -> None:
+        wait_for(lambda: all(one["reachable"] for m in self.members for one in m.status()["members"]), PATIENCE, 0.2)
+        self.leader()
+
+    def traces(self, member: Member) -> set[str]:
+        """What networks can leave on a server: interfaces, addresses, routes, rules, sockets, files, mounts, processes."""
+        folder = os.path.join(member.dir, "networks")
+        return set(say(host_of(member), f"""ip -br -4 addr; ip -br link | cut -d' ' -f1; ip route; ss -Hlun
+            nft list ruleset 2>&1 | grep muster || :; ls -A {folder} 2>/dev/null || :
+            cat /proc/mounts /proc/[0-9]*/cmdline 2>/dev/null | grep -ao '{folder}[/][a-z./]*' || :""").splitlines())

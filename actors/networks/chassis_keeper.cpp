@@ -86,6 +86,7 @@ status chassis_keeper::follow(const acting_member& me, const std::set<std::strin
                         ? std::string{}
                         : chassis_text(wanted, static_cast<std::size_t>(here - all.begin()));
   if (wanted.empty() && running != 0) ::kill(running, SIGTERM);
+  if (wanted.empty()) ::unlink(file("chassis.conf").c_str());
   if (!wanted.empty() && (text != told_ || running == 0)) {
     if (auto written = storage::write_passing_file(file("chassis.conf"), text); !written)
       return written;

@@ -55,6 +55,16 @@ result<std::string> make_hosts(const wish& w, uid_t reader) {
   return hosts;
 }
 
+/// With these words, and in that router.
+bool runs_as(const wish& w, const std::vector<std::string>& words, const std::string& router) {
+  const auto process = "/proc/" + std::to_string(pid_of(w));
+  const auto has = storage::read_file(process + "/cmdline");
+  std::string line;
+  for (const auto& word : words) line += word + '\0';
+  std::error_code none;
+  return has && *has == line && std::filesystem::equivalent(process + "/ns/net", router, none);
+}
+
 /// @param router the file by which it is entered; empty: it serves a bridge
 status serve(const wish& w, const std::vector<std::string>& asked, const std::string& router) {
   if (asked.empty()) {
@@ -87,6 +97,7 @@ status serve(const wish& w, const std::vector<std::string>& asked, const std::st
       "--dhcp-hostsdir=" + *hosts,
   };
   words.insert(words.end(), asked.begin(), asked.end());
+  if (!router.empty() && runs_as(w, words, router)) return ok();  // no question goes unanswered
   auto test = words;
   test.emplace_back("--test");
   if (auto good = instances::run_program(test, start_time_max); !good) return good.error();

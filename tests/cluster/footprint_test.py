@@ -25,7 +25,7 @@ NIC = {"host_name": "", "hwaddr": "00:16:3e:00:00:08", "limits.ingress": "1Mbit"
 NOT_HERE = {"disk": ("pool", "raw.mount.options", "size"), "nic": (  # tried elsewhere
     "ipv4.address", "ipv6.address", "network", "nictype", "parent", "limits.egress", "limits.max", "security.mac_filtering",
     "security.ipv4_filtering", "security.ipv6_filtering", "security.acls", "security.acls.default.egress.action",
-    "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external")}
+    "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external", "vlan")}
 BRIDGE = {
     "bridge.hwaddr": "00:16:3e:00:00:09", "bridge.mtu": "1400", "dns.domain": "a.example", "dns.mode": "none", "dns.nameservers": "9.9.9.9",
     "dns.search": "b.example", "ipv4.dhcp": "false", "ipv4.dhcp.expiry": "2h", "ipv4.dhcp.gateway": "10.214.3.9",

@@ -1,15 +1,18 @@
 """A network that is the same on all members: its containers reach each other by name wherever they run. Each member has
 a network of its own here. Needs root, nft and dnsmasq."""
+import contextlib
 import os
+import socket
 import subprocess
 import time
 import unittest
 
-from apart import Apart
+from apart import Apart, sh
 from clients import run_in
 from loopback import upload_image, wait_for
 from networks_test import WEB
 
+SO_RCVBUFFORCE = 33
 SWITCH = "/proc/sys/net/bridge/bridge-nf-call-iptables"
 GET = "import socket; print(socket.create_connection(('10.77.0.100', 80), 0.3).recv(99).decode())"
 SECRET = "bXVzdGVyLXRlc3QtbXVzdGVyLXRlc3QtbXVzdGVyLXRlc3Q="
@@ -188,7 +191,7 @@ class Lan(unittest.TestCase):
         made = []
         for project, members in (("one", ("n1", "n2")), ("two", ("n2", "n3"))):
             self.unix.done("POST", "/1.0/projects", {"name": project, "config": {
-                "features.networks": "true", "features.images": "false", "features.profiles": "false"}})
+                "features.networks": "true", "features.networks.zones": "true", "features.images": "false", "features.profiles": "false"}})
             self.unix.done("POST", f"/1.0/networks?project={project}", {"name": "own", "config": {
                 "ipv4.address": "10.9.0.1/24", "ipv4.nat": "true"}})
             for name, target in zip((project + "x", project + "y"), members):
@@ -213,13 +216,13 @@ class Lan(unittest.TestCase):
         self.unix.done("PUT", f"{made[1][0]}/state?project=one", {"action": "stop", "force": True})
         self.assertNotEqual(inside(*made[0], "ping", "-c", "1", "-W", "1", "10.9.0.3").returncode, 0)
         self.assertEqual([n["name"] for n in self.unix.get("/1.0/networks?recursion=1").metadata if n["managed"]], ["lan"])
-        for path, project in made:
-            if path != made[1][0]:
-                self.unix.done("PUT", f"{path}/state?project={project}", {"action": "stop", "force": True})
-            self.unix.done("DELETE", f"{path}?project={project}")
+        for kind, body in (("address-sets", {"name": "set"}), ("acls", {"name": "first"}), ("zones", {"name": "one.test"}),
+                           ("acls", {"name": "second", "ingress": [{"action": "allow", "source": "first,$set", "state": "enabled"}]})):
+            self.unix.done("POST", f"/1.0/network-{kind}?project=one", body)
+        self.unix.done("PATCH", "/1.0/networks/own?project=one", {"config": {"security.acls": "second", "dns.zone.forward": "one.test"}})
         for project in ("one", "two"):
-            self.unix.done("DELETE", f"/1.0/networks/own?project={project}")
-            self.unix.done("DELETE", f"/1.0/projects/{project}")
+            self.unix.done("DELETE", f"/1.0/projects/{project}?force=1")
+        self.assertEqual([name for name in os.listdir(os.path.join(self.cluster[1].dir, "networks")) if "own" in name], [])
 
     def test_a_backend_that_ends_is_left_out(self) -> None:
         webs = []
@@ -267,6 +270,68 @@ class Lan(unittest.TestCase):
             self.assertIn(part, whole)
         self.assertEqual(dig(self.cluster[1], "a.lan.test"), "")  # without the key
         self.assertNotIn("10.7.0", dig(self.cluster[2], *key, "lan.test", "AXFR"))
+        # A zone that its server cannot read is told with its own changes only.
+        self.unix.done("POST", "/1.0/network-zones", {"name": "bad.test", "config": {"peers.ns.address": "10.77.0.2"}})
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/network-zones/bad.test")
+        alias = {"name": "@", "entries": [{"type": "CNAME", "value": "a.lan.test"}]}
+        self.assertEqual(self.unix.done("POST", "/1.0/network-zones/bad.test/records", alias), {"missing_members": ["n1"]})
+        self.assertFalse(self.unix.done("POST", "/1.0/network-zones/lan.test/records", {**alias, "name": "www"}))
+
+    def test_an_address_goes_to_the_next_at_once(self) -> None:
+        given = set()
+        for name in ("old", "new"):
+            given.add(self.launch(name, "n1"))
+            self.unix.done("PUT", f"/1.0/instances/{name}/state", {"action": "stop", "force": True})
+            self.unix.done("DELETE", f"/1.0/instances/{name}")
+        self.assertEqual(len(given), 1)
+
+    def is_readable_on_the_way(self) -> bool:
+        """What b sends to c."""
+        wait_for(lambda: self.reaches("b", "c.incus"), 30)
+        with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as link:
+            link.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 24)
+            link.bind(("v2", 3))
+            self.assertEqual(run_in(self.unix, "b", "ping", "-c", "1", "-p", "5a", "c.incus")[0], 0)
+            link.setblocking(False)
+            with contextlib.suppress(BlockingIOError):
+                while b"Z" * 32 not in link.recv(2000):
+                    continue
+                return True
+        return False
+
+    def test_encryption(self) -> None:
+        path, key = "/1.0/networks/lan", "volatile.wireguard.public_key"
+        self.addCleanup(self.unix.done, "PATCH", path, {"config": {"security.encryption": ""}})
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as taken:
+            taken.bind(("", self.cluster[0].port + 1))
+            failed = self.unix.ask("PATCH", path, {"config": {"security.encryption": "true"}})
+            self.assertRegex(failed.json["error"], f"not yet in force on n1.*UDP port {self.cluster[0].port + 1}")
+            self.assertFalse(self.reaches("a", "b.incus"))
+        self.unix.done("PATCH", path + "?target=n2", {"config": {key: "another"}})
+        self.assertEqual(len(self.unix.get(path + "?target=n2").metadata["config"][key]), 44)
+        wait_for(lambda: self.reaches("a", "b.incus"), 30)
+        self.assertFalse(self.is_readable_on_the_way())
+        self.unix.done("PATCH", path, {"config": {"security.encryption": ""}})
+        self.assertTrue(self.is_readable_on_the_way())
+        self.assertNotIn(".wireguard", os.listdir(os.path.join(self.cluster[1].dir, "networks")))
+
+    def test_a_firewall_is_loaded_anew(self) -> None:
+        nft = (*self.cluster[1].prefix, "nft")
+        sh(*nft, "flush ruleset; table inet other { chain coming { type filter hook input priority 0; policy drop; ip protocol tcp accept; };"
+                 "chain passing { type filter hook forward priority 0; policy drop; }; }")
+        self.addCleanup(sh, *nft, "delete table inet other")
+        wait_for(lambda: self.reaches("b", "c.incus") and self.reaches("b", "10.77.0.3"))
+
+    def test_the_way_out_by_ipv6(self) -> None:
+        for n in (1, 2):
+            sh(*self.cluster[n].prefix, "ip", "addr", "add", f"fd77::{n}/64", "dev", "eth0", "nodad")
+        wait_for(lambda: self.reaches("b", "fd77::2", "-6"))
+
+    def test_what_it_cannot_is_refused(self) -> None:
+        for vlan, why in (("10", "needs a bridge or a parent"), ("4095", "Invalid value")):
+            refused = self.unix.ask("PATCH", "/1.0/instances/a", {"devices": {"eth0": {"type": "nic", "network": "lan", "vlan": vlan}}})
+            self.assertIn(why, refused.json["error"])
+        self.assertIn("does not support peering", self.unix.ask("POST", "/1.0/networks/lan/peers", {"name": "x"}).json["error"])
 
     def test_nothing_is_left_of_it(self) -> None:
         self.unix.done("POST", "/1.0/networks", {"name": "gone", "type": "ovn"})

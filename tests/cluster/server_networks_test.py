@@ -1,0 +1,62 @@
+"""Networks of a server that is alone, joins a cluster, and is reset. Needs root, nft and dnsmasq."""
+import os
+import signal
+import subprocess
+import unittest
+
+from apart import Apart, sh
+from loopback import wait_for
+
+
+class ServerNetworks(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(Apart(1))
+        self.server = self.cluster.member("n2")
+        self.cluster.members.append(self.server)
+        self.cluster.host(self.server, 2)
+        self.unix = self.server.start().wait_ready().unix(60)
+
+    def say(self, command: str) -> str:
+        return subprocess.run([*self.server.prefix, "sh", "-ec", command], capture_output=True, text=True, check=True).stdout
+
+    def test_a_bridge_outlives_its_renaming(self) -> None:
+        self.unix.done("POST", "/1.0/networks", {"name": "old"})
+        self.say("ip link add port master old type veth; ip link property add dev eth0 altname taken")
+        self.assertIn("still called old", self.unix.ask("POST", "/1.0/networks/old", {"name": "taken"}).json["error"])
+        self.assertIn("master old", self.say("ip link show port"))
+        self.unix.done("POST", "/1.0/networks/taken", {"name": "new"})
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/networks/new")
+        self.assertIn("master new", self.say("ip link show port"))
+        self.assertEqual(self.say("nft list tables"), "table ip muster_new\n")
+        self.assertEqual(os.listdir(os.path.join(self.server.dir, "networks")), ["new"])
+
+    def test_bridges_have_ipv6_where_it_is_forwarded_anyway(self) -> None:
+        for forwards, address in ((0, "none"), (1, "fd42:")):
+            self.say(f"echo {forwards} > /proc/sys/net/ipv6/conf/all/forwarding")
+            self.unix.done("POST", "/1.0/networks", {"name": "br0"})
+            config = self.unix.get("/1.0/networks/br0").metadata["config"]
+            self.unix.done("DELETE", "/1.0/networks/br0")
+            self.assertIn(address, config["ipv6.address"])
+
+    def test_it_joins_with_its_parent_and_is_reset(self) -> None:
+        first = self.cluster[0].unix(60)
+        first.done("POST", "/1.0/networks", {"name": "house", "type": "macvlan", "config": {"parent": "hub"}})
+        for name, kind in (("br0", "bridge"), ("lan", "ovn")):
+            first.done("POST", "/1.0/networks", {"name": name, "type": kind})
+            self.addCleanup(first.done, "DELETE", f"/1.0/networks/{name}")
+        traces = "ip -br link | cut -d' ' -f1; ss -Hlun; nft list tables"
+        before = self.say(traces)
+        join = ("join", self.cluster[0].muster("token", "n2").stdout.strip(), "--address", self.server.address)
+        self.assertIn("Missing network", self.server.muster(*join, timeout=60).stderr)
+        self.assertEqual(self.server.muster(*join, "--network", "house:parent=eth0", timeout=60).stderr, "")
+        self.assertEqual(first.get("/1.0/networks/house?target=n2").metadata["config"], {"parent": "eth0"})
+        wait_for(lambda: all(part in self.say(traces) for part in ("br0", "muo", f":{self.server.port}")))
+        self.server.kill(signal.SIGTERM)
+        sh(*self.server.prefix, *self.server.muster_command("reset", "--yes"))
+        self.server.start().wait_ready()
+        wait_for(lambda: self.say(traces) == before)
+        wait_for(lambda: not os.listdir(os.path.join(self.server.dir, "networks")))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -173,7 +173,7 @@ class Lan(unittest.TestCase):
     def test_the_server_leads_addresses_to_a_container(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n1", {
             "name": "led", "start": True, "source": {"type": "image", "alias": "tiny"},
-            "devices": {"eth0": {"type": "nic", "nictype": "routed", "parent": "hub",
+            "devices": {"it's": {"type": "nic", "nictype": "routed", "parent": "hub",
                                  "ipv4.address": "10.77.0.50, 10.77.0.51", "ipv4.routes": "198.51.100.0/24"}}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/led")
         reached = lambda address: subprocess.run([*self.cluster[1].prefix, "ping", "-c", "1", "-W", "1", address],

@@ -3,6 +3,7 @@
 #include "actors/instances/devices/ends/link_commands.hpp"
 #include "actors/instances/devices/routed.hpp"
 #include "actors/instances/devices/wires.hpp"
+#include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
 
 namespace muster::instances {
@@ -32,12 +33,14 @@ std::string shell_text(const nic& n, const nic_script& s) {
          batch(ip_inside + " -force", s.tried, " 2>/dev/null || :");
 }
 
-/// Gives the file; what undoes it lies beside it.
+/// Gives the file; what undoes it lies beside it. A shell reads its path, so the name of the
+/// device, which can be any text, is no part of it.
 result<std::string> write_script(const container& c, const nic& n, const nic_script& s) {
   if (!s.network.empty() && !is_network(s.network))
     return fail(errc::unavailable,
                 "the network \"" + n.link + "\" is not there yet on this member");
-  const auto file = container_directory(c.data_dir, c.id) + "/" + n.type + "." + n.device;
+  const auto file = container_directory(c.data_dir, c.id) + "/" + n.type + "." +
+                    sha256_hex(n.device).substr(0, 16);
   auto written = storage::write_passing_file(file, shell_text(n, s));
   if (written && !s.undo.empty())
     written = storage::write_passing_file(file + ".end", shell_head + s.undo);

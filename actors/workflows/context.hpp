@@ -26,7 +26,7 @@ struct services {
   std::function<void(const std::string& level, const std::string& line)> log;
   /// `instances.placement.scriptlet`: the member that it sets; none: it leaves the choice.
   std::function<result<member_id>(const state_view&, const placement_request&)> choose_by_script;
-  /// Blocks until networks here are what the records say. Gives whether they are.
+  /// Blocks until networks here are what the records say, or have warnings. False: not in time.
   std::function<bool()> follow_networks;
 };
 
@@ -93,7 +93,7 @@ public:
   /// who is asked next makes no difference. Blocks; rare changes only.
   void seen_everywhere() const;
   /// The same, and rules, forwards and ways of networks are in force there and here. Blocks.
-  /// Gives names of members that are online where they are not.
+  /// Gives names of members that are online and have not confirmed it: see networks/in_force.hpp.
   [[nodiscard]] std::vector<std::string> networks_follow() const;
   [[nodiscard]] bool follow_networks_here() const { return with_.follow_networks(); }
   /// Waits until no role is on the move and every member that is online shows them so. Blocks.

@@ -16,7 +16,7 @@ std::map<row_key, std::string> bridge_follower::follow(const acting_member& me) 
     const auto before = loaded_.find(key);
     const auto none = without_rules(n.name);
     const bool is_as_wanted =
-        before == loaded_.end() ? text == none && !has_rules(n.name) : before->second == text;
+        (before != loaded_.end() && before->second == text) || (text == none && !has_rules(n.name));
     if (!is_as_wanted)
       if (auto done = load_rules(data_dir_, text); !done) {
         failed[key] = done.error().detail;

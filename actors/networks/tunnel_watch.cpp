@@ -26,7 +26,9 @@ std::string wrong_with(const tunnel_probe& by, const mesh_peer& p, bool is_withi
   const auto address = hop_address(p.id, true);
   constexpr std::uint64_t small = 56;
   if (is_answered(router, address, mtu - headers)) return {};
-  if (is_answered(router, address, small))
+  const bool takes_small = is_answered(router, address, small);
+  if (takes_small && is_answered(router, address, mtu - headers)) return {};  // it has just come
+  if (takes_small)
     return "packets of " + std::to_string(mtu) +
            " bytes are lost on the way: set bridge.mtu of the networks to " +
            (is_within ? "150" : "70") + " less than the MTU of the links between members";

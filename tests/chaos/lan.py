@@ -15,8 +15,8 @@ from apart import CLONE_NEWNET, Apart, in_libc
 from loopback import ROOT, Member, put_image, wait_for
 
 GATEWAY = "10.7.0.1"
-PATIENCE = 120  # seconds; an emulated machine needs them
-BOOT = {"etc/init.d/rcS": "#!/bin/sh\n: > /root/begun\nudhcpc -i eth0 -n -q -t 100 -T 1 -s /etc/lease &\n",
+PATIENCE = int(os.environ.get("PATIENCE", "40"))  # seconds; an emulated machine needs more
+BOOT = {"etc/init.d/rcS": "#!/bin/sh\n: > /root/begun\nudhcpc -i eth0 -n -q -t 100 -T 1 -s /etc/lease &\nip link set lo up\n",
         "etc/lease": '#!/bin/sh\n[ "$1" = bound ] || exit 0\nip addr add $ip/$mask dev eth0\nip route add default via $router\n: > /root/has\n'}
 numbers = itertools.count(1)
 

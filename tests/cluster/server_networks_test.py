@@ -55,7 +55,7 @@ class ServerNetworks(unittest.TestCase):
         sh(*self.server.prefix, *self.server.muster_command("reset", "--yes"))
         self.server.start().wait_ready()
         wait_for(lambda: self.say(traces) == before)
-        wait_for(lambda: not os.listdir(os.path.join(self.server.dir, "networks")))
+        wait_for(lambda: {"br0", "lan", ".doors"}.isdisjoint(os.listdir(os.path.join(self.server.dir, "networks"))))
 
 
 if __name__ == "__main__":

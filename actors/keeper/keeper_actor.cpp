@@ -7,6 +7,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/network_places.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/tunnel_keys.hpp"
 
 #include <caf/event_based_actor.hpp>
 #include <caf/send.hpp>
@@ -45,6 +46,12 @@ string_map config_on(const object& row, member_id self) {
   if (const auto own = parts.find(self); own != parts.end())
     for (const auto& [key, value] : own->second.config) all[key] = value;
   return all;
+}
+
+/// A server that was restored from a backup has another one than its records say.
+bool has_other_key(const string_map& chosen, const string_map& reported) {
+  const auto own = chosen.find(public_tunnel_key);
+  return own != chosen.end() && own->second != value_in(reported, public_tunnel_key);
 }
 
 /// One look, with what it needs at hand.
@@ -208,12 +215,18 @@ private:
   }
 
   /// It was made under another name.
-  void remove_renamed(const object& row, const driver& how) {
+  status follow_name(const object& row) {
     const auto before = state_.made->all().find(key_of(row));
-    if (before == state_.made->all().end() || name_of(before->second.row) == name_of(row)) return;
-    if (auto gone = how.remove(wish_of(before->second.row)); !gone)
-      with_.log(std::string(name_of(before->second.row)) +
-                " is left under its old name: " + gone.error().detail);
+    const auto* type =
+        table_of(row) == table::network ? find_driver(with_.networks, kind_of(row)) : nullptr;
+    if (!type || before == state_.made->all().end() || name_of(before->second.row) == name_of(row))
+      return ok();
+    const auto old = wish_of(before->second.row);
+    if (auto named = type->rename(old, wish_of(row)); !named) return named;
+    if (auto gone = type->remove(old); !gone) return gone;
+    auto renamed = before->second;
+    std::get<network>(renamed.row).name = name_of(row);
+    return state_.made->keep(renamed);
   }
 
   void make(const object& row) {
@@ -222,7 +235,7 @@ private:
     const auto how = driver_of(with_, row);
     auto chosen = how ? begin(row) : result<string_map>(how.error());
     const auto w = wish_of(row);
-    if (chosen) remove_renamed(row, **how);
+    if (auto named = chosen ? follow_name(row) : ok(); !named) chosen = named.error();
     if (chosen) chosen = (*how)->make(w);
     fault_point("keeper.after_make");
     if (key.where == table::storage_pool) {
@@ -238,7 +251,7 @@ private:
     const auto part = parts.find(self_);
     if (chosen) {
       if (is_due(*spread_of(row), self_) || part == parts.end() ||
-          part->second.state != part_state::created)
+          part->second.state != part_state::created || has_other_key(*chosen, part->second.config))
         report(key, version, part_state::created, {}, *chosen);
       return;
     }

@@ -4,8 +4,8 @@
 #include "actors/instances/devices/ends/lent_link.hpp"
 #include "actors/instances/devices/held_filter.hpp"
 #include "actors/instances/devices/nic_filter.hpp"
-#include "actors/instances/devices/routed.hpp"
-#include "actors/instances/devices/wires.hpp"
+#include "actors/instances/devices/nic_scripts.hpp"
+#include "actors/instances/devices/vlans.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
@@ -14,9 +14,6 @@
 namespace muster::instances {
 
 namespace {
-
-/// liblxc does not know them: scripts make them.
-bool has_script(const nic& n) { return n.type == wire_type || n.type == routed_type; }
 
 /// One of the server is as it was there, others as the link that they are on.
 link_sizes usual_sizes(const container& c, const nic& n) {
@@ -39,6 +36,7 @@ status make_veth(const container& c, const nic& n, pid_t init) {
                                ? ok()
                                : run({"ip", "link", "set", "dev", n.host_name, "master", n.link});
                   },
+                  [&] { return join_vlan(n); },
                   [&] {
                     return run({"ip", "link", "set", "dev", n.host_name, "up"});
                   }});
@@ -46,8 +44,7 @@ status make_veth(const container& c, const nic& n, pid_t init) {
 
 status make(const container& c, const nic& n, pid_t init) {
   const auto there = std::to_string(init);
-  if (n.type == wire_type) return plug_wire(c, n, init);
-  if (n.type == routed_type) return plug_routed(c, n, init);
+  if (has_script(n)) return plug_by_script(c, n, init);
   if (n.type == "veth") return make_veth(c, n, init);
   if (n.type == "macvlan")
     return run({"ip", "link", "add", "link", n.link, "name", n.name, "address", n.hwaddr, "netns",
@@ -99,12 +96,11 @@ result<lxc_lines> nic_lines(const container& c) {
   if (c.nics.empty()) return lxc_lines{{"lxc.net.0.type", "empty"}};
   if (::geteuid() != 0)
     return fail(errc::refused, "network devices need root: this server runs as an ordinary user");
-  auto wires = wire_lines(c);
-  if (!wires) return wires;
-  lxc_lines all = *std::move(wires);
-  auto led = routed_lines(c);
-  if (!led) return led;
-  all.insert(all.end(), led->begin(), led->end());
+  for (const auto& n : c.nics)
+    if (auto there = prepare_vlan(n); !there) return there.error();
+  auto hooks = script_lines(c);
+  if (!hooks) return hooks;
+  lxc_lines all = *std::move(hooks);
   if (has_wires_only) all.emplace_back("lxc.net.0.type", "empty");
   std::size_t i = 0;
   for (const auto& n : c.nics) {
@@ -114,6 +110,7 @@ result<lxc_lines> nic_lines(const container& c) {
     begun.host_name = first_name(c.uuid, n);
     if (n.type == "veth")
       if (auto held = hold_filter(c, begun); !held) return held.error();
+    for (auto& hook : vlan_hooks(begun)) all.emplace_back("lxc.hook.start-host", std::move(hook));
     const auto add = [&](const char* key, const std::string& value) {
       if (!value.empty()) all.emplace_back("lxc.net." + std::to_string(i) + "." + key, value);
     };
@@ -134,17 +131,16 @@ result<lxc_lines> nic_lines(const container& c) {
 status plug(const container& c, const nic& n, pid_t init) {
   const bool is_usual = (n.mtu + n.queue + n.ingress + n.egress + n.filter).empty() &&
                         (n.type != "phys" || n.hwaddr.empty());
-  return in_turn({[&] { return n.type == "veth" ? hold_filter(c, n) : ok(); },
-                  [&] { return make(c, n, init); },
-                  [&] { return is_usual ? ok() : tune(c, n, n, init); },
-                  [&] {
-                    return run_in(init, {"ip", "link", "set", "dev", n.name, "up"});
-                  }});
+  return in_turn(
+      {[&] { return prepare_vlan(n); }, [&] { return n.type == "veth" ? hold_filter(c, n) : ok(); },
+       [&] { return make(c, n, init); }, [&] { return is_usual ? ok() : tune(c, n, n, init); },
+       [&] {
+         return run_in(init, {"ip", "link", "set", "dev", n.name, "up"});
+       }});
 }
 
 status unplug(const container& c, const nic& n, pid_t init) {
-  if (n.type == wire_type) return unplug_wire(c, n);
-  if (n.type == routed_type) return unplug_routed(c, n);
+  if (has_script(n)) return unplug_by_script(c, n);
   if (n.type == "veth") {  // one that has gone is nobody else's
     auto gone = is_own_end(c.uuid, n) ? run({"ip", "link", "delete", "dev", n.host_name}) : ok();
     if (gone) end_filter(container_directory(c.data_dir, c.id), n.device);

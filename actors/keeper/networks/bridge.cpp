@@ -4,6 +4,7 @@
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/devices/ends/host_end.hpp"
 #include "actors/instances/devices/fit.hpp"
+#include "actors/instances/devices/vlans.hpp"
 #include "actors/keeper/networks/addresses.hpp"
 #include "actors/keeper/networks/chains.hpp"
 #include "actors/keeper/networks/dhcp.hpp"
@@ -124,17 +125,6 @@ status translate(const wish& w, const std::string& family, const std::string& ra
                          (own.empty() ? "masquerade" : "snat to " + own)});
 }
 
-/// A server that forwards would not take routes from its routers any more.
-void forward_v6() {
-  std::error_code none;
-  for (const auto& on : std::filesystem::directory_iterator("/proc/sys/net/ipv6/conf", none)) {
-    const auto taken = on.path() / "accept_ra";
-    const auto now = storage::read_file(taken);
-    if (now && *now == "1\n") std::ofstream(taken) << "2\n";
-  }
-  std::ofstream("/proc/sys/net/ipv6/conf/all/forwarding") << "1\n";
-}
-
 status set_nat(const wish& w) {
   drop_nat(w);
   const auto net = parse_subnet(w.value("ipv4.address"));
@@ -209,8 +199,9 @@ void join_again(const wish& w) {
     const auto who = instances::load_container_identity(folder.path());
     for (const auto& n : has->what.nics)
       if (n.link == w.name && !n.host_name.empty() && ::if_nametoindex(n.host_name.c_str()) != 0 &&
-          who && instances::is_own_end(who->instance, n))
-        (void)run({"ip", "link", "set", "dev", n.host_name, "master", w.name}).ok();
+          who && instances::is_own_end(who->instance, n) && instances::prepare_vlan(n) &&
+          run({"ip", "link", "set", "dev", n.host_name, "master", w.name}))
+        (void)instances::join_vlan(n).ok();
   }
 }
 
@@ -221,6 +212,17 @@ status remove_bridge(const wish& w) {
   networks::drop_rules(w.data_dir, w.name);
   if (::if_nametoindex(w.name.c_str()) == 0 || !is_ours(w)) return ok();
   return run({"ip", "link", "del", "dev", w.name});
+}
+
+/// It keeps its ports and addresses.
+status rename_bridge(const wish& old, const wish& next) {
+  if (::if_nametoindex(old.name.c_str()) == 0 || !is_ours(old)) return ok();
+  (void)run({"ip", "link", "set", "dev", old.name, "down"}).ok();
+  auto named = run({"ip", "link", "set", "dev", old.name, "name", next.name});
+  if (named) return named;
+  (void)make(old).ok();
+  return fail(errc::refused, "the bridge is still called " + old.name + " (" +
+                                 named.error().detail + "): choose another name");
 }
 
 result<string_map> make_bridge(const wish& w) {
@@ -250,6 +252,22 @@ std::string kept_from_bridge(const std::string& name) {
 
 }  // namespace
 
+/// A server that forwards would not take routes from its routers any more.
+void forward_v6() {
+  std::error_code none;
+  for (const auto& on : std::filesystem::directory_iterator("/proc/sys/net/ipv6/conf", none)) {
+    const auto taken = on.path() / "accept_ra";
+    const auto now = storage::read_file(taken);
+    if (now && *now == "1\n") std::ofstream(taken) << "2\n";
+  }
+  std::ofstream("/proc/sys/net/ipv6/conf/all/forwarding") << "1\n";
+}
+
+bool forwards_v6() {
+  const auto now = storage::read_file("/proc/sys/net/ipv6/conf/all/forwarding");
+  return now && *now == "1\n";
+}
+
 network_driver bridge_driver() {
   network_driver d;
   d.name = "bridge";
@@ -258,6 +276,7 @@ network_driver bridge_driver() {
   d.check = check_bridge;
   d.make = make_bridge;
   d.remove = remove_bridge;
+  d.rename = rename_bridge;
   d.missing = missing_of_bridge;
   d.kept_from = kept_from_bridge;
   d.leases = leases_on;

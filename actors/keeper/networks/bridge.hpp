@@ -22,6 +22,8 @@ bool is_ip_list(std::string_view v);
 /// What becomes of a packet.
 bool is_verdict(std::string_view v);
 constexpr value_kind verdict{"string", is_verdict};
+bool is_vlan(std::string_view v);
+constexpr value_kind vlan{"integer", is_vlan};
 }  // namespace network_values
 /// A subnet that no network of the cluster has, and one that nobody has by chance.
 std::string free_subnet(const state_view& state, const any_number& chance);
@@ -29,5 +31,8 @@ std::string private_subnet6(std::uint64_t chance);
 void fill_bridge(const state_view& state, string_map& config, const any_number& chance);
 status check_bridge(const string_map& before, const string_map& config);
 std::string missing_of_bridge(const wish& w);
+/// The kernel forwards IPv6 for the whole server, or not at all.
+void forward_v6();
+bool forwards_v6();
 
 }  // namespace muster::keeper

@@ -1,15 +1,18 @@
 #include "actors/host/net_interfaces.hpp"
+#include "actors/keeper/networks/bridge.hpp"
 #include "actors/keeper/pools/pool_driver.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/networks/in_force.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/spreads/seen_networks.hpp"
 #include "http/resources/spreads/spread_json.hpp"
 #include "http/resources/spreads/spread_wishes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/tunnel_keys.hpp"
 
 #include <set>
 #include <unistd.h>
@@ -102,9 +105,12 @@ response after_members(api& a, const request& r, const spread_noun& n, const std
   std::set<std::string> missing;
   for (const auto* list : {&last.absent, &last.late})
     for (const auto& m : *list) missing.insert(m.name);
-  if (n.where == table::network)
-    for (auto& member : a.work().networks_follow()) missing.insert(std::move(member));
   warn(a, r, *of, name, last.absent);
+  if (n.where == table::network) {
+    auto silent = last.is_done ? a.work().networks_follow() : std::vector<std::string>{};
+    for (const auto& m : last.late) silent.push_back(m.name);
+    if (auto is = workflows::check_in_force(a.work(), {*of}, silent); !is) return error(is.error());
+  }
   return naming_missing(std::move(done), {missing.begin(), missing.end()});
 }
 
@@ -131,6 +137,7 @@ result<spread_wish> read_wish(api& a, const spread_noun& n, const request& r) {
   w.has_description = body->has("description") || r.method == "PUT";
   w.description = body->text("description");
   w.config = body->map("config").value_or(string_map{});
+  w.config.erase(public_tunnel_key);  // who could set it could stand in for the member
   w.target = r.parameter("target");
   w.self = a.server().self();
   w.is_whole = r.method == "PUT";
@@ -160,6 +167,12 @@ response create(api& a, const spread_noun& n, const request& r) {
   const auto view = a.server().local_view();
   w.home = home_of_asked(*view, r, n);
   if (w.kind.empty() && n.where == table::network) w.kind = w.home ? "ovn" : "bridge";
+  // IPv6 is off unless set, lest a server begin to forward it unasked. Of members to come nothing
+  // is known.
+  if (w.kind == "bridge" && !w.config.contains("ipv4.address") &&
+      !w.config.contains("bridge.external_interfaces") && !w.config.contains("bridge.mtu") &&
+      !is_clustered(*view) && keeper::forwards_v6())
+    w.config.try_emplace("ipv6.address", "auto");
   if (w.name.empty()) return error(400, "No name provided");
   if (auto good = check_kind(n, w.kind); !good) return error(good.error());
   if (w.target.empty())

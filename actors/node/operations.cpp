@@ -36,6 +36,9 @@ void operations::change(const std::string& uuid, const std::function<void(operat
       waiters.swap(at->second.waiters);
     }
     shown = at->second.shown;
+    constexpr std::size_t failures_kept = 10;
+    if (shown.now == op_status::failure && !shown.is_exec) failed_.push_front(shown);
+    if (failed_.size() > failures_kept) failed_.pop_back();
   }
   on_change_(shown);
   one_at_a_time.unlock();
@@ -151,6 +154,15 @@ std::optional<operation> operations::get(const std::string& uuid) const {
   const auto at = all_.find(uuid);
   if (at == all_.end()) return std::nullopt;
   return at->second.shown;
+}
+
+std::vector<operation> operations::failures() const {
+  constexpr std::uint64_t day_ms = 24 * 3600 * 1000;
+  const std::lock_guard guard(lock_);
+  std::vector<operation> all;
+  for (const auto& o : failed_)
+    if (o.updated_ms + day_ms > wall_ms()) all.push_back(o);
+  return all;
 }
 
 std::vector<operation> operations::list() const {

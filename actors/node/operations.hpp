@@ -83,6 +83,8 @@ public:
   void end_open(const std::string& uuid);
   [[nodiscard]] std::optional<operation> get(const std::string& uuid) const;
   [[nodiscard]] std::vector<operation> list() const;
+  /// The last few that have failed within a day, the newest first.
+  [[nodiscard]] std::vector<operation> failures() const;
   /// Calls once it has ended, at once if it has: from any thread, must not block. Gives a number to
   /// forget it by; none if there is no such operation.
   std::optional<std::uint64_t> when_ended(const std::string& uuid,
@@ -113,6 +115,7 @@ private:
   mutable std::condition_variable changed_;
   std::map<std::string, one> all_;
   std::deque<std::pair<clock::time_point, std::string>> ended_;  ///< the first one first
+  std::deque<operation> failed_;
   std::size_t running_ = 0;
   std::size_t execs_ = 0;
   std::uint64_t next_waiter_ = 1;

@@ -141,6 +141,13 @@ class Page(WithImage):
         self.browser.wait_text("1 of 1")
         self.assertNotIn("voters", self.browser.text())
 
+    def test_load_and_what_has_failed_are_shown(self) -> None:
+        begun = self.unix.ask("PUT", "/1.0/instances/web/state", {"action": "start"})
+        self.unix.get(begun.json["operation"] + "/wait?timeout=30")
+        self.browser.wait_text("Failed in the last day")
+        self.browser.wait_text("already running")
+        self.assertRegex(self.browser.text(), r"\d\s%")
+
     def test_a_lost_member_is_seen_at_once(self) -> None:
         lost = self.cluster[2]
         lost.kill()

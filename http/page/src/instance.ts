@@ -37,7 +37,7 @@ async function showFacts(i: Instance, view: View): Promise<HTMLElement> {
   const isUp = i.status !== "Stopped";
   return el("div", {}, facts({
     "On": i.location,
-    "Why there": i.config["volatile.placement"] ?? "not known",
+    "Why there": i.config["volatile.placement"] ?? "it was put there, or has come back",
     "Addresses": addressesOf(state),
     "Memory": isUp ? size(state.memory.usage) : "none",
     "Processes": String(Math.max(state.processes, 0)),

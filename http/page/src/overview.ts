@@ -33,7 +33,7 @@ function rowOf(m: Member, view: View): (HTMLElement | string)[] {
   const isGood = m.reachable && m.status !== "Offline" && m.status !== "Blocked";
   const status = el("span", { title: m.message }, mark(isGood, m.reachable ? m.status : "Cannot be reached"));
   return [el("a", { href: `#/instances?on ${m.name}` }, m.name), status, m.role,
-    `${m.instances_running} of ${m.instances}`, diskOf(m), buttonOf(m, view)];
+    `${m.instances_running} of ${m.instances}`, typeof m.load === "number" ? `${m.load}\u00a0%` : "unknown", diskOf(m), buttonOf(m, view)];
 }
 
 function tile(value: string, what: string): HTMLElement {
@@ -77,10 +77,12 @@ export async function showOverview(view: View): Promise<HTMLElement> {
       tile(String(o.members.length), "members"),
       tile(`${total((m) => m.instances_running)} of ${total((m) => m.instances)}`, "instances running")),
     el("h2", {}, "Members"),
-    table(["Name", "State", "Role", "Running", "Disk", ""], o.members.map((m) => rowOf(m, view))),
+    table(["Name", "State", "Role", "Running", "Load", "Disk", ""], o.members.map((m) => rowOf(m, view))),
     o.replicas?.length ? showReplicas(o.replicas) : null,
     el("h2", {}, "Under way"),
     o.operations.length === 0 ? el("p", { class: "faint" }, "Nothing") :
       table(["What", "On", "Since"], o.operations.map((w) => [w.description, w.member, new Date(w.since).toLocaleTimeString()])),
+    o.failures?.length ? el("div", {}, el("h2", {}, "Failed in the last day"), table(["What", "On", "When", "Why"],
+      o.failures.map((f) => [mark(false, f.description), f.member, new Date(f.at).toLocaleTimeString(), f.error]))) : null,
     el("p", { class: "faint" }, `As ${o.seen_by} sees it, muster ${o.version}`));
 }

@@ -6,6 +6,7 @@ export interface Member {
   status: string;
   message: string;
   reachable: boolean;
+  load?: number | null;
   disk: { total: number; free: number } | null;
   instances: number;
   instances_running: number;
@@ -36,6 +37,7 @@ export interface Overview {
   quorum: { voters: number; needed: number; reachable: number; may_fail: number };
   members: Member[];
   operations: Work[];
+  failures?: { member: string; description: string; error: string; at: string }[];
   replicas?: Replica[]; // a leader of an older build tells none
 }
 

@@ -71,7 +71,7 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
                      !body.text("project").empty() || !body.text("name").empty();
   if (!body.object("target").names().empty() || !stays) return hand_out_instance(a, r, s, i, body);
   const bool runs = i.wanted != power::stopped || a.driver().pid_of(i.head.id) != 0;
-  if (runs && !body.flag("live"))
+  if (runs && !body.flag("live") && !body.flag("refresh"))
     return error(400, "Instance must be stopped to be moved statelessly");
   if (const auto may = runs ? workflows::check_rounds(a.work(), i) : ok(); !may)
     return error(400,

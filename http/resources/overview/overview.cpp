@@ -61,6 +61,8 @@ std::string own_part(api& a) {
   const auto disk = std::filesystem::space(a.server().data_dir(), failed);
   w.key("disk").begin_object().field("total", failed ? 0 : std::uint64_t{disk.capacity});
   w.field("free", failed ? 0 : std::uint64_t{disk.available}).end_object();
+  if (double load = 0; ::getloadavg(&load, 1) == 1)
+    w.field("load", static_cast<std::int64_t>(100 * load) / ::sysconf(_SC_NPROCESSORS_ONLN));
   const auto counted = count_here(a);
   w.field("instances", counted.all).field("instances_running", counted.running);
   w.key("operations").begin_array();
@@ -69,6 +71,11 @@ std::string own_part(api& a) {
     if (o.has_ended() || o.kind == node::op_class::token || shown++ == shown_max) continue;
     w.begin_object().field("id", o.uuid).field("description", o.description);
     w.field("project", o.project).field("since", render::time(o.created_ms)).end_object();
+  }
+  w.end_array().key("failures").begin_array();
+  for (const auto& o : a.server().ops().failures()) {
+    w.begin_object().field("description", o.description).field("error", o.error);
+    w.field("at", render::time(o.updated_ms)).end_object();
   }
   w.end_array().key("images").begin_array();
   for (const auto& [fingerprint, bytes] : a.images().all_coming()) {
@@ -228,6 +235,9 @@ private:
                                clock::now() - link->second.last_heard)
                                .count()});
     const auto part = parts_.find(m.name);
+    w.key("load");
+    part != parts_.end() && part->second.has("load") ? w.value(part->second.number("load"))
+                                                     : w.null();
     w.key("disk");
     if (part == parts_.end())
       w.null();
@@ -248,8 +258,28 @@ private:
     found_.members.push_back(s);
   }
 
+  /// The newest of all members.
+  void write_failures(json_writer& w) const {
+    constexpr std::size_t failures_max = 10;
+    std::multimap<std::string, string_map, std::greater<>> all;
+    for (const auto& [name, part] : parts_)
+      for (const auto& o : part.objects("failures").value_or(std::vector<json_object>{})) {
+        auto& one = all.emplace(o.text("at"), string_map{{"member", name}})->second;
+        for (const char* field : {"description", "error", "at"}) one[field] = o.text(field);
+        if (all.size() > failures_max) all.erase(std::prev(all.end()));
+      }
+    w.key("failures").begin_array();
+    for (const auto& [at, one] : all) {
+      w.begin_object();
+      for (const auto& [field, value] : one) w.field(field, value);
+      w.end_object();
+    }
+    w.end_array();
+  }
+
   /// What is under way, of every member that has answered.
   void write_work(json_writer& w) const {
+    write_failures(w);
     w.key("operations").begin_array();
     std::size_t shown = 0;
     for (const auto& [name, part] : parts_)

@@ -6,8 +6,8 @@ muster_library(muster_files
   LINKS muster_records OpenSSL::Crypto)
 # What differs between two trees of files.
 muster_library(muster_differences
-  SOURCES differences/frames.cpp differences/file_facts.cpp differences/tree_list.cpp differences/blocks.cpp differences/tree_scan.cpp differences/difference.cpp differences/replay.cpp
-  LINKS muster_records)
+  SOURCES differences/frames.cpp differences/file_facts.cpp differences/tree_list.cpp differences/blocks.cpp differences/tree_scan.cpp differences/difference.cpp differences/replay.cpp differences/demands.cpp
+  LINKS muster_files)
 muster_library(muster_raft_log
   SOURCES log/log_record.cpp log/log_replay.cpp log/log_disk.cpp log/log_file.cpp log/file_content.cpp log/raft_store.cpp
   LINKS muster_codec muster_files)

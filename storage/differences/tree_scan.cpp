@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <cstring>
+#include <linux/magic.h>
+#include <sys/vfs.h>
 #include <utility>
 
 namespace muster::storage {
@@ -27,6 +29,14 @@ file_stamp lasting_stamp(const struct stat& about) {
   ::clock_gettime(CLOCK_REALTIME, &now);
   const auto age_ns = nanoseconds_of(now) - nanoseconds_of(about.st_ctim);
   return std::abs(age_ns) > tick_ns ? stamp_of(about) : file_stamp{};
+}
+
+/// On others a store into a mapped page may never change a time.
+bool times_show_all(int fd) {
+  struct statfs disk {};
+  return ::fstatfs(fd, &disk) == 0 &&
+         (disk.f_type == EXT4_SUPER_MAGIC || disk.f_type == XFS_SUPER_MAGIC ||
+          disk.f_type == BTRFS_SUPER_MAGIC);
 }
 
 bool has_other_names(const struct stat& about) {
@@ -186,7 +196,7 @@ private:
     const descriptor file(::open(path_of_descriptor(place).c_str(), flags));
     const auto facts = file.fd < 0 ? std::nullopt : facts_of(file.fd, about);
     if (!facts) return unreadable(name);
-    if (how_.is_hurried || listed.stamp.inode == 0 ||
+    if (how_.is_hurried || listed.stamp.inode == 0 || !times_show_all(file.fd) ||
         ::sync_file_range(file.fd, 0, 0, write_back) != 0)
       listed.stamp = {};
     way_.push_back({listed.facts.mode == 0 ? step::new_file : step::file, name, facts->size});

@@ -6,6 +6,7 @@ from apart import CLONE_NEWNET, in_libc, sh
 from incus_test import Incus
 from loopback import Cluster, upload_image
 
+FIXED = "echo %d > /srv/built; touch -d 2020-01-01 /srv/built"  # size and time stay
 LOOK = "cd /srv; ls; md5sum *; stat -c '%u %a' *; test -e /bin/vi || echo gone"
 
 
@@ -30,11 +31,12 @@ class Refresh(unittest.TestCase):
             incus("stop", name, "--force")
             return seen
         incus("init", "tiny", "c1", "--target", "n1")
-        first = inside("c1", "mkdir /srv; cd /srv; dd if=/dev/urandom of=large bs=1M count=16; echo 1 > old")
+        first = inside("c1", "mkdir /srv; cd /srv; dd if=/dev/urandom of=large bs=1M count=16; echo 1 > old; " + FIXED % 1)
         incus("snapshot", "create", "c1", "s1")
         incus("copy", "c1", "c2", "--target", "n2")
         incus("copy", "c1", "far:c2")
-        last = inside("c1", "cd /srv; dd if=/dev/urandom of=large bs=4k count=9 seek=77 conv=notrunc; mv old new; chown 7 new; rm /bin/vi")
+        inside("c1", "cd /srv; dd if=/dev/urandom of=large bs=4k count=9 seek=77 conv=notrunc; mv old new; chown 7 new; rm /bin/vi")
+        last = inside("c1", FIXED % 2)
         incus("snapshot", "create", "c1", "s2")
         for copy in ("c2", "far:c2"):
             with self.subTest(copy):

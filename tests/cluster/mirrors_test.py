@@ -11,11 +11,11 @@ from rounds_test import STORE, VOLUME, Helper, note_of, run, write
 
 class Mirrors(Helper):
     def setUp(self) -> None:
-        self.folder = tempfile.mkdtemp(dir="/var/tmp")
+        self.folder = tempfile.mkdtemp(dir=self.above)
         self.addCleanup(shutil.rmtree, self.folder)
         self.source, self.holder = f"{self.folder}/source", f"{self.folder}/holder"
         run("truncate", "--size=100M", f"{self.holder}.img")
-        run("mkfs.ext4", "-q", "-m0", f"{self.holder}.img")
+        run("mkfs.ext4", "-q", "-m0", "-N1000", f"{self.holder}.img")
         self.mount(self.holder)
         self.live = [f"{self.source}/containers/i7/upper", f"{self.source}/storage-pools/fast/custom/{VOLUME}/files"]
         self.store, self.there = f"{self.holder}/{STORE}", f"{self.holder}/containers/i7"
@@ -78,6 +78,12 @@ class Mirrors(Helper):
         write(f"{self.live[0]}/more", os.urandom(50 << 20))
         refused = self.box("take-changes", self.store, "1", data=self.make_round(2))
         self.assertIn(b"disk", refused.stderr)
+        self.check_whole(1)
+
+    def test_so_does_one_that_has_no_room_for_so_many_files(self) -> None:
+        for n in range(os.statvfs(self.holder).f_favail + 1):
+            write(f"{self.live[0]}/empty{n}", b"")
+        self.assertIn(b"inodes", self.box("take-changes", self.store, "1", data=self.make_round(2)).stderr)
         self.check_whole(1)
 
     def test_it_goes_on_though_a_round_of_the_lost_server_never_ends(self) -> None:

@@ -2,6 +2,7 @@
 import glob
 import os
 import shutil
+import socket
 import unittest
 
 import replicas_test
@@ -33,6 +34,18 @@ class OnXfs(replicas_test.Replicas):
                 f.write(text)
         wait_for(lambda: not os.path.exists(f"{place}/paused"))
         self.assertEqual(run_in(self.unix, "p1", "echo", "here")[1], "here\n")
+
+    def test_sessions_with_a_volume_end_when_it_goes_along(self) -> None:
+        self.launch("s1", "n2", {}, "served")
+        self.begin_writer("s1")
+        with socket.socket(socket.AF_UNIX) as session, session.makefile("rb") as heard:
+            session.settimeout(20)
+            session.connect(self.cluster[1].socket)
+            session.sendall(b"GET /1.0/storage-pools/fast/volumes/custom/served/sftp HTTP/1.1\r\n"
+                            b"Host: m\r\nUpgrade: sftp\r\nConnection: Upgrade\r\n\r\n")
+            self.assertIn(b" 101 ", heard.readline())
+            self.move("s1", "n3")
+            self.assertTrue(heard.read().endswith(b"\r\n\r\n"))
 
     def test_the_pool_that_everybody_has(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n2", {"name": "d1", "start": True, "source": {"type": "image", "alias": "tiny"}})

@@ -29,6 +29,7 @@ class Helper(unittest.TestCase):
     """Verbs of muster-box on folders of a test."""
     folder: str
     live: list[str]
+    above = "/var/tmp"
 
     def box(self, *words: str, message: str = "", data: bytes = b"") -> subprocess.CompletedProcess[bytes]:
         write(f"{self.folder}/message", message.encode())
@@ -58,7 +59,7 @@ class Rounds(Helper):
 
     def setUp(self) -> None:
         assert os.geteuid() == 0, "file systems are made by root only"
-        self.folder = tempfile.mkdtemp(dir="/var/tmp")
+        self.folder = tempfile.mkdtemp(dir=self.above)
         self.addCleanup(shutil.rmtree, self.folder)
         self.source, self.holder = (self.make_server(name) for name in ("source", "holder"))
         self.live = [f"{self.source}/containers/i7/upper", f"{self.source}/storage-pools/fast/custom/{VOLUME}"]

@@ -8,10 +8,12 @@
 
 #include <filesystem>
 #include <fstream>
+#include <linux/magic.h>
 #include <random>
 #include <set>
 #include <sstream>
 #include <sys/mman.h>
+#include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <thread>
 
@@ -57,8 +59,8 @@ void write_at(const fs::path& path, off_t at, const std::string& content) {
 void let_a_tick_pass() { std::this_thread::sleep_for(std::chrono::milliseconds(30)); }
 
 struct two_trees {
-  two_trees() {
-    std::string name = "/var/tmp/differences.XXXXXX";
+  explicit two_trees(const std::string& in = "/var/tmp") {
+    auto name = in + "/differences.XXXXXX";
     above = ::mkdtemp(name.data());
     from = above / "from";
     to = above / "to";
@@ -186,7 +188,10 @@ BOOST_FIXTURE_TEST_CASE(only_blocks_that_differ_are_sent, two_trees) {
   let_a_tick_pass();
   BOOST_TEST(bring() < (8U << 20) * 101 / 100);
   BOOST_TEST(bring() == 16U);  // the end alone
-  BOOST_TEST(pauses == 0);
+  struct statfs disk {};
+  ::statfs(above.c_str(), &disk);
+  const std::set<long> believed{EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC};
+  BOOST_TEST(pauses == (believed.contains(disk.f_type) ? 0 : 2));
   for (off_t n = 0; n < 100; ++n) write_at(from / "large", n << 16, std::string(4096, 'y'));
   BOOST_TEST(bring() < 101U * 4096);
 }
@@ -205,6 +210,19 @@ BOOST_FIXTURE_TEST_CASE(changes_that_hide_from_times_are_found, two_trees) {
   write_at(from / "file", 0, "other");
   fs::last_write_time(from / "file", before);
   bring();
+}
+
+BOOST_AUTO_TEST_CASE(so_are_those_in_memory_where_no_page_is_ever_written_back) {
+  two_trees trees("/dev/shm");
+  write_at(trees.from / "file", 0, "first");
+  const descriptor file(::open((trees.from / "file").c_str(), O_RDWR));
+  auto* mapped = static_cast<char*>(::mmap(nullptr, 5, PROT_WRITE, MAP_SHARED, file.fd, 0));
+  for (const char letter : {'a', 'b'}) {
+    *mapped = letter;
+    let_a_tick_pass();
+    trees.bring();
+  }
+  ::munmap(mapped, 5);
 }
 
 BOOST_FIXTURE_TEST_CASE(a_replay_that_meets_a_link_stays_in_its_tree, two_trees) {

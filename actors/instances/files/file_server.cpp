@@ -228,6 +228,9 @@ status enter_locked(place p) {
 }
 
 status enter_folder(const std::string& folder) {
+  const auto mine = byte_of(folder, F_RDLCK);
+  if (::fcntl(open_lock(folder + "/.."), F_SETLK, &mine) != 0)
+    return cannot("cannot lock " + folder);
   if (::unshare(CLONE_NEWNS) != 0 || ::mount("", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)
     return cannot("no mount namespace");
   if (::mount(folder.c_str(), folder.c_str(), nullptr, MS_BIND, nullptr) != 0)

@@ -56,7 +56,7 @@ void drop_own_mirror(const std::string& store) {
 }  // namespace
 
 status send_changes(const std::string& store, const std::string& directory,
-                    const std::string& list_path) {
+                    const std::string& list_path, bool is_at_rest) {
   auto note = note_in_message();
   if (!note) return note.error();
   auto list = storage::load_list(list_path);
@@ -79,7 +79,7 @@ status send_changes(const std::string& store, const std::string& directory,
            storage::write_all(STDOUT_FILENO, bytes);
   });
   std::optional<storage::pause_wish> pause;
-  if (!note->is_ahead)
+  if (!note->is_ahead && !is_at_rest)
     pause = {[&](const auto& work) { return while_still(directory, work); }, store};
   const auto has_read = storage::write_difference(trees, *list, steps, pause);
   if (!has_read) return has_read.error();

@@ -3,6 +3,7 @@
 #include "actors/instances/replicas/round_steps.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
+#include "storage/differences/demands.hpp"
 #include "storage/differences/difference.hpp"
 #include "storage/differences/replay.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -85,7 +86,7 @@ status replay_journal(const std::string& store, bool is_again) {
 /// It has no name until it is whole and on the disk, with room for its replay.
 status keep_journal(const std::string& store, const round_note& note) {
   constexpr std::uint64_t sync_each_bytes = 32U << 20;
-  const storage::descriptor file(::open(store.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
+  const storage::descriptor file(::open(store.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
   const auto path = store + journal_name;
   if (file.fd < 0 || !storage::write_all(file.fd, text_of(note))) return cannot_make_part(path);
   std::uint64_t bytes = 0;
@@ -104,6 +105,9 @@ status keep_journal(const std::string& store, const round_note& note) {
   note_waiting(store, false);
   if (kept) kept = is_whole ? settle() : fail(errc::corrupt, "the round has not come whole");
   if (!kept) return kept;
+  ::lseek(file.fd, static_cast<off_t>(text_of(note).size()), SEEK_SET);
+  storage::frame_reader steps(file.fd);
+  if (auto can = storage::check_demands(steps, store); !can) return can;
   return ::linkat(AT_FDCWD, storage::path_of_descriptor(file.fd).c_str(), AT_FDCWD, path.c_str(),
                   AT_SYMLINK_FOLLOW) == 0
              ? ok()

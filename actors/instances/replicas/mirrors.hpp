@@ -13,8 +13,9 @@ namespace muster::instances {
 
 /// The round in the message to descriptor 1, as what differs from `list`; nothing if nothing does.
 /// The list of what the holder has then lies beside it, with `next_list` behind its name.
-status send_changes(const std::string& store, const std::string& directory,
-                    const std::string& list);
+/// @param is_at_rest nobody can write to it meanwhile
+status send_changes(const std::string& store, const std::string& directory, const std::string& list,
+                    bool is_at_rest);
 
 // --- with the holder: mirror_taking.cpp
 

@@ -58,7 +58,10 @@ const std::map<std::string, folder_verb>& folder_verbs() {
       {"end-sessions",
        {1, [](const texts& of, const teller&) { return end_file_sessions(of[0]); }}},
       {"send-changes",
-       {3, [](const texts& of, const teller&) { return send_changes(of[0], of[1], of[2]); }}},
+       {3,
+        [](const texts& of, const teller&) {
+          return send_changes(of[0], of[1], of[2], of.back() == "at-rest");
+        }}},
       {"list-mirror",
        {2, [](const texts& of, const teller&) { return list_mirror(of[0], of[1]); }}},
       {"take-changes",

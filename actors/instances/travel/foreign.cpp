@@ -185,6 +185,7 @@ status receive_into(const helper_wish& w, int files, const std::string& stage) {
                                      "--devices", "--partial", "--numeric-ids",
                                      "--sparse",  "--super",   "--modify-window=-1"};
   add_agreed(arguments, w);
+  if (!w.option("seeded").empty()) arguments.emplace_back("--ignore-times");  // they may be fixed
   arguments.insert(arguments.end(), {".", "/files/"});
   const storage::written_disk disk("/files");
   const auto child = begin_rsync(arguments, first_id_of(w) + user_within);

@@ -3,6 +3,7 @@
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/trash.hpp"
+#include "actors/instances/travel/refreshing.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
 #include "actors/instances/trees/pack.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -153,7 +154,8 @@ status take_parcel(const helper_wish& w, layout how) {
   const auto whole = directory + "/" + arrived_name;
   const auto unfinished = whole + ".new";
   std::error_code failed;
-  for (const auto& earlier : {whole, unfinished}) fs::remove_all(earlier, failed);
+  for (const auto& earlier : {whole, unfinished, directory + "/" + offered_name})
+    fs::remove_all(earlier, failed);
   const auto owners = shifted(*ids, how);
   if (::mkdir(unfinished.c_str(), 0700) != 0 ||
       ::chown(unfinished.c_str(), owners.base, owners.base) != 0)

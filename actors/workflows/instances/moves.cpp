@@ -201,9 +201,12 @@ status move_here_to(const context& ctx, const caller& by, const instance& i, con
     const auto is_there = [&ctx, by, to, path = arrival(*now)] {
       return ask_member(ctx, by, to, "GET", path + "&came=1");
     };
-    const auto sent = goes_by_rounds(ctx, *now, to)
-                          ? send_rest(ctx, by, *now, to, is_there)
-                          : send_trees(ctx, by, {*now, *now, to, arrival(*now), "", true, to.id()});
+    const bool by_rounds = goes_by_rounds(ctx, *now, to);
+    auto sent = by_rounds ? send_rest(ctx, by, *now, to, is_there) : ok();
+    // A tarball holds what a round refuses, such as very deep folders.
+    if (!by_rounds ||
+        (!sent && sent.error().code == errc::refused && !takes_volumes(ctx, *now, to)))
+      sent = send_trees(ctx, by, {*now, *now, to, arrival(*now), "", true, to.id()});
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
     if (!sent) return sent;
     if (auto settled = begin_there(ctx, by, *now, to, start); !settled) return settled;

@@ -125,7 +125,7 @@ status move_out(const context& ctx, const caller& by, const instance& i,
   if (!to) return to.error();
   const auto own = volumes_of(*s, i);
   const auto is_twice = [&](const auto& v) { return has_namesake(*s, v.row, to->id()); };
-  if (!i.holders.empty() && std::any_of(own.begin(), own.end(), is_twice))
+  if (replica_wish_of(*s, i).count != 0 && std::any_of(own.begin(), own.end(), is_twice))
     return fail(
         errc::refused,
         "\"" + to->name + "\" has another storage volume of the name of its own: rename one");

@@ -51,6 +51,7 @@ known_trees trees_known(const state_view& s, const instance& i, const wire::offe
 /// The first tree that is new begins with the copy's own, each later one with the one before.
 arriving_files files_for(const instance& i, const wire::offer& agreed, const file_way& way,
                          known_trees known = {}) {
+  const bool is_seeded = !known.own.empty();
   const auto like = [&](const std::string& snapshot) {
     const auto same = value_in(known.snapshots, snapshot);
     return same.empty() ? std::exchange(known.own, {}) : same;
@@ -66,6 +67,7 @@ arriving_files files_for(const instance& i, const wire::offer& agreed, const fil
     files.snapshots.emplace_back(like({}), "");    // and then what was written meanwhile
   files.snapshots.emplace_back(like({}), i.tree);  // last: when it is there, all is
   files.rsync = way.options;
+  if (is_seeded) files.rsync["seeded"] = "true";
   files.talk = way.talk;
   all.files = std::make_shared<const instances::backup_wish>(std::move(files));
   return all;

@@ -94,8 +94,12 @@ bool goes_by_rounds(const context& ctx, const instance& i, const member& to) {
   if (!has_rounds(ctx, i)) return false;
   const auto pool = instances::pool_of(ctx.server().data_dir(), i.head.id);
   const auto there = ctx.replicas().find(i.head.id)[to.id()];
-  return has_subvolume_rounds(*ctx.server().local_view(), pool) ||
-         (there.as_of && there.failed.empty()) || !volumes_to(ctx, i, to).empty();
+  return has_subvolume_rounds(*ctx.server().local_view(), pool) || there.as_of.has_value() ||
+         takes_volumes(ctx, i, to);
+}
+
+bool takes_volumes(const context& ctx, const instance& i, const member& to) {
+  return !volumes_to(ctx, i, to).empty();
 }
 
 status send_rest(const context& ctx, const caller& by, const instance& i, const member& to,
@@ -103,7 +107,7 @@ status send_rest(const context& ctx, const caller& by, const instance& i, const 
   const auto go = volumes_to(ctx, i, to);
   std::vector<volumes::volume_lock> rest;  // nobody else uses them on the way
   for (const auto& v : go) {
-    auto held = take_at_rest(ctx, v);
+    auto held = take_to_replace(ctx, v);
     if (!held) return held.error();
     rest.push_back(*std::move(held));
   }

@@ -14,6 +14,8 @@ void end_cut_moves(const context& ctx);
 status check_volumes_go(const context& ctx, const instance& i, const member& to);
 /// What has been written so far is there, or nearly; what fails is left to the last round. Blocks.
 void send_ahead(const context& ctx, const caller& by, const instance& i, const member& to);
+/// They go by rounds only.
+bool takes_volumes(const context& ctx, const instance& i, const member& to);
 /// Whether the rest goes by a round. A tarball is the shorter way where nothing is there yet.
 bool goes_by_rounds(const context& ctx, const instance& i, const member& to);
 /// One that does not run any more gets there with the rest, and belongs to `to` then. Blocks.

@@ -37,8 +37,10 @@ result<sent_round> send_to_mirror(const context& ctx, const caller& by, const re
   note.number = std::max(note.number, held + 1);
   note.is_ahead = r.purpose == round_for::going_ahead && !to.has.whole &&
                   std::count(r.row.holders.begin(), r.row.holders.end(), to.who.id()) == 0;
-  const auto bytes =
-      post_round(ctx, by, r, to.who, {"send-changes", r.store, r.directory, list}, text_of(note));
+  const auto bytes = post_round(ctx, by, r, to.who,
+                                {"send-changes", r.store, r.directory, list,
+                                 r.purpose == round_for::the_rest ? "at-rest" : "in-use"},
+                                text_of(note));
   if (!bytes) {
     instances::end_left_pause(r.directory);
     return bytes.error();

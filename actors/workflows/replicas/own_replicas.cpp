@@ -181,6 +181,9 @@ result<made_round> bring_round(const context& ctx, const caller& by, const row_k
   auto r = look_at_files(ctx, *me, *std::move(row));
   if (!r) return r.error();
   r->purpose = purpose;
+  for (const auto& v : volumes_of(*me->view, r->row))
+    if (has_namesake(*me->view, v.row, to.id()))  // it finds that one
+      std::erase_if(r->next.volumes, [&](const auto& one) { return one.uuid == v.row.uuid; });
   if (purpose == round_for::the_rest)
     if (auto ended = instances::ended_well(
             instances::run_box({"end-sessions", r->directory}, keep_time_max));

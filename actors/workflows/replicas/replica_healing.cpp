@@ -102,14 +102,16 @@ void tell_people(const context& ctx, const caller& by, const instance& i, const 
       .ok();
 }
 
+/// @param failed holders that could not open their round; one that has failed twice is left out
 status go_on_once(const context& ctx, const caller& by, const instance& i, const member& lost,
-                  const member_loss& how) {
+                  const member_loss& how, std::multiset<member_id>& failed) {
   const auto s = ctx.server().local_view();
   const auto volumes = volumes_of(*s, i);
   const auto described = ask_holders(ctx, *s, i, volumes);
   std::vector<instances::held_replica> held;
   held.reserve(described.size());
-  for (const auto& one : described) held.push_back(*one.whole);
+  for (const auto& one : described)
+    if (failed.count(one.whole->on) < 2) held.push_back(*one.whole);
   const auto newest = instances::newest_of(held, {i.generation, i.tree});
   const auto on = newest ? s->row<member>({}, {newest->on.value}) : std::nullopt;
   if (!on)
@@ -124,7 +126,10 @@ status go_on_once(const context& ctx, const caller& by, const instance& i, const
   const auto path = replica_path(i) + "&round=" + std::to_string(newest->number);
   auto opened = on->id() == ctx.server().self() ? open_replica(ctx, i, newest->number)
                                                 : ask_member(ctx, by, *on, "POST", path);
-  if (!opened) return fail(errc::busy, opened.error().detail);
+  if (!opened) {
+    failed.insert(on->id());
+    return opened;
+  }
   auto origin = value_in(i.config, origin_key);
   if (origin.empty()) origin = lost.name;
   if (auto noted =
@@ -150,8 +155,14 @@ status go_on_once(const context& ctx, const caller& by, const instance& i, const
 /// A holder that is asked to open its round may finish a later one first.
 status go_on_from_replica(const context& ctx, const caller& by, const instance& i,
                           const member& lost, const member_loss& how) {
-  auto done = go_on_once(ctx, by, i, lost, how);
-  return !done && done.error().code == errc::busy ? go_on_once(ctx, by, i, lost, how) : done;
+  std::multiset<member_id> failed;
+  for (status first = ok();;) {
+    const auto before = failed.size();
+    auto done = go_on_once(ctx, by, i, lost, how, failed);
+    if (done) return done;
+    if (first) first = done;
+    if (failed.size() == before) return first;
+  }
 }
 
 std::string losses_of(const state_view& s, const instance& i) {

@@ -107,7 +107,7 @@ status travel(const context& ctx, const caller& by, const journey& asked, const 
     return done ? ok() : status(done.error());
   }
   if (!asked.is_at_rest && !asked.is_move) return travel_as_copy(ctx, by, asked, plan);
-  const auto rests = asked.is_at_rest ? lock_snapshot(ctx, asked) : take_at_rest(ctx, asked.of);
+  const auto rests = asked.is_at_rest ? lock_snapshot(ctx, asked) : take_to_replace(ctx, asked.of);
   if (!rests) return rests.error();
   const auto now = ctx.server().read(node::freshness::strict);
   if (!now) return now.error();

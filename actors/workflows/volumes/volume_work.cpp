@@ -1,5 +1,6 @@
 #include "actors/workflows/volumes/volume_work.hpp"
 
+#include "actors/instances/files/file_server.hpp"
 #include "actors/instances/lost/lost.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/node/secrets.hpp"
@@ -38,6 +39,29 @@ result<volumes::volume_lock> take_at_rest(const context& ctx, const volume& v) {
   return volumes::take_at_rest([&ctx] { return ctx.server().local_view(); },
                                [&ctx](object_id id) { return ctx.driver().pid_of(id) != 0; },
                                ctx.server().data_dir(), v);
+}
+
+result<volumes::volume_lock> take_to_replace(const context& ctx, const volume& v) {
+  auto rests = take_at_rest(ctx, v);
+  if (!rests) return rests;
+  const auto directory = place_of(ctx, *ctx.server().local_view(), v).directory();
+  if (auto ended = instances::end_file_servers(directory); !ended) return ended.error();
+  return rests;
+}
+
+result<int> begin_file_session(const context& ctx, const volume& v) {
+  using volumes::volume_lock;
+  const auto place = place_of(ctx, *ctx.server().local_view(), v);
+  for (const auto end = clock::now() + std::chrono::seconds(10); clock::now() < end;
+       std::this_thread::sleep_for(std::chrono::milliseconds(10))) {
+    const auto alone = volume_lock::take(place.directory(), volume_lock::when_held::refuse);
+    if (!alone && alone.error().code == errc::busy) continue;
+    if (!alone) return alone.error();
+    const auto now = ctx.server().local_view()->row<volume>(v.head.project, v.head.id);
+    if (!now || now->uuid != v.uuid) break;
+    return ctx.driver().files_below(place.files());
+  }
+  return fail(errc::busy, "The storage volume is being copied, moved or restored; try again");
 }
 
 void hold_to_size(const context& ctx, const row_key& v) {
@@ -123,7 +147,7 @@ status make_filled(const context& ctx, const caller& by, const volume& v,
   fault_point("volume.before_filled");
   std::optional<volumes::volume_lock> held;
   if (filled && old) {
-    auto rests = take_at_rest(ctx, *old);
+    auto rests = take_to_replace(ctx, *old);
     if (rests)
       held.emplace(*std::move(rests));
     else
@@ -158,7 +182,7 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
   next.uuid = node::make_uuid({0});
   const auto place = place_of(ctx, *now, next);
   if (auto there = ctx.driver().check_pool(old.pool); !there) return there;
-  const auto rests = take_at_rest(ctx, v);
+  const auto rests = take_to_replace(ctx, v);
   if (!rests) return rests.error();
   const auto copied = volumes::copy({old.data_dir, old.pool, from.uuid}, place, cluster_of(*now));
   fault_point("volume.before_restore");

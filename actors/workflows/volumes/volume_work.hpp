@@ -19,6 +19,10 @@ std::string cluster_of(const state_view& s);
 void note_volume(const context& ctx, const row_key& v);
 /// See volumes::take_at_rest.
 result<volumes::volume_lock> take_at_rest(const context& ctx, const volume& v);
+/// The same, and sessions with its files end: it is to have others, or to lie elsewhere.
+result<volumes::volume_lock> take_to_replace(const context& ctx, const volume& v);
+/// A connection to its files, by SFTP. @errors errc::busy: somebody works on all of them
+result<int> begin_file_session(const context& ctx, const volume& v);
 /// Where nothing can, a warning says so.
 void hold_to_size(const context& ctx, const row_key& v);
 

@@ -61,7 +61,7 @@ stream_or_not dial_volume(api& a, const request& r, const state_view& s) {
   if (!v->content.empty())
     return fail(errc::bad_request, "Only volumes with a file system have files");
   if (v->owner == a.server().self()) {
-    auto fd = a.driver().files_below(workflows::place_of(a.work(), s, *v).files());
+    auto fd = workflows::begin_file_session(a.work(), *v);
     if (!fd) return fd.error();
     return std::make_shared<tls::stream>(*fd, nullptr);
   }

@@ -36,8 +36,10 @@ result<instance> read_moved(api& a, const request& r, const state_view& s, const
   }
   if (const auto name = body.text("name"); !name.empty()) next.name = name;
   for (const auto& [key, value] : body.map("config").value_or(string_map{}))
-    if (!key.starts_with("volatile.")) next.config[key] = value;
-  std::erase_if(next.config, [](const auto& item) { return item.second.empty(); });
+    if (!key.starts_with("volatile.")) {
+      next.config[key] = value;
+      if (value.empty()) next.config.erase(key);
+    }
   for (auto& [name, device] : body.devices("devices").value_or(device_map{}))
     next.devices[name] = device;
   if (auto profiles = body.list("profiles")) next.profiles = *profiles;

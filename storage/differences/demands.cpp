@@ -1,0 +1,71 @@
+#include "storage/differences/demands.hpp"
+
+#include "storage/differences/file_facts.hpp"
+#include "storage/differences/steps.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/disk_room.hpp"
+
+#include <algorithm>
+#include <sys/statvfs.h>
+#include <sys/xattr.h>
+
+namespace muster::storage {
+
+namespace {
+
+constexpr std::uint64_t disk_block = 4096;
+
+/// File systems differ in how large files, attributes and links may be: what is above the bounds
+/// that all have is tried. False: errno says why not.
+bool can_have(const file_facts& facts, const std::string& folder) {
+  constexpr std::size_t all_take_bytes = 1000;
+  constexpr std::uint64_t all_take_size = 16ULL << 30;
+  if (facts.target.size() > all_take_bytes) {
+    const auto link = folder + "/tried";
+    ::unlink(link.c_str());
+    return ::symlink(facts.target.c_str(), link.c_str()) == 0 && ::unlink(link.c_str()) == 0;
+  }
+  constexpr std::size_t attribute_head = 24;
+  std::size_t bytes = 0;
+  for (const auto& [name, value] : facts.attributes)
+    bytes += attribute_head + name.size() + value.size();
+  const auto size = S_ISREG(facts.mode) ? facts.size : 0;
+  if (bytes < all_take_bytes && size < all_take_size) return true;
+  const descriptor tried(::open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+  return ::ftruncate(tried.fd, static_cast<off_t>(size)) == 0 &&
+         std::all_of(facts.attributes.begin(), facts.attributes.end(), [&](const auto& one) {
+           const auto name = one.first.starts_with("user.") ? one.first : "user." + one.first;
+           return ::fsetxattr(tried.fd, name.c_str(), one.second.data(), one.second.size(), 0) == 0;
+         });
+}
+
+}  // namespace
+
+status check_demands(frame_reader& steps, const std::string& folder) {
+  std::uint64_t bytes = 0;
+  std::uint64_t inodes = 0;
+  std::string name;
+  while (steps.has_more()) {
+    const auto what = static_cast<step>(steps.number());
+    if (what == step::bytes || what == step::zeros) {
+      steps.number();
+      bytes += std::max(disk_block, what == step::bytes ? steps.text().size() : steps.number());
+      continue;
+    }
+    if (what != step::nothing && what != step::done) name = steps.text();
+    if (what == step::file || what == step::new_file) steps.number();
+    if (what == step::alias) steps.text();
+    if (what == step::new_file || what == step::folder || what == step::other) ++inodes;
+    if ((what == step::done || what == step::other) && !can_have(read_facts(steps), folder))
+      return fail(errc::refused, "the file system of " + folder +
+                                     " cannot have the size, attributes or link of " + name +
+                                     ": give the pool the same file system on all members");
+  }
+  if (!steps.is_good()) return fail(errc::corrupt, "what has changed in the files is damaged");
+  struct statvfs disk {};
+  if (::statvfs(folder.c_str(), &disk) == 0 && disk.f_files != 0 && disk.f_favail < 2 * inodes)
+    return fail(errc::unavailable, "the disk of " + folder + " has too few inodes left");
+  return check_room(folder, bytes + inodes * disk_block);
+}
+
+}  // namespace muster::storage

@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/instances/container.hpp"
 
+#include <optional>
 #include <sys/types.h>
 
 /// What the DHCP servers of this member's networks know of its instances: a file for each interface

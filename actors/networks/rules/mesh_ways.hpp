@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/networks/rules/mesh_rules.hpp"
 
+#include <optional>
 #include <set>
 
 /// How the router of a network on one member reaches the others. Pure.

@@ -28,18 +28,32 @@ std::string own_rules(const std::string& data_dir, const acting_member& me, unsi
   const auto table = "inet " + own_table(data_dir);
   std::string v4;
   std::string v6;
+  std::string ports;
   for (const auto& m : me.view->all<member>())
     if (const auto peer = peer_of(m)) {
       auto& all = peer->address.find(':') == std::string::npos ? v4 : v6;
       all += (all.empty() ? "" : ", ") + peer->address;
+      ports += (ports.empty() ? "" : ", ") + std::to_string(peer->port);
     }
   const auto dport = "udp dport " + std::to_string(port);
   std::string text = "add table " + table + "\ndelete table " + table + "\ntable " + table +
                      " {\nchain tunnel {\ntype filter hook input priority -1;\n";
-  for (const auto& [family, name, all] : {std::tuple{"ip", "ipv4", &v4}, {"ip6", "ipv6", &v6}})
-    if (port != 0)
-      text += all->empty() ? "meta nfproto " + std::string(name) + " " + dport + " drop\n"
-                           : dport + " " + family + " saddr != { " + *all + " } drop\n";
+  // What containers send to the port of a tunnel would come there with this member's address.
+  std::string passing;
+  for (const auto& [family, name, all] : {std::tuple{"ip", "ipv4", &v4}, {"ip6", "ipv6", &v6}}) {
+    if (port == 0) break;
+    if (all->empty()) {
+      text += "meta nfproto " + std::string(name) + " " + dport + " drop\n";
+      continue;
+    }
+    const auto members = "{ " + *all + " } ";
+    for (const char* end : {" saddr != ", " daddr != "})
+      text += dport + " " + family + end + members + "drop\n";
+    const auto to_a_tunnel = "udp dport { " + ports + " } " + family + " daddr " + members;
+    passing += to_a_tunnel + family + " saddr != " + members + "drop\n" + to_a_tunnel +
+               "iifname \"muo*\" drop\n";
+  }
+  text += "}\nchain passing {\ntype filter hook forward priority -1;\n" + passing;
   if (!doors.empty())
     text += "}\nchain coming {\ntype nat hook prerouting priority dstnat;\n" + doors +
             "}\nchain own {\ntype nat hook output priority -100;\n" + doors;
@@ -72,7 +86,14 @@ status host_doors::open(const std::string& data_dir, const acting_member& me,
   const auto all = me.view->all<network>();
   if (here && std::any_of(all.begin(), all.end(), is_encrypted))
     ports.push_back(wireguard_port(*here));
-  if (!others_ || others_->ports() != ports) others_.emplace(std::move(ports));
+  if (others_ && others_->ports() != ports) {
+    const auto before = others_->ports();
+    others_.reset();
+    for (const auto one : before)
+      if (std::count(ports.begin(), ports.end(), one) == 0)
+        other_firewalls::take_back("dport " + std::to_string(one) + " ");
+  }
+  if (!others_) others_.emplace(std::move(ports));
   return ok();
 }
 

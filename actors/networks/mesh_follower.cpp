@@ -23,6 +23,7 @@ namespace muster::networks {
 
 namespace {
 
+constexpr const char* alone = "alone";    ///< instead of a tunnel
 constexpr unsigned generations = 65'533;  ///< 0 and 65535 say something else
 
 /// 0: the keeper has not made it yet.
@@ -114,7 +115,12 @@ std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
 }
 
 status mesh_follower::follow_one(const subject& n, told& last) {
-  if (auto done = follow_rules(n, last); !done) return done;  // before anybody comes
+  auto ready = follow_rules(n, last);  // before anybody comes
+  if (ready) ready = follow_ranges(n, last);
+  if (!ready) {
+    if (is_encrypted(n.of)) drop_tunnel(n, last, "encrypted");
+    return ready;
+  }
   auto reached = follow_others(n, last);  // who is here has names without them, too
   if (auto done = follow_names(n, last); !done) return done;
   if (auto done = follow_doors(n, last); !done) return done;
@@ -124,13 +130,50 @@ status mesh_follower::follow_one(const subject& n, told& last) {
 status mesh_follower::follow_others(const subject& n, told& last) {
   const auto here = std::find_if(n.peers.begin(), n.peers.end(),
                                  [&](const mesh_peer& p) { return p.id == n.me.self; });
-  if (here == n.peers.end() || n.peers.size() == 1) return ok();
+  if (here == n.peers.end() || n.peers.size() == 1) {
+    if (last.tunnel == alone) return ok();
+    drop_tunnel(n, last, alone);  // who was removed comes in no more
+    wireguard_.close();
+    last.tunnel = alone;
+    return ok();
+  }
   auto opened = is_encrypted(n.of) ? wireguard_.open(n.me, n.peers, *here) : ok();
   auto made = follow_tunnel(n, *here, last);  // in any case: a plain one must not stay
   if (!opened) return opened;
   if (!made) return made;
   if (auto done = follow_peers(n, last); !done) return done;
   return follow_ways(n, last);
+}
+
+void mesh_follower::drop_tunnel(const subject& n, told& last, const std::string& kept) {
+  const auto shown = instances::say_in(n.router, {"ip", "link", "show", "dev", "tun0"});
+  if (!shown || shown->find("alias " + kept) != std::string::npos) return;
+  (void)instances::run_in(n.router, {"ip", "link", "del", "dev", "tun0"}).ok();
+  last.tunnel.clear();
+}
+
+/// What is for a container never leaves by the way out, also while no route leads to it.
+status mesh_follower::follow_ranges(const subject& n, told& last) const {
+  constexpr const char* protocol = "190";
+  const auto route = [&](const char* verb, const std::string& range) {
+    return std::string("route ") + verb + " unreachable " + range + " metric 4001 proto " +
+           protocol + "\n";
+  };
+  std::set<std::string> wanted;
+  for (const auto& card : n.cards) wanted.insert(card.routes.begin(), card.routes.end());
+  if (wanted == last.ranges) return ok();
+  if (!last.ranges)  // an earlier run of this server may have left some
+    for (const char* family : {"-4", "-6"})
+      (void)instances::run_in(n.router, {"ip", family, "route", "flush", "proto", protocol}).ok();
+  std::string gone;
+  for (const auto& range : last.ranges.value_or(wanted))
+    if (!wanted.contains(range)) gone += route("del", range);
+  (void)batch({"ip"}, n.router, gone).ok();
+  std::string fresh;
+  for (const auto& range : wanted) fresh += route("replace", range);
+  auto led = batch({"ip"}, n.router, fresh);
+  if (led) last.ranges = std::move(wanted);
+  return led;
 }
 
 status mesh_follower::batch(const std::vector<std::string>& program, const std::string& router,

@@ -33,6 +33,7 @@ private:
     std::string tunnel{};
     std::vector<mesh_peer> peers{};
     std::map<std::string, std::string> ways{};
+    std::optional<std::set<std::string>> ranges{};  ///< that lead to containers
     std::string names{};
     std::string rules{};
     std::string doors{};  ///< routes of the server to it
@@ -52,6 +53,9 @@ private:
   status follow_tunnel(const subject& n, mesh_peer here, told& last) const;
   status follow_peers(const subject& n, told& last) const;
   status follow_ways(const subject& n, told& last) const;
+  status follow_ranges(const subject& n, told& last) const;
+  /// Unless it is of this kind.
+  static void drop_tunnel(const subject& n, told& last, const std::string& kept);
   status follow_names(const subject& n, told& last) const;
   status follow_doors(const subject& n, told& last) const;
   /// @param router where; empty: on the server itself

@@ -89,11 +89,12 @@ void other_firewalls::listen() const {
   }
 }
 
-void other_firewalls::take_back() {
+void other_firewalls::take_back(const std::string& with) {
   constexpr std::string_view handle = "# handle ";
   for (const auto& c : keeper::dropping_chains(shown_by_nft({"chains"})))
     for (const auto& line : our_rules_in(shown_by_nft({"chain", c.family, c.table, c.name})))
-      if (const auto at = line.find(handle); at != std::string::npos)
+      if (const auto at = line.find(handle);
+          at != std::string::npos && line.find(with) != std::string::npos)
         (void)instances::run({"nft", "delete", "rule", c.family, c.table, c.name, "handle",
                               line.substr(at + handle.size())})
             .ok();

@@ -19,7 +19,8 @@ public:
 
   [[nodiscard]] const std::vector<unsigned>& ports() const { return ports_; }
   /// Removes the rules, also those of an earlier run.
-  static void take_back();
+  /// @param with only rules that say this
+  static void take_back(const std::string& with = {});
 
 private:
   void listen() const;

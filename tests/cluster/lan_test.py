@@ -110,6 +110,32 @@ class Lan(unittest.TestCase):
         self.assertTrue(self.reaches("a", self.addresses["c"]))
         self.assertFalse(self.reaches("b", self.addresses["c"]))
 
+    def test_nothing_of_a_container_reaches_a_tunnel_or_leaves_for_a_range(self) -> None:
+        self.unix.done("POST", "/1.0/instances?target=n1", {"name": "off", "source": {"type": "image", "alias": "tiny"}, "devices": {
+            "eth0": {"type": "nic", "network": "lan", "ipv4.routes": "203.0.113.0/24"}}})
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/off")
+        self.unix.done("PATCH", "/1.0/networks/lan", {"description": "all have followed"})
+        n2 = self.cluster[1]
+        sh("ip", "route", "add", "203.0.113.0/24", "via", n2.ip)
+        self.addCleanup(sh, "ip", "route", "del", "203.0.113.0/24")
+        sh(*n2.prefix, "nft", "table inet seen { chain all { type filter hook prerouting priority 0; "
+           "udp length 14 udp dport 7 counter accept; udp length 14 counter; }; }")
+        self.addCleanup(sh, *n2.prefix, "nft", "delete table inet seen")
+        init = str(self.unix.get("/1.0/instances/a/state").metadata["pid"])
+        for to in (f"{n2.ip}/{n2.port}", "203.0.113.5/9", f"{n2.ip}/7"):  # the last one may pass
+            sh("nsenter", "--target", init, "--net", "bash", "-c", f"echo hello > /dev/udp/{to}")
+
+        def counted() -> str:
+            return subprocess.run([*n2.prefix, "nft", "list table inet seen"], capture_output=True, text=True, check=True).stdout
+        wait_for(lambda: "dport 7 counter packets 1 " in counted())
+        self.assertIn("length 14 counter packets 0 ", counted())
+
+    def test_keys_that_it_needs_come_back_when_they_are_unset(self) -> None:
+        before = self.unix.get("/1.0/networks/lan").metadata["config"]
+        self.unix.done("PATCH", "/1.0/networks/lan", {"config": {"bridge.mtu": "", "bridge.hwaddr": ""}})
+        now = self.unix.get("/1.0/networks/lan").metadata["config"]
+        self.assertEqual((now["bridge.mtu"], now["bridge.hwaddr"]), ("1430", before["bridge.hwaddr"]))
+
     def test_addresses_move_along(self) -> None:
         self.launch("m", "n2")
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/m")

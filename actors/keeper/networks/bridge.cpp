@@ -252,10 +252,17 @@ std::string kept_from_bridge(const std::string& name) {
 
 }  // namespace
 
-/// A server that forwards would not take routes from its routers any more.
+/// A server that forwards would not take routes from its routers any more. Interfaces that come
+/// later, and wires to containers, take none.
 void forward_v6() {
+  if (forwards_v6()) return;
   std::error_code none;
   for (const auto& on : std::filesystem::directory_iterator("/proc/sys/net/ipv6/conf", none)) {
+    const auto name = on.path().filename().string();
+    const auto forwards = storage::read_file(on.path() / "forwarding");
+    if (name == "default" || name == "all" || name.starts_with("veth") || name.starts_with("muo") ||
+        (forwards && *forwards == "1\n"))
+      continue;
     const auto taken = on.path() / "accept_ra";
     const auto now = storage::read_file(taken);
     if (now && *now == "1\n") std::ofstream(taken) << "2\n";

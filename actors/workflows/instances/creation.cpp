@@ -138,7 +138,15 @@ status reach_running(const context& ctx, const caller& by, const instance& befor
     return fail(held.error().code, "The change is kept, and its limits hold from the next start: " +
                                        held.error().detail);
   const auto fitted = fit_devices(ctx, by, key);
-  if (fitted) return follow_rules(ctx, key);
+  const auto of_interfaces = [](const instance& i) {
+    auto config = i.config;
+    std::erase_if(config, [](const auto& item) { return !item.first.starts_with("volatile."); });
+    return std::tuple(config, i.devices, i.profiles);
+  };
+  if (fitted)
+    return before.config != written.config && of_interfaces(before) == of_interfaces(written)
+               ? ok()
+               : follow_rules(ctx, key);
   const auto now = view()->row<instance>(key.project, key.id);
   const bool is_taken_back = now && is_as_written(*now, written) &&
                              ctx.submit(by, replace_object{before, now->head.modified});

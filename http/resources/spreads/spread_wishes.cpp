@@ -278,6 +278,11 @@ result<command_body> change_spread(const state_view& s, object row, spread_wish 
     return is_member_key(w.noun->where, item.first) ? !of : !w.target.empty();
   });
   put_keys(row, of.value_or(member_id{}), w.config);
+  auto usual = config_of(row);  // a type that fills these in cannot do without
+  fill_defaults(*w.noun, kind_of(row), s, usual, chance);
+  if (usual.contains("bridge.mtu")) config_of(row).try_emplace("bridge.mtu", usual["bridge.mtu"]);
+  if (usual.contains("bridge.hwaddr"))
+    config_of(row).try_emplace("bridge.hwaddr", value_in(before, "bridge.hwaddr"));
   if (auto good = check_together(*w.noun, kind_of(row), before, shown_config(row, of)); !good)
     return good.error();
   if (w.target.empty() && w.has_description) description_of(row) = w.description;

@@ -14,6 +14,7 @@
 #include "schemas/projects.hpp"
 #include "schemas/tunnel_keys.hpp"
 
+#include <net/if.h>
 #include <set>
 #include <unistd.h>
 
@@ -245,7 +246,7 @@ response rename(api& a, const spread_noun& n, const request& r) {
   return a.changing(r, [&a, &n, name](const request& q, const state_view& s) -> api::change {
     const auto row = find_spread(s, n, q.found.at("name"), home_of_asked(s, q, n));
     if (!row) return missing(n);
-    if (n.where == table::network && host::interfaces_of(::getpid()).contains(name))
+    if (n.where == table::network && ::if_nametoindex(name.c_str()) != 0)
       return error(400, "The server has another interface \"" + name + "\"");
     auto done = created(std::string(n.path) + "/" + percent_encode(name));
     return {rename_object{key_of(*row), name},

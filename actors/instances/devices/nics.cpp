@@ -42,13 +42,24 @@ status make_veth(const container& c, const nic& n, pid_t init) {
                   }});
 }
 
+/// It gets its name inside: Linux 6.1 refuses one that the server has, too.
+status make_macvlan(const nic& n, pid_t init) {
+  const auto there = std::to_string(init);
+  const auto first = "mum" + there;
+  if (auto made = run({"ip", "link", "add", "link", n.link, "name", first, "address", n.hwaddr,
+                       "netns", there, "type", "macvlan", "mode", "bridge"});
+      !made)
+    return made;
+  auto named = run_in(init, {"ip", "link", "set", "dev", first, "name", n.name});
+  if (!named) (void)run_in(init, {"ip", "link", "delete", "dev", first}).ok();
+  return named;
+}
+
 status make(const container& c, const nic& n, pid_t init) {
   const auto there = std::to_string(init);
   if (has_script(n)) return plug_by_script(c, n, init);
   if (n.type == "veth") return make_veth(c, n, init);
-  if (n.type == "macvlan")
-    return run({"ip", "link", "add", "link", n.link, "name", n.name, "address", n.hwaddr, "netns",
-                there, "type", "macvlan", "mode", "bridge"});
+  if (n.type == "macvlan") return make_macvlan(n, init);
   take_left_back(c, n);
   lend(c, n);
   return in_turn(

@@ -76,7 +76,9 @@ status send_differences(const subject& of, const parcel_wish& parcel,
   std::vector<std::string> words{
       "send-tree-changes", container_directory(of.with.data_dir, of.row.head.id), parcel.list};
   for (const auto& [here, there] : trees) words.insert(words.end(), {here, there});
-  return ended_well(run_box_into(words, std::chrono::minutes(2), {}, parcel.take));
+  const auto ended = run_box_into(words, std::chrono::minutes(2), {}, parcel.take);
+  if (ended && ended->code != 0) (void)parcel.take({}).ok();  // else it waits there for the rest
+  return ended_well(ended);
 }
 
 /// What runs stands still only while its files are copied, not while they are on their way.

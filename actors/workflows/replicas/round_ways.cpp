@@ -33,12 +33,15 @@ result<std::uint64_t> post_round(const context& ctx, const caller& by, const rep
   constexpr std::chrono::minutes send_silence_max{2};
   std::uint64_t bytes = 0;
   const auto post = parcel_post::begin(ctx, by, to, path_of_replica(r), r.pool);
-  auto sent = instances::ended_well(
+  const auto ended =
       instances::run_box_into(helper, send_silence_max, message, [&](std::string_view part) {
         bytes += part.size();
         return post->take(part);
-      }));
-  if (sent && bytes != 0) sent = post->take({});
+      });
+  // Also what is cut short is ended: the holder refuses it, and does not wait for the rest.
+  const auto taken = ended && bytes != 0 ? post->take({}) : ok();
+  auto sent = instances::ended_well(ended);
+  if (sent) sent = taken;
   return sent ? result<std::uint64_t>(bytes) : sent.error();
 }
 

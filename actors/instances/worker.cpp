@@ -1,5 +1,7 @@
 #include "actors/instances/worker.hpp"
 
+#include "actors/instances/devices/ends/link_commands.hpp"
+#include "actors/instances/devices/reservations.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
 #include "actors/instances/trash.hpp"
@@ -9,6 +11,8 @@
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/projects.hpp"
 
@@ -216,8 +220,36 @@ private:
     if (auto has = take_addresses(); !has) return has;
     return driver().start(box_);
   }
-  /// Networks that are the same on all members give theirs by the log.
+  /// One that the DHCP server of a bridge has lent to somebody else is given back for the next.
   status take_addresses() {
+    for (;;) {
+      if (auto has = take_leases(); !has) return has;
+      const auto me = with_.acting();
+      auto next = me ? me->view->row<instance>(row_.head.project, row_.head.id) : std::nullopt;
+      const auto lent = next ? lent_to_another(*me->view, *next) : std::string{};
+      if (lent.empty()) return ok();
+      auto& note = next->config[state::lent_key];
+      note += (note.empty() ? "" : ",") + lent;
+      const auto noted = with_.write(replace_object{*next, next->head.modified}, {}, what_.trace);
+      if (!noted) return noted.error();
+      row_.config[state::lent_key] = note;
+    }
+  }
+  /// Empty: none of its leases is, but those that it has noted.
+  [[nodiscard]] std::string lent_to_another(const state_view& s, const instance& i) const {
+    const auto noted = units::words(value_in(i.config, state::lent_key));
+    for (const auto& r : box_.reservations) {
+      if (r.address.empty() || std::count(noted.begin(), noted.end(), r.address) != 0 ||
+          value_in(state::leases_of(s, i), r.device) != r.address ||
+          is_network(router_of(with_.data_dir, r.network)))
+        continue;
+      for (const auto& [mac, address] : lent_addresses(with_.data_dir, r.network))
+        if (address == r.address && mac != text_rules::lower(r.hwaddr)) return address;
+    }
+    return {};
+  }
+  /// Networks that are the same on all members give theirs by the log.
+  status take_leases() {
     auto me = with_.acting();
     if (!me) return fail(errc::unavailable, "this server does not act as a member now");
     if (!state::has_leases(*me->view, row_)) {

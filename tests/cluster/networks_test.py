@@ -105,6 +105,19 @@ class Networks(unittest.TestCase):
         self.assertEqual((taken.status, taken.json["error"]), (409, f'Instance DNS name "O1" already used on network "{self.bridge}"'))
         self.unix.done("DELETE", "/1.0/projects/more")
 
+    def test_a_filtered_interface_gets_no_address_that_is_lent(self) -> None:
+        small = self.bridge + "s"
+        net = self.net.replace("10.213.", "10.214.")
+        self.unix.done("POST", "/1.0/networks", {
+            "name": small, "config": {"ipv4.address": f"{net}.1/29", "ipv4.dhcp.ranges": f"{net}.2-{net}.2"}})
+        self.addCleanup(self.unix.done, "DELETE", f"/1.0/networks/{small}")
+        for name, last, more in (("l1", 2, {}), ("l2", 3, {"security.ipv4_filtering": "true"})):
+            told = self.launch(name, network=small, **more)
+            self.addCleanup(self.unix.done, "DELETE", f"/1.0/instances/{name}")
+            self.addCleanup(self.unix.done, "PUT", f"/1.0/instances/{name}/state", {"action": "stop", "force": True})
+            self.assertIn(f"has {net}.{last},", told)
+            self.unix.done("PATCH", f"/1.0/networks/{small}", {"config": {"ipv4.dhcp.ranges": ""}})
+
     def test_snapshots_of_a_copy_have_its_addresses(self) -> None:
         nic, path = {"type": "nic", "network": self.bridge}, "/1.0/instances"
         made = self.make("s1", **{"ipv4.address": f"{self.net}.44"})

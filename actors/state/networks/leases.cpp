@@ -20,6 +20,11 @@ struct lease_wish {
   network on;
   std::string fixed;  ///< the one that it asks for; empty: any
   ip_text::span range{};
+  std::vector<std::string> lent{};
+  [[nodiscard]] bool shuns(const std::string& address) const {
+    return !kind_of_network(on.type).is_cluster_wide &&
+           std::find(lent.begin(), lent.end(), address) != lent.end();
+  }
 };
 
 std::vector<lease_wish> wishes_of(const state_view& s, const instance& of) {
@@ -32,7 +37,9 @@ std::vector<lease_wish> wishes_of(const state_view& s, const instance& of) {
     if (!on || (!kind_of_network(on->type).is_cluster_wide && !is_filtered)) continue;
     const auto range = ip_text::parse(value_in(on->config, "ipv4.address"));
     const auto fixed = value_in(device, "ipv4.address");
-    if (range && fixed != "none") all.push_back({name, *std::move(on), fixed, *range});
+    if (range && fixed != "none")
+      all.push_back(
+          {name, *std::move(on), fixed, *range, units::words(value_in(of.config, lent_key))});
   }
   return all;
 }
@@ -40,7 +47,8 @@ std::vector<lease_wish> wishes_of(const state_view& s, const instance& of) {
 bool fits(const network_lease& l, const lease_wish& w) {
   const auto has = ip_text::parse_one(l.name);
   return l.device == w.device && l.head.project.value == w.on.head.id.value &&
-         (w.fixed.empty() ? has && ip_text::holds(w.range, *has) : l.name == w.fixed);
+         (w.fixed.empty() ? has && ip_text::holds(w.range, *has) && !w.shuns(l.name)
+                          : l.name == w.fixed);
 }
 
 /// An instance that does not run may have asked for it, too.
@@ -65,7 +73,7 @@ std::string free_in(const state_view& s, const lease_wish& w, const std::string&
     if (one.first == w.range.first || one.first == w.range.last) continue;  // nobody's
     if (std::any_of(but.begin(), but.end(), is_in)) continue;
     auto address = ip_text::text_of(one);
-    if (address != gateway && is_free(s, w.on, address)) return address;
+    if (address != gateway && !w.shuns(address) && is_free(s, w.on, address)) return address;
   }
   return {};
 }

@@ -5,6 +5,10 @@
 /// another one's, and kept for as long as the interface is there. Pure.
 namespace muster::state {
 
+/// Note of an instance: addresses that the DHCP server of a bridge had lent to others where it was
+/// started. The log knows nothing of those leases.
+inline constexpr const char* lent_key = "volatile.ipv4.lent";
+
 /// Whether each interface of the instance has the lease that its configuration asks for.
 bool has_leases(const state_view& s, const instance& of);
 /// What interfaces have, by their device.

@@ -396,7 +396,11 @@ void tend(self_pointer self, const acting_member& me, const situation& seen) {
   drop_left_gatherings(*state.with, [&](object_id id) { return state.queues.contains(id); });
   show_names(state.with->acting, state.with->data_dir);
   const auto settled = storage::settled_now(state.with->data_dir);
-  state.with->driver->spread_over_cpus(configs_of_running(me, seen));
+  const auto configs = configs_of_running(me, seen);
+  state.with->driver->spread_over_cpus(configs);
+  for (const auto& [id, config] : configs)
+    note(*state.with, me, "Soft limit of memory does not hold", key_of(seen.rows.at(id)),
+         check_soft_limit(state.with->data_dir, id, config));
   for (const auto& [id, row] : seen.rows) {
     if (row.owner != me.self && row.status == instance_status::creating)
       keep_only_copy(*state.with, me, row);

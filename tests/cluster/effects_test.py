@@ -22,6 +22,21 @@ def cpus():
     return sorted(os.sched_getaffinity(1))
 
 
+def soft_limit_kept_as(size: int) -> int:
+    """What the kernel itself makes of it: newer ones forget those of cgroup v1."""
+    group = f"/sys/fs/cgroup/memory/muster-test-{os.getpid()}"
+    if not os.path.isdir(os.path.dirname(group)):
+        return size
+    os.mkdir(group)
+    try:
+        with open(f"{group}/memory.soft_limit_in_bytes", "w") as f:
+            f.write(str(size))
+        with open(f"{group}/memory.soft_limit_in_bytes") as f:
+            return int(f.read())
+    finally:
+        os.rmdir(group)
+
+
 class Effects(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -224,7 +239,9 @@ class Effects(unittest.TestCase):
         self.assertEqual((first[0], first[2]), (64 * MIB, 50))
         self.assertEqual(self.set("l1", limits_memory_enforce="soft", limits_processes="60", limits_cpu_priority="").status, 200)
         now = bounds()
-        self.assertEqual(now[1:3], [64 * MIB, 60])
+        self.assertEqual(now[1:3], [soft_limit_kept_as(64 * MIB), 60])
+        if now[1] != 64 * MIB:
+            wait_for(lambda: "no soft limits" in self.unix.get("/1.0/warnings?recursion=1").body.decode(), 30)
         self.assertTrue(now[0] > 1 << 40 or now[0] == -1, now)
         self.assertGreater(now[3], first[3])
         self.assertEqual(self.set("l1", limits_memory_enforce="", limits_cpu_allowance="").status, 200)

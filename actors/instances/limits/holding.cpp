@@ -1,5 +1,7 @@
 #include "actors/instances/limits/holding.hpp"
 
+#include "actors/instances/limits/cgroups.hpp"
+
 namespace muster::instances {
 
 volumes::state_now state_of(const instances_settings& with) {
@@ -16,6 +18,17 @@ status hold_to_limits(instance_driver& driver, const volumes::state_now& now,
   const auto state = now();
   const auto row = state ? state->row<instance>(of.project, of.id) : std::nullopt;
   return row ? driver.limit(container_of(*state, *row, data_dir)) : ok();
+}
+
+status check_soft_limit(const std::string& data_dir, object_id id, const string_map& config) {
+  constexpr std::uint64_t unbounded = 1ULL << 62;
+  if (value_in(config, "limits.memory.enforce") != "soft" ||
+      value_in(config, "limits.memory").empty() ||
+      container_groups(data_dir, id).number({"memory.soft_limit_in_bytes"}) < unbounded)
+    return ok();
+  return fail(errc::refused,
+              "this kernel has no soft limits with cgroup v1: unset limits.memory.enforce, or "
+              "start the server with cgroup v2");
 }
 
 }  // namespace muster::instances

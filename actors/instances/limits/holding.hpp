@@ -13,4 +13,8 @@ volumes::state_now state_of(const instances_settings& with);
 status hold_to_limits(instance_driver& driver, const volumes::state_now& now,
                       const std::string& data_dir, const row_key& instance);
 
+/// Of one that runs. Newer kernels take a soft limit of cgroup v1, and forget it. @errors
+/// errc::refused
+status check_soft_limit(const std::string& data_dir, object_id id, const string_map& config);
+
 }  // namespace muster::instances

@@ -28,8 +28,10 @@ bool opens_files(const endpoint& asked) {
 
 /// `incus webui` shows the page at a port of its user's computer, without TLS, and passes on what
 /// the browser says. Nobody else can have made a page of the very port that the browser asks.
-bool is_of_own_door(const std::string& origin, const std::string& host) {
-  return host.starts_with("127.0.0.1:") && origin == "http://" + host;
+/// @param own address of this server: its port has no pages without TLS
+bool is_of_own_door(const std::string& origin, const std::string& host, const std::string& own) {
+  return host.starts_with("127.0.0.1:") && !own.ends_with(host.substr(host.find(':'))) &&
+         origin == "http://" + host;
 }
 
 caller client_of(const node::trusted& who) {
@@ -100,7 +102,7 @@ bool api::is_foreign(const request& r, bool is_upgrade) const {
   const auto origin = text_rules::lower(r.header("origin"));
   const auto host = text_rules::lower(r.header("host"));
   if (origin.empty() || origin == "https://" + host || origin == "wss://" + host) return false;
-  if (is_of_own_door(origin, host)) return false;
+  if (is_of_own_door(origin, host, node_.address())) return false;
   const auto config = server_config_now();
   auto allowed = value_in(config, "core.https_allowed_origin");
   if (const auto more = value_in(config, "core.https_allowed_websocket_origin");

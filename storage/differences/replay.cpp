@@ -34,7 +34,8 @@ public:
       } else if (what != step::nothing && !take(what)) {
         return failed();
       }
-      if ((written_ += bytes_a_step) < look_each_bytes) continue;
+      written_ += bytes_a_step;
+      if (written_ < look_each_bytes) continue;
       written_ = 0;
       if (auto may = how_.goes_on(); !may) return may;
     }

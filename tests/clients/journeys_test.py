@@ -39,8 +39,10 @@ class Journeys(unittest.TestCase):
         self.inside("c1", "mkdir /srv; echo one > /srv/f; chown 33:44 /srv/f; chmod 640 /srv/f")
         incus("snapshot", "create", "c1", "s1")
         self.inside("c1", "echo two > /srv/f")
-        refused = incus.run("move", "c1", "--target", "n2")
-        self.assertNotEqual(refused.returncode, 0)
+        refused = incus.run("move", "c1", "--target", "n2", "--storage", "other")
+        self.assertIn("stop it first", refused.stderr)
+        incus("move", "c1", "--target", "n3")
+        self.assertEqual((self.location("c1"), self.inside("c1", LOOK)), ("n3", "two\n33 44 640\n"))
         incus("stop", "c1", "--force")
         for arguments, name, where in ((["--target", "n2"], "c1", "n2"), (["c2"], "c2", "n2"), (["c1", "--target", "n3"], "c1", "n3"),
                                        (["--storage", "other"], "c1", "n3"), (["--storage", "default"], "c1", "n3")):

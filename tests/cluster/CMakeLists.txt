@@ -13,11 +13,11 @@ foreach(concern crowd failover)
   set_tests_properties(cluster_${concern}_test PROPERTIES RUN_SERIAL TRUE)
 endforeach()
 # They have much to do at times.
-foreach(concern data_dir healing joins power quorum roles scriptlets security snapshot upgrade)
+foreach(concern data_dir healing joins power quorum replicas replicas_of_folders roles scriptlets security snapshot upgrade)
   set_tests_properties(cluster_${concern}_test PROPERTIES PROCESSORS 2)
 endforeach()
 # The longest begin first.
-foreach(concern images keep kept remake snapshot volumes)
+foreach(concern healing images keep kept remake snapshot volumes)
   set_tests_properties(cluster_${concern}_test PROPERTIES COST 100)
 endforeach()
 foreach(concern certificate files members removal sql)  # look at what the stock client shows, too

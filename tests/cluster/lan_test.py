@@ -118,7 +118,7 @@ class Lan(unittest.TestCase):
         n2 = self.cluster[1]
         sh("ip", "route", "add", "203.0.113.0/24", "via", n2.ip)
         self.addCleanup(sh, "ip", "route", "del", "203.0.113.0/24")
-        sh(*n2.prefix, "nft", "table inet seen { chain all { type filter hook prerouting priority 0; "
+        sh(*n2.prefix, "nft", "table inet seen { chain come { type filter hook prerouting priority 0; "
            "udp length 14 udp dport 7 counter accept; udp length 14 counter; }; }")
         self.addCleanup(sh, *n2.prefix, "nft", "delete table inet seen")
         init = str(self.unix.get("/1.0/instances/a/state").metadata["pid"])
@@ -127,8 +127,8 @@ class Lan(unittest.TestCase):
 
         def counted() -> str:
             return subprocess.run([*n2.prefix, "nft", "list table inet seen"], capture_output=True, text=True, check=True).stdout
-        wait_for(lambda: "dport 7 counter packets 1 " in counted())
-        self.assertIn("length 14 counter packets 0 ", counted())
+        wait_for(lambda: "packets 1 bytes 34 accept" in counted())
+        self.assertIn("counter packets 0 bytes 0\n", counted())
 
     def test_keys_that_it_needs_come_back_when_they_are_unset(self) -> None:
         before = self.unix.get("/1.0/networks/lan").metadata["config"]

@@ -15,7 +15,7 @@ class Mirrors(Helper):
         self.addCleanup(shutil.rmtree, self.folder)
         self.source, self.holder = f"{self.folder}/source", f"{self.folder}/holder"
         run("truncate", "--size=100M", f"{self.holder}.img")
-        run("mkfs.ext4", "-q", "-m0", "-N1000", f"{self.holder}.img")
+        run("mkfs.ext4", "-q", "-m0", "-N2000", f"{self.holder}.img")
         self.mount(self.holder)
         self.live = [f"{self.source}/containers/i7/upper", f"{self.source}/storage-pools/fast/custom/{VOLUME}/files"]
         self.store, self.there = f"{self.holder}/{STORE}", f"{self.holder}/containers/i7"

@@ -22,9 +22,9 @@ class ServerNetworks(unittest.TestCase):
     def test_a_bridge_outlives_its_renaming(self) -> None:
         self.unix.done("POST", "/1.0/networks", {"name": "old"})
         self.say("ip link add port master old type veth; ip link property add dev eth0 altname taken")
-        self.assertIn("still called old", self.unix.ask("POST", "/1.0/networks/old", {"name": "taken"}).json["error"])
+        self.assertIn("has another interface", self.unix.ask("POST", "/1.0/networks/old", {"name": "taken"}).json["error"])
         self.assertIn("master old", self.say("ip link show port"))
-        self.unix.done("POST", "/1.0/networks/taken", {"name": "new"})
+        self.unix.done("POST", "/1.0/networks/old", {"name": "new"})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/networks/new")
         self.assertIn("master new", self.say("ip link show port"))
         self.assertEqual(self.say("nft list tables"), "table ip muster_new\n")

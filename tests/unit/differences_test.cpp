@@ -225,6 +225,7 @@ BOOST_AUTO_TEST_CASE(so_are_those_in_memory_where_no_page_is_ever_written_back) 
   ::munmap(mapped, 5);
 }
 
+// NOLINTBEGIN(misc-const-correctness): clang-tidy 16 takes variables for constant that change here
 BOOST_FIXTURE_TEST_CASE(a_replay_that_meets_a_link_stays_in_its_tree, two_trees) {
   for (const auto& folder : {above / "outside", from / "d"}) {
     fs::create_directory(folder);
@@ -276,3 +277,4 @@ BOOST_FIXTURE_TEST_CASE(paths_may_be_longer_than_the_system_takes_at_once, two_t
   BOOST_TEST(list_trees({{"tree", from}}).error().detail.ends_with("400 deep in each other"));
   BOOST_TEST(remove_below(AT_FDCWD, above));
 }
+// NOLINTEND(misc-const-correctness)

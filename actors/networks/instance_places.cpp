@@ -5,6 +5,7 @@
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "actors/networks/rules/mesh_ways.hpp"
+#include "actors/state/networks/leases.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/network_kinds.hpp"
 #include "storage/identity.hpp"
@@ -41,7 +42,10 @@ status instance_places::follow(const acting_member& me, bool is_whole) {
   for (const auto& i : me.view->referring<instance>(by_id(table::member, me.self))) {
     if (i.owner != me.self || (!is_whole && i.head.modified <= seen_)) continue;
     const auto c = instances::container_of(*me.view, i, data_dir_);
-    instances::reserve(c);
+    // Its start may have taken an address, and written that, since these records were read.
+    const auto is_wire = [](const instances::nic& n) { return n.type == instances::wire_type; };
+    if (std::none_of(c.nics.begin(), c.nics.end(), is_wire) || state::has_leases(*me.view, i))
+      instances::reserve(c);
     for (auto& file : instances::reservation_files(c)) files.insert(std::move(file));
     add_routes_of(c, routes);
   }

@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <filesystem>
+#include <mutex>
 #include <pwd.h>
 #include <set>
 #include <sstream>
@@ -110,6 +111,8 @@ void drop(const std::string& data_dir, const fs::path& file) {
 
 /// It gets its name when it is whole. Each start writes it: it need not outlive a power cut.
 void keep(const std::string& data_dir, const reservation& r, const fs::path& file) {
+  static std::mutex writing;  // a start, and who follows the records: dnsmasq reads a file once
+  std::unique_lock alone(writing);
   const auto line = line_of(r);
   const auto known = storage::read_file(file);
   if (known && *known == line) return;
@@ -122,6 +125,7 @@ void keep(const std::string& data_dir, const reservation& r, const fs::path& fil
       (reader && ::fchown(to.fd, reader->second, static_cast<gid_t>(-1)) != 0))
     return;  // the next start writes it
   ::rename(unfinished.c_str(), file.c_str());
+  alone.unlock();
   if (known) read_again(data_dir, r.network);
   // The log gives all addresses of a router: who had this one before has it no more.
   if (is_network(router_of(data_dir, r.network)))

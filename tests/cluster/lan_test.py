@@ -136,6 +136,17 @@ class Lan(unittest.TestCase):
         now = self.unix.get("/1.0/networks/lan").metadata["config"]
         self.assertEqual((now["bridge.mtu"], now["bridge.hwaddr"]), ("1430", before["bridge.hwaddr"]))
 
+    def test_what_a_former_owner_of_an_address_has_left_is_not_in_the_way(self) -> None:
+        left = os.path.join(self.cluster[1].dir, "networks/lan/dnsmasq.hosts/gone.eth0")
+        with open(left, "w", encoding="ascii") as f:
+            f.write("10:66:6a:00:00:01,10.7.0.77,gone\n")
+        self.unix.done("POST", "/1.0/instances?target=n2", {"name": "heir", "start": True, "source": {"type": "image", "alias": "tiny"},
+                       "devices": {"eth0": {"type": "nic", "network": "lan", "ipv4.address": "10.7.0.77"}}})
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/heir")
+        self.addCleanup(self.unix.done, "PUT", "/1.0/instances/heir/state", {"action": "stop", "force": True})
+        self.assertFalse(os.path.exists(left))
+        self.assertEqual(self.ask("heir"), "10.7.0.77")
+
     def test_addresses_move_along(self) -> None:
         self.launch("m", "n2")
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/m")

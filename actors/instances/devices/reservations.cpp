@@ -128,10 +128,16 @@ void keep(const std::string& data_dir, const reservation& r, const fs::path& fil
   alone.unlock();
   if (known) read_again(data_dir, r.network);
   // The log gives all addresses of a router: who had this one before has it no more.
-  if (is_network(router_of(data_dir, r.network)))
-    give_back_leases(data_dir, r.network, [&](const lent& l) {
-      return l.address == r.address && l.mac != text_rules::lower(r.hwaddr);
-    });
+  if (r.address.empty() || !is_network(router_of(data_dir, r.network))) return;
+  std::error_code none;
+  for (const auto& other : fs::directory_iterator(file.parent_path(), none))
+    if (const auto its = storage::read_file(other.path(), 4096); its && other.path() != file)
+      if (const auto words = units::list(its->substr(0, its->find('\n')));
+          words.size() > 1 && words[1] == r.address)
+        drop(data_dir, other.path());
+  give_back_leases(data_dir, r.network, [&](const lent& l) {
+    return l.address == r.address && l.mac != text_rules::lower(r.hwaddr);
+  });
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ std::string backup(const muster::backup& of) {
   json_writer w;
   w.begin_object().field("name", of.name).field("created_at", render::time(of.head.created_ms));
   w.field("expires_at", render::time_or_zero(of.expires_ms));
-  w.field("instance_only", of.instance_only);
+  w.field("instance_only", of.instance_only).field("container_only", of.instance_only);
   return w.field("optimized_storage", false).end_object().take();
 }
 

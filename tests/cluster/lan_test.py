@@ -144,7 +144,7 @@ class Lan(unittest.TestCase):
                        "devices": {"eth0": {"type": "nic", "network": "lan", "ipv4.address": "10.7.0.77"}}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/heir")
         self.addCleanup(self.unix.done, "PUT", "/1.0/instances/heir/state", {"action": "stop", "force": True})
-        self.assertFalse(os.path.exists(left))
+        wait_for(lambda: not os.path.exists(left), 2.5)  # sooner than strays are looked for
         self.assertEqual(self.ask("heir"), "10.7.0.77")
 
     def test_addresses_move_along(self) -> None:

@@ -131,7 +131,14 @@ status follow_rules(const context& ctx, const row_key& key) {
 status reach_running(const context& ctx, const caller& by, const instance& before,
                      const instance& written) {
   const auto key = key_of(before);
-  if (ctx.driver().pid_of(key.id) == 0) return ok();
+  if (ctx.driver().pid_of(key.id) == 0) {
+    // DHCP keeps its addresses for it from now on; what is late there, its start does.
+    if (before.devices != written.devices &&
+        !instances::container_of(*ctx.server().local_view(), written, ctx.server().data_dir())
+             .reservations.empty())
+      (void)networks_follow_here(ctx);
+    return ok();
+  }
   const auto view = [&ctx] { return ctx.server().local_view(); };
   if (auto held = instances::hold_to_limits(ctx.driver(), view, ctx.server().data_dir(), key);
       !held)

@@ -19,7 +19,8 @@ WHY = {
     "clustering_projects": SQL,
     "clustering_remove_raft_node": SQL,
     "clustering_shutdown_nodes": "wants no answers without a quorum: reads are answered, and marked as stale",
-    "container_devices_nic_bridged_filtering": "ends the DHCP server by a file of Incus's own form",
+    "container_devices_nic_bridged_filtering": "ends the DHCP server by a file of Incus's own form, and wants IPv6 addresses "
+                                               "chosen by its leases",
     "container_devices_proxy": SQL,
     "container_recover": "loses its records by SQL, which only reads here; `incus admin recover` works",
     "filemanip": "wants `raw.idmap` to give files of a container to root of the server: it holds for disks",
@@ -28,7 +29,6 @@ WHY = {
     "idmap": "wants `raw.idmap` to give processes ids of the server: it holds for disks",
     "image_expiry": SQL,
     "migration": "compares folders of the data directory: snapshots of an overlay are its upper layers",
-    "network": "wants new bridges to have IPv6, which makes the whole server forward it: it is off unless set",
     "projects_restrictions": "wants system calls to be intercepted, and a restricted project to see each path of the server unless some are named",
     "security_protection": "wants files on disk to be given other owners, which `security.protection.shift` forbids: none ever are",
     "sql": SQL,

@@ -1,4 +1,5 @@
 """A server dies, and its containers go on elsewhere with their files. Needs root and btrfs."""
+import contextlib
 import glob
 import os
 import re
@@ -45,6 +46,10 @@ def end_of(member: Member) -> float:
         except ProcessLookupError:
             continue
     member.process.wait(20)
+    # With cgroup v1, what stands still for a round does not end before it is thawed.
+    for state in glob.glob(f"/sys/fs/cgroup/freezer/muster/{member.dir.replace('/', '-')}/*/container/freezer.state"):
+        with contextlib.suppress(OSError), open(state, "w") as f:
+            f.write("THAWED")
     return time.time()
 
 

@@ -9,11 +9,11 @@ foreach(path ${tests})
     ENVIRONMENT "MUSTER_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${CMAKE_SOURCE_DIR}/tools;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
 # They measure time, or fill both cores.
-foreach(concern crowd failover)
+foreach(concern crowd failover replicas replicas_of_folders)
   set_tests_properties(cluster_${concern}_test PROPERTIES RUN_SERIAL TRUE)
 endforeach()
 # They have much to do at times.
-foreach(concern data_dir healing joins power quorum replicas replicas_of_folders roles scriptlets security snapshot upgrade)
+foreach(concern data_dir healing joins power quorum roles scriptlets security snapshot upgrade)
   set_tests_properties(cluster_${concern}_test PROPERTIES PROCESSORS 2)
 endforeach()
 # The longest begin first.

@@ -14,6 +14,10 @@ if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
+find_program(MOLD mold)
+if(MOLD AND NOT MUSTER_PACKAGE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  add_link_options(-fuse-ld=mold)  # packages and sanitizers have Debian's usual linker
+endif()
 
 find_package(CAF 0.17.6 REQUIRED COMPONENTS core io)
 find_package(OpenSSL 3 REQUIRED)

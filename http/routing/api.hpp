@@ -160,9 +160,10 @@ public:
   /// Members that can be reached now.
   [[nodiscard]] std::set<member_id> online() const { return node_.online(); }
   [[nodiscard]] std::optional<member> local_member(member_id id) const;
+  /// Of a change that was tried again until its time was over.
+  static failure kept_changing();
 
 private:
-  static failure kept_changing();
   response try_change(std::shared_ptr<const request> r, changer how, bool is_current);
   response change_again(std::shared_ptr<const request> r, changer how);
 

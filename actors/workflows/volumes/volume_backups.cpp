@@ -11,6 +11,7 @@
 #include "storage/identity.hpp"
 #include "storage/owners/settled_clock.hpp"
 
+#include <algorithm>
 #include <fcntl.h>
 #include <filesystem>
 #include <map>
@@ -25,26 +26,48 @@ namespace fs = std::filesystem;
 /// Bit of the mode of files that go at the time that is noted as that of their last change.
 constexpr mode_t ends_by_time = S_IXUSR;
 constexpr const char* unfinished_name = ".new";
-/// Of one moment, also if instances write to the volume.
+
+failure name_taken(const std::string& name) {
+  return fail(errc::conflict, "Backup \"" + name + "\" already exists");
+}
+
+/// Says why from errno.
+failure not_made(const fs::path& path) {
+  return fail(errc::unavailable, "cannot make " + path.string() + ": " + std::strerror(errno));
+}
+
+/// Nobody makes or removes the folder of unfinished ones, or gives a name, meanwhile.
+std::unique_lock<std::mutex> hold_names() {
+  static std::mutex names;
+  return std::unique_lock(names);
+}
+
+/// The name is taken before the work begins. Gives the open file.
+result<int> take_name(const std::string& folder, const std::string& name) {
+  const auto held = hold_names();
+  const auto path = folder + unfinished_name + "/" + name;
+  std::error_code failed;
+  if (look_at_backup(folder, name) || fs::exists(path, failed)) return name_taken(name);
+  fs::create_directories(folder + unfinished_name, failed);
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+  return fd < 0 ? result<int>(not_made(path)) : fd;
+}
+
+/// Of one moment, also if instances write to the volume. @param fd of `path`; it is closed
 status write_backup(const context& ctx, const caller& by, const packed_volume& what,
-                    const std::string& path, const volume_backup& as) {
+                    const std::string& path, int fd, const volume_backup& as) {
+  storage::steady_file file(path, fd);
   const auto use = storage::folder_use::begin();
   if (!use) return use.error();
   const auto now = moment::take(ctx, by, what.of);
   if (!now) return now.error();
   auto files = what.files;
   files.front() = (*now)->files();
-  std::error_code failed;
-  fs::create_directories(fs::path(path).parent_path(), failed);
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-  if (fd < 0) return fail(errc::unavailable, "cannot make " + path + ": " + std::strerror(errno));
-  storage::steady_file file(path, fd);
   auto packed = volumes::pack(files, what.names, what.index, what.compression,
                               [&](std::string_view part) { return file.append(part); });
   const timespec ends[2]{{0, UTIME_OMIT}, {static_cast<time_t>(as.expires_ms / 1000), 0}};
   const mode_t mode = (as.volume_only ? 0600 : 0400) | (as.expires_ms != 0 ? ends_by_time : 0);
-  if (packed && (::fchmod(fd, mode) != 0 || ::futimens(fd, ends) != 0))
-    return fail(errc::unavailable, "cannot make " + path + ": " + std::strerror(errno));
+  if (packed && (::fchmod(fd, mode) != 0 || ::futimens(fd, ends) != 0)) return not_made(path);
   return packed ? file.sync() : packed;
 }
 
@@ -117,16 +140,34 @@ std::vector<volume_backup> backups_in(const std::string& folder) {
 status make_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
                           const std::string& folder, const volume_backup& as) {
   const auto unfinished = folder + unfinished_name + "/" + as.name;
-  auto done = write_backup(ctx, by, what, unfinished, as);
-  std::error_code failed;
-  fs::create_directories(folder, failed);
-  if (done && ::rename(unfinished.c_str(), (folder + "/" + as.name).c_str()) != 0)
-    done = fail(errc::unavailable, "cannot make " + as.name + ": " + std::strerror(errno));
+  const auto fd = take_name(folder, as.name);
+  if (!fd) return fd.error();
+  auto done = write_backup(ctx, by, what, unfinished, *fd, as);
+  {
+    const auto held = hold_names();
+    std::error_code failed;
+    fs::create_directories(folder, failed);
+    if (done && ::rename(unfinished.c_str(), (folder + "/" + as.name).c_str()) != 0)
+      done = not_made(as.name);
+    ::unlink(unfinished.c_str());
+    ::rmdir((folder + unfinished_name).c_str());
+  }
   if (done) done = sync_names(ctx.server().data_dir(), folder);
-  ::unlink(unfinished.c_str());
-  ::rmdir((folder + unfinished_name).c_str());
   show_backup_names(ctx);
   return done;
+}
+
+status rename_volume_backup(const std::string& folder, const std::string& name,
+                            const std::string& next) {
+  {
+    const auto held = hold_names();
+    const auto all = backups_in(folder);
+    const auto path = folder + "/" + next;
+    if (std::any_of(all.begin(), all.end(), [&](const volume_backup& f) { return f.name == next; }))
+      return name_taken(next);
+    if (::rename((folder + "/" + name).c_str(), path.c_str()) != 0) return not_made(path);
+  }
+  return storage::sync_directory(folder);
 }
 
 void drop_unfinished_backups(const context& ctx) {

@@ -35,6 +35,9 @@ void show_backup_names(const context& ctx);
 /// Under its name once it is whole. Blocks.
 status make_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
                           const std::string& folder, const volume_backup& as);
+/// @errors errc::conflict: another one has that name, or is being made under it
+status rename_volume_backup(const std::string& folder, const std::string& name,
+                            const std::string& next);
 /// Those that a volume had in that cluster become those of `now`, which has taken its place.
 void take_up_backups(const context& ctx, const state_view& s, const std::string& cluster,
                      const volume& was, const volume& now);

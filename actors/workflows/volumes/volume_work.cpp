@@ -200,6 +200,7 @@ status delete_volume(const context& ctx, const caller& by, const volume& v) {
   note_volume(ctx, key_of(v));
   const auto done = ctx.submit(by, erase_object{key_of(v), {}});
   if (!done) return done.error();
+  (void)instances::end_file_servers(files.front().directory()).ok();  // they would write to trash
   (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups_of(ctx, *s, v)).ok();
   show_backup_names(ctx);
   for (const auto& place : files) (void)volumes::move_to_trash(place).ok();  // else later

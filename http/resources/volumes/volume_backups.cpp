@@ -170,11 +170,10 @@ response change_volume_backup(api& a, const request& r) {
       return error(409, "Backup \"" + next + "\" already exists");
     return begin_backup_work(
         a, s, v, "Renaming storage volume backup", next,
-        [&a, r, path, to = folder + "/" + next, name, source = source_of(s, v, next)]() -> status {
-          if (::rename(path.c_str(), to.c_str()) != 0)
-            return fail(errc::unavailable, "cannot make " + to + ": " + std::strerror(errno));
-          a.tell(r, "storage-volume-backup-renamed", source, {{"old_name", name}});
-          return ok();
+        [&a, r, folder, name, next, source = source_of(s, v, next)] {
+          auto done = workflows::rename_volume_backup(folder, name, next);
+          if (done) a.tell(r, "storage-volume-backup-renamed", source, {{"old_name", name}});
+          return done;
         });
   });
 }

@@ -180,8 +180,7 @@ result<workflows::journey> plan_moving(api& a, const request& r, const state_vie
   next.head.project = *home;
   if (auto good = body.good(); !good) return good.error();
   const bool files_stay = next.pool == v->pool && next.owner == v->owner;
-  if (std::error_code none;
-      !files_stay && std::filesystem::exists(workflows::backups_of(a.work(), s, *v), none))
+  if (!files_stay && !workflows::backups_in(workflows::backups_of(a.work(), s, *v)).empty())
     return fail(errc::bad_request, "Storage volumes with backups cannot be moved");
   j.is_move = true;
   if (!files_stay) next.uuid = renewed(j, v->uuid);

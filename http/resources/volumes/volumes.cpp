@@ -8,6 +8,7 @@
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/volumes/volume_json.hpp"
+#include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "storage/sizes/counted_folder.hpp"
@@ -171,9 +172,9 @@ response restore_from(api& a, const request& r, const state_view& s, const volum
 response update_volume(api& a, const request& r, const state_view& s, const volume& v) {
   const auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
-  if (const auto from = body->text("restore"); !from.empty()) return restore_from(a, r, s, v, from);
   if (auto match = check_etag(r, [&] { return volume_json::writable(v); }); !match)
     return error(match.error());
+  if (const auto from = body->text("restore"); !from.empty()) return restore_from(a, r, s, v, from);
   const bool is_whole = r.method == "PUT";
   auto next = v;
   if (is_whole) next.config.clear();
@@ -194,10 +195,15 @@ response change_volume(api& a, const request& r) {
   if (r.found.at("type") == "container" && (r.method == "PUT" || r.method == "PATCH"))
     return change_root_disk(a, r);
   if (r.method == "POST") return move_volume(a, r);
-  return at_volume(a, r, [&](const state_view& s, const volume& v) {
-    if (r.method != "DELETE") return update_volume(a, r, s, v);
-    return answer_of(workflows::delete_volume(a.work(), a.for_whom(r), v));
-  });
+  constexpr int changed_meanwhile = 412;
+  for (;;) {
+    auto answer = at_volume(a, r, [&](const state_view& s, const volume& v) {
+      if (r.method != "DELETE") return update_volume(a, r, s, v);
+      return answer_of(workflows::delete_volume(a.work(), a.for_whom(r), v));
+    });
+    if (answer.status != changed_meanwhile || !r.header("if-match").empty()) return answer;
+    if (clock::now() > r.arrived + limits::write_deadline / 2) return error(api::kept_changing());
+  }
 }
 
 }  // namespace

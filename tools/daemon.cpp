@@ -535,6 +535,8 @@ status daemon::serve_guests() {
   f.handle = [this](http::request& r) { return http::answer_guest(*work_, r); };
   f.is_quick = [](http::request&) { return true; };
   f.is_upload = [](const http::request&) { return false; };
+  f.admit = http::admit_guest;
+  f.is_stranger = [](const http::peer_info&) { return true; };
   f.on_upgrade = [](const std::string&, http::request&) {
     http::upgrade_answer no;
     no.refusal = http::error(501, "not implemented");

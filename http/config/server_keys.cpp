@@ -6,6 +6,8 @@
 #include "storage/images/image_writer.hpp"
 
 #include <algorithm>
+#include <arpa/inet.h>
+#include <array>
 #include <charconv>
 
 namespace muster::http {
@@ -141,6 +143,22 @@ verdict event_bytes(std::string& value) {
   return std::nullopt;
 }
 
+/// Each is kept in the form in which the address of a connection is told.
+verdict ip_addresses(std::string& value) {
+  std::string all;
+  for (const auto& one : units::words(value)) {
+    const int family = one.find(':') == std::string::npos ? AF_INET : AF_INET6;
+    in6_addr bytes{};
+    std::array<char, INET6_ADDRSTRLEN> shown{};
+    if (::inet_pton(family, one.c_str(), &bytes) != 1 ||
+        !::inet_ntop(family, &bytes, shown.data(), shown.size()))
+      return "\"" + one + "\" is no IP address: name each by itself, with commas between them";
+    all += (all.empty() ? "" : ",") + std::string(shown.data());
+  }
+  value = all;
+  return std::nullopt;
+}
+
 /// HOST[:PORT], [HOST]:PORT, :PORT.
 verdict address(std::string& value) {
   const auto colon = value.rfind(':');
@@ -221,7 +239,7 @@ constexpr server_key server_table[] = {
      ""},
     {"core.https_allowed_websocket_origin", text, "string", acts,
      "Web site whose pages may open WebSockets", ""},
-    {"core.https_trusted_proxy", text, "string", acts,
+    {"core.https_trusted_proxy", ip_addresses, "string", acts,
      "Addresses of proxies that name their clients by the PROXY protocol", ""},
     {"core.metrics_address", address, "string", acts,
      "Address that serves metrics and nothing else", "", true},

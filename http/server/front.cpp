@@ -11,6 +11,9 @@ namespace muster::http {
 
 namespace {
 
+/// At a unix socket for everybody: they use descriptors of the same process as all others.
+constexpr std::size_t local_strangers_max = 128;
+
 /// Both ends of a connection may be gone without a word.
 void keep_alive(int fd) {
   const auto set = [fd](int level, int name, int value) {
@@ -125,8 +128,8 @@ connection_ptr front::impl::slowest_idle() const {
 
 /// Somebody gives way, first of all who has not shaken hands: it may be anybody. False: all have
 /// asked for something.
-bool front::impl::make_room() {
-  if (connections() < connections_max_) return true;
+bool front::impl::make_room(std::size_t most) {
+  if (connections() < most) return true;
   auto leaves = take_oldest_newcomer();
   if (!leaves) leaves = slowest_idle();
   if (leaves) drop(leaves);
@@ -135,10 +138,6 @@ bool front::impl::make_room() {
 
 /// False: no more now.
 bool front::impl::add_connection(int fd, const listener& l, const sockaddr_storage& from) {
-  if (l.shown && !make_room()) {  // the unix socket is for whoever must be let in
-    ::close(fd);
-    return true;
-  }
   if (l.shown) keep_alive(fd);
   auto c = std::make_shared<connection>(std::make_shared<tls::stream>(fd, nullptr));
   c->to_show = l.shown;
@@ -154,6 +153,9 @@ bool front::impl::add_connection(int fd, const listener& l, const sockaddr_stora
       c->peer.pid = who.pid;
     }
   }
+  // Who is known at a unix socket must be let in.
+  const bool is_bounded = l.shown || (with_.is_stranger && with_.is_stranger(c->peer));
+  if (is_bounded && !make_room(l.shown ? connections_max_ : local_strangers_max)) return true;
   c->deadline = clock::now() + (l.shown ? bounds::handshake_time_max : bounds::idle_time_max);
   if (l.shown) add_newcomer(c);
   {

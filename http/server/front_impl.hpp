@@ -89,7 +89,7 @@ private:
   connection_ptr take_oldest_newcomer();
   void add_newcomer(const connection_ptr& c);
   connection_ptr slowest_idle() const;
-  bool make_room();
+  bool make_room(std::size_t most);
   bool add_connection(int fd, const listener& l, const sockaddr_storage& from);
   void pause(const listener& l);
   void end_pauses();

@@ -1,21 +1,25 @@
 """What people who come from Incus are used to, beside what every control plane does."""
 import json
 import os
+import socket
 import struct
 import subprocess
 import sys
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from clients import make_certificate, raw_unix, run_in, trust
-from loopback import WebSocket, wait_for
+from clients import answer_of, is_closed, make_certificate, raw_unix, run_in, trust
+from loopback import WebSocket, tls_context, wait_for
 from on_three import WithImage
 
 ASKS_AS_GUEST = """
-import socket, sys
+import os, socket, sys
 s = socket.socket(socket.AF_UNIX)
-s.connect(sys.argv[1])
+os.chdir(sys.argv[1])
+os.setuid(int(sys.argv[3]))
+s.connect("sock")
 s.sendall(f"GET {sys.argv[2]} HTTP/1.1\\r\\nHost: x\\r\\nConnection: close\\r\\n\\r\\n".encode())
 said = b""
 while part := s.recv(65536):
@@ -46,6 +50,13 @@ def look_by_sftp(member, path: str, file: str) -> tuple[int, int, int]:
     assert answer[0] == 105, answer
     uid, gid, mode = struct.unpack(">III", answer[17:29])
     return uid, gid, mode & 0o7777
+
+
+def told_at(events: WebSocket) -> Any:
+    """What the next event says; nothing if a ping comes first."""
+    ping = 9
+    kind, said = events.read_any()
+    return {} if kind == ping else json.loads(said)["metadata"]
 
 
 class Habits(WithImage):
@@ -157,10 +168,11 @@ class Habits(WithImage):
         refused = self.unix.ask("POST", at + "/console", {"type": "vga"})
         self.assertEqual((refused.status, refused.json["error"]), (400, "VGA console is only supported by virtual machines"))
 
-    def ask_as_guest(self, at: str, path: str) -> str:
+    def ask_as_guest(self, at: str, path: str, user: int = 0) -> str:
         pid = self.pid(at)
+        outside = os.stat(f"/proc/{pid}").st_uid + user
         done = subprocess.run(["nsenter", "--pid", "-t", str(pid), sys.executable, "-c", ASKS_AS_GUEST,
-                               f"/proc/{pid}/root/dev/incus/sock", path], capture_output=True, text=True, check=True)
+                               f"/proc/{pid}/root/dev/incus", path, str(outside)], capture_output=True, text=True, check=True)
         return done.stdout
 
     def test_an_instance_is_told_about_itself_alone(self) -> None:
@@ -173,6 +185,99 @@ class Habits(WithImage):
         self.assertIn("local-hostname: g1\n", self.ask_as_guest(one, "/1.0/meta-data"))
         self.unix.done("PATCH", one, {"config": {"security.guestapi": "false"}})
         self.assertIn("not authorized", self.ask_as_guest(one, "/1.0/config/user.role"))
+
+    def test_only_its_root_is_told(self) -> None:
+        for name, more in (("mapped", {}), ("privileged", {"security.privileged": "true"})):
+            at = self.launch(name, config={"cloud-init.user-data": "password: secret", **more})
+            self.assertEqual(self.ask_as_guest(at, "/1.0/config/cloud-init.user-data"), "password: secret")
+            self.assertEqual(self.ask_as_guest(at, "/1.0/config/cloud-init.user-data", 33), "Access denied for non-root user\n")
+
+    def test_guests_hold_few_descriptors_and_no_thread(self) -> None:
+        at = self.launch("g3", config={"user.role": "web"})
+        idle = [socket.socket(socket.AF_UNIX) for _ in range(200)]
+        for one in idle:
+            self.addCleanup(one.close)
+            one.connect(self.cluster[1].dir + "/guestapi/sock")
+            one.settimeout(10)
+        self.assertEqual(self.ask_as_guest(at, "/1.0/config/user.role"), "web")
+        self.assertTrue(is_closed(idle[0]))
+        idle[-1].sendall(b"PATCH /1.0 HTTP/1.1\r\nHost: x\r\nContent-Length: 900000\r\n\r\n")
+        self.assertEqual(answer_of(idle[-1])[0], 501)
+
+    def test_syslog_goes_on_after_an_empty_line(self) -> None:
+        self.unix.done("PATCH", "/1.0", {"config": {"core.syslog_socket": "true"}})
+        self.addCleanup(self.unix.done, "PATCH", "/1.0", {"config": {"core.syslog_socket": ""}})
+        path = self.cluster[0].dir + "/syslog.socket"
+        wait_for(lambda: os.path.exists(path))
+        events = WebSocket.unix(self.cluster[0].socket, "/1.0/events?type=network-acl")
+        self.addCleanup(events.close)
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as lines:
+            for line in (b"", b"<29> ovs|ovn-controller|00017|acl_log|INFO|dropped"):
+                lines.sendto(line, path)
+        self.assertEqual(wait_for(lambda: told_at(events).get("message")), "dropped")
+
+    def test_proxies_name_their_clients(self) -> None:
+        key = "core.https_trusted_proxy"
+        self.assertIn("no IP address", self.unix.ask("PATCH", "/1.0", {"config": {key: "127.0.0.0/8"}}).json["error"])
+        self.unix.done("PATCH", "/1.0", {"config": {key: "2001:DB8:0::1, 127.0.0.1"}})
+        self.addCleanup(self.unix.done, "PATCH", "/1.0", {"config": {key: ""}})
+        self.assertEqual(self.unix.get("/1.0").metadata["config"][key], "2001:db8::1,127.0.0.1")
+        pair = make_certificate(self.cluster.folder, "behind")
+        trust(self.cluster[0], "behind", pair)
+        events = WebSocket.unix(self.cluster[0].socket, "/1.0/events?type=lifecycle")
+        self.addCleanup(events.close)
+        line = socket.create_connection(("127.0.0.1", self.cluster[0].port), timeout=10)
+        line.sendall(b"PROXY TCP4 192.0.2.1 127.0.0.1 4711 8443\r\n")
+        with tls_context(*pair).wrap_socket(line) as client:
+            client.sendall(b'POST /1.0/profiles HTTP/1.1\r\nHost: x\r\nContent-Length: 12\r\n\r\n{"name":"p"}')
+            self.assertEqual(answer_of(client)[0], 201)
+        told = wait_for(lambda: (one := told_at(events)).get("action") == "profile-created" and one)
+        self.assertEqual(told["requestor"]["address"], "192.0.2.1:4711")
+
+    def new_volume(self, name: str) -> str:
+        """Gives its address."""
+        volumes = "/1.0/storage-pools/default/volumes/custom"
+        self.unix.done("POST", volumes + "?target=n1", {"name": name})
+        return f"{volumes}/{name}"
+
+    def at_once(self, *asked: tuple[str, str, Any]) -> list[bool]:
+        """Whether each was done."""
+        def is_done(one: tuple[str, str, Any]) -> bool:
+            client = self.cluster[0].unix(60)
+            answer = client.ask(*one)
+            return bool((client.get(answer.json["operation"] + "/wait?timeout=60") if answer.status == 202 else answer).status == 200)
+        with ThreadPoolExecutor(len(asked)) as clients:
+            return list(clients.map(is_done, asked))
+
+    def test_changes_of_a_volume_at_once_all_count(self) -> None:
+        volume = self.new_volume("noted")
+        keys = {f"user.k{n}": "1" for n in range(8)}
+        self.assertEqual(self.at_once(*(("PATCH", volume, {"config": {key: "1"}}) for key in keys)), [True] * 8)
+        self.assertEqual(self.unix.get(volume).metadata["config"], keys)
+        self.unix.done("POST", volume + "/snapshots", {"name": "s"})
+        self.assertEqual(self.unix.ask("PUT", volume, {"restore": "s"}, {"If-Match": "other"}).status, 412)
+
+    def test_no_backup_of_a_volume_takes_the_place_of_another(self) -> None:
+        volume = self.new_volume("kept")
+        backups = volume + "/backups"
+        self.unix.done("POST", volume + "/files?path=/f", os.urandom(4 << 20))
+        self.assertEqual(sum(self.at_once(*[("POST", backups, {"name": "a"})] * 4)), 1)
+        made, renamed = self.at_once(("POST", backups, {"name": "b"}), ("POST", backups + "/a", {"name": "b"}))
+        self.assertNotEqual(made, renamed)
+        left = [one["name"] for one in self.unix.get(backups + "?recursion=1").metadata]
+        self.assertEqual(left, ["a", "b"] if made else ["b"])
+        for name in left:
+            self.unix.done("DELETE", f"{backups}/{name}")
+        self.unix.done("POST", volume + "?target=n2", {"name": "kept", "source": {"location": "n1"}})
+        self.assertEqual(self.unix.get(volume).metadata["location"], "n2")
+
+    def test_nobody_writes_on_to_a_deleted_volume(self) -> None:
+        volume = self.new_volume("gone")
+        with raw_unix(self.cluster[0]) as files:
+            files.sendall(f"GET {volume}/sftp HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: sftp\r\n\r\n".encode())
+            self.assertEqual(answer_of(files)[0], 101)
+            self.unix.done("DELETE", volume)
+            self.assertTrue(is_closed(files))
 
     def test_all_are_stopped_and_started_by_one_word(self) -> None:
         at = [self.launch(f"b{n}", f"n{n}") for n in (1, 2, 3)]

@@ -1,5 +1,6 @@
 #include "http/resources/guest/guest_api.hpp"
 
+#include "actors/instances/ids/user_ids.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "http/message/envelope.hpp"
 #include "schemas/basic/units.hpp"
@@ -105,10 +106,19 @@ response show_metadata(const instance& i, const expanded& all) {
 
 }  // namespace
 
+admission admit_guest(const request& r) {
+  admission let_in{std::nullopt, 0, true};
+  if (r.method != "GET") let_in.refusal = refused(501, "not implemented");
+  return let_in;
+}
+
 response answer_guest(const workflows::context& ctx, const request& r) {
   const auto s = ctx.server().local_view();
   const auto i = instance_of(ctx, *s, r.peer.pid);
   if (!i) return refused(403, "not authorized: this is no process of an instance");
+  // Data for cloud-init hold passwords and keys.
+  if (r.peer.uid != 0 && r.peer.uid != instances::ids_inside(ctx.driver().pid_of(i->head.id)).base)
+    return refused(401, "Access denied for non-root user");
   const auto all = expand(*s, *i);
   if (!units::flag(value_in(all.config, "security.guestapi")).value_or(true))
     return refused(403, "not authorized: security.guestapi of the instance is false");

@@ -5,7 +5,9 @@
 /// What programs inside an instance may ask at /dev/incus/sock: about that instance, and no other.
 namespace muster::http {
 
-/// Never blocks. The instance is the one that the process at the other end runs in.
+/// No body is waited for.
+admission admit_guest(const request& r);
+/// Never blocks. The instance is the one that the process at the other end runs in, as its root.
 response answer_guest(const workflows::context& ctx, const request& r);
 
 }  // namespace muster::http

@@ -34,6 +34,12 @@ bool is_of_own_door(const std::string& origin, const std::string& host, const st
          origin == "http://" + host;
 }
 
+/// A link from elsewhere opens the page in a window of its own, which tells that site nothing.
+bool is_link_to_page(const request& r) {
+  return r.method == "GET" && (r.segments.empty() || r.segments[0] == "ui") &&
+         r.header("sec-fetch-dest") == "document";
+}
+
 caller client_of(const node::trusted& who) {
   const auto now_s = static_cast<std::int64_t>(wall_ms() / 1000);
   if (now_s < who.good_from_s || now_s > who.good_until_s) return {};
@@ -193,7 +199,7 @@ std::optional<response> api::refused(const request& r, const caller& asks) const
   const bool is_hidden = r.peer.only_metrics && r.way && r.way->row->may != open_to::metrics &&
                          r.way->row->may != open_to::health;
   if (r.is_nowhere || is_hidden) return error(404, "not found");
-  if (is_foreign(r, false))
+  if (is_foreign(r, false) && !is_link_to_page(r))
     return error(403,
                  "not authorized: the request is from a page of another site, which "
                  "core.https_allowed_origin does not name");

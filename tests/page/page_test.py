@@ -1,4 +1,5 @@
 """The page of a member, in a real browser, against three members with containers."""
+import http.client
 import os
 import pathlib
 import subprocess
@@ -8,7 +9,7 @@ import unittest
 from browser import Browser
 from clients import run_in
 from incus_test import INCUS, Incus
-from loopback import Cluster, wait_for
+from loopback import Client, Cluster, WebSocket, wait_for
 from on_three import WithImage
 
 HOSTILE = "<img src=x onerror=\"document.title='hit'\">"
@@ -191,6 +192,55 @@ class Page(WithImage):
             other.open(self.address)
             other.wait_text("lets one browser in, once")
 
+    def open_door(self, **env: str) -> str:
+        """Another one; gives its address."""
+        door = subprocess.Popen(self.cluster[1].muster_command("page"), stdout=subprocess.PIPE, text=True, env={**os.environ, **env})
+        self.addCleanup(door.wait)
+        self.addCleanup(door.kill)
+        door.stdout.readline()
+        return str(door.stdout.readline().strip())
+
+    def test_a_second_door_leaves_the_first_open(self) -> None:
+        for address in self.open_door(), self.browser.value("location.href"):
+            self.browser.open(address)
+            wait_for(lambda address=address: self.browser.value("location.host") == address.split("/")[2])
+            self.browser.wait_text("voters reachable")
+
+    def test_an_address_is_good_for_ten_minutes(self) -> None:
+        clock = pathlib.Path(self.cluster.folder, "clock")
+        for later, status in (("+9m", 303), ("+11m", 403)):
+            clock.write_text("+0", encoding="ascii")
+            host, path = self.open_door(LD_PRELOAD="/usr/$LIB/faketime/libfaketimeMT.so.1", FAKETIME_NO_CACHE="1",
+                                        FAKETIME_TIMESTAMP_FILE=str(clock)).split("/", 3)[2:]
+            clock.write_text(later, encoding="ascii")
+            self.assertEqual(Client(lambda host=host: http.client.HTTPConnection(host, timeout=20)).get("/" + path).status, status)
+
+    def test_a_link_from_elsewhere_leads_to_the_page_alone(self) -> None:
+        for path, into, status in (("/ui/", "document", 200), ("/ui/", "iframe", 403), ("/1.0", "document", 403)):
+            said = self.cluster[1].tls().get(path, headers={"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": into})
+            self.assertEqual(said.status, status, (path, into))
+
+    def test_a_search_takes_any_sign(self) -> None:
+        self.browser.value("location.hash = '#/instances?100%'")
+        self.browser.wait_text("0 of 1")
+        self.browser.value("document.querySelector('input').focus()")
+        self.browser.value("window.before = document.activeElement")
+        self.browser.type("%41")
+        typed = self.browser.value("before.value")
+        self.unix.done("PATCH", "/1.0/profiles/default", {"description": "searched"})
+        wait_for(lambda: not self.browser.value("before.isConnected"))
+        self.assertEqual(self.browser.value("document.querySelector('input').value"), typed)
+
+    def test_a_console_that_is_refused_is_asked_for_once(self) -> None:
+        held = self.unix.ask("POST", "/1.0/instances/web/console", {"force": True}).metadata
+        self.addCleanup(self.unix.get, f"/1.0/operations/{held['id']}/wait?timeout=20")
+        for secret in held["metadata"]["fds"].values():
+            self.addCleanup(WebSocket.unix(self.cluster[0].socket, f"/1.0/operations/{held['id']}/websocket?secret={secret}").close)
+        self.browser.value("performance.clearResourceTimings(); location.hash = '#/instance/default/web/console'")
+        self.browser.wait_text("already connected")
+        self.browser.value("new Promise(then => setTimeout(then, 1000))")  # behind the look that the page has planned
+        self.assertEqual(self.browser.value("performance.getEntriesByType('resource').filter(e => e.name.includes('/console?')).length"), 1)
+
     def test_strangers_see_no_cluster(self) -> None:
         client = self.cluster[1].tls()
         page = client.get("/ui/")
@@ -210,6 +260,8 @@ class TheirPage(unittest.TestCase):
                                         ("cluster/", False), ("cluster/page.js", False)):
                     page = client.get("/ui/" + path)
                     self.assertEqual((page.status, page.body == b"theirs"), (200, is_theirs), path)
+                pathlib.Path(folder, "index.html").unlink()
+                self.assertIn("INCUS_UI", client.get("/ui/").json["error"])
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@
 #include <arpa/inet.h>
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <poll.h>
 #include <sys/socket.h>
@@ -22,11 +23,12 @@ namespace {
 constexpr std::size_t head_bytes_max = 64u << 10;
 constexpr int head_time_max_ms = 10'000;
 constexpr int connections_max = 256;
-constexpr std::string_view cookie = "muster-page=";
+constexpr std::chrono::minutes key_time_max{10};
 constexpr std::string_view key_in = "/ui/?key=";
 
 struct keys {
-  std::string once = node::random_hex(16);     ///< in the address that the shell shows
+  std::string once = node::random_hex(16);  ///< in the address that the shell shows
+  std::chrono::steady_clock::time_point until = std::chrono::steady_clock::now() + key_time_max;
   std::string browser = node::random_hex(16);  ///< in the cookie of whoever has come by it
   std::atomic<bool> is_used = false;
 };
@@ -99,14 +101,17 @@ std::string refusal(const knock& k, keys& of) {
     return answer("403 Forbidden", "", "This door opens for 127.0.0.1 and localhost only.\n");
   if (!k.origin.empty() && k.origin != "http://" + k.host)  // cookies know no ports
     return answer("403 Forbidden", "", "This door opens for its own page only.\n");
-  if (k.target == std::string(key_in) + of.once && !of.is_used.exchange(true))
-    return answer("303 See Other",
-                  "Location: /ui/\r\nSet-Cookie: " + std::string(cookie) + of.browser +
-                      "; Path=/; HttpOnly; SameSite=Strict\r\n",
-                  "");
-  if (k.cookies.find(std::string(cookie) + of.browser) != std::string::npos) return {};
+  // Named by the port, or a second door would take the place of the first.
+  const auto cookie = "muster-page-" + k.host.substr(k.host.rfind(':') + 1) + "=" + of.browser;
+  if (k.target == std::string(key_in) + of.once && std::chrono::steady_clock::now() < of.until &&
+      !of.is_used.exchange(true))
+    return answer(
+        "303 See Other",
+        "Location: /ui/\r\nSet-Cookie: " + cookie + "; Path=/; HttpOnly; SameSite=Strict\r\n", "");
+  if (k.cookies.find(cookie) != std::string::npos) return {};
   return answer("403 Forbidden", "",
-                "An address lets one browser in, once: begin \"muster page\" anew for another.\n");
+                "An address lets one browser in, once, within ten minutes: begin \"muster page\" "
+                "anew for another.\n");
 }
 
 void serve(int browser, const std::string& data_dir, keys& of) {

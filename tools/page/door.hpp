@@ -25,7 +25,7 @@ std::string passed_head(std::string_view head, const knock& of);
 bool is_this_computer(std::string_view host);
 
 /// Serves 127.0.0.1 until the process ends. @param port 0: any
-/// @param tell gets the address to open: it lets one browser in, once
+/// @param tell gets the address to open: it lets one browser in, once, and soon
 status keep_door(const std::string& data_dir, std::uint16_t port,
                  const std::function<void(const std::string&)>& tell);
 

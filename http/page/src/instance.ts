@@ -51,8 +51,13 @@ async function showFacts(i: Instance, view: View): Promise<HTMLElement> {
 async function showScreen(i: Instance, view: View, kind: string): Promise<HTMLElement> {
   const screen = el("div", { class: "screen", "aria-label": `${kind} of ${i.name}` });
   const { attach } = (await import("./terminal.js" as string)) as typeof import("./terminal.js");
-  const begin = (): Promise<void> => view.work(`${kind} of ${i.name}`, async () => view.atEnd(await attach(screen, i, kind)));
-  setTimeout(() => void begin()); // it is on the page then, and has a size
+  const begin = (): void => {
+    if (!screen.isConnected) return;
+    const attached = attach(screen, i, kind);
+    view.atEnd(() => void attached.then((end) => end(), () => undefined)); // also what is refused is not asked for again
+    void view.work(`${kind} of ${i.name}`, () => attached.then(() => undefined));
+  };
+  setTimeout(begin); // it is on the page then, and has a size
   return screen;
 }
 
@@ -75,5 +80,5 @@ export async function showInstance(view: View, project: string, name: string, pa
     el("a", { href: linkTo(i, one && `/${one}`), ...(one === part && { "aria-current": "page" }) }, one ? one[0]?.toUpperCase() + one.slice(1) : "About"));
   return el("section", {}, el("h1", {}, i.name), el("div", { class: "row" }, statusOf(i), actionsOf(i, view)),
     el("nav", { "aria-label": i.name }, ...links), el("div", { class: "row" }),
-    await (parts[part] ?? (() => showFacts(i, view)))());
+    await (parts[names.includes(part) ? part : ""] ?? (() => showFacts(i, view)))());
 }

@@ -40,7 +40,7 @@ export async function showInstances(view: View, wish: string): Promise<HTMLEleme
   const search = el("input", { type: "search", placeholder: "Name, state, project; on n2", "aria-label": "Search", value: wish }) as HTMLInputElement;
   const fill = (): void => {
     const some = all.filter((i) => fits(i, search.value));
-    history.replaceState(null, "", search.value ? `#/instances?${search.value}` : "#/instances");
+    history.replaceState(null, "", search.value ? `#/instances?${encodeURIComponent(search.value)}` : "#/instances");
     found.replaceChildren(
       el("p", { class: "faint", role: "status" }, some.length > shownMax ? `The first ${shownMax} of ${some.length}` : `${some.length} of ${all.length}`),
       table(["Name", "State", "On", "Project", ""],

@@ -43,10 +43,19 @@ const view: View = {
   },
 };
 
+/** People type addresses, too: a "%" may stand for itself. */
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
 /** Parts of the address behind "#/", and what stands behind "?". */
 function place(): { parts: string[]; wish: string } {
-  const [path = "", ...wish] = decodeURI(location.hash).replace(/^#\/?/, "").split("?");
-  return { parts: path.split("/").map(decodeURIComponent), wish: wish.join("?") };
+  const [path = "", ...wish] = location.hash.replace(/^#\/?/, "").split("?");
+  return { parts: path.split("/").map(decoded), wish: decoded(wish.join("?")) };
 }
 
 function choose(): Promise<HTMLElement> {

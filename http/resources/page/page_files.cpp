@@ -80,7 +80,10 @@ response file_of(const std::string& folder, const std::vector<std::string>& part
   if (!std::filesystem::is_regular_file(at, failed))
     at = std::filesystem::path(folder) / "index.html";
   auto body = storage::read_file(at.string(), file_bytes_max);
-  return body ? as_file(at.string(), *std::move(body)) : error(404, "not found");
+  if (body) return as_file(at.string(), *std::move(body));
+  return error(404,
+               "The folder that INCUS_UI names has no index.html that can be read. muster's own "
+               "page is at /ui/cluster/");
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include "actors/workflows/images/image_pull.hpp"
 #include "http/resources/instances/sources.hpp"
 #include "http/resources/resources.hpp"
+#include "http/routing/body_fields.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/projects.hpp"
@@ -247,6 +248,7 @@ response create_image(api& a, const request& asked) {
     return ok();
   };
   if (auto read = asked.read_body(take); !read) return error(read.error());
+  if (auto good = check_fields(r); !good) return error(good.error());
   auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
   const auto type = body->object("source").text("type");

@@ -75,11 +75,8 @@ class Page(WithImage):
         self.browser.value("location.hash = '#/instance/default/web/terminal'")
         wait_for(lambda: self.browser.value("!!document.querySelector('.xterm-helper-textarea')"))
         self.browser.value("document.querySelector('.xterm-helper-textarea').focus()")
-
-        def has_file() -> bool:
-            self.browser.type("echo typed > /root/typed\n")
-            return run_in(self.unix, "web", "sh", "-c", "cat /root/typed 2>/dev/null")[1] == "typed\n"
-        wait_for(has_file, 20, 0.5)
+        self.browser.type("echo typed > /root/typed\n")  # also what is typed before the shell is there
+        wait_for(lambda: run_in(self.unix, "web", "sh", "-c", "cat /root/typed 2>/dev/null")[1] == "typed\n", 20, 0.2)
         drawn = "(c => new Set(c.getContext('2d').getImageData(0, 0, c.width, c.height).data).size > 2)"
         wait_for(lambda: self.browser.value(f"{drawn}(document.querySelector('.xterm-text-layer'))"))
         self.picture("terminal")
@@ -180,12 +177,16 @@ class Page(WithImage):
     def test_without_a_quorum_it_says_so(self) -> None:
         for lost in self.cluster[1], self.cluster[2]:
             lost.kill()
-            self.addCleanup(self.cluster.restart, lost)
+            self.addCleanup(lambda lost=lost: lost.is_running() or self.cluster.restart(lost))
         self.browser.wait_text("No quorum: nothing can be changed", 10)
         self.browser.wait_text("muster recover")
         self.picture("no-quorum")
         self.browser.click("Instances")
         self.browser.wait_text("1 of 1")
+        self.cluster.restart(self.cluster[1])
+        self.browser.wait_text("degraded")
+        self.cluster.restart(self.cluster[2])
+        self.browser.wait_text("well", 40)
 
     def test_the_door_is_for_one(self) -> None:
         with Browser() as other:
@@ -223,23 +224,27 @@ class Page(WithImage):
     def test_a_search_takes_any_sign(self) -> None:
         self.browser.value("location.hash = '#/instances?100%'")
         self.browser.wait_text("0 of 1")
-        self.browser.value("document.querySelector('input').focus()")
-        self.browser.value("window.before = document.activeElement")
-        self.browser.type("%41")
-        typed = self.browser.value("before.value")
+        self.browser.value("(window.before = document.querySelector('input')).value = '%41'; before.dispatchEvent(new Event('input'))")
         self.unix.done("PATCH", "/1.0/profiles/default", {"description": "searched"})
         wait_for(lambda: not self.browser.value("before.isConnected"))
-        self.assertEqual(self.browser.value("document.querySelector('input').value"), typed)
+        self.assertEqual(self.browser.value("document.querySelector('input').value"), "%41")
 
-    def test_a_console_that_is_refused_is_asked_for_once(self) -> None:
+    def test_a_console_of_another_is_left_or_taken_over(self) -> None:
         held = self.unix.ask("POST", "/1.0/instances/web/console", {"force": True}).metadata
         self.addCleanup(self.unix.get, f"/1.0/operations/{held['id']}/wait?timeout=20")
         for secret in held["metadata"]["fds"].values():
             self.addCleanup(WebSocket.unix(self.cluster[0].socket, f"/1.0/operations/{held['id']}/websocket?secret={secret}").close)
         self.browser.value("performance.clearResourceTimings(); location.hash = '#/instance/default/web/console'")
+        self.browser.click("Cancel", "Somebody else has the console")
         self.browser.wait_text("already connected")
         self.browser.value("new Promise(then => setTimeout(then, 1000))")  # behind the look that the page has planned
         self.assertEqual(self.browser.value("performance.getEntriesByType('resource').filter(e => e.name.includes('/console?')).length"), 1)
+        self.browser.click("About")
+        self.browser.wait_text("Why there")
+        self.assertNotIn("already connected", self.browser.text())
+        self.browser.click("Console")
+        self.browser.click("Take it over", "Somebody else has the console")
+        self.assertEqual(self.unix.get(f"/1.0/operations/{held['id']}/wait?timeout=10").metadata["status"], "Success")
 
     def test_strangers_see_no_cluster(self) -> None:
         client = self.cluster[1].tls()

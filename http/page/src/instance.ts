@@ -1,4 +1,4 @@
-import { el, size, table } from "./dom.js";
+import { el, size, sure, table } from "./dom.js";
 import { actionsOf, linkTo, statusOf } from "./instances.js";
 import { change, Instance, pathOf, read, text } from "./server.js";
 import { View } from "./view.js";
@@ -53,7 +53,7 @@ async function showScreen(i: Instance, view: View, kind: string): Promise<HTMLEl
   const { attach } = (await import("./terminal.js" as string)) as typeof import("./terminal.js");
   const begin = (): void => {
     if (!screen.isConnected) return;
-    const attached = attach(screen, i, kind);
+    const attached = attach(screen, i, kind, () => sure(`Somebody else has the console of ${i.name}.`, "Take it over"));
     view.atEnd(() => void attached.then((end) => end(), () => undefined)); // also what is refused is not asked for again
     void view.work(`${kind} of ${i.name}`, () => attached.then(() => undefined));
   };

@@ -34,19 +34,22 @@ function fits(i: Instance, wish: string): boolean {
   return wish.replace(on?.[0] ?? "", "").toLowerCase().split(/\s+/).every((word) => said.includes(word));
 }
 
-export async function showInstances(view: View, wish: string): Promise<HTMLElement> {
+/** @param wish is asked when the answer has come: somebody may have typed meanwhile */
+export async function showInstances(view: View, wish: () => string): Promise<HTMLElement> {
   const all = await read<Instance[]>("/1.0/instances?recursion=1&all-projects=true");
   const found = el("div");
-  const search = el("input", { type: "search", placeholder: "Name, state, project; on n2", "aria-label": "Search", value: wish }) as HTMLInputElement;
+  const search = el("input", { type: "search", placeholder: "Name, state, project; on n2", "aria-label": "Search", value: wish() }) as HTMLInputElement;
   const fill = (): void => {
     const some = all.filter((i) => fits(i, search.value));
-    history.replaceState(null, "", search.value ? `#/instances?${encodeURIComponent(search.value)}` : "#/instances");
     found.replaceChildren(
       el("p", { class: "faint", role: "status" }, some.length > shownMax ? `The first ${shownMax} of ${some.length}` : `${some.length} of ${all.length}`),
       table(["Name", "State", "On", "Project", ""],
         some.slice(0, shownMax).map((i) => [el("a", { href: linkTo(i) }, i.name), statusOf(i), i.location, i.project, actionsOf(i, view)])));
   };
-  search.addEventListener("input", fill);
+  search.addEventListener("input", () => {
+    history.replaceState(null, "", search.value ? `#/instances?${encodeURIComponent(search.value)}` : "#/instances");
+    fill();
+  });
   fill();
   return el("section", {}, el("h1", {}, "Instances"), search, found);
 }

@@ -21,6 +21,9 @@ let ends: (() => void)[] = [];
 let turn = 0;
 let working = 0;
 let tookMs = 0;
+let settling = 0;
+let waitMs = again; // grows while the cluster is not well
+let refusal: HTMLElement | null = null;
 
 const view: View = {
   async work(what, doing) {
@@ -30,13 +33,18 @@ const view: View = {
       await doing();
       told.replaceChildren();
     } catch (why) {
-      told.replaceChildren(el("ul", { class: "told" }, el("li", {}, `${what}: ${why instanceof Error ? why.message : String(why)}`)));
+      refusal = el("ul", { class: "told" }, el("li", {}, `${what}: ${why instanceof Error ? why.message : String(why)}`));
+      told.replaceChildren(refusal);
     }
     --working;
     lookAgain();
   },
   tellState(isGood, now) {
     state.replaceChildren(mark(isGood, now));
+    clearTimeout(settling);
+    // No event tells that a leader was elected, or that a member has caught up.
+    waitMs = isGood ? again : Math.min(2 * waitMs, now === "no quorum" ? restMost : between);
+    if (!isGood) settling = setTimeout(() => void lookAtMembers(), waitMs / 2) as unknown as number;
   },
   atEnd(end) {
     ends.push(end);
@@ -59,8 +67,8 @@ function place(): { parts: string[]; wish: string } {
 }
 
 function choose(): Promise<HTMLElement> {
-  const { parts, wish } = place();
-  if (parts[0] === "instances") return showInstances(view, wish);
+  const { parts } = place();
+  if (parts[0] === "instances") return showInstances(view, () => place().wish);
   if (parts[0] === "instance") return showInstance(view, parts[1] ?? "", parts[2] ?? "", parts[3] ?? "");
   return showOverview(view);
 }
@@ -137,7 +145,10 @@ function listen(): void {
   });
   events.addEventListener("message", (said: MessageEvent<string>) => {
     const { metadata } = JSON.parse(said.data) as { metadata: { action?: string } };
-    if (metadata.action?.startsWith("cluster-member-")) void lookAtMembers();
+    if (metadata.action?.startsWith("cluster-member-")) {
+      waitMs = again;
+      void lookAtMembers();
+    }
     lookAgain();
   });
   events.addEventListener("close", () => {
@@ -147,7 +158,10 @@ function listen(): void {
 }
 
 document.body.replaceChildren(el("header", {}, el("strong", {}, "muster"), nav, state), el("main", {}, told), shown);
-addEventListener("hashchange", () => void show(true));
+addEventListener("hashchange", () => {
+  refusal?.remove();
+  void show(true);
+});
 addEventListener("keydown", (key) => {
   const search = shown.querySelector("input");
   if (key.key !== "/" || !search || document.activeElement === search) return;

@@ -10,14 +10,22 @@ interface Channels {
 const shell = ["sh", "-c", "command -v bash >/dev/null && exec bash -l || exec sh -l"];
 
 /** A shell in an instance, or its console. Gives what ends it. */
-export async function attach(screen: HTMLElement, i: { name: string; project: string }, kind: string): Promise<() => void> {
+export async function attach(screen: HTMLElement, i: { name: string; project: string }, kind: string,
+  mayTakeOver: () => Promise<boolean>): Promise<() => void> {
   const shown = new Terminal({ cursorBlink: true, fontSize: 14 });
   shown.open(screen);
   fit.fit(shown);
+  let early = ""; // the rest of a command without its beginning is another command
+  let send = (typed: string): void => void (early += typed);
+  shown.on("data", (typed: string) => send(typed));
   const size = { width: shown.cols, height: shown.rows };
   const asked = kind === "console" ? { type: "console", ...size }
     : { command: shell, interactive: true, "wait-for-websocket": true, environment: { TERM: "xterm-256color", HOME: "/root" }, ...size };
-  const session = await begin<Channels>(pathOf(i, kind === "console" ? "/console" : "/exec"), asked);
+  const path = pathOf(i, kind === "console" ? "/console" : "/exec");
+  const session = await begin<Channels>(path, asked).catch(async (why: Error) => {
+    if (!why.message.includes("Force is required") || !(await mayTakeOver())) throw why;
+    return begin<Channels>(path, { ...asked, force: true });
+  });
   const open = (name: string): WebSocket =>
     socket(`/1.0/operations/${session.id}/websocket?secret=${encodeURIComponent(session.metadata.fds[name] ?? "")}`);
   const data = open("0");
@@ -28,7 +36,10 @@ export async function attach(screen: HTMLElement, i: { name: string; project: st
     shown.write(typeof said.data === "string" ? said.data : reader.decode(said.data, { stream: true })));
   data.addEventListener("close", () => shown.write("\r\n[ended]\r\n"));
   const writer = new TextEncoder();
-  shown.on("data", (typed: string) => data.readyState === WebSocket.OPEN && data.send(writer.encode(typed)));
+  data.addEventListener("open", () => {
+    send = (typed) => void (data.readyState === WebSocket.OPEN && data.send(writer.encode(typed)));
+    if (early) send(early);
+  });
   const resized = (): void => {
     fit.fit(shown);
     const now = { width: String(shown.cols), height: String(shown.rows) };

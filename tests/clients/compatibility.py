@@ -1,7 +1,7 @@
-"""Writes docs/compatibility.md from what was run: compatibility.py RESULTS CLIENT...
+"""Writes docs/compatibility.md from what was run: compatibility.py RESULTS NEXT CLIENT...
 
-RESULTS has a line `PASS|FAIL|TIMEOUT test seconds …` for each test of Incus's own suite; each CLIENT is a stock
-`incus`, with which the tests beside this file are run."""
+RESULTS has a line `PASS|FAIL|TIMEOUT test seconds …` for each test of Incus's own suite, NEXT the same for the
+clustering tests of its next release; each CLIENT is a stock `incus`, with which the tests beside this file are run."""
 import os
 import re
 import subprocess
@@ -10,30 +10,42 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-SQL = "changes the state by SQL, which only reads here"
-# Of Incus's own tests.
+# Why tests of Incus do not pass, by the kind of reason.
+SQL = "changes the state by SQL"
+OVERLAY = "compares folders of the data directory: snapshots of an overlay are its upper layers"
 WHY = {
-    "clustering_events": "wants events to be lost while no event hub is up: members go on telling each other",
-    "clustering_network": "wants one fixed address and MAC address for two instances, on two members: they belong to "
-                          "one, because instances move",
-    "clustering_projects": SQL,
-    "clustering_remove_raft_node": SQL,
-    "clustering_shutdown_nodes": "wants no answers without a quorum: reads are answered, and marked as stale",
-    "container_devices_nic_bridged_filtering": "ends the DHCP server by a file of Incus's own form, and wants IPv6 addresses "
-                                               "chosen by its leases",
-    "container_devices_proxy": SQL,
-    "container_recover": "loses its records by SQL, which only reads here; `incus admin recover` works",
-    "filemanip": "wants `raw.idmap` to give files of a container to root of the server: it holds for disks",
-    "filtering": "asks for network integrations, which need OVN itself",
-    "database_no_disk_space": "fills the disk of Incus's database below a path that muster does not have",
-    "idmap": "wants `raw.idmap` to give processes ids of the server: it holds for disks",
-    "image_expiry": SQL,
-    "migration": "compares folders of the data directory: snapshots of an overlay are its upper layers",
-    "projects_restrictions": "wants system calls to be intercepted, and a restricted project to see each path of the server unless some are named",
-    "security_protection": "wants files on disk to be given other owners, which `security.protection.shift` forbids: none ever are",
-    "sql": SQL,
-    "storage_volume_attach": "reads owners of a volume's files on disk, where they are as the container sees them",
-    "snap_restore": "compares folders of the data directory: snapshots of an overlay are its upper layers",
+    "muster lacks it": {
+        "clustering_move": "in 7.0 only: wants disks with `dependent=true`, and two refusals in that release's words",
+        "database_no_disk_space": "sets values of 256 KiB: muster takes 64 KiB",
+        "filemanip": "wants `raw.idmap` to give files of a container to root of the server: it holds for disks only",
+        "filtering": "asks for network integrations, which need OVN itself",
+        "idmap": "wants `raw.idmap` to give processes ids of the server, and to refuse ids that the container has "
+                 "already: it holds for disks only",
+        "projects_restrictions": "wants system calls to be intercepted. Before that it wants a restricted project to see "
+                                 "each path of the server unless some are named, which muster refuses on purpose",
+    },
+    "on purpose": {
+        "clustering_events": "wants events to be lost while no event hub is up: members go on telling each other",
+        "clustering_network": "wants one fixed address and MAC address for two instances, on two members: they belong to "
+                              "one, because instances move",
+        "clustering_shutdown_nodes": "wants no answers without a quorum: reads are answered, and marked as stale",
+        "security_protection": "wants a start to be refused because files would be given other owners: none ever are",
+    },
+    "SQL only reads here": {
+        "clustering_projects": SQL,
+        "clustering_remove_raft_node": SQL,
+        "container_devices_proxy": SQL,
+        "container_recover": "loses its records by SQL; `incus admin recover` works",
+        "image_expiry": SQL,
+        "sql": SQL,
+    },
+    "it reads Incus's own files": {
+        "container_devices_nic_bridged_filtering": "ends the DHCP server by a file of Incus's own form, and wants IPv6 "
+                                                   "addresses chosen by its leases",
+        "migration": OVERLAY,
+        "snap_restore": OVERLAY,
+        "storage_volume_attach": "looks for a volume's folder by its name, and wants its owners shifted on disk",
+    },
 }
 TESTS = ["incus_test", "projects_test", "journeys_test", "abroad_test", "console_test"]
 
@@ -66,28 +78,32 @@ def row(what, ran, failed):
 
 
 def main():
-    results, *clients = sys.argv[1:]
+    results, of_next, *clients = sys.argv[1:]
     with open(os.path.join(ROOT, "docs/differences.md")) as f:
         differences = len(re.findall(r"^\| (?!what \|)", f.read(), re.M))
-    ended = ends_of_suite(results)
-    failed = sorted(name for end, name in ended if end != "PASS")
-    reasons = "\n".join(f"| `{name}` | {WHY[name]} |" for name in failed)
-    rows = "\n".join([*map(of_client, clients),
-                      row("Incus's own tests of a server and a cluster (6.0), unchanged", len(ended), failed)])
+    suites = {"Incus's own tests of a server and a cluster (6.0), unchanged": ends_of_suite(results),
+              "Incus's own tests of a cluster (7.0), unchanged, with that client": ends_of_suite(of_next)}
+    failed = {what: [name for end, name in ended if end != "PASS"] for what, ended in suites.items()}
+    unexplained = set().union(*failed.values())
+    reasons = "\n".join(f"| `{name}` | {kind} | {why} |" for kind, tests in WHY.items()
+                        for name, why in tests.items() if name in unexplained)
+    unexplained.difference_update(*WHY.values())
+    assert not unexplained, f"WHY has no reason for {unexplained}"
+    rows = "\n".join([*map(of_client, clients), *(row(what, len(ended), failed[what]) for what, ended in suites.items())])
     with open(os.path.join(ROOT, "docs/compatibility.md"), "w") as f:
         f.write(f"""# What works with muster
 
-Written by `tests/clients/compatibility.py` from what has run. A test of Incus counts as not passed also where it wants what muster does otherwise on purpose.
+Written by `tests/clients/compatibility.py` from what has run. A test of Incus counts as not passed whatever the reason; `clustering_network` needs dummy links, and is left out on kernels without them.
 
 | what | passed | not passed |
 |---|---|---|
 {rows}
 
-| test of Incus | why it does not pass |
-|---|---|
+| test of Incus | kind of reason | why it does not pass |
+|---|---|---|
 {reasons}
 
-[{differences} answers differ on purpose](differences.md); [some keys do nothing yet](configuration.md).
+[{differences} answers differ](differences.md); [some keys do nothing yet](configuration.md).
 """)
 
 

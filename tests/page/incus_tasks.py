@@ -7,6 +7,7 @@ C1 = "project/default/instance/c1"
 OF_C1 = C1 + "/configuration"
 THE_C1 = "/1.0/instances/c1"
 ALL = "project/default/instances"
+OPERATIONS = "/1.0/operations?recursion=1"
 EDITOR = ("at", ".view-line")
 SCREEN = ("at", ".xterm-helper-textarea")
 
@@ -23,6 +24,10 @@ def has_device(key: str, value: str) -> Callable[[Any], bool]:
     return lambda said: any(device.get(key) == value for device in said["devices"].values())
 
 
+def has_done(description: str) -> Callable[[Any], bool]:
+    return lambda said: any(one["description"] == description for one in (said or {}).get("success", []))
+
+
 def is_there(said: Any) -> bool:
     return bool(said)
 
@@ -32,14 +37,14 @@ TASKS: list[tuple[str, str, list[Step], str, Callable[[Any], bool]]] = [
     ("start", C1, ["Start"], THE_C1, has("status", "Running")),
     ("freeze", C1, ["Freeze", "Freeze"], THE_C1, has("status", "Frozen")),
     ("unfreeze", C1, ["Start"], THE_C1, has("status", "Running")),
-    ("restart", C1, ["Restart", "Restart"], THE_C1, has("status", "Running")),
+    ("restart", C1, ["Restart", "Restart"], OPERATIONS, has_done("Restarting instance")),
     ("use the terminal", C1 + "/terminal", [("see", "#"), SCREEN, ("type", "echo typed > /root/typed\n")],
      THE_C1 + "/files?path=/root/typed", lambda said: said == b"typed\n"),
     ("use the console", C1 + "/console", [SCREEN, SCREEN, ("type", "knock\n"), ("see", "knock")],
      THE_C1 + "/console", lambda said: b"knock" in said),
     ("read a log", C1 + "/logs", ["Toggle console.log visibility", ("see", "knock")], THE_C1 + "/logs", is_there),
     ("snapshot", C1 + "/snapshots", ["Create snapshot", ("name", "s1"), "Create snapshot"], THE_C1 + "/snapshots/s1", is_there),
-    ("restore a snapshot", C1 + "/snapshots", ["Restore snapshot", "Restore snapshot"], THE_C1, has("status", "Running")),
+    ("restore a snapshot", C1 + "/snapshots", ["Restore snapshot", "Restore snapshot"], OPERATIONS, has_done("Restoring snapshot")),
     ("export", C1, ["Export", "Export instance"], THE_C1 + "/backups", is_there),
     ("copy", C1, ["Copy", "Copy"], "/1.0/instances/c1-copy", is_there),
     ("publish", "project/default/instance/c1-copy", ["Create Image", ("alias", "mine"), "Create image"],
@@ -71,7 +76,7 @@ TASKS: list[tuple[str, str, list[Step], str, Callable[[Any], bool]]] = [
     ("search", ALL, [("see", "c1"), ("at", "[name=search-instance]"), ("type", "fort\n"), ("type", "\n"), ("miss", "c1"), ("see", "forth")],
      "/1.0/instances/forth", is_there),
     ("follow operations", C1, ["Restart", "Restart", ("at", "a[href$='/operations']"), ("see", "Restarting instance")],
-     THE_C1, has("status", "Running")),
+     OPERATIONS, has_done("Restarting instance")),
     ("upload an image", "project/default/local-images",
      [("at", "button:has(.p-icon--import)"), ("file", "image.tar.gz"), ("alias", "uploaded"), "Import image"],
      "/1.0/images/aliases/uploaded", is_there),

@@ -145,6 +145,8 @@ verdict event_bytes(std::string& value) {
 
 /// Each is kept in the form in which the address of a connection is told.
 verdict ip_addresses(std::string& value) {
+  if (value.find_first_of("\t\r\n") != std::string::npos)
+    return "It must be one line, without tabs";
   std::string all;
   for (const auto& one : units::words(value)) {
     const int family = one.find(':') == std::string::npos ? AF_INET : AF_INET6;

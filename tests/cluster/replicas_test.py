@@ -142,6 +142,18 @@ class Replicas(unittest.TestCase):
         lines = self.lines(name)
         self.assertEqual([line for line in seen if line not in lines], [])
 
+    def test_a_replica_from_an_earlier_stay_is_not_shown(self) -> None:
+        """Healing would not take it. The interval is long: the first round does not wait for it."""
+        self.launch("b1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "1H"})
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/b1")
+        self.addCleanup(self.unix.done, "PUT", "/1.0/instances/b1/state", {"action": "stop", "force": True})
+        wait_for(lambda: self.is_whole("b1"))
+        for target in ("n1" if self.replicas("b1")[0]["on"] == "n3" else "n3", "n2"):
+            begun = time.monotonic()
+            self.unix.done("POST", f"/1.0/instances/b1?target={target}", {"name": "b1", "migration": True, "live": True})
+        wait_for(lambda: self.is_whole("b1"))
+        self.assertLess(self.replicas("b1")[0]["age_ms"] / 1000, time.monotonic() - begun)
+
     def test_a_running_container_moves(self) -> None:
         """Nearly all of its files go ahead; a second move finds most of them there."""
         self.launch("m1", "n2", {}, "own")

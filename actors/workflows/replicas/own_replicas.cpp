@@ -112,8 +112,10 @@ status bring_up_to_date(const context& ctx, const row_key& of) {
   const std::unique_lock alone(*turn, std::try_to_lock);
   const auto me = alone ? ctx.server().acting() : std::nullopt;  // else it is on its way
   auto row = me ? me->view->row<instance>(of.project, of.id) : std::nullopt;
-  if (!row || row->owner != me->self || row->holders.empty() ||
-      row->status == instance_status::creating || row->status == instance_status::error)
+  if (!row || row->owner != me->self || row->holders.empty()) return ok();
+  // It may have been here before: what holders had then would put its first round off.
+  if (row->status == instance_status::creating) ctx.replicas().put(of.id, {});
+  if (row->status == instance_status::creating || row->status == instance_status::error)
     return ok();
   const auto by = the_cluster("replica");
   auto r = look_at_files(ctx, *me, *std::move(row));

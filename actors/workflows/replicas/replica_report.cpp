@@ -5,6 +5,8 @@
 #include "schemas/projects.hpp"
 #include "schemas/replica_wish.hpp"
 
+#include <algorithm>
+
 namespace muster::workflows {
 
 namespace {
@@ -32,7 +34,9 @@ std::vector<shown_replica> replicas_here(const context& ctx) {
       shown.holder = s->row<member>({}, {id.value}).value_or(member{}).name;
       shown.why = why_not;
       if (const auto at = standings.find(id); at != standings.end()) {
-        if (at->second.as_of) shown.age_ms = ms_since(*at->second.as_of);
+        // Else it is one of other files, or of an earlier stay here: healing would not take it.
+        const bool counts = std::find(i.seeded.begin(), i.seeded.end(), id) != i.seeded.end();
+        if (counts && at->second.as_of) shown.age_ms = ms_since(*at->second.as_of);
         if (shown.why.empty()) shown.why = at->second.failed;
         shown.bytes = at->second.bytes;
         shown.took_ms = static_cast<std::uint64_t>(at->second.took.count());

@@ -22,6 +22,7 @@ muster_library(muster_http
           resources/guest/guest_api.cpp
           resources/images/image_aliases.cpp resources/images/image_copies.cpp resources/images/image_import.cpp resources/images/image_lookup.cpp resources/images/images.cpp resources/images/send_file.cpp
           resources/instances/backups.cpp resources/instances/copies.cpp resources/instances/imports.cpp resources/instances/instance_json.cpp resources/instances/instance_state.cpp resources/instances/instances.cpp resources/instances/moves.cpp resources/instances/places.cpp resources/instances/rebuild.cpp resources/instances/requests.cpp resources/instances/snapshots.cpp resources/instances/snapshots_json.cpp resources/instances/sources.cpp
+          resources/machines/machine_moves.cpp resources/machines/guest_state.cpp resources/machines/screens.cpp
           resources/internal/arrivals.cpp resources/internal/debug.cpp resources/internal/internal.cpp resources/internal/placement.cpp resources/internal/replicas.cpp
           resources/metrics/cluster_metrics.cpp resources/metrics/instance_metrics.cpp resources/metrics/metric_page.cpp resources/metrics/metrics.cpp
           resources/migration/migration.cpp

@@ -14,6 +14,8 @@ struct Bounds {
   byResources @5 :Bool;
   mustFit @6 :Bool;
   awayFrom @7 :UInt64;
+  withoutMachines @8 :List(UInt64);
+  emulating @9 :List(UInt64);
 }
 struct PlacementWish {
   project @0 :UInt64;

@@ -335,6 +335,9 @@ struct instance {
       F(carried, Carried, second, 0), F(holders, Holders, fourth, 1),                             \
       F(seeded, Seeded, fourth, 2), F(lost, Lost, fourth, 3)
 
+constexpr const char* machine_type = "virtual-machine";  ///< of instances and images
+inline bool is_machine(const instance& i) { return i.type == machine_type; }
+
 /// What an instance was at one moment. Its files were on the disk of the owner before the row was
 /// made: containers/iN/snapshots/UUID.
 struct instance_snapshot {

@@ -18,7 +18,7 @@ std::string what_bars(const state_view& s, const instance& i, const device_map& 
   if (auto why = what_bars_rounds(s, pool); !why.empty()) return why;
   for (const auto& [name, device] : devices)
     if (value_in(device, "type") == "disk" && value_in(device, "path") != "/" &&
-        !value_in(device, "source").empty() && value_in(device, "pool").empty())
+        value_in(device, "source").starts_with('/') && value_in(device, "pool").empty())
       return "its device " + in_quotes(name) + " shows files of its server";
   for (const auto& v : volumes_of(s, i))
     if (auto why = what_ties(v, pool); !why.empty()) return why;

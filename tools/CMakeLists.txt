@@ -13,6 +13,7 @@ muster_library(muster_offline
 muster_executable(musterd SOURCES musterd.cpp LINKS muster_daemon muster_offline)
 muster_executable(muster-box SOURCES box/muster_box.cpp LINKS muster_box_verbs muster_guard)
 add_dependencies(musterd muster-box)
+add_subdirectory(agent)
 # Runs placement scriptlets for it; Go is where their language is at home.
 find_program(GO_COMPILER go REQUIRED)
 set(scriptlet_helper ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/muster-scriptlet)
@@ -35,11 +36,14 @@ if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
     target_link_options(${daemon} PRIVATE -Wl,--no-as-needed ${TCMALLOC} -Wl,--as-needed)
   endforeach()
 endif()
+muster_library(muster_adopt
+  SOURCES adopt/api_server.cpp adopt/newcomer.cpp adopt/disks.cpp adopt/archives.cpp adopt/vma.cpp adopt/proxmox.cpp adopt/servers.cpp
+  LINKS muster_http)
 file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see commands.hpp
 muster_executable(muster
   SOURCES muster.cpp ${commands}
           page/door.cpp status/screen.cpp status/status.cpp support/masked.cpp support/support.cpp
-  LINKS muster_offline PkgConfig::ARCHIVE)
+  LINKS muster_adopt muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_MODE GROUP)
 set_source_files_properties(muster.cpp ${commands} PROPERTIES UNITY_GROUP commands)

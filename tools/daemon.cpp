@@ -236,7 +236,7 @@ bool daemon::follow_networks() {
 
 /// The actors that keep what lies on this server's disk as the records want it.
 void daemon::spawn_keepers() {
-  driver_ = instances::instance_kinds().front().make(with_.data_dir);
+  driver_ = instances::make_driver(with_.data_dir);
   images::images_settings i;
   i.server = node_.get();
   i.data_dir = with_.data_dir;

@@ -64,7 +64,7 @@ def share_mounts(folder):
 def remove_folder(folder):
     """Ends every container that runs from the folder, unmounts what is mounted in it, removes it."""
     # One that was being started when its member was killed comes later.
-    wait_for(lambda: subprocess.run(["pkill", "-KILL", "-f", f"lxc monitor.*{folder}"], check=False).returncode != 0)
+    wait_for(lambda: subprocess.run(["pkill", "-KILL", "-f", f"(lxc |machine-)monitor.*{folder}"], check=False).returncode != 0)
     with open("/proc/self/mounts") as mounts:
         points = [line.split()[1] for line in mounts if line.split()[1].startswith(folder)]
     for point in reversed(points):

@@ -1,4 +1,4 @@
-muster_core(muster_instances_core SOURCES instances_core.cpp limits/limits_core.cpp limits/cpu_choice.cpp limits/lxc_lines.cpp limits/rates.cpp ids/shared_ids.cpp ids/id_ranges.cpp boot/boot_order.cpp devices/proxy_address.cpp devices/nic_filter.cpp replicas/replicas_core.cpp trees/snapshot_names.cpp trees/schedule.cpp templates/template_text.cpp)
+muster_core(muster_instances_core SOURCES instances_core.cpp limits/limits_core.cpp limits/cpu_choice.cpp limits/lxc_lines.cpp limits/rates.cpp ids/shared_ids.cpp ids/id_ranges.cpp boot/boot_order.cpp devices/proxy_address.cpp devices/nic_filter.cpp replicas/replicas_core.cpp trees/snapshot_names.cpp trees/schedule.cpp templates/template_text.cpp machines/hardware.cpp)
 
 muster_library(muster_process SOURCES box/process.cpp box/fork_server.cpp LINKS muster_records)
 
@@ -15,9 +15,11 @@ muster_library(muster_box_verbs
   SOURCES ids/user_ids.cpp lxc/mounts.cpp lxc/lxcfs.cpp lxc/lxc_config.cpp box/attaching.cpp box/container_helper.cpp devices/disks.cpp devices/ends/lent_link.cpp devices/nics.cpp devices/held_filter.cpp devices/wires.cpp devices/routed.cpp devices/nic_scripts.cpp devices/proxies.cpp devices/proxy_rules.cpp devices/fit.cpp
           trees/copy_tree.cpp trees/pack.cpp travel/parcel.cpp travel/foreign.cpp travel/folder_verbs.cpp files/file_server.cpp files/image_texts.cpp templates/template_files.cpp
           travel/refreshing.cpp replicas/rounds.cpp replicas/round_steps.cpp replicas/mirror_sending.cpp replicas/mirror_taking.cpp replicas/mirror_opening.cpp replicas/pauses.cpp
-  LINKS muster_differences muster_sftp muster_container_files muster_image_files PkgConfig::LXC)
+          machines/machine_files.cpp machines/hardware_file.cpp machines/qmp.cpp machines/qemu.cpp machines/launch.cpp machines/monitor.cpp machines/copying.cpp machines/agent_calls.cpp
+          machines/cdroms.cpp machines/taps.cpp machines/fitting.cpp machines/disk_files.cpp machines/life.cpp machines/machine_verbs.cpp machines/agent/channels.cpp machines/agent/messages.cpp
+  LINKS muster_json muster_differences muster_sftp muster_container_files muster_image_files PkgConfig::LXC)
 
 muster_library(muster_instances
-  SOURCES lxc/container_watch.cpp box/group_moves.cpp lxc/lxc_driver.cpp lxc/driver_pools.cpp exec.cpp instance_kinds.cpp trees/upkeep.cpp trees/shown_names.cpp trees/keeping.cpp travel/carrying.cpp travel/settling.cpp travel/remaking.cpp
+  SOURCES lxc/container_watch.cpp box/group_moves.cpp lxc/lxc_driver.cpp lxc/driver_pools.cpp exec.cpp instance_kinds.cpp machines/machine_driver.cpp trees/upkeep.cpp trees/shown_names.cpp trees/keeping.cpp travel/carrying.cpp travel/settling.cpp travel/remaking.cpp
           turns/turns.cpp worker.cpp instances_actor.cpp container_of.cpp devices/node_watch.cpp limits/holding.cpp lost/lost.cpp volumes/volume_rounds.cpp
   LINKS muster_box_verbs muster_state_core muster_volumes muster_codec CAF::core)

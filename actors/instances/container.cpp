@@ -132,6 +132,7 @@ void set_field(container& c, const std::string& key, const std::string& value) {
   if (key == "shown_name") c.shown_name = value;
   if (key == "architecture") c.architecture = value;
   if (key == "ephemeral") c.is_ephemeral = value == "true";
+  if (key == "machine") c.is_machine = value == "true";
   if (key == "image") c.image = value;
   if (key == "tree") c.tree = value;
   if (key == "disk_size") c.disk_size = number_in(value);
@@ -188,6 +189,10 @@ std::string encode(const helper_wish& w) {
   to.put({"field", "image", c.image});
   to.put({"field", "tree", c.tree});
   to.put({"field", "disk_size", std::to_string(c.disk_size)});
+  if (c.is_machine) to.put({"field", "machine", "true"});
+  for (const auto& [name, value] : c.boot_priorities) to.put({"boot", name, value});
+  for (const auto& [name, device] : c.drives)
+    for (const auto& [key, value] : device) to.put({"drive", name, key, value});
   for (const auto& n : c.nics) {
     to.put({"nic"});
     for (const auto text : nic_texts) to.put({n.*text});
@@ -240,6 +245,8 @@ result<helper_wish> decode_wish(std::string_view message) {
     if (kind == "config") w.what.config[first] = std::move(second);
     if (kind == "option") w.options[first] = std::move(second);
     if (kind == "environment") w.environment[first] = std::move(second);
+    if (kind == "boot") w.what.boot_priorities[first] = second;
+    if (kind == "drive") w.what.drives[first][second] = from.next();
     if (kind == "bound") w.what.bounds.push_back({first, second, from.next()});
   }
   if (from.is_cut()) return fail(errc::corrupt, "the message to the container helper is cut");

@@ -110,7 +110,10 @@ struct container {
   std::uint64_t image_root_at = 0;  ///< where its root begins, if the image is of two files
   std::string architecture{};
   bool is_ephemeral = false;
-  std::uint64_t disk_size = 0;  ///< most bytes that its own files take; 0: no bound
+  std::uint64_t disk_size = 0;   ///< most bytes that its own files take; 0: no bound
+  bool is_machine = false;       ///< see machines/
+  device_map drives{};           ///< of a machine: its disk devices, with `content` of volumes
+  string_map boot_priorities{};  ///< of a machine, by device
 };
 
 /// Type of an interface on a network that is the same on all members: see devices/wires.hpp.

@@ -197,6 +197,7 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
   for (const auto& [name, device] : devices) {
     const auto source = value_in(device, "source");
     if (value_in(device, "type") != "disk" || source.empty()) continue;
+    if (value_in(device, "path").empty() && !is_machine(row)) continue;
     const auto is_set = [&](const char* key) { return units::is_true(value_in(device, key)); };
     const auto pool = value_in(device, "pool");
     auto path = value_in(device, "path");
@@ -293,6 +294,23 @@ std::vector<disk_bound> bounds_of(const device_map& devices, const container& c)
   return all;
 }
 
+/// A machine's root disk is a file of that size, and no folder that is held to one.
+void make_machine(const state_view& state, const instance& row, const device_map& devices,
+                  container& c) {
+  c.is_machine = true;
+  c.disk_size = 0;
+  c.bounds.clear();
+  const auto home = home_of(state, row.head.project, "storage.volumes");
+  for (const auto& [name, device] : devices) {
+    c.boot_priorities[name] = value_in(device, "boot.priority");
+    if (value_in(device, "type") != "disk") continue;
+    auto& drive = c.drives[name] = device;
+    if (const auto v = state::find_volume(state, home, value_in(device, "pool"), row.owner,
+                                          value_in(device, "source")))
+      drive["content"] = v->content;
+  }
+}
+
 /// In a project whose containers have to be apart from each other.
 bool has_own_ids(const state_view& state, const instance& row) {
   const auto found = state.get({table::project, {}, {row.head.project.value}});
@@ -359,6 +377,7 @@ container container_of(const state_view& state, const instance& row, const std::
       d.owners = value_in(c.config, "raw.idmap");
   c.proxies = proxies_of(devices);
   c.bounds = bounds_of(devices, c);
+  if (is_machine(row)) make_machine(state, row, devices, c);
   return c;
 }
 

@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
+#include <termios.h>
 #include <unistd.h>
 #include <utility>
 
@@ -152,10 +153,15 @@ result<exec_process> begin_exec(const instance_driver& driver, const container& 
   child_ends child;
   const bool made =
       what.with_terminal
-          ? make_terminal(p, child, what.is_console ? 0 : driver.pid_of(c.id), columns, rows)
+          ? make_terminal(p, child, what.is_console || c.is_machine ? 0 : driver.pid_of(c.id),
+                          columns, rows)
           : make_pipe(child.in, p.in, false) && make_pipe(p.out, child.out, true) &&
                 make_pipe(p.err, child.err, true);
   if (!made) return fail(errc::unavailable, "no pipe or terminal could be made");
+  if (termios how{}; c.is_machine && what.with_terminal && ::tcgetattr(child.in, &how) == 0) {
+    ::cfmakeraw(&how);  // the terminal that edits lines is inside
+    ::tcsetattr(child.in, TCSANOW, &how);
+  }
   auto helper = driver.exec(c, what, {child.in, child.out, child.err});
   if (!helper) return helper.error();
   p.helper = *helper;

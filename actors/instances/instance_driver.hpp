@@ -176,13 +176,9 @@ public:
   [[nodiscard]] virtual std::string shown_since() const = 0;
 };
 
-/// A kind of instances that this server can run.
-struct instance_kind {
-  std::string_view name;  ///< `type` of a record
-  std::shared_ptr<instance_driver> (*make)(const std::string& data_dir);
-};
-/// All there are; the first is what an instance is that does not say.
-const std::vector<instance_kind>& instance_kinds();
+/// The one that runs all kinds.
+std::shared_ptr<instance_driver> make_driver(const std::string& data_dir);
+/// @param name `type` of a record
 bool is_instance_kind(std::string_view name);
 
 }  // namespace muster::instances

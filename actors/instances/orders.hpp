@@ -38,6 +38,8 @@ struct parcel_wish {
   std::function<result<string_map>()> bring{};
   /// Of one that stays: the file with a list of what is there. Only what differs is taken.
   std::string list{};
+  /// Instead of all that: moves a machine that runs.
+  std::function<status()> live{};
 };
 
 /// What can be done with an instance, each with what it needs.

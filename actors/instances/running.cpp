@@ -1,6 +1,7 @@
 #include "actors/instances/running.hpp"
 
 #include "actors/instances/limits/cgroups.hpp"
+#include "actors/instances/machines/machine_files.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
@@ -25,7 +26,8 @@ void add_marked(std::vector<running_container>& all, const fs::path& containers)
     if (const auto name = entry.path().filename().string(); container_of_name(name))
       if (const auto run = load_run_mark(entry.path().string());
           run && life_of(*run) != life::ended)
-        all.push_back({name, run->init, run->monitor, run->patience_s});
+        all.push_back({name, run->init, run->monitor, run->patience_s,
+                       machines::has_run_here(entry.path().string())});
 }
 
 /// Started by a version that writes no `run`, or whose helper was killed before it did.
@@ -85,7 +87,10 @@ std::string names_of(const std::vector<running_container>& all) {
 status end_running(const std::string& data_dir, const std::vector<running_container>& all) {
   for (const auto& r : all) {
     thaw(data_dir, container_of_name(r.name));
-    begin_kill(r.init, shutdown_signal(r.init.pid));
+    if (r.is_machine)
+      begin_kill(r.monitor, SIGPWR);  // it presses the power button
+    else
+      begin_kill(r.init, shutdown_signal(r.init.pid));
   }
   const auto begun = std::chrono::steady_clock::now();
   for (const auto& r : all) {

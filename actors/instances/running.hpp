@@ -9,6 +9,7 @@ struct running_container {
   process_mark init;
   process_mark monitor;
   int patience_s = 30;  ///< as in its `run`
+  bool is_machine = false;
 };
 
 /// By their `run` files, also of those that an earlier reset has put aside, and by the titles of

@@ -4,6 +4,8 @@
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
+#include "actors/instances/machines/machine_driver.hpp"
+#include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/carrying.hpp"
 #include "actors/instances/travel/remaking.hpp"
@@ -26,6 +28,8 @@ public:
   work(const instances_settings& with, const order& what) : with_(with), what_(what) {}
 
   status operator()(const orders::create& how) {
+    if (box_.is_machine && driver().pid_of(row_.head.id) != 0)  // it has come alive, and goes on
+      return report(instance_status::running, "");
     if (row_.carried != 0)  // else an empty one would take its place
       if (auto there = check_arrived(subject_); !there) return there;
     if (row_.carried == 0 && !how.files)  // made anew: what a move has left is of another time
@@ -36,7 +40,7 @@ public:
     if (auto made = driver().create(box_); !made) return made;
     if (how.files)
       if (auto there = take_copy(subject_, how); !there) return there;
-    return report(instance_status::stopped, "");
+    return report(wake_arrived() ? instance_status::running : instance_status::stopped, "");
   }
   status operator()(const orders::start&) { return start("started"); }
   status start(const char* action) {
@@ -93,6 +97,8 @@ public:
     if (what_.is_own && row_.wanted != (on ? power::frozen : power::running)) return ok();
     if (driver().pid_of(row_.head.id) == 0)
       return fail(errc::bad_request, "The instance isn't running");
+    if (box_.is_machine && !on)
+      if (auto stays = call_off_move(); !stays) return stays;
     if (auto done = driver().freeze(box_, on); !done) return done;
     if (auto wanted = want(on ? power::frozen : power::running); !wanted) return wanted;
     return report(on ? instance_status::frozen : instance_status::running,
@@ -202,8 +208,31 @@ private:
     return ::access(place.c_str(), F_OK) == 0 ? move_tree_to_trash(with_.data_dir, id, arrived_name)
                                               : ok();
   }
+  /// A machine that has come with its memory goes on. If it cannot, it is started like any other.
+  bool wake_arrived() {
+    if (row_.wanted == power::stopped ||
+        !machines::has_incoming(container_directory(with_.data_dir, row_.head.id)))
+      return false;
+    const auto me = with_.acting();
+    auto woken = me ? with_.admit(*me->view, row_) : fail(errc::unavailable, "it is no member");
+    if (woken) woken = driver().start(box_);
+    if (!woken) with_.log("instance " + row_.name + " does not go on: " + woken.error().detail);
+    return woken.ok();
+  }
+
+  /// A machine may stand still because another member is about to take it over. That member names
+  /// the record as it was: after one more change it has done so, or never will.
+  status call_off_move() {
+    if (auto changed = want(row_.wanted); !changed) return changed;
+    const auto me = with_.acting();
+    const auto now = me ? me->view->row<instance>(row_.head.project, row_.head.id) : std::nullopt;
+    if (now && now->generation == row_.generation) return ok();
+    return fail(errc::refused, "The instance lives on another member by now; try again");
+  }
+
   /// A copy has what its source has of it.
   status bring_image(const orders::create& how) {
+    if (box_.is_machine && (row_.carried != 0 || !row_.tree.empty())) return ok();  // it has all
     if (how.source) return driver().bring_unpacked(box_, how.source->head.id);
     const auto unpacked = unpacked_directory(with_.data_dir, box_.pool, box_.image);
     const bool needs_no_file = row_.carried != 0 && ::access(unpacked.c_str(), F_OK) == 0;
@@ -218,7 +247,10 @@ private:
     hold_volumes();
     keep_before_start(*me);
     if (auto has = take_addresses(); !has) return has;
-    return driver().start(box_);
+    auto started = driver().start(box_);
+    if (started && box_.is_machine)
+      note(with_, *me, "Virtual machines are emulated", {}, machines::check_kvm());
+    return started;
   }
   /// One that the DHCP server of a bridge has lent to somebody else is given back for the next.
   status take_addresses() {

@@ -22,6 +22,8 @@ enum rule : std::uint32_t {
   full,
   already_there,
   full_disk,
+  no_machines,
+  no_kvm,
 };
 constexpr std::array rule_texts{"offline",
                                 "evacuated",
@@ -35,7 +37,9 @@ constexpr std::array rule_texts{"offline",
                                 "its placement group forbids it",
                                 "too little memory or disk",
                                 "it is there",
-                                "its disk is full"};
+                                "its disk is full",
+                                "runs no virtual machines",
+                                "no KVM"};
 
 constexpr std::uint32_t bit(rule r) { return 1U << r; }
 
@@ -113,7 +117,8 @@ public:
   }
 
   [[nodiscard]] bool is_needed() const {
-    return what_.by_resources || what_.must_fit || !what_.takes.beside.empty();
+    return what_.by_resources || what_.must_fit || !what_.takes.beside.empty() ||
+           !what_.without_machines.empty() || !what_.emulating.empty();
   }
 
   [[nodiscard]] std::uint64_t beside(const host& h) const {
@@ -134,7 +139,10 @@ public:
   }
 
   [[nodiscard]] std::uint32_t rejections(const host& h) const {
-    std::uint32_t all = 0;
+    const auto among = [&](const std::vector<member_id>& some, rule which) {
+      return std::find(some.begin(), some.end(), h.id) == some.end() ? 0 : bit(which);
+    };
+    std::uint32_t all = among(what_.without_machines, no_machines) | among(what_.emulating, no_kvm);
     const auto there = beside(h);
     if (what_.near.is_strict && !what_.takes.beside.empty() &&
         (what_.near.is_compact ? most_ > 0 && there == 0 : there > 0))

@@ -20,6 +20,8 @@ struct wish {
   bool by_resources = false;  ///< the least full member, not the one with the fewest instances
   bool must_fit = false;      ///< no member with too little memory or disk, as far as is known
   member_id away_from{};      ///< it moves: this member is not chosen again
+  std::vector<member_id> without_machines{};  ///< of a virtual machine: they cannot run it
+  std::vector<member_id> emulating{};         ///< the same: they have no KVM, and others have
 };
 
 /// What was found of a member, so that the choice can be explained.

@@ -102,9 +102,11 @@ status check_disks(const state_view& s, const object* before, const object& next
   const auto home = home_of(s, head_of(next).project, "storage.volumes");
   for (const auto& [name, device] : *devices) {
     if (value_in(device, "type") != "disk" || value_in(device, "source").empty()) continue;
+    const bool is_for_machines = s.only<cluster>().value_or(cluster{}).level >= levels::fifth &&
+                                 (i ? is_machine(*i) : value_in(device, "path").empty());
     for (const auto& v :
          volumes_named(s, home, value_in(device, "pool"), value_in(device, "source"))) {
-      if ((!i || i->owner == v.owner) && !v.content.empty())
+      if ((!i || i->owner == v.owner) && !v.content.empty() && !is_for_machines)
         return fail(errc::bad_request, "The storage volume \"" + v.name + "\" of device \"" + name +
                                            "\" is a disk: containers have folders only");
       if ((!i || i->owner == v.owner) && !server_key_of(s, v).empty())

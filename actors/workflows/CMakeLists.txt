@@ -10,5 +10,6 @@ muster_library(muster_workflows
           migration/wire.cpp migration/carry.cpp migration/lines.cpp migration/talks.cpp migration/instances.cpp migration/volumes.cpp
           replicas/held_replicas.cpp replicas/own_replicas.cpp replicas/holders.cpp replicas/replica_healing.cpp replicas/replica_keeper.cpp replicas/replica_report.cpp replicas/journeys.cpp
           replicas/round_ways.cpp replicas/subvolume_rounds.cpp replicas/mirror_rounds.cpp instances/refresh_changes.cpp
+          machines/abilities.cpp machines/live_moves.cpp
           projects/emptying.cpp recovery/take_up.cpp networks/in_force.cpp
   LINKS muster_json muster_websocket muster_codec muster_node muster_images muster_instances muster_volumes muster_keeper muster_networks muster_scheduler muster_fence muster_host)

@@ -24,9 +24,10 @@ function(manual_page program section title)
 endfunction()
 manual_page(muster 1 "what the incus client has no word for")
 manual_page(musterd 8 "one server of a cluster that runs containers")
-add_custom_target(packaging DEPENDS ${pages} musterd muster muster-scriptlet)
+add_custom_target(packaging DEPENDS ${pages} musterd muster muster-agent muster-scriptlet)
 
 install(TARGETS musterd muster-box RUNTIME DESTINATION libexec/muster COMPONENT muster)
+install(TARGETS muster-agent RUNTIME DESTINATION libexec/muster COMPONENT muster ${if_made})
 install(PROGRAMS ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/muster-scriptlet DESTINATION libexec/muster COMPONENT muster)
 install(TARGETS muster RUNTIME DESTINATION bin COMPONENT muster)
 install(FILES ${from}/muster.service ${from}/muster.socket ${from}/muster-containers.service DESTINATION ${units} COMPONENT muster)
@@ -83,7 +84,7 @@ set(CPACK_DEBIAN_MUSTER_PACKAGE_SHLIBDEPS ON)
 # lxc: liblxc's hooks and common configuration. The others are programs that musterd starts.
 # fuse3: with it the unit of lxcfs can begin again after a crash.
 set(CPACK_DEBIAN_MUSTER_PACKAGE_DEPENDS "adduser, lxc, mount, uidmap, iproute2, nftables, dnsmasq-base, dnsmasq-utils, xz-utils, squashfs-tools-ng, rsync")
-set(CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS "btrfs-progs, apparmor, lxcfs, fuse3, iputils-ping, keepalived, wireguard-tools")
+set(CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS "btrfs-progs, apparmor, lxcfs, fuse3, iputils-ping, keepalived, wireguard-tools, qemu-system-x86, qemu-utils, ovmf")
 set(CPACK_DEBIAN_MUSTER_PACKAGE_SUGGESTS "incus-client, muster-incusd, nsd, wireguard-go")
 set(CPACK_COMPONENT_MUSTER_DESCRIPTION "control plane for containers on a cluster of servers
 muster joins servers into one cluster and runs system containers on them. It

@@ -47,6 +47,10 @@ bool is_name_on_server(std::string_view v) {
   return is_new_interface(v) && !instances::is_named_here(std::string(v));
 }
 
+bool is_bus(std::string_view v) {
+  return values::is_one_of(v, {"virtio-scsi", "virtio-blk", "nvme"});
+}
+bool is_cache(std::string_view v) { return values::is_one_of(v, {"none", "writeback", "unsafe"}); }
 bool is_disk_rate(std::string_view v) { return instances::disk_rate_of(v).has_value(); }
 
 bool is_bit_rate(std::string_view v) { return instances::bit_rate(v).has_value(); }
@@ -167,7 +171,9 @@ status check_device(const std::string& name, const string_map& device) {
   if (!value_in(device, "raw.mount.options").empty() &&
       !(is_of_host && source.starts_with("/dev/")))
     return bad("\"raw.mount.options\" are for file systems on block devices of the server");
-  if (type == "disk" && (path.empty() || (value_in(device, "pool").empty() && !is_of_host)))
+  const bool is_made = path.empty() && (source == "cloud-init:config" || source == "agent:config");
+  if (type == "disk" &&
+      ((path + source).empty() || (value_in(device, "pool").empty() && !is_of_host && !is_made)))
     return bad("Root disk entry must have a \"pool\" and \"path\" set to \"/\"");
   if (type == "disk" && place_of(path) == "/dev")
     return bad("the instance's own devices are at /dev");
@@ -190,7 +196,8 @@ status check_device(const std::string& name, const string_map& device) {
 std::vector<config_key> nic_keys() {
   using enum effect;
   return {
-      {"boot.priority", values::count, none, "Order in which virtual machines boot from networks"},
+      {"boot.priority", values::count, start,
+       "Order in which virtual machines boot from networks, highest first"},
       {"host_name", {"string", is_name_on_server}, acts, "Name of its end on the server"},
       {"hwaddr", values::mac, acts, "MAC address"},
       {"ipv4.address",
@@ -241,6 +248,58 @@ std::vector<config_key> nic_keys() {
        "VLAN of its bridge or parent that it is in, 1 to 4094"}};
 }
 
+std::vector<config_key> disk_keys() {
+  using enum effect;
+  return {
+      {"boot.priority", values::count, start,
+       "Order in which virtual machines boot from disks, highest first"},
+      {"initial.gid", values::count, acts, "Group of folders that are made for it", "0"},
+      {"initial.mode", values::mode, acts, "Mode of folders that are made for it", "0711"},
+      {"initial.uid", values::count, acts,
+       "Owner of folders that are made for it: with one of these three keys, a source "
+       "VOLUME/FOLDER that is missing is made",
+       "0"},
+      {"initial.user.", values::any, acts,
+       "Keys of users that the root disk of a new instance has as a volume"},
+      {"initial.", values::any, none, "Keys of root disks in pools of other drivers: zfs, lvm"},
+      {"io.bus",
+       {"string", is_bus},
+       acts,
+       "Bus of the disk in virtual machines: virtio-scsi, virtio-blk or nvme",
+       "virtio-scsi"},
+      {"io.cache",
+       {"string", is_cache},
+       acts,
+       "How the server caches it for virtual machines: none, writeback or unsafe",
+       "writeback"},
+      {"limits.max", {"string", is_disk_rate}, acts, "Rate limit of reads and of writes"},
+      {"limits.read", {"string", is_disk_rate}, acts, "Rate limit of reads: 30MB or 500iops"},
+      {"limits.write", {"string", is_disk_rate}, acts, "Rate limit of writes"},
+      {"path",
+       {"string", is_mount_point},
+       acts,
+       "Where it is mounted: / for the root disk; other disks of virtual machines have none"},
+      {"pool", values::any, acts, "Storage pool it lies in"},
+      {"propagation",
+       {"string", is_propagation},
+       acts,
+       "Whether later mounts there are seen on the other side, as mount(8) calls it: rslave"},
+      {"raw.mount.options", values::any, acts,
+       "Options of mount(8) for the file system on a block device: noatime,discard"},
+      {"readonly", values::flag, acts, "Whether it can only be read", "false"},
+      {"recursive", values::flag, acts, "Whether what is mounted below the source comes along",
+       "false"},
+      {"required", values::flag, acts, "Whether the instance does not start without it", "true"},
+      {"shift", values::flag, acts,
+       "Whether files have the same owners in the instance as on the server", "false"},
+      {"size", values::size, acts,
+       "Limit of its size, for the root disk; virtual machines have 10GiB unless it is set"},
+      {"size.state", values::size, none, "Size of the volume for the state of a virtual machine"},
+      {"source", values::any, acts,
+       "Name of a custom volume of the pool, or VOLUME/FOLDER for a part of it; without a pool a "
+       "path on the server"}};
+}
+
 /// Of devices that are files of the server.
 std::vector<config_key> node_keys() {
   using enum effect;
@@ -260,42 +319,7 @@ std::vector<config_key> node_keys() {
 const std::vector<key_table>& device_keys() {
   using enum effect;
   static const std::vector<key_table> all{
-      {"devices",
-       "disk",
-       {{"boot.priority", values::count, none, "Order in which virtual machines boot from disks"},
-        {"initial.gid", values::count, acts, "Group of folders that are made for it", "0"},
-        {"initial.mode", values::mode, acts, "Mode of folders that are made for it", "0711"},
-        {"initial.uid", values::count, acts,
-         "Owner of folders that are made for it: with one of these three keys, a source "
-         "VOLUME/FOLDER that is missing is made",
-         "0"},
-        {"initial.user.", values::any, acts,
-         "Keys of users that the root disk of a new instance has as a volume"},
-        {"initial.", values::any, none, "Keys of root disks in pools of other drivers: zfs, lvm"},
-        {"io.bus", values::any, none, "Bus of the disk in virtual machines"},
-        {"io.cache", values::any, none, "How virtual machines cache it"},
-        {"limits.max", {"string", is_disk_rate}, acts, "Rate limit of reads and of writes"},
-        {"limits.read", {"string", is_disk_rate}, acts, "Rate limit of reads: 30MB or 500iops"},
-        {"limits.write", {"string", is_disk_rate}, acts, "Rate limit of writes"},
-        {"path", {"string", is_mount_point}, acts, "Where it is mounted: / for the root disk"},
-        {"pool", values::any, acts, "Storage pool it lies in"},
-        {"propagation",
-         {"string", is_propagation},
-         acts,
-         "Whether later mounts there are seen on the other side, as mount(8) calls it: rslave"},
-        {"raw.mount.options", values::any, acts,
-         "Options of mount(8) for the file system on a block device: noatime,discard"},
-        {"readonly", values::flag, acts, "Whether it can only be read", "false"},
-        {"recursive", values::flag, acts, "Whether what is mounted below the source comes along",
-         "false"},
-        {"required", values::flag, acts, "Whether the instance does not start without it", "true"},
-        {"shift", values::flag, acts,
-         "Whether files have the same owners in the instance as on the server", "false"},
-        {"size", values::size, acts, "Limit of its size, for the root disk"},
-        {"size.state", values::size, none, "Size of the volume for the state of a virtual machine"},
-        {"source", values::any, acts,
-         "Name of a custom volume of the pool, or VOLUME/FOLDER for a part of it; without a pool a "
-         "path on the server"}}},
+      {"devices", "disk", disk_keys()},
       {"devices", "nic", nic_keys()},
       {"devices",
        "proxy",
@@ -392,7 +416,7 @@ status check_disk_paths(const device_map& devices) {
                     "Invalid devices: More than one NIC has the \"" + key + "\" \"" + value + "\"");
   for (const auto& [name, device] : devices)
     if (const auto path = value_in(device, "path");
-        value_in(device, "type") == "disk" && !taken.insert(place_of(path)).second)
+        value_in(device, "type") == "disk" && !path.empty() && !taken.insert(place_of(path)).second)
       return fail(errc::bad_request,
                   "Invalid devices: More than one disk device uses the same path \"" + path + "\"");
   return ok();

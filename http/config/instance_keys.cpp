@@ -168,7 +168,8 @@ constexpr config_key instance_table[] = {
     {"migration.incremental.memory.goal", values::count, none,
      "Percent of memory in step before it stops", "70"},
     {"migration.incremental.memory.iterations", values::count, none, "Most rounds of that", "10"},
-    {"migration.stateful", values::flag, none, "Whether it moves with its state", "false"},
+    {"migration.stateful", values::flag, start,
+     "Whether a virtual machine goes on running while it moves to another member", "false"},
     {"nvidia.driver.capabilities", values::any, start, "What the driver offers in it",
      "compute,utility"},
     {"nvidia.require.cuda", values::any, start, "Version of CUDA it needs"},
@@ -180,7 +181,10 @@ constexpr config_key instance_table[] = {
      acts,
      "Users and groups of the server, and who they are in its disks: both 1000 1000"},
     {"raw.lxc", values::any, start, "Lines for liblxc's configuration"},
+    {"raw.qemu", values::any, start, "Further arguments for QEMU"},
     {"raw.", values::any, refused, "Configuration of what runs the instance"},
+    {"security.csm", values::flag, start, "Whether a virtual machine has a BIOS in place of UEFI",
+     "false"},
     {"security.guestapi", values::flag, start,
      "Whether programs in it can ask about it at /dev/incus/sock", "true"},
     {"security.guestapi.images", values::flag, none, "Whether the guest API shows images", "false"},
@@ -200,6 +204,8 @@ constexpr config_key instance_table[] = {
      "false"},
     {"security.protection.shift", values::flag, none,
      "Whether ids of its files are kept as they are", "false"},
+    {"security.secureboot", values::flag, start,
+     "Whether UEFI of a virtual machine starts only what is signed", "true"},
     {"security.syscalls.deny_default", values::flag, start,
      "Whether system calls that liblxc thinks dangerous are denied", "true"},
     {"security.syscalls.", values::any, refused, "Which system calls it may make"},
@@ -282,6 +288,27 @@ status check_instance_config(const string_map& config) {
     if (known->does == effect::refused) continue;  // who wants none of it has none
     if (!known->takes.is_valid(value)) return bad_value(key, value);
     if (auto good = check_lxc_key(key, value); !good) return good;
+  }
+  return ok();
+}
+
+status check_keys_of_kind(const string_map& config, bool of_machine) {
+  constexpr std::array of_containers{"limits.hugepages.", "limits.kernel.",   "limits.memory.",
+                                     "limits.processes",  "linux.",           "nvidia.",
+                                     "raw.idmap",         "raw.lxc",          "security.guestapi",
+                                     "security.idmap.",   "security.nesting", "security.privileged",
+                                     "security.syscalls."};
+  constexpr std::array of_machines{"raw.qemu", "security.csm", "security.secureboot"};
+  for (const auto& [key, value] : config) {
+    const auto is_it = [&name = key](const char* start) { return name.starts_with(start); };
+    if (value.empty() ||
+        (key.starts_with("security.") && of_machine && units::flag(value) == false))
+      continue;
+    if (of_machine ? std::any_of(of_containers.begin(), of_containers.end(), is_it)
+                   : std::any_of(of_machines.begin(), of_machines.end(), is_it))
+      return fail(
+          errc::bad_request,
+          key + " is a key of " + (of_machine ? "containers" : "virtual machines") + " only");
   }
   return ok();
 }

@@ -26,6 +26,7 @@ void add_resources(api& a) {
       add_instance_routes,
       add_placement_routes,
       add_travel_routes,
+      add_machine_routes,
       add_replica_routes,
       add_evacuation_routes,
       add_scriptlet_routes,

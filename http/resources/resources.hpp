@@ -26,6 +26,7 @@ void add_image_copy_routes(router& routes, api& a);
 void add_instance_routes(router& routes, api& a);
 void add_placement_routes(router& routes, api& a);
 void add_travel_routes(router& routes, api& a);
+void add_machine_routes(router& routes, api& a);
 void add_replica_routes(router& routes, api& a);
 void add_rebuild_routes(router& routes, api& a);
 void add_recovery_routes(router& routes, api& a);

@@ -278,21 +278,9 @@ std::optional<response> api::told_removed(const request& r) const {
   return out;
 }
 
-namespace {
-
-/// There are none, and none can be made.
-response no_machines(const request& r) {
-  if (r.segments.size() > 2) return error(404, "Instance not found");
-  return r.method == "GET" ? list_answer(r, {}, {})
-                           : error(400, "virtual machines are not supported yet");
-}
-
-}  // namespace
-
 response api::dispatch(request& r) {
   if (const auto why = node_.barred(); why && !needs_no_state(r)) return error(*why);
   if (auto forwarded = forwarded_to_target(r)) return *std::move(forwarded);
-  if (r.view == "virtual-machines") return no_machines(r);
   if (auto good = check_fields(r); !good) return error(good.error());
   return dispatch_and_tell(r);
 }

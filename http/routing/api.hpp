@@ -188,6 +188,7 @@ private:
   upgrade_answer open_events(const request& r, const caller& who);
   upgrade_answer open_operation(const request& r);
   upgrade_answer open_files(const request& r);
+  upgrade_answer open_machine(const request& r);
 
   services with_;
   node::node& node_;

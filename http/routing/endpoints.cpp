@@ -301,6 +301,8 @@ constexpr std::array of_members{
     endpoint{"PUT", "/internal/arrivals/volumes/{pool}", open_to::members},
     endpoint{"GET", "/internal/arrivals/volumes/{pool}", open_to::members},
     endpoint{"POST", "/internal/arrivals/volumes/{pool}", open_to::members},
+    endpoint{"GET", "/internal/machines", open_to::members},
+    endpoint{"POST", "/internal/machines/{id}", open_to::members},
     endpoint{"GET", "/internal/parcels/{id}", open_to::members},
     endpoint{"DELETE", "/internal/arrivals/volumes/{pool}", open_to::members},
     endpoint{"POST", "/internal/placement", open_to::members},

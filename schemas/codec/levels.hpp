@@ -20,6 +20,9 @@ inline constexpr std::uint32_t second = 6;
 inline constexpr std::uint32_t third = 8;
 /// Records of replicas, of networks over members, and of rules on networks.
 inline constexpr std::uint32_t fourth = 9;
-inline constexpr std::uint32_t of_this_build = fourth;
+/// Virtual machines: their devices, their keys in projects with restrictions, their number, and
+/// moves while they run.
+inline constexpr std::uint32_t fifth = 10;
+inline constexpr std::uint32_t of_this_build = fifth;
 
 }  // namespace muster::levels

@@ -1,9 +1,12 @@
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/images/parts/modest_yaml.hpp"
 #include "storage/images/tarball.hpp"
 
 #include <algorithm>
 #include <array>
+#include <fcntl.h>
 #include <filesystem>
 #include <vector>
 
@@ -69,7 +72,18 @@ struct part {
   file_part file;
   bool is_root = false;
   bool keeps_layers = false;
+  bool is_disk = false;  ///< no tarball
 };
+
+constexpr std::string_view disk_mark = "QFI\xfb";
+constexpr std::size_t disk_head_bytes = 104;
+
+std::string head_of(const file_part& of) {
+  const descriptor file(::open(of.path.c_str(), O_RDONLY | O_CLOEXEC));
+  std::string head(disk_head_bytes, '\0');
+  head.resize(read_at(file.fd, of.from, head.data(), head.size()).value_or(0));
+  return head;
+}
 
 result<std::vector<part>> parts_of(const std::string& path, std::uint64_t root_at) {
   std::error_code failed;
@@ -77,7 +91,9 @@ result<std::vector<part>> parts_of(const std::string& path, std::uint64_t root_a
   if (failed) return fail(errc::unavailable, path + ": " + failed.message());
   if (root_at == 0) return std::vector<part>{{{path, 0, bytes}}};
   if (root_at >= bytes) return fail(errc::bad_request, "the image has no root");
-  return std::vector<part>{{{path, 0, root_at}}, {{path, root_at, bytes - root_at}, true}};
+  const file_part root{path, root_at, bytes - root_at};
+  return std::vector<part>{{{path, 0, root_at}},
+                           {root, true, false, head_of(root).starts_with(disk_mark)}};
 }
 
 /// Where it lies in the image.
@@ -97,8 +113,9 @@ result<bool> is_wanted(const part& of, archive_entry* e) {
   const bool is_directory = type == AE_IFDIR && !link;
   if ((*name == "rootfs" || *name == "templates") && !is_directory)
     return fail(errc::bad_request, "the image's " + *name + " is not a directory");
-  if (*name == "metadata.yaml" && (type != AE_IFREG || link))
-    return fail(errc::bad_request, "the image's metadata.yaml is not a file");
+  if ((*name == "metadata.yaml" || name->starts_with(disk_name)) &&
+      (type != AE_IFREG || link || name->find('/') != std::string::npos))
+    return fail(errc::bad_request, "the image's " + *name + " is not a file");
   archive_entry_set_pathname(e, name->c_str());
   if (link) {
     auto target = place_of(of, link);
@@ -116,9 +133,11 @@ result<bool> is_wanted(const part& of, archive_entry* e) {
 struct findings {
   std::optional<image_metadata> metadata;
   bool has_root = false;
+  std::optional<std::string> disk_head{};
 };
 
 status inspect(const part& of, const unpack_budget& budget, findings& found) {
+  if (of.is_disk) return found.disk_head = head_of(of.file), ok();
   auto t = tarball::open(of.file, budget);
   if (!t) return t.error();
   for (bool any = false;; any = true) {
@@ -132,8 +151,14 @@ status inspect(const part& of, const unpack_budget& budget, findings& found) {
                      (name == "rootfs" && archive_entry_filetype(*e) == AE_IFDIR);
     if (name != "metadata.yaml" || found.metadata) {
       // Read, not skipped: what is decompressed is counted on the way.
-      if (auto whole = t->blocks([](std::string_view, la_int64_t) { return ok(); }); !whole)
-        return whole;
+      std::string head;
+      auto whole = t->blocks([&](std::string_view block, la_int64_t at) {
+        if (name == disk_name && static_cast<std::size_t>(at) == head.size())
+          head.append(block.substr(0, disk_head_bytes - head.size()));
+        return ok();
+      });
+      if (!whole) return whole;
+      if (name == disk_name) found.disk_head = head;
       continue;
     }
     auto content = t->content(*e, metadata_bytes_max);
@@ -146,6 +171,22 @@ status inspect(const part& of, const unpack_budget& budget, findings& found) {
 
 }  // namespace
 
+status check_disk_head(std::string_view head) {
+  constexpr std::size_t backing_at = 8;
+  constexpr std::size_t version_end = 7;
+  constexpr std::size_t features_end = 79;
+  constexpr char data_elsewhere = 4;
+  if (head.size() < disk_head_bytes || !head.starts_with(disk_mark))
+    return fail(errc::bad_request,
+                "the image's disk is no qcow2 file: convert it with qemu-img convert -O qcow2");
+  if (head.substr(backing_at, 8).find_first_not_of('\0') != std::string_view::npos ||
+      (head[version_end] > 2 && (head[features_end] & data_elsewhere) != 0))
+    return fail(
+        errc::bad_request,
+        "the image's disk needs another file: make it whole with qemu-img convert -O qcow2");
+  return ok();
+}
+
 result<image_metadata> inspect_image(const std::string& path, const unpack_budget& budget,
                                      std::uint64_t root_at) {
   const auto parts = parts_of(path, root_at);
@@ -154,7 +195,13 @@ result<image_metadata> inspect_image(const std::string& path, const unpack_budge
   for (const auto& p : *parts)
     if (auto good = inspect(p, budget, found); !good) return good.error();
   if (!found.metadata) return fail(errc::bad_request, "Metadata tarball is missing metadata.yaml");
-  if (!found.has_root) return fail(errc::bad_request, "the image has no rootfs directory");
+  if (found.disk_head) {
+    if (found.has_root)
+      return fail(errc::bad_request, "the image has both a rootfs directory and a disk");
+    if (auto good = check_disk_head(*found.disk_head); !good) return good.error();
+    found.metadata->is_disk = true;
+  } else if (!found.has_root)
+    return fail(errc::bad_request, "the image has no rootfs directory");
   return *std::move(found.metadata);
 }
 
@@ -188,7 +235,22 @@ writer begin_unpacking(bool as_root) {
   return w;
 }
 
+status copy_disk(const file_part& of, pieces& room_for) {
+  const descriptor from(::open(of.path.c_str(), O_RDONLY | O_CLOEXEC));
+  const descriptor to(::open(disk_name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  std::string piece(1U << 20, '\0');
+  for (std::uint64_t at = 0; at < of.bytes;) {
+    const auto got = read_at(from.fd, of.from + at, piece.data(), piece.size()).value_or(0);
+    if (auto room = room_for.spend(got); !room) return room;
+    if (got == 0 || !write_all(to.fd, {piece.data(), got}))
+      return fail(errc::unavailable, "the image's disk cannot be copied");
+    at += got;
+  }
+  return ok();
+}
+
 status unpack(const part& of, archive* w, const unpack_budget& budget, pieces& room_for) {
+  if (of.is_disk) return copy_disk(of.file, room_for);
   auto t = tarball::open(of.file, budget);
   if (!t) return t.error();
   constexpr std::uint64_t entry_bytes = 4096;  // of the file system, about

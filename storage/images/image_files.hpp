@@ -86,7 +86,12 @@ struct image_metadata {
   std::uint64_t made_ms = 0;
   std::uint64_t expires_ms = 0;  ///< 0: never
   std::map<std::string, std::string> properties;
+  bool is_disk = false;  ///< of a virtual machine: `disk_name` stands in place of a root directory
 };
+/// A qcow2 file.
+constexpr const char* disk_name = "rootfs.img";
+/// Whether a file that begins so is one, and needs no other file. @errors errc::bad_request
+status check_disk_head(std::string_view head);
 /// What an image may hold; more is a bomb. @errors errc::too_large
 struct unpack_budget {
   std::uint64_t bytes = 64ULL << 30;  ///< decompressed

@@ -249,6 +249,41 @@ status image_writer::add_file(const std::string& name, const std::string& conten
   return ok();
 }
 
+status image_writer::add_disk(const std::string& name, int file, bool is_sparse) {
+  const off_t size = ::lseek(file, 0, SEEK_END);
+  if (size < 0) return not_read(name, std::strerror(errno));
+  const entry e(archive_entry_new());
+  archive_entry_set_pathname(e.get(), name.c_str());
+  archive_entry_set_filetype(e.get(), AE_IFREG);
+  archive_entry_set_perm(e.get(), 0600);
+  archive_entry_set_size(e.get(), size);
+  std::vector<std::pair<off_t, off_t>> filled;
+  for (off_t at = 0; at < size && (at = ::lseek(file, at, SEEK_DATA)) >= 0;) {
+    const off_t end = std::max(::lseek(file, at, SEEK_HOLE), at + 1);
+    constexpr off_t hole_min = 1 << 20;  // readers take no endless list of them
+    if (filled.empty() || at - filled.back().second >= std::max(hole_min, size >> 15))
+      filled.emplace_back(at, end);
+    at = filled.back().second = end;
+  }
+  if (!is_sparse) filled = {{0, size}};
+  if (filled.empty() && size != 0) filled.emplace_back(0, 1);
+  for (const auto& [at, end] : filled) archive_entry_sparse_add_entry(e.get(), at, end - at);
+  if (archive_write_header(a_.get(), e.get()) < ARCHIVE_WARN) return not_written(a_.get());
+  std::vector<char> part(read_bytes);
+  auto next = filled.begin();
+  for (off_t at = 0; at < size;) {  // libarchive wants to be given the holes, too
+    const auto bytes = std::min(part.size(), static_cast<std::size_t>(size - at));
+    while (next != filled.end() && next->second <= at) ++next;
+    const auto end = at + static_cast<off_t>(bytes);
+    if (next != filled.end() && next->first < end &&
+        read_at(file, static_cast<std::uint64_t>(at), part.data(), bytes) != bytes)
+      return not_read(name, std::strerror(errno));
+    if (archive_write_data(a_.get(), part.data(), bytes) < 0) return not_written(a_.get());
+    at = end;
+  }
+  return ok();
+}
+
 status image_writer::add_tree(const std::string& name) { return tree(a_.get(), name).add(); }
 
 status image_writer::finish() {

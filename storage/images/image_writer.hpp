@@ -33,6 +33,8 @@ public:
   /// @errors errc::bad_request for a compression that is not known
   static result<image_writer> begin(int out, const std::string& compression);
   status add_file(const std::string& name, const std::string& content);
+  /// A large file. @param is_sparse its holes are left out
+  status add_disk(const std::string& name, int file, bool is_sparse = true);
   /// The folder that is the current directory, under `name`. Sockets are left out.
   status add_tree(const std::string& name);
   /// @errors errc::unavailable if it could not be written

@@ -138,7 +138,7 @@ void keep_harmless_attributes(archive_entry* e, bool with_layers) {
 }
 
 bool is_part_of_image(std::string_view clean) {
-  for (const std::string_view top : {"metadata.yaml", "rootfs", "templates"})
+  for (const std::string_view top : {"metadata.yaml", "rootfs", "templates", disk_name})
     if (clean == top || (clean.starts_with(top) && clean[top.size()] == '/')) return true;
   return false;
 }

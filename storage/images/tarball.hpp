@@ -63,7 +63,7 @@ result<std::string> clean_name(const char* name);
 /// Attributes that mean something inside a container stay; `trusted.*` means something to the host,
 /// @param with_layers but for what overlayfs notes of a folder that took the place of another.
 void keep_harmless_attributes(archive_entry* e, bool with_layers);
-/// Whether an image's part: metadata.yaml, rootfs, templates. All else is passed over.
+/// Whether an image's part: metadata.yaml, rootfs or its disk, templates. All else is passed over.
 bool is_part_of_image(std::string_view clean);
 
 }  // namespace muster::storage

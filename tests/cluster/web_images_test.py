@@ -164,7 +164,7 @@ class WebImages(unittest.TestCase):
         for name in ("no", "tiny/2", "tiny/1/mips", "../x"):
             self.assertEqual(self.unix.ask("POST", "/1.0/images", {"source": self.source(alias=name)}).status, 404, name)
         machine = self.unix.ask("POST", "/1.0/images", {"source": self.source(alias="tiny/1", image_type="virtual-machine")})
-        self.assertEqual((machine.status, machine.json["error"]), (400, 'images of type "virtual-machine" are not supported'))
+        self.assertEqual(machine.status, 404, "the name stands for a container's image only")
 
     def test_hints_come_before_answers(self) -> None:
         newest = self.publish()

@@ -13,6 +13,9 @@
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/lxc/lxcfs.hpp"
 #include "actors/instances/lxc/mounts.hpp"
+#include "actors/instances/machines/disk_files.hpp"
+#include "actors/instances/machines/machine_verbs.hpp"
+#include "actors/instances/machines/monitor.hpp"
 #include "actors/instances/replicas/pauses.hpp"
 #include "actors/instances/templates/template_files.hpp"
 #include "actors/instances/trash.hpp"
@@ -75,6 +78,7 @@ int unpack(int argc, char** argv) {
   const auto has_room = [](std::uint64_t bytes) { return storage::check_room(".", bytes); };
   auto done = storage::unpack_image(argv[0], ::geteuid() == 0, {}, has_room,
                                     std::strtoull(argv[3], nullptr, 10));
+  if (done) done = machines::settle_image();
   if (done) done = disk.sync();  // else a power cut may leave empty files under its name
   return done ? 0 : complain(done.error().detail);
 }
@@ -479,11 +483,13 @@ int helper_main(int argc, char** argv) {
   if (::geteuid() != 0 && !std::getenv("HOME"))
     ::setenv("HOME", "/tmp", 1);  // liblxc keeps locks there
   if (verb == "unpack") return unpack(argc - 1, argv + 1);
+  if (verb == machines::monitor_word) return machines::be_monitor({argv + 1, argv + argc});
   if (const auto done = run_folder_verb(verb, {argv + 1, argv + argc}, tell))
     return *done ? 0 : complain(done->error().detail);
   auto read = read_wish(argc - 1, argv + 1);
   if (!read) return complain(read.error().detail);
   auto& w = *read;
+  if (const auto code = machines::run_verb(verb, w, locked)) return *code;
   const std::map<std::string, status (*)(const wish&)> verbs{{"start", start},
                                                              {"stop", stop},
                                                              {"tidy", tidy},

@@ -72,6 +72,8 @@ status make(const container& c, const nic& n, pid_t init) {
        [&] { return note_inside(c, n, init), hold_network(c, n, init), ok(); }});
 }
 
+}  // namespace
+
 /// What it receives is held where the server sends it; what it sends, where the server takes it.
 status hold_to_rates(const container& c, const nic& n) {
   const auto there = [&](const command_words& command) {
@@ -99,8 +101,6 @@ status hold_to_rates(const container& c, const nic& n) {
                 "police", "rate", n.egress + "bit", "burst", burst(n.egress), "conform-exceed",
                 "drop"});
 }
-
-}  // namespace
 
 result<lxc_lines> nic_lines(const container& c) {
   const bool has_wires_only = std::all_of(c.nics.begin(), c.nics.end(), has_script);

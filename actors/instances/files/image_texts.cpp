@@ -1,5 +1,6 @@
 #include "actors/instances/files/image_texts.hpp"
 
+#include "actors/instances/machines/disk_files.hpp"
 #include "schemas/basic/limits.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/images/parts/modest_yaml.hpp"
@@ -16,6 +17,7 @@ namespace muster::instances {
 namespace {
 
 std::string image_of(const container& c) {
+  if (c.is_machine) return machines::files_of(c);
   return unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image);
 }
 

@@ -1,6 +1,7 @@
 #include "actors/instances/lxc/container_watch.hpp"
 
 #include "actors/instances/limits/cgroups.hpp"
+#include "actors/instances/machines/machine_files.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
@@ -54,7 +55,7 @@ struct container_watch::running {
         monitor(static_cast<int>(::syscall(SYS_pidfd_open, run.monitor.pid, 0))),
         has_handles(init.fd >= 0 && monitor.fd >= 0 && life_of(run) == life::running),
         groups(data_dir, id),
-        is_frozen(groups.is_frozen()) {}
+        is_frozen(groups.is_frozen() || machines::is_halted(container_directory(data_dir, id))) {}
   [[nodiscard]] bool go_on() const {
     if (!has_handles) return life_of(run) == life::running;
     pollfd both[]{{init.fd, POLLIN, 0}, {monitor.fd, POLLIN, 0}};

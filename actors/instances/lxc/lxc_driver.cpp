@@ -168,6 +168,7 @@ result<container_identity> lxc_driver::identify(const container& c) {
 /// @param directory of a container there
 result<layout> lxc_driver::layout_on(const container& c, const std::string& pool,
                                      const std::string& directory) {
+  if (c.is_machine) return layout::copy;           // a disk is one file
   const auto mine = lock_of("layout of " + pool);  // whoever asks first tries it for all
   const std::lock_guard one_at_a_time(*mine);
   {
@@ -184,24 +185,32 @@ result<layout> lxc_driver::layout_on(const container& c, const std::string& pool
   return layouts_[pool] = how;
 }
 
-status lxc_driver::create(const container& c) {
-  expect_group_moves();  // mostly it is started at once
-  if (auto settled = settle_in_pool(c); !settled) return settled;
+result<container_identity> lxc_driver::take_place(const container& c) {
+  if (auto settled = settle_in_pool(c); !settled) return settled.error();
   std::error_code ignored;
   const auto directory = container_directory(data_dir_, c.id);
   const auto pool =
       std::filesystem::is_symlink(directory, ignored) ? pool_of(data_dir_, c.id) : c.pool;
-  if (auto there = check_pool(pool); !there) return there;
-  if (auto made = make_directory(c); !made) return made;
-  if (auto aside = set_strangers_aside(c); !aside) return aside;
+  if (auto there = check_pool(pool); !there) return there.error();
+  if (auto made = make_directory(c); !made) return made.error();
+  if (auto aside = set_strangers_aside(c); !aside) return aside.error();
   auto who = identify(c);
   if (!who) return who.error();
   if (waits_in_mirror(directory))
     if (auto laid = ended_well(run_box_into({"go-on", directory}, silence_max, {},
                                             [](std::string_view) { return ok(); }));
         !laid)
-      return laid;
-  if (auto opened = open_parcel(c); !opened) return opened;
+      return laid.error();
+  if (auto opened = open_parcel(c); !opened) return opened.error();
+  return who;
+}
+
+status lxc_driver::create(const container& c) {
+  expect_group_moves();  // mostly it is started at once
+  const auto who = take_place(c);
+  if (!who) return who.error();
+  std::error_code ignored;
+  const auto directory = container_directory(data_dir_, c.id);
   if (auto unpacked = unpack(pool_of(data_dir_, c.id), c); !unpacked) return unpacked;
   if (who->how == layout::copy) return run_long("copy", {c, {}, {}, {}}, {});
   std::filesystem::create_directory(directory + "/rootfs", ignored);  // what is mounted there later
@@ -286,7 +295,7 @@ status lxc_driver::publish(const container& c, const publish_wish& what) {
   if (auto there = check_pool(pool); !there) return there;
   const auto who = load_container_identity(container_directory(data_dir_, c.id));
   if (!who) return who.error();
-  if (who->how == layout::overlay || storage::has_image(data_dir_, c.image))
+  if (who->how == layout::overlay || (!c.is_machine && storage::has_image(data_dir_, c.image)))
     if (auto unpacked = unpack(pool, c); !unpacked) return unpacked;
   auto metadata = storage::changed_metadata(metadata_of(c), what.metadata);
   if (!metadata) return metadata.error();

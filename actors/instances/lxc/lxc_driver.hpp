@@ -7,7 +7,7 @@
 namespace muster::instances {
 
 /// Containers, by liblxc in helper processes.
-class lxc_driver final : public instance_driver {
+class lxc_driver : public instance_driver {
 public:
   explicit lxc_driver(std::string data_dir) : data_dir_(std::move(data_dir)), watch_(data_dir_) {}
 
@@ -69,6 +69,11 @@ public:
 
   void spread_over_cpus(const std::map<object_id, string_map>& configs) override;
   [[nodiscard]] std::string shown_since() const override;
+
+protected:
+  /// It has a directory that is its own, with what has come for it.
+  result<container_identity> take_place(const container& c);
+  [[nodiscard]] const std::string& data_dir() const { return data_dir_; }
 
 private:
   result<int> begin_file_server(const std::string& verb, const helper_wish& w);

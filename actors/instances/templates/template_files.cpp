@@ -63,7 +63,7 @@ template_values values_for(const container& c, const wanted_file& f) {
   const auto is_privileged = units::is_true(value_in(c.config, "security.privileged"));
   for (const char* of : {"instance.", "container."}) {
     v.names[std::string(of) + "name"] = c.host_name;
-    v.names[std::string(of) + "type"] = "container";
+    v.names[std::string(of) + "type"] = c.is_machine ? machine_type : "container";
     v.names[std::string(of) + "architecture"] = c.architecture;
     v.names[std::string(of) + "privileged"] = is_privileged ? "true" : "false";
     v.names[std::string(of) + "ephemeral"] = c.is_ephemeral ? "true" : "false";
@@ -75,6 +75,20 @@ template_values values_for(const container& c, const wanted_file& f) {
 
 status cannot(const wanted_file& f, const std::string& why) {
   return fail(errc::refused, "the template \"" + f.name + "\" for " + f.path + ": " + why);
+}
+
+std::vector<std::string> triggers_of(const container& c) {
+  std::vector<std::string> triggers{"start"};
+  if (const auto due = value_in(c.config, due_templates_key); !due.empty())
+    triggers.insert(triggers.begin(), due);
+  return triggers;
+}
+
+result<std::string> text_for(const container& c, const wanted_file& f, const string_map& known) {
+  const auto at = known.find(f.name);
+  if (at == known.end()) return cannot(f, "the image has no such template").error();
+  auto text = render_template(at->second, values_for(c, f));
+  return text ? text : cannot(f, text.error().detail).error();
 }
 
 /// What is there keeps its owner and mode. The container's root is all there is.
@@ -103,21 +117,30 @@ status write_file(const wanted_file& f, const std::string& text) {
 
 }  // namespace
 
+result<std::vector<rendered_file>> render_templates(const container& c) {
+  const auto texts = templates_of(c);
+  std::vector<rendered_file> all;
+  if (texts.empty()) return all;
+  const auto files = files_for(metadata_of(c), triggers_of(c));
+  if (!files) return files.error();
+  for (const auto& f : *files) {
+    const auto text = text_for(c, f, texts);
+    if (!text) return text.error();
+    all.push_back({f.path, *text, f.create_only, f.uid, f.gid, f.mode});
+  }
+  return all;
+}
+
 status write_templates(const container& c, layout how) {
   const auto texts = templates_of(c);
   if (texts.empty() || ::geteuid() != 0) return ok();
-  std::vector<std::string> triggers{"start"};
-  if (const auto due = value_in(c.config, due_templates_key); !due.empty())
-    triggers.insert(triggers.begin(), due);
-  const auto files = files_for(metadata_of(c), triggers);
+  const auto files = files_for(metadata_of(c), triggers_of(c));
   if (!files) return files.error();
   if (files->empty()) return ok();
   return work_inside(c, how, [&]() -> status {
     for (const auto& f : *files) {
-      const auto at = texts.find(f.name);
-      if (at == texts.end()) return cannot(f, "the image has no such template");
-      const auto text = render_template(at->second, values_for(c, f));
-      if (!text) return cannot(f, text.error().detail);
+      const auto text = text_for(c, f, texts);
+      if (!text) return text.error();
       if (auto written = write_file(f, *text); !written) return written;
     }
     return ok();

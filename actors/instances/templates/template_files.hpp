@@ -8,4 +8,15 @@ namespace muster::instances {
 /// helper, which holds its lock. @errors errc::refused names the template
 status write_templates(const container& c, layout how);
 
+/// The same files, for somebody else to write: the agent of a machine.
+struct rendered_file {
+  std::string path;
+  std::string text;
+  bool create_only = false;
+  unsigned uid = 0;
+  unsigned gid = 0;
+  unsigned mode = 0;
+};
+result<std::vector<rendered_file>> render_templates(const container& c);
+
 }  // namespace muster::instances

@@ -1,5 +1,7 @@
 #include "actors/instances/travel/carrying.hpp"
 
+#include "actors/instances/machines/life.hpp"
+#include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/parcel.hpp"
 #include "actors/instances/trees/upkeep.hpp"
@@ -53,6 +55,35 @@ std::vector<object_id> left_arrivals(const std::string& data_dir) {
       all.push_back(id);
   }
   return all;
+}
+
+const auto this_run_began = std::filesystem::file_time_type::clock::now();
+
+/// A machine that waits here for a move which nobody goes on with ends, and can never be taken
+/// over.
+void end_left_machines(const instances_settings& with) {
+  constexpr std::chrono::seconds forgotten_after{20};  // whoever sends it touches its directory
+  const auto left_before =
+      std::max(this_run_began, std::filesystem::file_time_type::clock::now() - forgotten_after);
+  std::error_code failed;
+  for (const auto& entry :
+       std::filesystem::directory_iterator(containers_directory(with.data_dir), failed)) {
+    const auto id = container_of_name(entry.path().filename().string());
+    if (!id || !machines::has_incoming(entry.path()) ||
+        std::filesystem::last_write_time(entry.path(), failed) >= left_before)
+      continue;
+    const auto of_another = [&]() -> std::optional<instance> {
+      const auto me = with.acting();
+      if (me)
+        for (auto& row : me->view->referring<instance>(by_id(table::instance, id)))
+          if (row.owner != me->self) return row;
+      return std::nullopt;
+    };
+    const auto row = of_another();
+    if (row && with.write(want_instance{key_of(*row), row->wanted, {}}, {}, "reconcile") &&
+        of_another())
+      machines::end_incoming(entry.path());
+  }
 }
 
 /// Folders of it, and what they are called there.
@@ -115,6 +146,7 @@ status send_away(const subject& of, const parcel_wish& parcel) {
     return fail(errc::busy, "The instance is being created");
   if (!has_same_files(of.row, parcel.of))
     return fail(errc::changed, "the instance was changed before its turn had come: try again");
+  if (parcel.live) return parcel.live();
   if (parcel.owner == member_id{}) return send_copy(of, parcel);
   if (of.row.wanted != power::stopped || of.with.driver->pid_of(of.row.head.id) != 0)
     return fail(errc::bad_request, "Instance must be stopped to be moved statelessly");
@@ -144,6 +176,7 @@ status check_arrived(const subject& of) {
 }
 
 void drop_left_arrivals(const instances_settings& with, const acting_member& me) {
+  end_left_machines(with);
   for (const auto id : left_arrivals(with.data_dir)) {
     const auto directory = container_directory(with.data_dir, id);
     const auto alone = container_lock::take(directory, container_lock::when_held::refuse);

@@ -71,7 +71,9 @@ outcome handle(transaction& tx, const requestor& who, const carry_instance& b) {
   if (!target) return refuse(errc::not_found, "Cluster member not found");
   if (tx.level() >= levels::third && !may_receive(*target))
     return refuse(errc::unavailable, "Cluster member is evacuated");
-  if (row->head.modified != b.expected || row->owner == b.owner || row->wanted != power::stopped)
+  const bool may_run = tx.level() >= levels::fifth && is_machine(*row);  // its memory goes along
+  if (row->head.modified != b.expected || row->owner == b.owner ||
+      (row->wanted != power::stopped && !may_run))
     return refuse(errc::changed, "the instance was changed while its files were on their way");
   if (auto go = carry_volumes(tx, who, *row, b.owner, b.volumes, false); !go)
     return refuse(go.error());

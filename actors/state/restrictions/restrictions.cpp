@@ -68,6 +68,11 @@ std::string refused_key(const project& p, const std::string& key, const std::str
                         std::uint32_t level) {
   const std::string low_level = "Use of low-level config is forbidden";
   if (value.empty() || is_free(key)) return {};
+  if (level >= levels::fifth && key == "raw.qemu")
+    return restriction(p, "restricted.virtual-machines.lowlevel", "") == "allow" ? "" : low_level;
+  if (level >= levels::fifth &&
+      (key == "security.secureboot" || key == "security.csm" || key == "migration.stateful"))
+    return {};
   if (key == "security.idmap.isolated") {
     const bool must = restriction(p, "restricted.containers.privilege", "") == "isolated";
     return must && !units::is_true(value) ? "Non-isolated containers are forbidden" : "";
@@ -111,6 +116,9 @@ std::string refused_disk(const project& p, const string_map& device, std::uint32
   if (value_in(device, "path") == "/" && !value_in(device, "pool").empty()) return {};
   const auto rule = restriction(p, "restricted.devices.disk", "managed");
   if (rule == "block") return "Disk devices are forbidden";
+  if (const auto source = value_in(device, "source");
+      level >= levels::fifth && (source == "cloud-init:config" || source == "agent:config"))
+    return {};
   if (rule == "managed" && value_in(device, "pool").empty())
     return "Attaching disks not backed by a pool is forbidden";
   if (level >= levels::fourth && !value_in(device, "raw.mount.options").empty() &&
@@ -155,6 +163,7 @@ struct member_of_project {
   std::string name;
   expanded is;
   bool is_profile = false;
+  bool is_machine = false;
 };
 
 /// A custom volume of a project as it would be.
@@ -274,17 +283,22 @@ result<std::uint64_t> sum(const project& p, const std::vector<member_of_project>
   return total;
 }
 
-status check_counts(const project& p, std::size_t count, bool is_project) {
-  for (const std::string limit : {"limits.instances", "limits.containers"}) {
+status check_counts(const project& p, const std::vector<member_of_project>& all, bool is_project) {
+  const auto machines = static_cast<std::size_t>(
+      std::count_if(all.begin(), all.end(), [](const auto& i) { return i.is_machine; }));
+  const std::tuple<std::string, std::string, std::size_t> counts[]{
+      {"limits.instances", "", all.size()},
+      {"limits.containers", "container", all.size() - machines},
+      {"limits.virtual-machines", machine_type, machines}};
+  for (const auto& [limit, type, count] : counts) {
     const auto most = units::number(value_in(p.config, limit));
     if (!most || count <= *most) continue;
     if (is_project)
-      return bad(
-          in_quotes(limit) + " is too low: there currently are " + std::to_string(count) +
-          (limit == "limits.instances" ? " total instances" : " instances of type container") +
-          " in project " + p.name);
-    return bad(std::string("Reached maximum number of instances ") +
-               (limit == "limits.instances" ? "" : "of type \"container\" ") + "in project " +
+      return bad(in_quotes(limit) + " is too low: there currently are " + std::to_string(count) +
+                 (type.empty() ? " total instances" : " instances of type " + type) +
+                 " in project " + p.name);
+    return bad("Reached maximum number of instances " +
+               (type.empty() ? "" : "of type " + in_quotes(type) + " ") + "in project " +
                in_quotes(p.name));
   }
   return ok();
@@ -336,10 +350,12 @@ std::vector<member_of_project> members_of(const state_view& s, project_id where,
   s.each(table::instance, where, [&](const object& o) {
     const auto& row = std::get<instance>(o);
     if (!changed || changed->head.id != row.head.id)
-      all.push_back({row.head.id, row.name, expand(s, row, under)});
+      all.push_back({row.head.id, row.name, expand(s, row, under), false, is_machine(row)});
     return true;
   });
-  if (changed) all.push_back({changed->head.id, changed->name, expand(s, *changed)});
+  if (changed)
+    all.push_back(
+        {changed->head.id, changed->name, expand(s, *changed), false, is_machine(*changed)});
   return all;
 }
 
@@ -379,8 +395,7 @@ status check_project(const state_view& s, const project& p, const object& next) 
       for (const auto& i : some)
         if (auto good = check_member(s, p, i); !good) return good;
   if (!counts) return ok();
-  if (auto good = check_counts(p, all.size(), std::holds_alternative<project>(next)); !good)
-    return good;
+  if (auto good = check_counts(p, all, std::holds_alternative<project>(next)); !good) return good;
   return check_sums(p, all, volumes_of(s, project_id{p.head.id.value}, next));
 }
 
@@ -500,7 +515,8 @@ status check_author(const state_view& s, const requestor& who, const object* old
   const auto level = level_of(s);
   const auto* before = old ? config_with_rights(*old) : nullptr;
   const auto* config = config_with_rights(next);
-  for (const std::string key : {"raw.lxc", "raw.idmap", patience}) {
+  for (const std::string key : {"raw.lxc", "raw.idmap", "raw.qemu", patience}) {
+    if (key == "raw.qemu" && level < levels::fifth) continue;
     const auto wanted = config ? value_in(*config, key) : std::string{};
     if (wanted.empty() || (before && value_in(*before, key) == wanted)) continue;
     const auto in = s.row<project>({}, {head_of(next).project.value});

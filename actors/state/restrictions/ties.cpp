@@ -173,12 +173,39 @@ status check_vlan_of(const state_view& s, const tied& i, const std::string& name
   return ok();
 }
 
+/// Why a virtual machine cannot have it; empty: it can.
+std::string not_for_machines(const state_view& s, const instance& i, const string_map& device) {
+  const auto type = value_in(device, "type");
+  if (type.starts_with("unix-")) return "Virtual machines have no devices of type " + type;
+  if (type == "proxy" && !units::is_true(value_in(device, "nat")))
+    return "Proxy devices of virtual machines need \"nat\"";
+  if (type == "nic") {
+    const auto on = find_network(s, i.head.project, value_in(device, "network"));
+    const auto how =
+        on ? std::string(kind_of_network(on->type).nictype) : value_in(device, "nictype");
+    if (how == "macvlan" || how == "physical")
+      return "Virtual machines have no interfaces of type " + how + " yet: use a bridge";
+  }
+  const auto source = value_in(device, "source");
+  if (type != "disk" || source.empty()) return {};
+  const auto all = volumes_named(s, home_of(s, i.head.project, "storage.volumes"),
+                                 value_in(device, "pool"), source);
+  const bool is_folder = std::any_of(all.begin(), all.end(), [&](const volume& v) {
+    return v.content.empty() && (!i.owner || v.owner == i.owner);
+  });
+  if (!is_folder && value_in(device, "path").empty()) return {};
+  return "Folders are not shared with virtual machines yet: attach a volume of type block or iso, "
+         "without a \"path\"";
+}
+
 status check_devices(const state_view& s, const tied& i) {
   for (const auto& [name, device] : i.now.devices) {
     if (auto good = check_dns_name(s, i, device); !good) return good;
     const auto before = i.was.devices.find(name);
     if (before != i.was.devices.end() && before->second == device) continue;
     if (auto good = check_volume(s, i, name, device); !good) return good;
+    if (s.only<cluster>().value_or(cluster{}).level >= levels::fifth)
+      if (auto good = check_kind_has(s, i.row, name, device); !good) return good;
     if (auto good = check_rules_of(s, i, name, device); !good) return good;
     if (auto good = check_vlan_of(s, i, name, device); !good) return good;
     const auto& old = before == i.was.devices.end() ? string_map{} : before->second;
@@ -222,6 +249,15 @@ status check_profile(const state_view& s, const requestor& who, const profile& o
 std::string link_of(const string_map& device) {
   auto network = value_in(device, "network");
   return network.empty() ? value_in(device, "parent") : network;
+}
+
+status check_kind_has(const state_view& s, const instance& i, const std::string& name,
+                      const string_map& device) {
+  if (const auto why = is_machine(i) ? not_for_machines(s, i, device) : ""; !why.empty())
+    return bad_device(name, why);
+  if (!is_machine(i) && value_in(device, "type") == "disk" && value_in(device, "path").empty())
+    return bad_device(name, "containers have folders only, each at a \"path\"");
+  return ok();
 }
 
 status check_ties(const state_view& s, const object* old, const object& next,

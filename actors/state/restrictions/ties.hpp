@@ -15,4 +15,8 @@ status check_ties(const state_view& s, const object* old, const object& next,
 /// The network that a device is on, or the link of the server.
 std::string link_of(const string_map& device);
 
+/// Whether an instance of its type can have such a device. @errors errc::bad_request
+status check_kind_has(const state_view& s, const instance& i, const std::string& name,
+                      const string_map& device);
+
 }  // namespace muster::state

@@ -2,6 +2,7 @@
 
 #include "actors/host/background.hpp"
 #include "actors/workflows/images/image_copies.hpp"
+#include "actors/workflows/machines/abilities.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_writer.hpp"
 
@@ -88,6 +89,10 @@ status add_image(const context& ctx, const caller& by, const image_wish& w,
   i.expires_ms = w.expires_ms != 0 ? w.expires_ms : metadata->expires_ms;
   i.locations = {ctx.server().self()};
   const auto view = ctx.server().local_view();
+  if (metadata->is_disk) {
+    if (auto known = check_machines_known(*view); !known) return known;
+    i.type = machine_type;
+  }
   note_origin(*view, w, i);
   if (view->only<cluster>().value_or(cluster{}).level >= levels::second)  // others would lose it
     i.last_used_ms = w.last_used_ms;

@@ -4,16 +4,23 @@ namespace muster::workflows {
 
 image_body::image_body(const std::string& content_type, storage::image_upload& into) : into_(into) {
   if (!multipart_reader::is_multipart(content_type)) return;
-  form_.emplace(content_type,
-                multipart_reader::sink{
-                    [this](const auto& name, const auto& file) { return begin(name, file); },
-                    [this](std::string_view part) { return into_.take(part); }});
+  const auto to_come = std::make_shared<std::string_view>();  // of the mark that a disk begins with
+  const auto begin_file = [this, to_come](const std::string& name, const std::string& file) {
+    if (name == storage::disk_name) *to_come = "QFI\xfb";
+    return begin(name, file);
+  };
+  const auto take_part = [this, to_come](std::string_view part) {
+    const auto first = part.substr(0, to_come->size());
+    if (!to_come->starts_with(first)) return storage::check_disk_head({});
+    to_come->remove_prefix(first.size());
+    return into_.take(part);
+  };
+  form_.emplace(content_type, multipart_reader::sink{begin_file, take_part});
 }
 
 status image_body::begin(const std::string& name, const std::string& file_name) {
-  if (name == "rootfs.img")
-    return fail(errc::bad_request, "images of virtual machines are not supported");
-  if (name != (files_ == 0 ? "metadata" : "rootfs") || files_ == 2)
+  const bool is_root = name == "rootfs" || name == storage::disk_name;
+  if (files_ == 0 ? name != "metadata" : !is_root || files_ == 2)
     return fail(errc::bad_request, "Invalid multipart image");
   if (++files_ == 1) return ok();
   file_name_ = file_name;

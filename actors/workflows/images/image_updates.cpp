@@ -105,7 +105,8 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
                                        {},
                                        may_be_near(ctx, is_trusted, old.origin.server),
                                        old.architecture,
-                                       web_proxy_of(*view)});
+                                       web_proxy_of(*view),
+                                       old.type == machine_type});
   if (!from) return from.error();
   if (from->what.fingerprint == old.fingerprint) return false;
   const auto next_one = [&] {
@@ -135,12 +136,14 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
   return true;
 }
 
-std::optional<image> kept_image(const state_view& s, project_id where, const image_origin& from) {
+std::optional<image> kept_image(const state_view& s, project_id where, const image_origin& from,
+                                bool of_machine) {
   std::optional<image> found;
   if (update_hours(s, where) == 0) return found;
   s.each(table::image, where, [&](const object& o) {
     const auto& i = std::get<image>(o);
-    if (i.cached && i.auto_update && i.origin == from) found = i;
+    if (i.cached && i.auto_update && i.origin == from && (i.type == machine_type) == of_machine)
+      found = i;
     return !found;
   });
   return found;

@@ -3,6 +3,7 @@
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/instances/creation.hpp"
+#include "actors/workflows/machines/live_moves.hpp"
 #include "actors/workflows/peers/parcel_post.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/replicas/journeys.hpp"
@@ -281,6 +282,12 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
     return may ? result<instance>(*now) : may.error();
   };
   auto i = as_it_may_go();
+  if (i && wants_live_move(*ctx.server().local_view(), *i) && check_live_move(ctx, *i)) {
+    auto moved = edit_config(ctx, by, key_of(*i), before);
+    if (moved) moved = move_live(ctx, by, *i, to);
+    if (moved) clear_up(ctx, by, *i);
+    return moved ? edit_config(ctx, by, key_of(*i), after) : moved;
+  }
   if (i && ctx.driver().pid_of(i->head.id) != 0) {
     send_ahead(ctx, by, *i, to);
     i = as_it_may_go();

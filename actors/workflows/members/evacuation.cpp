@@ -30,7 +30,7 @@ struct fate {
   bool moves;
   bool by_force;
 };
-/// No container can be moved while it runs, nor its state be kept.
+/// Only machines with `migration.stateful` move while they run; no state is kept.
 constexpr std::array<fate, 7> fates{{{"auto", true, false},
                                      {"migrate", true, false},
                                      {"live-migrate", true, false},
@@ -54,8 +54,9 @@ std::string local_device(const state_view& s, const instance& i) {
   const bool has_replicas = wish.count != 0 && wish.barred_by.empty();  // its volumes go along
   for (const auto& [name, device] : devices) {
     const auto type = value_in(device, "type");
-    const bool is_disk_here =
-        type == "disk" && !value_in(device, "source").empty() && !has_replicas;
+    const bool is_disk_here = type == "disk" && !has_replicas &&
+                              !value_in(device, "source").empty() &&
+                              !value_in(device, "source").ends_with(":config");
     if (is_disk_here || type.starts_with("unix-")) return name;
   }
   return {};

@@ -2,6 +2,7 @@
 
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/machines/abilities.hpp"
 #include "actors/workflows/placement/loads.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -34,6 +35,7 @@ bool rests(const state_view& s, const instance& i) {
 balance_plan plan_balance(const context& ctx, const state_view& s) {
   balance_plan p;
   std::map<member_id, scheduler::measured> measured;
+  std::optional<abilities> able;
   for (const auto& load : loads_of_all(ctx, true)) {
     measured[load.of] = measured_of(load);
     for (const auto& use : load.movable) {
@@ -41,6 +43,10 @@ balance_plan plan_balance(const context& ctx, const state_view& s) {
       if (!i || i->owner != load.of || rests(s, *i)) continue;
       auto what = scheduler::wish_of(s, *i);
       what.must_fit = true;
+      if (is_machine(*i)) {
+        if (!able) able = abilities_of(ctx, s);
+        bar_unable(*able, what);
+      }
       p.movable.push_back({use.home, use.id, load.of, use.memory, use.milli_cpus,
                            project_name(s, use.home) + "/" + i->name, std::move(what)});
     }

@@ -2,6 +2,7 @@
 
 #include "actors/host/hardware.hpp"
 #include "actors/keeper/pools/pool_places.hpp"
+#include "actors/workflows/machines/live_moves.hpp"
 #include "actors/workflows/placement/older_loads.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -32,7 +33,8 @@ std::vector<instance_use> movable_here(const context& ctx, const state_view& s) 
   const auto now_ms = wall_ms();
   const auto self = ctx.server().self();
   for (const auto& i : s.referring<instance>(by_id(table::member, self))) {
-    if (value_in(expand(s, i).config, "cluster.rebalance") != "restart") continue;
+    const bool goes_live = wants_live_move(s, i) && check_live_move(ctx, i);
+    if (!goes_live && value_in(expand(s, i).config, "cluster.rebalance") != "restart") continue;
     const auto use = ctx.driver().use_of(i.head.id);
     if (!use) continue;
     const auto ms = std::max<std::uint64_t>(now_ms - std::min(now_ms, use->started_ms), 1000);

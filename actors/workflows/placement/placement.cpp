@@ -1,10 +1,12 @@
 #include "actors/workflows/placement/placement.hpp"
 
+#include "actors/instances/machines/qemu.hpp"
 #include "actors/link/tls/https_client.hpp"
 #include "actors/scheduler/scheduler_actor.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/commands/groups.hpp"
 #include "actors/state/volumes.hpp"
+#include "actors/workflows/machines/abilities.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/placement/placement_messages.hpp"
 #include "schemas/basic/units.hpp"
@@ -173,7 +175,9 @@ bool may_use(const state_view& s, const instance& i, const member& m) {
 
 result<member> choose_beside(const context& ctx, const caller& by, const state_view& s,
                              instance what, const member& here, const place_wish& wish) {
-  if (wish.target.empty() && may_use(s, what, here)) return here;
+  if (wish.target.empty() && may_use(s, what, here) &&
+      (!is_machine(what) || instances::machines::check_qemu()))
+    return here;
   what.owner = {};
   return choose_member(ctx, by, s, what, wish);
 }
@@ -218,13 +222,17 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
   if (auto good = check_group(s, bounds); !good) return good.error();
   if (!asked.target && wish.reason == "new")
     if (auto good = heed_volumes(ctx, s, what, asked); !good) return good.error();
+  if (is_machine(what))
+    if (auto able = heed_abilities(ctx, s, asked); !able) return able.error();
   const auto named = asked.target;
   // The scriptlet sees who may be chosen; what it sets is the target from then on.
   const auto set = ctx.choose_by_script(s, {what, asked, wish.reason, wish.source, wish.start});
   if (!set) return set.error();
   if (*set) asked.target = *set;
   if (named && bounds.takes.beside.empty()) return *s.row<member>({}, {named.value});
-  const auto placed = choose(ctx, asked);
+  auto placed = choose(ctx, asked);
+  if (placed && !placed->chosen && !std::exchange(asked.bounds.emulating, {}).empty())
+    placed = choose(ctx, asked);
   if (!placed)
     return fail(errc::unavailable, "no member could be chosen: " + placed.error().detail);
   const auto m = s.row<member>({}, {placed->chosen.value});

@@ -11,7 +11,7 @@
 #define FIELDS_wish(F)                                                                    \
   F(architecture, Architecture), F(group, Group), F(allowed_groups, AllowedGroups),       \
       F(takes, Takes), F(near, Near), F(by_resources, ByResources), F(must_fit, MustFit), \
-      F(away_from, AwayFrom)
+      F(away_from, AwayFrom), F(without_machines, WithoutMachines), F(emulating, Emulating)
 #define FIELDS_placement_wish(F)                                            \
   F(project, Project), F(name, Name), F(bounds, Bounds), F(target, Target), \
       F(only_look, OnlyLook), F(is_given_up, IsGivenUp)

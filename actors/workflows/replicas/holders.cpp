@@ -3,6 +3,7 @@
 #include "actors/instances/replicas/replicas_core.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/machines/abilities.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -71,6 +72,9 @@ std::vector<instances::holder_to_be> find_candidates(const context& ctx, const s
   scheduler::placement_wish asked{i.head.project, i.name, scheduler::wish_of(s, i)};
   asked.bounds.away_from = i.owner;
   asked.bounds.must_fit = true;
+  if (is_machine(i))
+    for (const auto& [id, one] : abilities_of(ctx, s))
+      if (!one.runs_machines) asked.bounds.without_machines.push_back(id);
   const auto seen = look_at_members(ctx, asked);
   if (!seen) return {};
   const auto domain_of = [&](member_id id) {

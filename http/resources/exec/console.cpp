@@ -3,6 +3,7 @@
 #include "http/resources/files/logs.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
+#include "http/resources/machines/screens.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/projects.hpp"
 
@@ -81,12 +82,14 @@ response open_console(api& a, const request& r) {
   const auto body = json_object::parse(r.body.empty() ? "{}" : r.body);
   if (!body) return error(body.error());
   const auto type = body->text("type", "console");
-  if (type == "vga") return error(400, "VGA console is only supported by virtual machines");
-  if (type != "console" && !type.empty())
+  if (type != "console" && type != "vga" && !type.empty())
     return error(400, "Unknown console type \"" + type + "\"");
   return at_owner(a, r, nobody_here, [&](const state_view& s, const instance& i) {
+    if (type == "vga" && !is_machine(i))
+      return error(400, "VGA console is only supported by virtual machines");
     if (i.wanted == power::frozen) return error(400, "Instance is frozen");
     if (a.driver().pid_of(i.head.id) == 0) return error(400, "Instance is not running");
+    if (type == "vga") return show_screen(a, r, s, i);
     return begin_console(a, r, s, i, *body);
   });
 }

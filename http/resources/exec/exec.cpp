@@ -1,9 +1,11 @@
+#include "actors/instances/machines/agent_calls.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/workflows/migration/lines.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "http/resources/exec/exec_recorded.hpp"
 #include "http/resources/exec/exec_session.hpp"
 #include "http/resources/instances/instance_json.hpp"
+#include "http/resources/machines/screens.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
@@ -42,7 +44,7 @@ status check_words(const instances::exec_wish& what) {
 }
 
 /// As Incus: only root has a home that is known.
-void complete(instances::exec_wish& what) {
+void complete(instances::exec_wish& what, const instance& in) {
   auto& all = what.environment;
   all.try_emplace("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
   if (what.uid == 0) {
@@ -50,7 +52,7 @@ void complete(instances::exec_wish& what) {
     all.try_emplace("USER", "root");
   }
   all.try_emplace("LANG", "C.UTF-8");
-  all.try_emplace("container", "lxc");
+  if (!is_machine(in)) all.try_emplace("container", "lxc");
   if (!what.cwd.empty()) return;
   const auto home = all.find("HOME");
   what.cwd = home == all.end() ? "/" : home->second;
@@ -165,13 +167,15 @@ response start_exec(api& a, const request& r, const std::string& name) {
   if (i->wanted == power::frozen) return error(400, "Instance is frozen");
   if (a.driver().pid_of(i->head.id) == 0) return error(400, "Instance is not running");
   const auto c = instances::container_of(s, *i, a.server().data_dir());
-  if (!a.driver().fits(c))  // the command shall see what was changed before it
+  if (c.is_machine)
+    if (auto there = instances::machines::check_agent(c); !there) return error(there.error());
+  if (!c.is_machine && !a.driver().fits(c))  // the command shall see what was changed before it
     (void)a.order(r, key_of(*i), instances::orders::fit{}).ok();
   constexpr std::string_view prefix = "environment.";
   for (const auto& [key, value] : c.config)
     if (key.starts_with(prefix))
       asked->what.environment.try_emplace(key.substr(prefix.size()), value);
-  complete(asked->what);
+  complete(asked->what, *i);
   auto o = a.new_operation("Executing command", project_name(s, i->head.project));
   const auto url = instance_json::url(s, *i);
   o.resources = {{"containers", {url}}, {"instances", {url}}};
@@ -250,6 +254,7 @@ upgrade_answer api::open_operation(const request& r) {
       answer.refusal = error(channel_name.error());
     return answer;
   }
+  if (auto screen = open_screen(*this, r)) return *std::move(screen);
   const auto at = node::member_of_uuid(uuid);
   const auto m = local_member(at);
   if (!m || at == node_.self() || is_of_member(r)) {

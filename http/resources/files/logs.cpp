@@ -1,6 +1,7 @@
 #include "http/resources/files/logs.hpp"
 
 #include "actors/instances/container.hpp"
+#include "actors/instances/machines/machine_files.hpp"
 #include "actors/workflows/replicas/replica_healing.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
@@ -16,10 +17,11 @@ namespace muster::http {
 namespace {
 
 constexpr std::size_t log_bytes_max = 1u << 20;
-constexpr std::array shown_logs{"console.log", "lxc.log"};
+constexpr std::array shown_logs{"console.log", "lxc.log", "qemu.log"};
 
 storage::descriptor open_log(api& a, const instance& i, const std::string& file, int how) {
-  const auto path = instances::container_directory(a.server().data_dir(), i.head.id) + "/" + file;
+  const auto path = instances::container_directory(a.server().data_dir(), i.head.id) +
+                    (file == "qemu.log" ? instances::machines::run_name : "") + "/" + file;
   return storage::descriptor(::open(path.c_str(), how | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
 }
 
@@ -33,7 +35,9 @@ std::optional<std::string> log_of(api& a, const instance& i, const std::string& 
   std::string text(std::min<std::uint64_t>(size, log_bytes_max), '\0');
   text.resize(storage::read_at(file.fd, size - text.size(), text.data(), text.size()).value_or(0));
   // The one text of the server's that `incus info` shows.
-  return name == "lxc.log" ? workflows::losses_of(*a.server().local_view(), i) + text : text;
+  return name == "lxc.log" || name == "qemu.log"
+             ? workflows::losses_of(*a.server().local_view(), i) + text
+             : text;
 }
 
 void clear_log(api& a, const instance& i, const std::string& name) {

@@ -37,7 +37,7 @@ std::vector<ino_t> spaces_of(pid_t pid) {
 std::optional<instance> instance_of(const workflows::context& ctx, const state_view& s, pid_t pid) {
   const auto around = spaces_of(pid);
   for (auto& i : s.referring<instance>(by_id(table::member, ctx.server().self()))) {
-    const auto init = ctx.driver().pid_of(i.head.id);
+    const auto init = is_machine(i) ? 0 : ctx.driver().pid_of(i.head.id);
     struct stat about {};
     if (init != 0 && ::stat(("/proc/" + std::to_string(init) + "/ns/pid").c_str(), &about) == 0 &&
         std::find(around.begin(), around.end(), about.st_ino) != around.end())

@@ -152,7 +152,8 @@ std::string export_name(const std::string& name, const std::string& path, std::u
   const std::string_view bytes(first, sizeof first);
   constexpr std::pair<std::string_view, const char*> kinds[] = {
       {"\x1f\x8b", ".tar.gz"}, {"\xfd\x37zXZ", ".tar.xz"},       {"\x28\xb5\x2f\xfd", ".tar.zst"},
-      {"BZh", ".tar.bz2"},     {"\x04\x22\x4d\x18", ".tar.lz4"}, {"hsqs", ".squashfs"}};
+      {"BZh", ".tar.bz2"},     {"\x04\x22\x4d\x18", ".tar.lz4"}, {"hsqs", ".squashfs"},
+      {"QFI\xfb", ".qcow2"}};
   for (const auto& [magic, end] : kinds)
     if (bytes.starts_with(magic)) return name + end;
   return name + ".tar";
@@ -192,9 +193,10 @@ response send_image(api& a, const request& r, const std::string& fingerprint) {
 
 /// Metadata and root, as they were uploaded.
 response send_two(const image& i, const std::string& path) {
-  return send_form(path, {{"metadata", export_name("meta-" + i.fingerprint, path), 0, i.root_at},
-                          {"rootfs", export_name(i.fingerprint, path, i.root_at), i.root_at,
-                           i.size_bytes - i.root_at}});
+  return send_form(
+      path, {{"metadata", export_name("meta-" + i.fingerprint, path), 0, i.root_at},
+             {i.type == machine_type ? storage::disk_name : "rootfs",
+              export_name(i.fingerprint, path, i.root_at), i.root_at, i.size_bytes - i.root_at}});
 }
 
 response export_image(api& a, const request& r, const state_view& s, const std::string& name) {

@@ -65,7 +65,7 @@ std::shared_ptr<instances::backup_wish> backup_wish_of(const state_view& s, cons
   const auto row = s.by_name<storage_pool>({}, pool);
   wish->config = backup_config_of(s, i, !made.instance_only);
   wish->index =
-      backup_index({i.name, row ? row->driver : "dir", pool, "container", names}, wish->config);
+      backup_index({i.name, row ? row->driver : "dir", pool, i.type, names}, wish->config);
   return wish;
 }
 

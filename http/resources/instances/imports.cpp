@@ -73,9 +73,10 @@ result<instance> read_instance(const state_view& s, const request& r, const json
   const auto name = r.header("x-incus-name");
   i.name = name.empty() ? from.text("name") : name;
   if (i.name.empty()) return fail(errc::bad_request, "the backup does not say what it is of");
-  if (auto type = from.text("type", "container"); !instances::is_instance_kind(type))
+  i.type = from.text("type", "container");
+  if (!instances::is_instance_kind(i.type))
     return fail(errc::bad_request,
-                "Instance type \"" + type + "\" is not supported on this server");
+                "Instance type \"" + i.type + "\" is not supported on this server");
   i.uuid = free_uuid(s, from);
   i.tree = "tree-" + i.uuid;
   i.generation = 1;
@@ -111,7 +112,9 @@ status add_snapshots(const json_object& config, const instance& i, std::vector<o
     for (const auto& of : config.objects("volume_snapshots").value_or(std::vector<json_object>{}))
       if (of.text("name") == one.name) read_volume_notes(of, one.was.config);
     if (auto good = from.good(); !good) return good;
-    files.snapshots.emplace_back("backup/snapshots/" + one.name, instances::snapshot_tree(one));
+    files.snapshots.emplace_back(
+        (is_machine(i) ? "backup/virtual-machine-snapshots/" : "backup/snapshots/") + one.name,
+        instances::snapshot_tree(one));
     kept.emplace_back(std::move(one));
   }
   return ok();  // a restore asks whether what they were may be in force
@@ -159,7 +162,7 @@ response import_instance(api& a, const request& asked) {
   std::vector<object> kept;
   files.file = file->path();
   if (auto good = add_snapshots(config, *i, kept, files); !good) return error(good.error());
-  files.snapshots.emplace_back("backup/container", i->tree);  // last: when it is there, all is
+  files.snapshots.emplace_back("backup/" + i->type, i->tree);  // last: when it is there, all is
   // Its files are here; another member gets them only if somebody wants that.
   const auto by = a.for_whom(r);
   const auto here = s.row<member>({}, {a.server().self().value}).value_or(member{});

@@ -9,6 +9,7 @@
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/restrictions/notes.hpp"
 #include "actors/workflows/at_once.hpp"
+#include "http/resources/machines/guest_state.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "storage/disk/sha256.hpp"
@@ -165,8 +166,9 @@ std::string state(const state_view& s, const instance& row,
   const auto u = use.value_or(instances::usage{});
   json_writer w;
   w.begin_object().field("status", status.text).field("status_code", status.code);
-  w.key("disk").begin_object();
   const auto box = instances::container_of(s, row, data_dir);
+  if (box.is_machine) return write_machine_state(w, box, use), w.end_object().take();
+  w.key("disk").begin_object();
   for (const auto& [name, held] : instances::disk_uses(box, expand(s, row).devices))
     w.key(name).begin_object().field("usage", held.used).field("total", held.most).end_object();
   w.end_object();

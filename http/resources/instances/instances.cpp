@@ -1,3 +1,4 @@
+#include "actors/instances/machines/hardware.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -27,9 +28,16 @@ namespace muster::http {
 
 namespace {
 
+/// The old names show one type each.
+bool is_in_view(const request& r, const instance& i) {
+  const auto type = r.view.empty() ? r.parameter("instance-type") : r.view;
+  return type.empty() || type == "any" || type.starts_with(i.type);
+}
+
 std::optional<instance> find_instance(const state_view& s, const request& r,
                                       const std::string& name) {
-  return s.by_name<instance>(api::project_of(s, r, ""), name);
+  auto i = s.by_name<instance>(api::project_of(s, r, ""), name);
+  return i && is_in_view(r, *i) ? i : std::nullopt;
 }
 
 response no_instance() { return error(404, "Instance not found"); }
@@ -109,7 +117,7 @@ result<instance> read_wish(api& a, const state_view& s, const request& r, const 
   if (auto sized = take_size(body.text("instance_type"), i.config); !sized) return sized.error();
   const auto source = body.object("source");
   auto notes = source.text("type") == "migration" ? take_notes(i.config) : string_map{};
-  const auto type = body.text("type", "container");
+  const auto type = r.view == "virtual-machines" ? machine_type : body.text("type");
   if (auto good = body.good(); !good) return good.error();
   if (!instances::is_instance_kind(type) && !type.empty())
     return fail(errc::bad_request,
@@ -118,8 +126,10 @@ result<instance> read_wish(api& a, const state_view& s, const request& r, const 
   if (!i.head.project) return fail(errc::not_found, "Project not found");
   if (auto good = check_identity(s, i, i.config); !good) return good.error();
   if (auto good = settle_notes({}, i.config, false); !good) return good.error();
-  auto from = resolve_image(a, r, s, source);
+  auto from = resolve_image(a, r, s, source, type == machine_type);
   if (!from) return from.error();
+  if (type == machine_type || (type.empty() && from->type == machine_type)) i.type = machine_type;
+  if (auto fits = check_image_type(*from, i); !fits) return fits.error();
   const bool is_here = static_cast<bool>(from->head.id);
   i.profiles = body.list("profiles")
                    .value_or(is_here ? from->profiles : std::vector<std::string>{"default"});
@@ -283,6 +293,7 @@ response list_instances(api& a, const request& r, const state_view& s) {
   if (where && !*where) return list_answer(r, {}, {});
   auto rows = s.all<instance>(where);
   if (!where) drop_unseen(s, a.caller_of(r), rows);
+  std::erase_if(rows, [&](const instance& i) { return !is_in_view(r, i); });
   see_what_runs(a, rows);
   if (recursion_of(r) == 0 && r.parameter("filter").empty())
     return list_answer(r, urls_of(r, s, rows), {});
@@ -357,6 +368,10 @@ status check_unchanged(const request& r, const instance& now, std::optional<stri
 
 /// Files stay where they are when a configuration changes.
 status check_root_stays(const state_view& s, const instance& now, const instance& next) {
+  using instances::machines::root_bytes_of;
+  if (is_machine(now) &&
+      root_bytes_of(expand(s, next).devices) < root_bytes_of(expand(s, now).devices))
+    return fail(errc::bad_request, "The root disk of a virtual machine cannot be shrunk");
   const auto is = root_pool_of(expand(s, now).devices);
   const auto wanted = root_pool_of(expand(s, next).devices);
   if (is.empty() || wanted.empty() || is == wanted) return ok();

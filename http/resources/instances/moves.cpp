@@ -2,6 +2,7 @@
 
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/instances/remakes.hpp"
+#include "actors/workflows/machines/live_moves.hpp"
 #include "actors/workflows/replicas/own_replicas.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/moves.hpp"
@@ -75,7 +76,9 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   const bool runs = i.wanted != power::stopped || a.driver().pid_of(i.head.id) != 0;
   if (runs && !body.flag("live") && !body.flag("refresh"))
     return error(400, "Instance must be stopped to be moved statelessly");
-  if (const auto may = runs ? workflows::check_rounds(a.work(), i) : ok(); !may)
+  const auto check_way =
+      workflows::wants_live_move(s, i) ? workflows::check_live_move : workflows::check_rounds;
+  if (const auto may = runs ? check_way(a.work(), i) : ok(); !may)
     return error(400,
                  "It cannot be moved while it runs, as " + may.error().detail + ": stop it first");
   const auto next = read_moved(a, r, s, i, body);

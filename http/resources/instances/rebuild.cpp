@@ -24,8 +24,9 @@ response rebuild_instance(api& a, const request& r) {
       return error(
           400, "Instances with snapshots cannot be rebuilt: a restore would need the old image");
     const auto source = body->object("source");
-    auto from = resolve_image(a, r, s, source);
+    auto from = resolve_image(a, r, s, source, is_machine(i));
     if (!from) return error(from.error());
+    if (auto fits = check_image_type(*from, i); !fits) return error(fits.error());
     if (auto good = body->good(); !good) return error(good.error());
     string_map properties;
     for (const auto& [key, value] : from->properties) properties["image." + key] = value;
@@ -87,6 +88,7 @@ response end_refresh(api& a, const request& r) {
 response refresh_instance(api& a, const request& r, const state_view& s, const instance& i,
                           const instance& from, bool with_snapshots) {
   if (i.head.id == from.head.id) return error(400, "An instance is no copy of itself");
+  if (i.type != from.type) return error(400, "A " + i.type + " is no copy of a " + from.type);
   if (i.wanted != power::stopped) return error(400, "Cannot refresh a running instance");
   if (!with_snapshots && i.image_fingerprint != from.image_fingerprint &&
       !s.all<instance_snapshot>(workflows::within(i)).empty())

@@ -7,11 +7,12 @@
 namespace muster::http {
 
 result<image> resolve_image(api& a, const request& r, const state_view& s,
-                            const json_object& source) {
+                            const json_object& source, bool of_machine) {
   const auto where = api::project_of(s, r, "images");
   if (const auto type = source.text("type"); type == "none" || type == "migration") {
     image empty;
     empty.architecture = node::machine();
+    if (of_machine) empty.type = machine_type;
     return empty;
   }
   if (const auto type = source.text("type"); type != "image" && !type.empty())
@@ -20,9 +21,11 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
   auto wanted = source.text("fingerprint");
   if (names_server(source)) {
     if (auto known = s.by_name<image>(where, wanted)) return *std::move(known);
-    const auto quest = quest_of(a, r, source);
+    auto quest = quest_of(a, r, source);
     if (!quest) return quest.error();
-    if (auto kept = workflows::kept_image(s, where, quest->from)) return *std::move(kept);
+    quest->of_machine = of_machine;
+    if (auto kept = workflows::kept_image(s, where, quest->from, of_machine))
+      return *std::move(kept);
     auto from = workflows::find_remote_image(*quest);
     if (!from) return from.error();
     if (auto known = s.by_name<image>(where, from->what.fingerprint)) return *std::move(known);
@@ -36,6 +39,13 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
   if (found.size() > 1) return fail(errc::bad_request, "More than one image matches");
   if (found.empty()) return fail(errc::not_found, "Image \"" + wanted + "\" not found");
   return std::move(found.front());
+}
+
+status check_image_type(const image& from, const instance& i) {
+  if ((from.type == machine_type) == is_machine(i)) return ok();
+  return fail(errc::bad_request, "Requested image's type \"" +
+                                     (from.type.empty() ? "container" : from.type) +
+                                     "\" doesn't match instance type \"" + i.type + "\"");
 }
 
 bool names_server(const json_object& source) { return !source.text("server").empty(); }
@@ -52,8 +62,9 @@ result<workflows::image_bringer> bringer_of(api& a, const request& r, const json
                                             const instance& i) {
   if (!names_server(source) || i.image_fingerprint.empty())  // the order to create fetches it
     return workflows::image_bringer{};
-  const auto quest = quest_of(a, r, source);
+  auto quest = quest_of(a, r, source);
   if (!quest) return quest.error();
+  quest->of_machine = is_machine(i);
   return workflows::image_bringer([&a, by = a.for_whom(r), quest = *quest, in = i.head.project,
                                    wanted = i.image_fingerprint](node::operations::handle& h) {
     return workflows::ensure_image(a.work(), by, quest, in, wanted, h);

@@ -8,7 +8,9 @@ namespace muster::http {
 
 /// The image that a request's "source" names; an empty one for types without one.
 result<image> resolve_image(api& a, const request& r, const state_view& s,
-                            const json_object& source);
+                            const json_object& source, bool of_machine);
+/// Whether such an instance can be made of it. @errors errc::bad_request
+status check_image_type(const image& from, const instance& i);
 bool names_server(const json_object& source);
 /// What a source asks for, and whether whoever asks may have this machine asked.
 result<workflows::image_quest> quest_of(api& a, const request& r, const json_object& source);

@@ -265,6 +265,8 @@ upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
     };
     return answer;
   }
+  if (protocol == "muster-machine")
+    return who.may == access::member ? open_machine(r) : refuse(error(403, "not authorized"));
   if (protocol == "muster-probe") {
     if (!is_whole || r.peer.is_unix) return refuse(error(403, "not authorized"));
     answer.take_stream = [this](std::shared_ptr<tls::stream> s) {

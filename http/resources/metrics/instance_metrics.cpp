@@ -121,7 +121,7 @@ std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
     const auto use = a.driver().use_of(i.head.id);
     if (!use) continue;
     auto now = sample_of(a.server().data_dir(), i, *use);
-    now.labels = {{"name", i.name}, {"project", project}, {"type", "container"}};
+    now.labels = {{"name", i.name}, {"project", project}, {"type", i.type}};
     const auto config = expand(s, i).config;
     const auto limit = units::bytes(value_in(config, "limits.memory"));
     now.memory_bytes_max = limit && *limit != 0 ? std::min(*limit, host_bytes) : host_bytes;

@@ -14,13 +14,14 @@ namespace {
 
 /// The instances of this member, by project.
 void write_counts(metric_page& page, const state_view& s, member_id self, const caller& who) {
-  std::map<std::string, std::uint64_t> by_project;
+  std::map<std::pair<std::string, std::string>, std::uint64_t> by_project;
   for (const auto& key : s.referrers(by_id(table::member, self), table::instance))
-    ++by_project[project_name(s, key.project)];
+    if (const auto row = s.get(key))
+      ++by_project[{project_name(s, key.project), std::get<instance>(*row).type}];
   page.begin({"incus_instances", gauge, "The number of instances."});
-  for (const auto& [project, count] : by_project)
-    if (who.may == access::metrics || who.sees(project))
-      page.line({{"project", project}, {"type", "container"}}, count);
+  for (const auto& [of, count] : by_project)
+    if (who.may == access::metrics || who.sees(of.first))
+      page.line({{"project", of.first}, {"type", of.second}}, count);
 }
 
 void write_pools(metric_page& page, const std::string& data_dir, const state_view& s) {

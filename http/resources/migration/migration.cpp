@@ -12,6 +12,10 @@ namespace {
 constexpr const char* none_runs =
     "Containers cannot be moved while they run: stop it first, or copy it with --stateless";
 
+constexpr const char* no_machines =
+    "Virtual machines do not go from server to server yet: use incus export and incus import, or "
+    "muster adopt";
+
 using end = std::optional<workflows::other_end>;
 
 result<end> end_in(api& a, const request& r, const json_object& of) {
@@ -38,6 +42,7 @@ result<end> target_in(api& a, const request& r, const json_object& target) {
 response receive_instance(api& a, const request& r, const instance& i, const json_object& body,
                           node::operation o) {
   const auto source = body.object("source");
+  if (is_machine(i)) return error(400, no_machines);
   if (source.flag("live")) return error(400, none_runs);
   const auto from = source_in(a, r, source);
   if (!from) return error(from.error());
@@ -49,6 +54,7 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
 
 response hand_out_instance(api& a, const request& r, const state_view& s, const instance& i,
                            const json_object& body, const std::optional<instance_snapshot>& at) {
+  if (is_machine(i)) return error(400, no_machines);
   const bool runs = a.driver().pid_of(i.head.id) != 0;
   if (runs && !at && body.flag("live")) return error(400, none_runs);
   const auto to = target_in(a, r, body.object("target"));

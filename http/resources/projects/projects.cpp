@@ -158,8 +158,10 @@ response rename_project(api& a, const request& r, const std::string& name) {
 
 /// How much of a limit is used; 0 where an instance has none of it.
 std::int64_t usage_of(const state_view& s, const project& p, const std::string& kind,
-                      std::int64_t instances) {
-  if (kind == "containers" || kind == "instances") return instances;
+                      std::int64_t instances, std::int64_t machines) {
+  if (kind == "instances") return instances;
+  if (kind == "containers") return instances - machines;
+  if (kind == "virtual-machines") return machines;
   const auto limit = "limits." + kind;
   if (std::find(state::summed_limits.begin(), state::summed_limits.end(), limit) ==
       state::summed_limits.end())
@@ -173,8 +175,10 @@ response show_usage(const state_view& s, const std::string& name) {
   const auto p = s.by_name<project>({}, name);
   if (!p) return error(404, "Project not found");
   std::int64_t instances = 0;
-  s.each(table::instance, project_id{p->head.id.value}, [&](const object&) {
+  std::int64_t machines = 0;
+  s.each(table::instance, project_id{p->head.id.value}, [&](const object& row) {
     ++instances;
+    if (is_machine(std::get<instance>(row))) ++machines;
     return true;
   });
   json_writer w;
@@ -184,7 +188,7 @@ response show_usage(const state_view& s, const std::string& name) {
     const auto most = units::bytes(value_in(p->config, "limits." + kind));
     w.key(kind).begin_object();
     w.field("Limit", most ? static_cast<std::int64_t>(*most) : std::int64_t{-1});
-    w.field("Usage", usage_of(s, *p, kind, instances)).end_object();
+    w.field("Usage", usage_of(s, *p, kind, instances, machines)).end_object();
   }
   return sync(w.end_object().end_object().take());
 }

@@ -104,9 +104,10 @@ std::string root_of(const state_view& s, const instance& i) {
   json_writer w;
   w.begin_object().field("config", noted_config(i.config));
   w.field("description", value_in(i.config, volume_description_key));
-  w.field("name", i.name).field("type", "container");
+  w.field("name", i.name).field("type", i.type);
   w.field("used_by", std::vector<std::string>{state::path_of(s, i)});
-  w.field("location", location_of(s, i.owner)).field("content_type", "filesystem");
+  w.field("location", location_of(s, i.owner))
+      .field("content_type", is_machine(i) ? "block" : "filesystem");
   w.field("project", project_name(s, i.head.project));
   return w.field("created_at", render::time(i.head.created_ms)).end_object().take();
 }

@@ -70,7 +70,7 @@ response create_volume_snapshot(api& a, const request& r) {
 }
 
 response list_volume_snapshots(const request& r, const state_view& s) {
-  if (r.found.at("type") == "container") return show_root_snapshots(r, s);
+  if (instances::is_instance_kind(r.found.at("type"))) return show_root_snapshots(r, s);
   const auto v = volume_asked(s, r);
   if (!v) return error(v.error());
   std::vector<std::string> urls;
@@ -83,7 +83,7 @@ response list_volume_snapshots(const request& r, const state_view& s) {
 }
 
 response show_volume_snapshot(const request& r, const state_view& s) {
-  if (r.found.at("type") == "container") return show_root_snapshots(r, s);
+  if (instances::is_instance_kind(r.found.at("type"))) return show_root_snapshots(r, s);
   const auto v = volume_asked(s, r);
   if (!v) return error(v.error());
   const auto one = s.by_name<volume_snapshot>(workflows::within(*v), r.found.at("snapshot"));
@@ -116,8 +116,8 @@ response edit_volume_snapshot(api& a, const request& r) {
 response change_volume_snapshot(api& a, const request& r) {
   const bool is_edit = r.method == "PUT" || r.method == "PATCH";
   if (is_edit)
-    return r.found.at("type") == "container" ? change_root_snapshot(a, r)
-                                             : edit_volume_snapshot(a, r);
+    return instances::is_instance_kind(r.found.at("type")) ? change_root_snapshot(a, r)
+                                                           : edit_volume_snapshot(a, r);
   const auto body = json_object::parse(r.method == "DELETE" ? "{}" : r.body);
   if (!body) return error(body.error());
   return at_volume(a, r, [&](const state_view& s, const volume& v) {

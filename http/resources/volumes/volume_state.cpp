@@ -40,7 +40,7 @@ void add_volume_state_routes(router& routes, api& a) {
   routes.add(
       "GET", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/state",
       [&a](const request& r, const captures& c) {
-        if (c.at("type") == "container") return state_of_root(a, r);
+        if (instances::is_instance_kind(c.at("type"))) return state_of_root(a, r);
         return at_volume(a, r, [&](const state_view& s, const volume& v) {
           return as_state(storage::bytes_in(workflows::place_of(a.work(), s, v).directory()));
         });

@@ -128,18 +128,18 @@ response list_volumes(api& a, const request& r, const state_view& s) {
         objects.push_back(volume_json::listed(s, v, one));
       }
     }
-  if (type == r.found.end() || type->second == "container")
+  if (type == r.found.end() || instances::is_instance_kind(type->second))
     for (const auto& i : root_disks(s, r, rows_asked<instance>(a, s, r, ""))) {
-      if (is_elsewhere(i.owner)) continue;
-      urls.push_back("/1.0/storage-pools/" + percent_encode(r.found.at("pool")) +
-                     "/volumes/container/" + i.name);
+      if (is_elsewhere(i.owner) || (type != r.found.end() && type->second != i.type)) continue;
+      urls.push_back("/1.0/storage-pools/" + percent_encode(r.found.at("pool")) + "/volumes/" +
+                     i.type + "/" + i.name);
       objects.push_back(volume_json::root_of(s, i));
     }
   return list_answer(r, urls, objects);
 }
 
 response show_volume(api& a, const request& r, const state_view& s) {
-  if (r.found.at("type") == "container") return show_root_disk(r, s);
+  if (instances::is_instance_kind(r.found.at("type"))) return show_root_disk(r, s);
   const auto v = volume_asked(s, r);
   if (!v) return error(v.error());
   auto answer = sync(volume_json::whole(s, *v, a.caller_of(r)));
@@ -192,7 +192,7 @@ response update_volume(api& a, const request& r, const state_view& s, const volu
 }
 
 response change_volume(api& a, const request& r) {
-  if (r.found.at("type") == "container" && (r.method == "PUT" || r.method == "PATCH"))
+  if (instances::is_instance_kind(r.found.at("type")) && (r.method == "PUT" || r.method == "PATCH"))
     return change_root_disk(a, r);
   if (r.method == "POST") return move_volume(a, r);
   constexpr int changed_meanwhile = 412;

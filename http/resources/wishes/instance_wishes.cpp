@@ -5,6 +5,7 @@
 #include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/ties.hpp"
+#include "actors/workflows/machines/abilities.hpp"
 #include "http/config/device_keys.hpp"
 #include "http/config/instance_keys.hpp"
 #include "schemas/basic/units.hpp"
@@ -105,6 +106,8 @@ status check_all_devices(const state_view& s, const instance* before, const inst
         "Invalid devices: Failed detecting root disk device: No root device could be found");
   if (auto good = check_disk_paths(devices); !good) return good;
   const auto anew = brought(&old, devices);
+  for (const auto& [name, device] : anew)
+    if (auto good = state::check_kind_has(s, i, name, device); !good) return good;
   if (auto good = check_places(s, i.head.project, anew); !good) return good;
   if (auto good = check_made_up_addresses(s, i, anew); !good) return good;
   if (auto good = check_forwards(devices); !good) return good;
@@ -118,6 +121,9 @@ status check_instance(const state_view& s, const instance* before, const instanc
     if (auto good = check_name(i.name); !good) return good;
   auto config = brought(before ? &before->config : nullptr, i.config);
   if (auto good = check_instance_config(config); !good) return good;
+  if (auto good = check_keys_of_kind(config, is_machine(i)); !good) return good;
+  if (is_machine(i))
+    if (auto known = workflows::check_machines_known(s); !known) return known;
   auto devices = brought(before ? &before->devices : nullptr, i.devices);
   if (auto good = check_devices(devices); !good) return good;
   const auto old = before ? std::optional<object>(*before) : std::nullopt;

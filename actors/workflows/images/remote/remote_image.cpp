@@ -69,7 +69,7 @@ result<remote_image> find_on_incus(const web_server& at, const image_quest& ques
 }
 
 result<remote_image> find_in_streams_of(const web_server& at, const image_quest& quest) {
-  return find_in_streams(at, quest.from.alias, quest.architecture);
+  return find_in_streams(at, quest.from.alias, quest.architecture, quest.of_machine);
 }
 
 /// The server says in headers where the file lies, and its fingerprint. It may have one for each
@@ -129,6 +129,7 @@ result<image_quest> read_quest(const json_object& source) {
     return fail(errc::bad_request, "the mode \"" + mode + "\" is not supported: use pull or relay");
   if (!type.empty() && !instances::is_instance_kind(type))
     return fail(errc::bad_request, "images of type \"" + type + "\" are not supported");
+  q.of_machine = type == machine_type;
   if (q.from.alias.empty() && !is_url)
     return fail(errc::bad_request, "Must specify one of alias or fingerprint for init from image");
   return q;

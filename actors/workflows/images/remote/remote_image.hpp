@@ -13,6 +13,7 @@ struct image_quest {
   bool is_near = false;        ///< the server may be this machine
   std::string architecture{};  ///< of images whose name says none; empty: this machine's
   web_proxy by{};
+  bool of_machine = false;  ///< where a name stands for an image of each type
 };
 /// What a request's "source" asks for. @errors errc::bad_request
 result<image_quest> read_quest(const json_object& source);
@@ -32,6 +33,6 @@ status download_image(const remote_image& from, storage::image_upload& into,
 
 /// For `find_remote_image`: servers that publish lists of files.
 result<remote_image> find_in_streams(const web_server& at, const std::string& name,
-                                     const std::string& architecture);
+                                     const std::string& architecture, bool of_machine);
 
 }  // namespace muster::workflows

@@ -46,6 +46,7 @@ std::string kernel_architecture(const std::string& listed) {
 struct listed_name {
   std::string name;
   std::string architecture;
+  bool of_machine = false;
 };
 
 bool has_name(const json_object& product, const listed_name& wanted) {
@@ -57,11 +58,12 @@ bool has_name(const json_object& product, const listed_name& wanted) {
   });
 }
 
-/// The files of a version that make a container's image.
+/// The files of a version that make an image.
 struct choice {
   std::string fingerprint;
   std::vector<std::string> files;
   std::uint64_t bytes = 0;
+  bool of_machine = false;
 };
 
 /// All that have a fingerprint; the one to take first is the first.
@@ -84,11 +86,15 @@ std::vector<choice> choices_of(const json_object& version) {
     }
     for (const auto* digest : digests)
       if (c.fingerprint.empty()) c.fingerprint = by_type.at(types.front()).text(digest);
+    c.of_machine = types.back().ends_with(".img");
     if (!c.fingerprint.empty()) all.push_back(std::move(c));
   };
   add({"incus_combined.tar.gz"}, {"sha256"});
   add({"incus.tar.xz", "squashfs"}, {"combined_squashfs_sha256"});
   add({"incus.tar.xz", "root.tar.xz"}, {"combined_rootxz_sha256", "combined_sha256"});
+  add({"incus.tar.xz", "disk-kvm.img"}, {"combined_disk-kvm-img_sha256"});
+  add({"incus.tar.xz", "uefi1.img"}, {"combined_uefi1-img_sha256"});
+  add({"incus.tar.xz", "disk1.img"}, {"combined_disk1-img_sha256"});
   return all;
 }
 
@@ -107,6 +113,7 @@ remote_image described(const json_object& product, const std::string& serial, co
   remote_image found{{}, c.files, {}};
   found.what.fingerprint = c.fingerprint;
   found.what.size_bytes = c.bytes;
+  if (c.of_machine) found.what.type = machine_type;
   found.what.architecture = kernel_architecture(product.text("arch"));
   found.what.properties = properties_of(product, serial);
   return found;
@@ -125,8 +132,8 @@ std::optional<remote_image> find_named(const std::vector<json_object>& products,
     if (!has_name(product, wanted)) continue;
     const auto versions = product.object("versions");
     for (const auto& serial : serials_of(versions))
-      if (const auto all = choices_of(versions.object(serial)); !all.empty())
-        return described(product, serial, all.front());
+      for (const auto& c : choices_of(versions.object(serial)))
+        if (c.of_machine == wanted.of_machine) return described(product, serial, c);
   }
   return std::nullopt;
 }
@@ -166,10 +173,10 @@ result<std::vector<json_object>> products_at(const web_server& at) {
 }  // namespace
 
 result<remote_image> find_in_streams(const web_server& at, const std::string& name,
-                                     const std::string& architecture) {
+                                     const std::string& architecture, bool of_machine) {
   const auto products = products_at(at);
   if (!products) return products.error();
-  auto found = find_named(*products, {name, listed_architecture(architecture)});
+  auto found = find_named(*products, {name, listed_architecture(architecture), of_machine});
   if (!found) {
     auto printed = find_printed(*products, name);
     if (printed.size() > 1)

@@ -1,0 +1,171 @@
+#include "actors/instances/machines/agent_calls.hpp"
+
+#include "actors/instances/machines/machine_files.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
+
+#include <chrono>
+#include <csignal>
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+
+namespace muster::instances::machines {
+
+namespace {
+
+constexpr int not_run = 126;
+constexpr int end_unknown = 255;
+
+/// @param seconds 0: as long as it takes
+void set_patience(int line, int seconds) {
+  const timeval patience{seconds, 0};
+  for (const int which : {SO_RCVTIMEO, SO_SNDTIMEO})
+    ::setsockopt(line, SOL_SOCKET, which, &patience, sizeof patience);
+}
+
+result<int> reach_agent(const container& c) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto reached = connect_in(directory + run_name, "agent");
+  storage::descriptor line(reached ? *reached : -1);
+  set_patience(line.fd, 5);
+  if (char first = 0; ::read(line.fd, &first, 1) != 1 || first != agent_is_there)
+    return fail(errc::unavailable, "VM agent isn't currently running");
+  set_patience(line.fd, 0);
+  return std::exchange(line.fd, -1);
+}
+
+int tell_client(const std::string& text, int code) {
+  (void)storage::write_all(STDERR_FILENO, text + "\n");
+  return code;
+}
+
+std::string command_of(const helper_wish& w) {
+  std::vector<std::string> words{w.option("uid", "0"), w.option("gid", "0"), w.option("cwd", "/"),
+                                 w.option("terminal"), std::to_string(w.environment.size())};
+  for (const auto& [name, value] : w.environment) words.push_back(name + "=" + value);
+  words.insert(words.end(), w.command.begin(), w.command.end());
+  return joined(words);
+}
+
+void tell_size(int line) {
+  if (winsize size{}; ::ioctl(STDIN_FILENO, TIOCGWINSZ, &size) == 0)
+    send_message(line, said::size,
+                 joined({std::to_string(size.ws_col), std::to_string(size.ws_row)}));
+}
+
+/// Any signal for the command comes as the value of SIGRTMIN.
+int listen_to_signals() {
+  sigset_t all;
+  ::sigemptyset(&all);
+  for (const int s : {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH, SIGRTMIN})
+    ::sigaddset(&all, s);
+  ::sigprocmask(SIG_BLOCK, &all, nullptr);
+  return ::signalfd(-1, &all, SFD_CLOEXEC);
+}
+
+void pass_signal_on(int signals, int line) {
+  signalfd_siginfo one{};
+  if (::read(signals, &one, sizeof one) != sizeof one) return;
+  const int number = static_cast<int>(one.ssi_signo);
+  if (number == SIGWINCH) return tell_size(line);
+  send_message(line, said::signal, std::to_string(number == SIGRTMIN ? one.ssi_int : number));
+}
+
+}  // namespace
+
+result<int> call_agent(const container& c, said what, std::string_view content) {
+  auto line = reach_agent(c);
+  if (line) send_message(*line, what, content);  // else the next read tells
+  return line;
+}
+
+status check_agent(const container& c) {
+  const auto line = reach_agent(c);
+  if (line) ::close(*line);
+  return line ? ok() : status(line.error());
+}
+
+std::string ask_agent(const container& c, said what, int within_s) {
+  const auto called = call_agent(c, what);
+  if (!called) return {};
+  const storage::descriptor line(*called);
+  std::string all;  // with one deadline, however slowly it is said
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(within_s);
+  set_patience(line.fd, within_s);
+  char part[4096];
+  constexpr std::size_t bytes_max = 256U << 10;
+  for (ssize_t n = 0; (n = ::read(line.fd, part, sizeof part)) != 0;) {
+    if (n < 0 || all.size() > bytes_max || std::chrono::steady_clock::now() > end) return {};
+    all.append(part, static_cast<std::size_t>(n));
+  }
+  return all;
+}
+
+int freeze_guest(const container& c) {
+  constexpr int frozen_within_s = 20;
+  const auto called = call_agent(c, said::freeze);
+  if (!called) return -1;
+  set_patience(*called, frozen_within_s);
+  char frozen = 0;
+  (void)!::read(*called, &frozen, 1);  // else the copy is as after a power cut
+  return *called;
+}
+
+int run_in_machine(const helper_wish& w) {
+  const int signals = listen_to_signals();
+  if (w.option("terminal") == "true") {
+    ::setsid();
+    ::ioctl(STDIN_FILENO, TIOCSCTTY, 0);  // a new size is told by a signal
+  }
+  const auto line = call_agent(w.what, said::command, command_of(w));
+  if (!line) return tell_client(line.error().detail, not_run);
+  tell_size(*line);
+  constexpr int pieces_ahead = 2;  // so that a signal never waits behind input
+  int untaken = 0;
+  for (bool has_input = true;;) {
+    pollfd all[]{{*line, POLLIN, 0},
+                 {signals, POLLIN, 0},
+                 {has_input && untaken < pieces_ahead ? STDIN_FILENO : -1, POLLIN, 0}};
+    ::poll(all, std::size(all), -1);
+    if (all[1].revents != 0) pass_signal_on(signals, *line);
+    if (all[2].revents != 0) {
+      char part[32 << 10];
+      const auto n = ::read(STDIN_FILENO, part, sizeof part);
+      has_input = n > 0;
+      send_message(*line, said::input, {part, has_input ? static_cast<std::size_t>(n) : 0});
+      ++untaken;
+    }
+    if (all[0].revents == 0) continue;
+    const auto heard = next_message(*line);
+    if (!heard)
+      return tell_client("the agent has gone: the machine was stopped, restarted or moved",
+                         end_unknown);
+    if (heard->what == said::taken) --untaken;
+    if (heard->what == said::output) (void)storage::write_all(STDOUT_FILENO, heard->content);
+    if (heard->what == said::errors) (void)storage::write_all(STDERR_FILENO, heard->content);
+    if (heard->what == said::ended)
+      return static_cast<int>(std::strtol(heard->content.c_str(), nullptr, 10) & end_unknown);
+  }
+}
+
+int be_machine_console(const helper_wish& w) {
+  const auto line =
+      connect_in(container_directory(w.what.data_dir, w.what.id) + run_name, "console");
+  if (!line) return tell_client("Instance is not running", not_run);
+  for (;;) {
+    pollfd both[]{{*line, POLLIN, 0}, {STDIN_FILENO, POLLIN, 0}};
+    ::poll(both, std::size(both), -1);
+    for (const auto& from : both) {
+      if (from.revents == 0) continue;
+      char part[4096];
+      const auto n = ::read(from.fd, part, sizeof part);
+      if (n <= 0 || !storage::write_all(from.fd == *line ? STDOUT_FILENO : *line,
+                                        {part, static_cast<std::size_t>(n)}))
+        return 0;
+    }
+  }
+}
+
+}  // namespace muster::instances::machines

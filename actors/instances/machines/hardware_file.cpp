@@ -1,0 +1,58 @@
+#include "actors/instances/machines/hardware_file.hpp"
+
+#include "schemas/basic/units.hpp"
+#include "schemas/json/json_reader.hpp"
+#include "schemas/json/json_writer.hpp"
+#include "storage/identity.hpp"
+
+namespace muster::instances::machines {
+
+namespace {
+
+constexpr std::pair<const char*, std::uint64_t board::*> board_numbers[]{
+    {"ports", &board::ports},         {"cpus_max", &board::cpus_max},
+    {"first_mib", &board::first_mib}, {"most_mib", &board::most_mib},
+    {"cpus", &board::cpus},           {"mib", &board::mib}};
+
+}  // namespace
+
+status store_hardware(const std::string& folder, const hardware& of) {
+  const auto& b = of.base;
+  json_writer w;
+  w.begin_object().field("kvm", b.has_kvm).field("screen", b.has_screen).field("raw", b.raw);
+  w.field("processor", b.processor).field("firmware", b.firmware);
+  for (const auto& [name, number] : board_numbers) w.field(name, b.*number);
+  w.key("added_mib").begin_array();
+  for (const auto mib : b.added_mib) w.value(std::to_string(mib));
+  w.end_array().key("parts").begin_array();
+  for (const auto& [name, one] : of.parts) {
+    w.begin_object().field("name", name).field("fixed", one.fixed).field("loose", one.loose);
+    w.field("slot", one.slot).field("boot", one.boot).end_object();
+  }
+  return storage::write_passing_file(folder + hardware_name, w.end_array().end_object().take());
+}
+
+result<hardware> load_hardware(const std::string& folder) {
+  const auto text = storage::read_file(folder + hardware_name);
+  const auto json = text ? json_object::parse(*text) : text.error();
+  if (!json) return json.error();
+  hardware all;
+  auto& b = all.base;
+  b.has_kvm = json->flag("kvm");
+  b.has_screen = json->flag("screen");
+  b.raw = json->list("raw").value_or(std::vector<std::string>{});
+  b.processor = json->text("processor");
+  b.firmware = json->text("firmware");
+  for (const auto& [name, number] : board_numbers)
+    b.*number = static_cast<std::uint64_t>(json->number(name));
+  for (const auto& mib : json->list("added_mib").value_or(std::vector<std::string>{}))
+    b.added_mib.push_back(units::number(mib).value_or(0));
+  for (const auto& one : json->objects("parts").value_or(std::vector<json_object>{}))
+    all.parts[one.text("name")] = {one.map("fixed").value_or(string_map{}),
+                                   one.map("loose").value_or(string_map{}),
+                                   static_cast<std::uint64_t>(one.number("slot")),
+                                   static_cast<std::uint64_t>(one.number("boot"))};
+  return all;
+}
+
+}  // namespace muster::instances::machines

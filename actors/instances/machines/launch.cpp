@@ -1,0 +1,151 @@
+#include "actors/instances/limits/cgroups.hpp"
+#include "actors/instances/machines/machine_files.hpp"
+#include "actors/instances/machines/monitor.hpp"
+#include "actors/instances/machines/qemu.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/identity.hpp"
+
+#include <deque>
+#include <fcntl.h>
+#include <filesystem>
+#include <fstream>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+namespace muster::instances::machines {
+
+namespace {
+
+/// What QEMU and its monitor are handed; the helper's own are closed with this.
+struct handed {
+  std::deque<storage::descriptor> held;
+  std::vector<int> qemu;
+  std::vector<int> monitor;  ///< console, agent, events; then where clients come for the first two
+  std::vector<std::string> words;
+
+  /// Gives the number that it has in QEMU.
+  std::string to_qemu(int fd) {
+    qemu.push_back(held.emplace_back(fd).fd);
+    return std::to_string(STDERR_FILENO + qemu.size());
+  }
+  void add(const char* option, const std::string& value) {
+    words.insert(words.end(), {option, value});
+  }
+};
+
+status add_sockets(handed& to, const std::string& folder) {
+  for (const std::string name : {"console", "agent", "events"}) {
+    int ends[2];
+    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+      return cannot("make a socket");
+    to.monitor.push_back(to.held.emplace_back(ends[0]).fd);
+    to.add("-chardev", "socket,id=" + name + ",fd=" + to.to_qemu(ends[1]));
+  }
+  for (const std::string name : {"console", "agent", "qmp", "screen"}) {
+    const auto fd = listen_in(folder, name);
+    if (!fd) return fd.error();
+    if (name == "console" || name == "agent")
+      to.monitor.push_back(to.held.emplace_back(*fd).fd);
+    else
+      to.add("-chardev", "socket,server=on,wait=off,id=" + name + ",fd=" + to.to_qemu(*fd));
+  }
+  to.add("-serial", "chardev:console");
+  for (const std::string name : {"events", "qmp", "screen"})
+    to.add("-mon", "mode=control,chardev=" + name);
+  return ok();
+}
+
+/// Its variables begin as Debian's, and are its own from then on.
+status add_firmware(handed& to, const board& of, const std::string& tree) {
+  constexpr std::size_t variables_bytes_max = 4U << 20;
+  if (firmware_code(of).empty()) return ok();
+  const auto own = tree + "/" + firmware_variables(of);
+  const auto first =
+      storage::read_file(firmware_folder + firmware_variables(of), variables_bytes_max);
+  if (!first) return fail(errc::refused, "UEFI is missing: install the Debian package ovmf");
+  if (std::error_code none; std::filesystem::file_size(own, none) != first->size())
+    if (auto made = storage::write_file_durably(own, *first); !made) return made;
+  const int fd = ::open(own.c_str(), O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+  if (fd < 0) return cannot("open " + own);
+  to.add("-add-fd", "set=0,fd=" + to.to_qemu(fd));
+  to.add("-blockdev", "driver=file,node-name=variables,filename=/dev/fdset/0");
+  to.add("-blockdev", "driver=file,node-name=code,read-only=on,filename=" +
+                          (firmware_folder + firmware_code(of)));
+  return ok();
+}
+
+/// A new group of processors has none.
+void inherit_cpus(const std::filesystem::path& group) {
+  for (const char* file : {"cpuset.cpus", "cpuset.mems"}) {
+    const auto own = storage::read_file(group / file);
+    const auto above = storage::read_file(group.parent_path() / file);
+    if (own && above && own->size() <= 1) std::ofstream(group / file) << *above << std::flush;
+  }
+}
+
+/// This process leaves the groups of musterd, whose service may end them, for such as liblxc makes.
+/// @param which "monitor" or "container"
+void join_groups(const container& c, const char* which) {
+  namespace fs = std::filesystem;
+  std::vector<fs::path> tops{"/sys/fs/cgroup"};
+  std::error_code failed;
+  if (!is_there(tops[0] / "cgroup.procs"))
+    for (const auto& entry : fs::directory_iterator(fs::path(tops[0]), failed))
+      if (!entry.is_symlink(failed)) tops.push_back(entry.path());
+  for (auto group : tops) {
+    if (!is_there(group / "cgroup.procs")) continue;
+    for (const auto& name : fs::path(cgroup_tree(c.data_dir, c.id)) / which) {
+      if (is_there(group / "cgroup.subtree_control"))
+        for (const char* wanted : {"+cpu", "+cpuset", "+io", "+memory", "+pids"})
+          std::ofstream(group / "cgroup.subtree_control") << wanted << std::flush;
+      ::mkdir((group /= name).c_str(), 0755);
+      if (!is_there(group / "cgroup.subtree_control")) inherit_cpus(group);
+    }
+    std::ofstream(group / "cgroup.procs") << ::getpid() << std::flush;
+  }
+}
+
+[[noreturn]] void become_monitor(const container& c, const handed& all, int log, int told,
+                                 bool is_incoming) {
+  ::setsid();
+  const int nothing = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
+  ::dup2(nothing, STDIN_FILENO);
+  for (const int fd : {STDOUT_FILENO, STDERR_FILENO}) ::dup2(log, fd);
+  const pid_t qemu = ::fork();
+  if (qemu == 0) {
+    join_groups(c, "container");
+    become(all.words, user_of(c.id), all.qemu);
+  }
+  join_groups(c, "monitor");
+  if (qemu < 0 || ::write(told, &qemu, sizeof qemu) < 0) ::_exit(1);
+  keep_only(all.monitor);
+  ::execl("/proc/self/exe", "muster-box", monitor_word,
+          container_directory(c.data_dir, c.id).c_str(), std::to_string(qemu).c_str(),
+          is_incoming ? "incoming" : "here", nullptr);
+  ::_exit(1);
+}
+
+}  // namespace
+
+result<pid_t> launch(const container& c, const board& of, const std::string& folder,
+                     const std::string& tree, bool is_incoming) {
+  handed all;
+  all.words = {qemu_program};
+  if (auto added = add_sockets(all, folder); !added) return added.error();
+  if (auto added = add_firmware(all, of, tree); !added) return added.error();
+  if (is_incoming) all.add("-incoming", "defer");
+  for (auto& word : arguments_for(of, c)) all.words.push_back(std::move(word));
+  const storage::descriptor log(
+      ::open((folder + "/qemu.log").c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
+  int ends[2];
+  if (log.fd < 0 || ::pipe2(ends, O_CLOEXEC) != 0) return cannot("write to " + folder);
+  const storage::descriptor heard(ends[0]);
+  if (::fork() == 0) become_monitor(c, all, log.fd, ends[1], is_incoming);
+  ::close(ends[1]);
+  pid_t qemu = 0;
+  if (::read(heard.fd, &qemu, sizeof qemu) != sizeof qemu)
+    return fail(errc::unavailable, "no process could be started for the machine");
+  return qemu;
+}
+
+}  // namespace muster::instances::machines

@@ -1,0 +1,312 @@
+#include "actors/instances/machines/life.hpp"
+
+#include "actors/instances/devices/proxies.hpp"
+#include "actors/instances/limits/cgroups.hpp"
+#include "actors/instances/machines/cdroms.hpp"
+#include "actors/instances/machines/copying.hpp"
+#include "actors/instances/machines/disk_files.hpp"
+#include "actors/instances/machines/fitting.hpp"
+#include "actors/instances/machines/hardware_file.hpp"
+#include "actors/instances/machines/machine_files.hpp"
+#include "actors/instances/machines/monitor.hpp"
+#include "actors/instances/machines/qemu.hpp"
+#include "actors/instances/machines/taps.hpp"
+#include "storage/identity.hpp"
+
+#include <csignal>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+namespace muster::instances::machines {
+
+namespace {
+
+using namespace std::chrono_literals;
+constexpr int killed_within_ms = 10'000;
+/// In the folder of an incoming one: its process, and which file is its disk.
+constexpr const char* waiting_name = "/waiting";
+constexpr const char* whole_name = "/whole";
+
+std::string directory_of(const container& c) { return container_directory(c.data_dir, c.id); }
+
+void remove_folder(const std::string& folder) {
+  std::error_code ignored;
+  std::filesystem::remove_all(folder, ignored);
+}
+
+status end_process(const process_mark& one) {
+  begin_kill(one, SIGKILL);
+  if (wait_until_ended(one, killed_within_ms)) return ok();
+  return fail(errc::refused,
+              "process " + std::to_string(one.pid) + " of the machine was killed and does not end");
+}
+
+/// Whatever is left of its last run ends.
+status end_run(const container& c) {
+  const auto directory = directory_of(c);
+  if (const auto run = load_run_mark(directory); run && run->init.pid != 0) {
+    thaw(c.data_dir, c.id);
+    if (auto ended = end_process(run->init); !ended) return ended;
+    if (!wait_until_ended(run->monitor, 1000))
+      if (auto ended = end_process(run->monitor); !ended) return ended;
+  }
+  end_forwards(directory);
+  forget_taps(directory);
+  ::unlink((directory + halted_name).c_str());
+  if (!has_incoming(directory)) remove_cgroups(c.data_dir, c.id);
+  forget_run_mark(directory);
+  return ok();
+}
+
+/// Nobody copies them meanwhile.
+std::vector<container_lock> lock_volumes(const container& c) {
+  std::set<std::string> folders;
+  for (const auto& d : c.disks) folders.insert(d.directory);
+  std::vector<container_lock> held;
+  for (const auto& folder : folders)
+    if (auto lock = container_lock::take(folder)) held.push_back(*std::move(lock));
+  return held;
+}
+
+status boot(const container& c) {
+  const auto directory = directory_of(c);
+  const auto folder = directory + run_name;
+  const auto tree = files_of(c);
+  if (auto there = check_qemu(); !there) return there;
+  auto all = plan_hardware(c, look_at_host(), !agent_program().empty());
+  if (!all) return all.error();
+  if (auto grown = grow_root(tree, root_bytes_of(c.drives)); !grown) return grown;
+  remove_folder(folder);
+  if (::mkdir(folder.c_str(), 0700) != 0) return cannot("make " + folder);
+  for (const char* log : {"/console.log", "/console.log.1"}) ::unlink((directory + log).c_str());
+  auto done =
+      store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
+  if (done) done = make_cdroms(c, *all, folder);
+  if (!done) return done;
+  const auto held = lock_volumes(c);
+  const auto qemu = launch(c, all->base, folder, tree, false);
+  if (!qemu) return qemu.error();
+  done = store_run_mark(directory, *qemu);
+  qmp to(folder);
+  if (auto answers = to.tell("query-status"); !answers || !done) {  // its own words say more
+    ::kill(*qemu, SIGKILL);
+    return answers ? done : answers;
+  }
+  done = assemble({c, folder, tree, to}, *all);
+  if (done) done = store_hardware(folder, *all);
+  if (done) done = connect_all(c);
+  if (done) done = to.tell("system_reset");  // firmware learns what has come since
+  return done ? to.tell("cont") : done;
+}
+
+std::string file_mark(const std::string& path) {
+  struct stat about {};
+  return ::stat(path.c_str(), &about) == 0
+             ? std::to_string(about.st_dev) + ":" + std::to_string(about.st_ino)
+             : "none";
+}
+
+struct waiting_machine {
+  process_mark qemu;
+  std::string disk;
+};
+
+std::optional<waiting_machine> waiting_in(const std::string& folder) {
+  waiting_machine one;
+  std::ifstream(folder + waiting_name) >> one.qemu.pid >> one.qemu.since >> one.disk;
+  return is_alive(one.qemu) ? std::optional(one) : std::nullopt;
+}
+
+/// It is the one that has this very disk: its files may have come another way since.
+std::optional<process_mark> whole_incoming(const container& c) {
+  const auto folder = directory_of(c) + incoming_name;
+  const auto one = waiting_in(folder);
+  if (!one || !is_there(folder + whole_name) || one->disk != file_mark(files_of(c) + root_name))
+    return std::nullopt;
+  return one->qemu;
+}
+
+status take_over(const container& c, const process_mark& qemu) {
+  const auto directory = directory_of(c);
+  const auto folder = directory + run_name;
+  auto done =
+      store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
+  if (done) done = store_run_mark(directory, qemu.pid);
+  if (!done) return done;
+  remove_folder(folder);
+  if (::rename((directory + incoming_name).c_str(), folder.c_str()) != 0)
+    return cannot("make " + folder);
+  qmp to(folder);
+  done = to.tell("cont");
+  return done ? connect_all(c) : done;
+}
+
+/// What was sent ahead, with the parts that this member has in the same places.
+result<hardware> take_ahead(const container& c, const std::string& tree,
+                            const std::string& folder) {
+  std::error_code failed;
+  std::filesystem::copy(tree + ahead_name, folder, failed);
+  if (failed) return fail(errc::refused, "cannot make " + folder + ": " + failed.message());
+  remove_folder(tree + ahead_name);
+  auto all = load_hardware(folder);
+  if (!all) return all;
+  if (const auto kvm = all->base.has_kvm ? try_kvm() : ok(); !kvm)
+    return fail(errc::refused, "it runs with KVM, and here " + kvm.error().detail);
+  const auto here = parts_of(c);
+  for (auto& [name, one] : all->parts) {
+    const auto at = here.find(name);
+    if (name.starts_with('/')) continue;
+    if (at == here.end())
+      return fail(errc::refused, "device \"" + name + "\" is not to be had here");
+    one.fixed = at->second.fixed;
+    one.loose = at->second.loose;
+  }
+  return all;
+}
+
+status open_doors(qmp& to, const std::string& folder) {
+  const auto listens = listen_in(folder, "disk");
+  if (!listens) return listens.error();
+  const storage::descriptor door(*listens);
+  if (auto handed = to.hand("disk", door.fd); !handed) return handed;
+  auto open = to.tell(
+      "nbd-server-start",
+      {argument::object("addr", {{"type", "fd"}, argument::object("data", {{"str", "disk"}})})});
+  if (open)
+    open = to.tell("block-export-add",
+                   {{"type", "nbd"}, {"id", "disk"}, {"node-name", root_node}, {"writable", true}});
+  return open ? agree_on_moves(to) : open;
+}
+
+}  // namespace
+
+std::optional<process_mark> qemu_of(const container& c) {
+  const auto run = load_run_mark(directory_of(c));
+  return run && life_of(*run) == life::running ? std::optional(run->init) : std::nullopt;
+}
+
+status check_own_files(const container& c) {
+  const auto who = load_container_identity(directory_of(c));
+  return who ? check_container_identity(*who, c) : who.error();
+}
+
+status start_machine(const helper_wish& w) {
+  const auto& c = w.what;
+  if (auto own = check_own_files(c); !own) return own;
+  const auto come = whole_incoming(c);
+  if (!come && qemu_of(c)) return fail(errc::refused, "The instance is already running");
+  if (!come) end_incoming(directory_of(c));
+  auto runs = come ? ok() : end_run(c);
+  if (runs) runs = come ? take_over(c, *come) : boot(c);
+  if (runs) return runs;
+  end_incoming(directory_of(c));
+  (void)end_run(c).ok();
+  return fail(runs.error().code, "Failed to start the virtual machine: " + runs.error().detail);
+}
+
+status stop_machine(const helper_wish& w) {
+  constexpr int press_every_ms = 3000;  // a guest that boots does not listen yet
+  const auto directory = directory_of(w.what);
+  const auto qemu = qemu_of(w.what);
+  const auto why = storage::read_file(directory + halted_name);
+  if (qemu && w.option("force") != "true" && !(why && *why == halted_to_hand_over)) {
+    if (auto runs = why ? go_on(directory) : ok(); !runs) return runs;
+    const auto timeout_s = static_cast<int>(std::strtol(w.option("timeout").c_str(), nullptr, 10));
+    for (std::int64_t left_ms = 1000LL * timeout_s; is_alive(*qemu); left_ms -= press_every_ms) {
+      if (left_ms <= 0) return fail(errc::refused, not_stopped_within(timeout_s));
+      (void)qmp(directory + run_name).tell("system_powerdown").ok();  // it may have ended
+      wait_until_ended(*qemu, static_cast<int>(std::min<std::int64_t>(left_ms, press_every_ms)));
+    }
+  }
+  end_incoming(directory);
+  return end_run(w.what);
+}
+
+status tidy_machine(const helper_wish& w) { return qemu_of(w.what) ? ok() : end_run(w.what); }
+
+status pause_machine(const helper_wish& w) {
+  const auto directory = directory_of(w.what);
+  if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
+    return fail(errc::busy,
+                "a move of the instance was cut short, and is being taken back; try again");
+  const auto noted = storage::write_passing_file(directory + halted_name, halted_by_pause);
+  return noted ? qmp(directory + run_name).tell("stop") : noted;
+}
+
+status resume_machine(const helper_wish& w) {
+  thaw(w.what.data_dir, w.what.id);  // a round of its replicas may have been cut short
+  return go_on(directory_of(w.what));
+}
+
+status fit_machine(const helper_wish& w) {
+  const auto& c = w.what;
+  const auto folder = directory_of(c) + run_name;
+  if (!qemu_of(c)) return ok();
+  auto has = load_hardware(folder);
+  if (!has) return has.error();
+  const auto held = lock_volumes(c);
+  qmp to(folder);
+  const auto fitted = refit({c, folder, files_of(c), to}, *has);
+  const auto noted = store_hardware(folder, *has);
+  return fitted ? noted : fitted;
+}
+
+status begin_incoming(const helper_wish& w) {
+  const auto& c = w.what;
+  const auto directory = directory_of(c);
+  const auto folder = directory + incoming_name;
+  const auto tree = files_of(c, arrived_name + ("/" + tree_name(c, layout::copy)));
+  if (auto there = check_qemu(); !there) return there;
+  end_incoming(directory);
+  auto all = take_ahead(c, tree, folder);
+  const auto qemu = all ? launch(c, all->base, folder, tree, true) : all.error();
+  auto done = qemu ? ok() : status(qemu.error());
+  if (done)
+    done = storage::write_passing_file(
+        folder + waiting_name, std::to_string(*qemu) + " " +
+                                   mark_of(*qemu).value_or(process_mark{0, "0"}).since + " " +
+                                   file_mark(tree + root_name));
+  if (done) {
+    qmp to(folder);
+    done = assemble({c, folder, tree, to}, *all);
+    if (done) done = store_hardware(folder, *all);
+    if (done) done = open_doors(to, folder);
+  }
+  if (!done) end_incoming(directory);
+  return done;
+}
+
+result<int> incoming_line(const std::string& directory, bool for_memory) {
+  if (!for_memory) return connect_in(directory + incoming_name, "disk");
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+    return cannot("make a socket");
+  storage::descriptor ours(ends[0]);
+  const storage::descriptor theirs(ends[1]);
+  qmp to(directory + incoming_name);
+  auto listens = to.hand("memory", theirs.fd);
+  if (listens) listens = to.tell("migrate-incoming", {{"uri", "fd:memory"}});
+  return listens ? result<int>(std::exchange(ours.fd, -1)) : listens.error();
+}
+
+status confirm_incoming(const std::string& directory) {
+  const auto folder = directory + incoming_name;
+  qmp to(folder);
+  const auto has_all = [&]() -> result<bool> {
+    const auto now = to.status_in("query-status");
+    return now ? result<bool>(*now == "paused") : now.error();
+  };
+  auto done = wait_until(has_all, 20s, "its memory has not come whole");
+  if (done) done = to.tell("nbd-server-stop");  // a disk has one writer
+  return done ? storage::write_passing_file(folder + whole_name, "") : done;
+}
+
+void end_incoming(const std::string& directory) {
+  if (const auto one = waiting_in(directory + incoming_name)) (void)end_process(one->qemu).ok();
+  remove_folder(directory + incoming_name);
+}
+
+}  // namespace muster::instances::machines

@@ -1,0 +1,84 @@
+#include "actors/instances/machines/machine_driver.hpp"
+
+#include "actors/instances/devices/reservations.hpp"
+#include "actors/instances/limits/cgroups.hpp"
+#include "actors/instances/machines/agent_calls.hpp"
+#include "actors/instances/machines/fitting.hpp"
+#include "actors/instances/machines/machine_files.hpp"
+#include "actors/instances/machines/qemu.hpp"
+#include "schemas/basic/units.hpp"
+
+namespace muster::instances::machines {
+
+namespace {
+
+/// What groups of the kernel hold QEMU to; the rest is its hardware.
+container held_from_outside(container c) {
+  std::erase_if(c.config, [](const auto& item) {
+    const std::string& key = item.first;
+    const bool is_pinned = key == "limits.cpu" && units::cpu_set(item.second);
+    return !is_pinned && !key.starts_with("limits.cpu.") && key != "limits.disk.priority";
+  });
+  return c;
+}
+
+}  // namespace
+
+std::pair<std::string, std::string> machine_driver::program() const {
+  auto both = lxc_driver::program();
+  const auto version = qemu_version();
+  return version.empty() ? both : std::pair(both.first + " | qemu", both.second + " | " + version);
+}
+
+/// One that has its tree, or gets it from elsewhere, needs no image.
+status machine_driver::create(const container& c) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  if (!c.is_machine || (c.tree.empty() && !is_there(directory + "/rootfs") &&
+                        !is_there(directory + "/" + arrived_name)))
+    return lxc_driver::create(c);
+  const auto who = take_place(c);
+  return who ? ok() : status(who.error());
+}
+
+status machine_driver::start(const container& c) {
+  auto started = lxc_driver::start(c);
+  if (started && c.is_machine) (void)limit(c).ok();  // the next look tells what the kernel refuses
+  return started;
+}
+
+status machine_driver::limit(const container& c) {
+  if (!c.is_machine) return lxc_driver::limit(c);
+  if (pid_of(c.id) == 0) return ok();
+  reserve(c);
+  return hold_to(c.data_dir, c.id, all_limits(held_from_outside(c)));
+}
+
+bool machine_driver::fits(const container& c) const {
+  return c.is_machine ? pid_of(c.id) == 0 || machines::fits(c) : lxc_driver::fits(c);
+}
+
+status machine_driver::bring_unpacked(const container& c, object_id from) {
+  return c.is_machine ? check_pool(c.pool) : lxc_driver::bring_unpacked(c, from);
+}
+
+result<int> machine_driver::files(const container& c) {
+  if (!c.is_machine) return lxc_driver::files(c);
+  if (pid_of(c.id) == 0)
+    return fail(errc::bad_request,
+                "Instance is not running: files of a virtual machine are shown by its agent");
+  if (is_halted(container_directory(c.data_dir, c.id)))
+    return fail(errc::busy, "the instance is paused, or being moved; try again");
+  return call_agent(c, said::files);
+}
+
+void machine_driver::spread_over_cpus(const std::map<object_id, string_map>& configs) {
+  auto of_containers = configs;
+  std::erase_if(of_containers, [&](const auto& one) {
+    return has_run_here(container_directory(data_dir(), one.first));
+  });
+  lxc_driver::spread_over_cpus(of_containers);
+}
+
+status check_kvm() { return ended_well(run_box({"try-kvm"}, std::chrono::seconds(30))); }
+
+}  // namespace muster::instances::machines

@@ -1,0 +1,47 @@
+#include "actors/instances/machines/machine_files.hpp"
+
+#include "storage/disk/descriptor.hpp"
+
+#include <cstring>
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+namespace muster::instances::machines {
+
+namespace {
+
+result<int> socket_in(const std::string& folder, const std::string& name, bool listens) {
+  constexpr int waiting_max = 128;
+  const storage::descriptor above(::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  const auto path = "/proc/self/fd/" + std::to_string(above.fd) + "/" + name;
+  sockaddr_un at{AF_UNIX, {}};
+  path.copy(at.sun_path, sizeof at.sun_path - 1);
+  const auto* address = reinterpret_cast<const sockaddr*>(&at);
+  storage::descriptor one(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const timeval patience{10, 0};  // of whoever connects or writes
+  if (listens)
+    ::unlink(path.c_str());
+  else
+    ::setsockopt(one.fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+  if (listens ? ::bind(one.fd, address, sizeof at) != 0 || ::listen(one.fd, waiting_max) != 0
+              : ::connect(one.fd, address, sizeof at) != 0)
+    return cannot((listens ? "listen at " : "reach ") + folder + "/" + name);
+  return std::exchange(one.fd, -1);
+}
+
+}  // namespace
+
+failure cannot(const std::string& what) {
+  return fail(errc::refused, "cannot " + what + ": " + std::strerror(errno));
+}
+
+result<int> listen_in(const std::string& folder, const std::string& name) {
+  return socket_in(folder, name, true);
+}
+
+result<int> connect_in(const std::string& folder, const std::string& name) {
+  return socket_in(folder, name, false);
+}
+
+}  // namespace muster::instances::machines

@@ -1,0 +1,197 @@
+#include "actors/instances/machines/monitor.hpp"
+
+#include "actors/instances/box/process.hpp"
+#include "actors/instances/container_files.hpp"
+#include "actors/instances/machines/agent/channels.hpp"
+#include "actors/instances/machines/agent/messages.hpp"
+#include "actors/instances/machines/copying.hpp"
+#include "actors/instances/machines/machine_files.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "storage/disk/write_all.hpp"
+#include "storage/identity.hpp"
+
+#include <csignal>
+#include <fcntl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+namespace muster::instances::machines {
+
+namespace {
+
+/// As `launch` hands them over.
+enum : int { console_line = 3, agent_line, events_line, console_door, agent_door };
+
+constexpr off_t log_bytes_max = 128
+                                << 10;  ///< then the file begins anew, and the one before is kept
+constexpr std::uint64_t begun_within_ms = 120'000;
+
+/// Empty: nothing has come. None: nothing will.
+std::optional<std::string> read_some(int fd) {
+  char part[16 << 10];
+  const auto n = ::recv(fd, part, sizeof part, MSG_DONTWAIT);
+  if (n > 0) return std::string(part, static_cast<std::size_t>(n));
+  return n < 0 && (errno == EAGAIN || errno == EINTR) ? std::optional<std::string>("")
+                                                      : std::nullopt;
+}
+
+class machine_monitor {
+public:
+  machine_monitor(std::string directory, pid_t qemu, bool is_incoming)
+      : directory_(std::move(directory)), qemu_(qemu), is_incoming_(is_incoming) {}
+
+  int run() {
+    sigset_t heard;
+    ::sigemptyset(&heard);
+    for (const int number : {SIGPWR, SIGTERM, SIGPIPE}) ::sigaddset(&heard, number);
+    ::sigprocmask(SIG_BLOCK, &heard, nullptr);
+    ::sigdelset(&heard, SIGPIPE);
+    const int signals = ::signalfd(-1, &heard, SFD_CLOEXEC);
+    const int ended = static_cast<int>(::syscall(SYS_pidfd_open, qemu_, 0));
+    order("qmp_capabilities");
+    for (;;) {
+      std::vector<pollfd> all{
+          {ended, POLLIN, 0},
+          {console_line, static_cast<short>(POLLIN | (typed_.empty() ? 0 : POLLOUT)), 0},
+          {events_line, POLLIN, 0},
+          {console_door, POLLIN, 0},
+          {agent_door, POLLIN, 0},
+          {typed_.empty() ? client_ : -1, POLLIN, 0},
+          {signals, POLLIN, 0}};
+      for (const auto& word : agent_.turn(all, 1000))
+        if (word.what == channels::kind::greeting) agent_.reset(word.channel);
+      if (all[1].revents != 0 || all[5].revents != 0) carry_console();
+      if (all[0].revents != 0) return wait_for_end(qemu_);
+      if (all[2].revents != 0) hear_events();
+      if (all[3].revents != 0) admit_to_console();
+      if (all[4].revents != 0) admit_to_agent();
+      if (signalfd_siginfo one{}; all[6].revents != 0 && ::read(signals, &one, sizeof one) > 0)
+        press_button();
+      if (steady_ms() - looked_ms_ >= 1000) look_around();
+    }
+  }
+
+private:
+  static void order(const std::string& command) {
+    const auto text = R"({"execute":")" + command + "\"}\n";
+    ::send(events_line, text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  }
+
+  [[nodiscard]] std::string why_halted() const {
+    auto why = storage::read_file(directory_ + halted_name);
+    return why ? *std::move(why) : "";
+  }
+
+  void press_button() const {
+    if (why_halted() == halted_by_pause) order("cont");
+    order("system_powerdown");
+  }
+
+  void hear_events() {
+    constexpr std::size_t line_bytes_max = 1U << 16;
+    events_ += read_some(events_line).value_or("");
+    for (std::size_t end = 0; (end = events_.find('\n')) != std::string::npos;) {
+      const auto said = json_object::parse(events_.substr(0, end));
+      events_.erase(0, end + 1);
+      const auto event = said ? said->text("event") : "";
+      // The port may be open again by now: an agent that is there says so once more.
+      const bool has_gone =
+          event == "RESET" || (event == "VSERPORT_CHANGE" && !said->object("data").flag("open"));
+      const bool has_come = event == "RESUME" && !std::exchange(has_begun_, true) && is_incoming_;
+      if (has_gone || has_come) {
+        agent_.reset(0);
+        if (has_come || event != "RESET") agent_.say(channels::kind::hello);
+      }
+      if (event == "SHUTDOWN" || event == "GUEST_PANICKED")
+        (void)storage::write_all(STDERR_FILENO,
+                                 event + " " + said->object("data").text("reason") + "\n");
+    }
+    if (events_.size() > line_bytes_max) events_.clear();
+  }
+
+  void note_on_console(const std::string& text) {
+    const auto path = directory_ + "/console.log";
+    if (log_ >= 0 && ::lseek(log_, 0, SEEK_END) > log_bytes_max) {
+      (void)::rename(path.c_str(), (path + ".1").c_str());
+      ::close(std::exchange(log_, -1));
+    }
+    if (log_ < 0)
+      log_ = ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
+    (void)storage::write_all(log_, text);
+  }
+
+  /// A client that takes nothing misses what comes meanwhile: the guest never waits for it.
+  void carry_console() {
+    if (const auto shown = read_some(console_line).value_or(""); !shown.empty()) {
+      note_on_console(shown);
+      ::send(client_, shown.data(), shown.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    }
+    if (client_ >= 0 && typed_.empty()) {
+      const auto more = read_some(client_);
+      if (!more) ::close(std::exchange(client_, -1));
+      typed_ = more.value_or("");
+    }
+    const auto n = ::send(console_line, typed_.data(), typed_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (n > 0) typed_.erase(0, static_cast<std::size_t>(n));
+  }
+
+  /// Who comes has the console: musterd lets one come at a time.
+  void admit_to_console() {
+    if (client_ >= 0) ::close(client_);
+    client_ = ::accept4(console_door, nullptr, nullptr, SOCK_CLOEXEC);
+    typed_.clear();
+  }
+
+  void admit_to_agent() {
+    storage::descriptor client(::accept4(agent_door, nullptr, nullptr, SOCK_CLOEXEC));
+    if (!agent_.has_session() || agent_.is_full() ||
+        ::send(client.fd, &agent_is_there, 1, MSG_DONTWAIT | MSG_NOSIGNAL) != 1)
+      return;
+    agent_.say(channels::kind::open, ++channel_);
+    agent_.add(channel_, std::exchange(client.fd, -1));
+  }
+
+  /// Whoever began a start or a move may have been killed.
+  void look_around() {
+    looked_ms_ = steady_ms();
+    if (::lseek(STDERR_FILENO, 0, SEEK_END) > log_bytes_max)  // a guest can have QEMU complain
+      (void)!::ftruncate(STDERR_FILENO, 0);
+    if (struct stat about{}; !has_begun_) {
+      const bool is_left = is_incoming_
+                               ? ::stat(directory_.c_str(), &about) != 0 ||
+                                     std::time(nullptr) - about.st_mtime > incoming_left_after_s
+                               : looked_ms_ - began_ms_ > begun_within_ms;
+      if (is_left) ::kill(qemu_, SIGKILL);
+      return;
+    }
+    if (why_halted() != halted_to_send) return;
+    const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
+    if (alone && why_halted() == halted_to_send) (void)go_on(directory_).ok();
+  }
+
+  const std::string directory_;
+  const pid_t qemu_;
+  const bool is_incoming_;
+  const std::uint64_t began_ms_ = steady_ms();
+  std::uint64_t looked_ms_ = began_ms_;
+  bool has_begun_ = false;
+  channels agent_{agent_line};
+  std::uint32_t channel_ = 0;
+  int client_ = -1;
+  int log_ = -1;
+  std::string typed_;
+  std::string events_;
+};
+
+}  // namespace
+
+int be_monitor(const std::vector<std::string>& words) {
+  const auto qemu = words.size() == 3 ? units::number(words[1], INT32_MAX) : std::nullopt;
+  if (!qemu) return 1;
+  return machine_monitor(words[0], static_cast<pid_t>(*qemu), words[2] == "incoming").run();
+}
+
+}  // namespace muster::instances::machines

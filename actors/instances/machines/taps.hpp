@@ -1,0 +1,17 @@
+#pragma once
+#include "actors/instances/container.hpp"
+
+/// Interfaces of machines: a tap stands where the server's end of a container's pair does, and goes
+/// with its last descriptor. For the helper.
+namespace muster::instances::machines {
+
+/// Nothing reaches it yet.
+result<int> open_tap(const container& c, const nic& n);
+/// It is part of its network from now on.
+status connect_tap(const container& c, const nic& n);
+/// Filter, rates and queue.
+status tune_tap(const container& c, const nic& n);
+/// What the server had for interfaces that have gone. @param device empty: for all
+void forget_taps(const std::string& directory, const std::string& device = {});
+
+}  // namespace muster::instances::machines

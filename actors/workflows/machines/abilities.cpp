@@ -1,0 +1,68 @@
+#include "actors/workflows/machines/abilities.hpp"
+
+#include "actors/instances/machines/machine_driver.hpp"
+#include "actors/instances/machines/qemu.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/json/json_reader.hpp"
+#include "schemas/json/json_writer.hpp"
+
+namespace muster::workflows {
+
+namespace {
+
+ability ability_in(const std::optional<std::string>& json) {
+  const auto said = json_object::parse(json.value_or(""));
+  if (!said) return {false, false, "it does not answer"};
+  return {said->flag("machines"), said->flag("kvm"), said->text("why")};
+}
+
+}  // namespace
+
+status check_machines_known(const state_view& s) {
+  if (s.only<cluster>().value_or(cluster{}).level >= levels::fifth) return ok();
+  return fail(errc::unavailable,
+              "virtual machines need a newer version on all members: finish the upgrade");
+}
+
+std::string own_ability() {
+  const auto runs = instances::machines::check_qemu();
+  const auto kvm = runs ? instances::machines::check_kvm() : runs;
+  json_writer w;
+  w.begin_object().field("machines", runs.ok()).field("kvm", kvm.ok());
+  return w.field("why", kvm ? "" : kvm.error().detail).end_object().take();
+}
+
+abilities abilities_of(const context& ctx, const state_view& s) {
+  constexpr std::chrono::seconds tried_within{15};
+  abilities all;
+  for (const auto& m : s.all<member>()) all[m.id()] = {false, false, "it is offline"};
+  const auto others = ctx.others_online(s);
+  const auto said = ctx.ask_each(
+      others, [](const member&) { return "/internal/machines"; }, clock::now() + tried_within);
+  for (std::size_t i = 0; i < others.size(); ++i) all[others[i].id()] = ability_in(said[i]);
+  all[ctx.server().self()] = ability_in(own_ability());
+  return all;
+}
+
+void bar_unable(const abilities& all, scheduler::wish& of) {
+  const bool is_kvm_anywhere =
+      std::any_of(all.begin(), all.end(), [](const auto& m) { return m.second.has_kvm; });
+  for (const auto& [id, one] : all)
+    if (!one.runs_machines)
+      of.without_machines.push_back(id);
+    else if (is_kvm_anywhere && !one.has_kvm)
+      of.emulating.push_back(id);
+}
+
+status heed_abilities(const context& ctx, const state_view& s, scheduler::placement_wish& asked) {
+  auto all = abilities_of(ctx, s);
+  bar_unable(all, asked.bounds);
+  const bool has_nobody = asked.bounds.without_machines.size() == all.size();
+  const auto id = asked.target ? asked.target : ctx.server().self();
+  if (all[id].runs_machines || (!asked.target && !has_nobody)) return ok();
+  const auto name = s.row<member>({}, {id.value}).value_or(member{}).name;
+  return fail(errc::bad_request,
+              "Cluster member \"" + name + "\" runs no virtual machines: " + all[id].why);
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,268 @@
+#include "actors/workflows/machines/live_moves.hpp"
+
+#include "actors/instances/machines/copying.hpp"
+#include "actors/instances/machines/life.hpp"
+#include "actors/instances/machines/machine_files.hpp"
+#include "actors/instances/trees/upkeep.hpp"
+#include "actors/link/pump.hpp"
+#include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/peers/ask_member.hpp"
+#include "actors/workflows/peers/parcel_post.hpp"
+#include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/limits.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/expanded.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/identity.hpp"
+
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+namespace muster::workflows {
+
+namespace {
+
+namespace machines = instances::machines;
+
+status run_machine_verb(const char* verb, const instances::container& box,
+                        const string_map& options = {}) {
+  return instances::ended_well(
+      instances::run_box({verb, instances::helper_message_word, instances::container_name(box.id)},
+                         std::chrono::minutes(1), instances::encode({box, options, {}, {}})));
+}
+
+/// One move, in the instance's turn.
+class live_move {
+public:
+  live_move(const context& ctx, const caller& by, const instance& i, member to)
+      : ctx_(ctx),
+        by_(by),
+        row_(i),
+        to_(std::move(to)),
+        box_(instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir())),
+        directory_(instances::container_directory(box_.data_dir, box_.id)) {}
+
+  status run() {
+    if (auto may = check_live_move(ctx_, now().value_or(row_)); !may)
+      return fail(errc::bad_request, "It cannot be moved while it runs, as " + may.error().detail);
+    auto done = send_ahead();
+    fault_point("live.after_files");
+    if (done) done = ask("begin");
+    if (done) done = copy_and_hand_over();
+    if (!done && !has_gone_ && done.error().code != errc::unknown_outcome && is_online())
+      (void)ask("end").ok();                                      // else it ends there by itself
+    if (has_gone_) (void)ctx_.driver().stop(box_, true, 0).ok();  // else the next look does
+    return done;
+  }
+
+private:
+  [[nodiscard]] std::string path(const char* below) const {
+    return below + std::to_string(row_.head.id.value) +
+           "?home=" + std::to_string(row_.head.project.value);
+  }
+  [[nodiscard]] status ask(const std::string& step) const {
+    auto soon = by_;
+    soon.until = by_.end_of(std::chrono::seconds(step == "begin" ? 90 : 30));
+    return ask_member(ctx_, soon, to_, "POST", path("/internal/machines/") + "&step=" + step);
+  }
+  [[nodiscard]] bool is_online() const { return ctx_.online().contains(to_.id()); }
+  [[nodiscard]] std::optional<instance> now() const {
+    return ctx_.server().local_view()->row<instance>(row_.head.project, row_.head.id);
+  }
+
+  [[nodiscard]] status send_ahead() const {
+    const auto ahead = "tree-" + std::to_string(wall_ms());
+    std::vector<std::pair<std::string, std::string>> trees{
+        {ahead, tree_name(box_, instances::layout::copy)}};
+    for (const auto& one :
+         ctx_.server().local_view()->all<instance_snapshot>(project_id{row_.head.id.value}))
+      trees.emplace_back(instances::snapshot_tree(one), instances::snapshot_tree(one));
+    const auto post =
+        parcel_post::begin(ctx_, by_, to_, path("/internal/arrivals/") + "&layout=copy",
+                           instances::pool_of(box_.data_dir, box_.id));
+    auto sent = run_machine_verb("keep-ahead", box_, {{"to", ahead}});
+    if (sent)
+      sent =
+          ctx_.driver().send(box_, trees, [&](std::string_view part) { return post->take(part); });
+    if (sent) sent = post->take({});
+    (void)ctx_.driver().drop(box_, {ahead}).ok();
+    return sent;
+  }
+
+  /// A socket whose other end is the QEMU there.
+  result<int> line_for(const char* what, link::pump& carrier) const {
+    const auto way = ctx_.server().dial_member(to_.address, to_.fingerprint,
+                                               clock::now() + limits::dial_deadline);
+    if (!way) return unreachable(to_.name, way.error());
+    tls::http_request request;
+    request.target = path("/internal/machines/") + "&line=" + what;
+    if (auto up =
+            tls::upgrade(**way, request, "muster-machine", clock::now() + limits::forward_deadline);
+        !up)
+      return fail(errc::unavailable, up.error().detail);
+    int ends[2];
+    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+      return machines::cannot("make a socket");
+    ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    carrier.join(std::make_shared<tls::stream>(ends[0], nullptr), *way, to_.fingerprint);
+    return ends[1];
+  }
+
+  /// The other member says now and then that it has room, and hears that it is not forgotten.
+  status goes_on() {
+    if (!is_online()) return fail(errc::unavailable, "\"" + to_.name + "\" has gone offline");
+    if (clock::now() < next_word_) return ok();
+    next_word_ = clock::now() + word_every;
+    return ask("wait");
+  }
+
+  status copy(link::pump& carrier) {
+    using machines::argument;
+    const auto disk = line_for("disk", carrier);
+    if (!disk) return disk.error();
+    machines::qmp to(directory_ + machines::run_name);
+    machines::drop_copies(to);
+    auto done = to.hand("disk", storage::descriptor(*disk).fd);
+    if (done)
+      done =
+          to.tell("blockdev-add", {{"driver", "nbd"},
+                                   {"node-name", machines::copy_node},
+                                   {"export", machines::root_node},
+                                   {"discard", "unmap"},
+                                   argument::object("server", {{"type", "fd"}, {"str", "disk"}})});
+    if (done) done = machines::begin_mirror(to, [this] { return goes_on(); });
+    fault_point("live.after_disk");
+    const auto memory = done ? line_for("memory", carrier) : done.error();
+    if (!memory) return memory.error();
+    const storage::descriptor line(*memory);
+    next_word_ = clock::now() + word_every;
+    return machines::send_memory(to, line.fd, [this] { return goes_on(); });
+  }
+
+  status copy_and_hand_over() {
+    const auto alone = instances::container_lock::take(directory_);
+    if (!alone) return alone.error();
+    const auto halted = directory_ + machines::halted_name;
+    auto carrier = std::make_unique<link::pump>();
+    auto done = storage::write_passing_file(halted, machines::halted_to_send);
+    if (done) done = copy(*carrier);
+    fault_point("live.after_memory");
+    const auto last = now().value_or(instance{});
+    if (done && (last.devices != row_.devices || last.wanted != power::running))
+      done = fail(errc::refused, "the instance was changed while it was on its way: try again");
+    if (done) done = storage::write_passing_file(halted, machines::halted_to_hand_over);
+    if (done) {
+      fault_point("live.before_wake");
+      done = ask("wake&expected=" + std::to_string(last.head.modified.value));
+      fault_point("live.after_wake");
+      has_gone_ = done.ok();
+      if (!done)
+        if (auto known = settle(); !known) return known;
+    }
+    if (has_gone_)
+      return done ? done
+                  : fail(errc::refused,
+                         "It is on \"" + to_.name +
+                             "\" now, and goes on when that member can: " + done.error().detail);
+    carrier.reset();                         // QEMU waits for no answer from there
+    (void)machines::go_on(directory_).ok();  // else its monitor does, or the next look
+    return done;
+  }
+
+  /// After one more change of its record, the other member has taken it or never will.
+  status settle() {
+    const auto last = now().value_or(row_);
+    auto patient = the_cluster(by_.trace);
+    const auto changed = ctx_.submit(patient, want_instance{key_of(row_), last.wanted, {}});
+    const auto state = changed ? ctx_.server().read(node::freshness::strict) : changed.error();
+    if (!state)
+      return fail(errc::unknown_outcome, "It stands still until the cluster says whether \"" +
+                                             to_.name +
+                                             "\" has taken it over: " + state.error().detail);
+    const auto is = state->state->row<instance>(row_.head.project, row_.head.id);
+    has_gone_ = !is || is->generation != row_.generation;
+    return ok();
+  }
+
+  static constexpr std::chrono::seconds word_every{3};
+  const context& ctx_;
+  const caller& by_;
+  const instance row_;
+  const member to_;
+  const instances::container box_;
+  const std::string directory_;
+  clock::time_point next_word_ = clock::now() + word_every;
+  bool has_gone_ = false;
+};
+
+status wake_machine(const context& ctx, const caller& by, const instance& i, log_index expected) {
+  const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
+  if (auto there = check_arrived_files(ctx, i); !there) return there;
+  if (auto whole = machines::confirm_incoming(directory); !whole) return whole;
+  fault_point("live.before_record");
+  const auto taken = ctx.submit(by, carry_instance{key_of(i), ctx.server().self(), expected, {}});
+  fault_point("live.after_record");
+  if (!taken) return taken.error();
+  const auto made = ctx.order(by, key_of(i), instances::orders::create{});
+  if (!made || ctx.driver().pid_of(i.head.id) != 0) return made;
+  return fail(errc::refused,
+              "it did not go on, and is started anew: the log of that member says why");
+}
+
+}  // namespace
+
+bool wants_live_move(const state_view& s, const instance& i) {
+  return is_machine(i) && units::is_true(value_in(expand(s, i).config, "migration.stateful"));
+}
+
+status check_live_move(const context& ctx, const instance& i) {
+  const auto no = [](const std::string& why) { return fail(errc::bad_request, why); };
+  if (i.wanted != power::running || ctx.driver().pid_of(i.head.id) == 0)
+    return no("it is paused, or not running");
+  const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
+  for (const auto& [name, drive] : box.drives) {
+    const auto source = value_in(drive, "source");
+    if (!source.empty() && !source.ends_with(":config"))
+      return no("its device \"" + name + "\" would stay behind");
+    if (value_in(drive, "io.bus") == "nvme") return no("QEMU moves no disks of type nvme");
+  }
+  const auto directory = instances::container_directory(box.data_dir, box.id);
+  if (machines::is_halted(directory)) return no("its last move is not settled yet");
+  return ctx.driver().fits(box) ? ok()
+                                : no("a change of its devices or limits waits for its next start");
+}
+
+status move_live(const context& ctx, const caller& by, const instance& i, const member& to) {
+  instances::parcel_wish parcel{i, "", true, to.id(), {}};
+  parcel.live = [&ctx, by, i, to] { return live_move(ctx, by, i, to).run(); };
+  return ctx.order(
+      by, key_of(i),
+      instances::orders::send{std::make_shared<const instances::parcel_wish>(std::move(parcel))});
+}
+
+status take_machine(const context& ctx, const caller& by, const instance& i,
+                    const std::string& step, log_index expected) {
+  if (i.owner == ctx.server().self()) return fail(errc::conflict, "The instance is here already");
+  const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
+  if (step == "wake") return wake_machine(ctx, by, i, expected);
+  if (step == "wait") {
+    ::utimensat(AT_FDCWD, directory.c_str(), nullptr, 0);
+    return storage::check_room(directory, 0);
+  }
+  auto here = i;
+  here.owner = ctx.server().self();
+  ++here.generation;
+  const auto box =
+      instances::container_of(*ctx.server().local_view(), here, ctx.server().data_dir());
+  if (step == "end") {
+    machines::end_incoming(directory);
+    return ok();
+  }
+  fault_point("live.before_begin");
+  const auto begun = run_machine_verb("incoming", box);
+  fault_point("live.after_begin");
+  return begun;
+}
+
+}  // namespace muster::workflows

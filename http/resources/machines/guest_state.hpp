@@ -1,0 +1,12 @@
+#pragma once
+#include "actors/instances/instance_driver.hpp"
+#include "schemas/json/json_writer.hpp"
+
+namespace muster::http {
+
+/// Fields of a machine's state behind its status: what its agent says, else what is seen from
+/// outside. Blocks for a moment. @param use none: it does not run
+void write_machine_state(json_writer& w, const instances::container& c,
+                         const std::optional<instances::usage>& use);
+
+}  // namespace muster::http

@@ -1,0 +1,226 @@
+"""Virtual machines, emulated, as the stock client sees them. The cases share one machine: a boot is dear."""
+import base64
+import hashlib
+import json
+import os
+import socket
+import struct
+import subprocess
+import tarfile
+import unittest
+
+from console_test import Terminal
+from loopback import WebSocket, upload_image, wait_for
+from web_images_test import WebServer
+from yard import BIOS, GUEST, SMALL, Yard
+
+CLOUD = "#cloud-config\npackages: [less]"
+
+
+class Machines(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.yard = Yard(1)
+        cls.addClassCleanup(cls.yard.__exit__, None)
+        cls.incus = cls.yard.incus
+        cls.incus("network", "create", "br0", "ipv4.address=10.91.0.1/24", "ipv6.address=none")
+        cls.yard.launch("v1", *SMALL, "-c", "security.secureboot=false", "-c", f"cloud-init.user-data={CLOUD}", "-n", "br0")
+
+    def inside(self, script: str, given: str = "") -> str:
+        return self.yard.inside("v1", script, given)
+
+    def refused(self, why: str, *arguments: str) -> None:
+        done = self.incus.run(*arguments, given="")
+        self.assertIn(why, done.stderr)
+        self.assertNotEqual(done.returncode, 0)
+
+    def path(self, name: str) -> str:
+        return os.path.join(self.yard.folder, name)
+
+    def test_it_is_a_machine_of_its_own_user_without_rights(self) -> None:
+        self.assertEqual(self.inside("hostname; ls -d /sys/firmware/efi; readlink /sys/class/net/eth0 | grep -o 0000:05:00.0").split(),
+                         ["v1", "/sys/firmware/efi", "0000:05:00.0"])
+        pid = self.yard.shown("v1", "/state")["pid"]
+        with open(f"/proc/{pid}/status") as f:
+            says = {line.split(":")[0]: line.split()[1:] for line in f}
+        self.assertGreater(int(says["Uid"][0]), 1_900_000_000)
+        self.assertEqual((int(says["CapEff"][0], 16), says["Seccomp"], says["NoNewPrivs"]), (0, ["2"], ["1"]))
+        self.assertNotEqual(os.readlink(f"/proc/{pid}/ns/net"), os.readlink("/proc/self/ns/net"))
+        unix = self.yard[0].unix()
+        self.assertIn("/1.0/virtual-machines/v1", unix.get("/1.0/virtual-machines").metadata)
+        self.assertNotIn("/1.0/containers/v1", unix.get("/1.0/containers").metadata)
+        self.assertIn("virtual-machine/v1", str(unix.get("/1.0/storage-pools/default/volumes").metadata))
+        has_kvm = unix.get("/internal/machines").json["kvm"]
+        self.assertEqual("Virtual machines are emulated" in self.incus("warning", "list"), not has_kvm)
+
+    def test_commands(self) -> None:
+        done = self.incus.run("exec", "v1", "--user", "7", "--cwd", "/tmp", "--env", "A=b c", "--", "sh", "-c",
+                              "id -u; pwd; echo $A; cat; echo bad >&2; exit 3", given="in")
+        self.assertEqual((done.returncode, done.stdout, done.stderr), (3, "7\n/tmp\nb c\nin", "bad\n"))
+        self.assertEqual(self.incus.run("exec", "v1", "nothing", given="").returncode, 127)
+        much = base64.b64encode(os.urandom(1 << 20)).decode()
+        self.assertTrue(self.inside("cat", much) == much)
+        shell = Terminal(self.incus, "exec", "v1", "sh")
+        self.addCleanup(shell.close)
+        shell.ask("stty size", "30 100")
+        shell.resize(41, 133)
+        shell.ask("stty size", "41 133")
+
+    def test_a_command_ends_with_its_client(self) -> None:
+        deaf = Terminal(self.incus, "exec", "v1", "-T", "--", "sh", "-c", "echo begun; exec sleep 1234")
+        wait_for(lambda: deaf.shows("begun"), 30)
+        self.assertEqual(self.inside("pidof sleep | wc -w"), "1")
+        deaf.close()
+        wait_for(lambda: self.inside("pidof sleep | wc -w") == "0", 30, 0.2)
+
+    def test_files(self) -> None:
+        content = os.urandom(1 << 20)
+        with open(self.path("noise"), "wb") as f:
+            f.write(content)
+        self.incus("file", "push", self.path("noise"), "v1/root/a/b", "-p", "--mode", "0640", "--uid", "5")
+        self.assertEqual(self.inside("stat -c '%a %u' /root/a/b; md5sum </root/a/b").split()[:3], ["640", "5", hashlib.md5(content).hexdigest()])
+        self.incus("file", "pull", "v1/root/a/b", self.path("back"))
+        with open(self.path("back"), "rb") as f:
+            self.assertTrue(f.read() == content)
+
+    def test_cloud_init_finds_its_data(self) -> None:
+        said = self.inside("mount -r -t iso9660 LABEL=cidata /mnt && cat /mnt/meta-data /mnt/user-data; umount /mnt")
+        self.assertIn("local-hostname: v1", said)
+        self.assertTrue(said.endswith(CLOUD), said)
+
+    def test_its_state_has_its_address_and_it_reaches_the_server(self) -> None:
+        wait_for(lambda: "10.91.0." in self.incus("list", "v1", "-c4"), 60, 0.3)
+        self.inside("ping -c 1 -W 20 10.91.0.1")
+        state = self.yard.shown("v1", "/state")
+        self.assertEqual((state["os_info"]["os"], state["disk"]["root"]["total"] >= 10 << 30), ("Tiny", True))
+        self.assertGreater(state["processes"], 3)
+
+    def test_console_and_screen(self) -> None:
+        self.assertIn("the guest is up", self.incus("console", "v1", "--show-log"))
+        console = Terminal(self.incus, "console", "v1")
+        self.addCleanup(console.close)
+        console.ask("echo $((6 * 7))is", "42is")
+        begun = self.yard[0].unix().ask("POST", "/1.0/instances/v1/console", {"type": "vga"}).json
+        control, data = (WebSocket.unix(self.yard[0].socket, f"{begun['operation']}/websocket?secret={begun['metadata']['metadata']['fds'][n]}")
+                         for n in ("control", "0"))
+        data.send(b"REDQ" + struct.pack("<IIIIBBIII", 2, 2, 18, 0, 1, 0, 0, 0, 18), 2)  # SPICE's first words
+        self.assertEqual(data.read()[1][:4], b"REDQ")
+        control.sock.shutdown(socket.SHUT_RDWR)
+        self.assertEqual(self.yard[0].unix().get(begun["operation"] + "/wait?timeout=10").metadata["status"], "Success")
+
+    def test_it_pauses_and_outlives_the_server(self) -> None:
+        before = self.yard.boot_id("v1")
+        self.incus("pause", "v1")
+        self.yard[0].kill()
+        self.yard.restart(self.yard[0])
+        self.assertEqual(self.yard.shown("v1")["status"], "Frozen")
+        self.refused("frozen", "exec", "v1", "true")
+        self.incus("start", "v1")
+        self.assertEqual(self.yard.boot_id("v1"), before)
+
+    def test_limits_change_while_it_runs(self) -> None:
+        def memory() -> int:
+            return int(self.inside("grep MemTotal /proc/meminfo").split()[1]) >> 10
+        before = memory()
+        self.incus("config", "set", "v1", "limits.cpu=2", "limits.memory=320MiB")
+        wait_for(lambda: self.inside("grep -c ^processor /proc/cpuinfo") == "2" and memory() == before + 128, 60, 0.3)
+        self.incus("config", "set", "v1", "limits.memory=256MiB")
+        wait_for(lambda: memory() == before + 64, 60, 0.3)
+        self.incus("config", "device", "override", "v1", "root", "size=11GiB", "limits.read=500MB")
+        wait_for(lambda: int(self.inside("echo 1 >/sys/block/sda/device/rescan; cat /sys/block/sda/size")) * 512 == 11 << 30, 30, 0.3)
+        self.refused("cannot be shrunk", "config", "device", "set", "v1", "root", "size=10GiB")
+        self.refused("room for", "config", "set", "v1", "limits.cpu=200")
+        self.assertEqual(self.incus("config", "get", "v1", "limits.cpu"), "2\n")
+        if not self.yard[0].unix().get("/internal/machines").json["kvm"]:
+            self.refused("gives no processor back", "config", "set", "v1", "limits.cpu=1")
+
+    def test_disks_and_interfaces_come_and_go_while_it_runs(self) -> None:
+        with open(self.path("some.iso"), "wb") as f:
+            f.write(b"a CD-ROM".ljust(1 << 16, b"\0"))
+        self.incus("storage", "volume", "import", "default", self.path("some.iso"), "cd", "--type", "iso")
+        self.incus("storage", "volume", "create", "default", "data", "--type", "block", "size=16MiB")
+        self.incus("storage", "volume", "attach", "default", "cd", "v1")
+        self.incus("storage", "volume", "attach", "default", "data", "v1")
+        self.incus("config", "device", "add", "v1", "second", "nic", "nictype=p2p", "host_name=second0")
+        wait_for(lambda: self.inside("ls /dev/sdb /dev/sr2 /sys/class/net/eth1/mtu | wc -l") == "3", 30, 0.3)
+        self.assertEqual(self.inside("head -c 8 /dev/sr2; echo kept >/dev/sdb; sync"), "a CD-ROM")
+        self.incus("config", "device", "remove", "v1", "cd", "data", "second")
+        self.assertNotIn("second0", subprocess.run(["ip", "link"], capture_output=True, text=True).stdout)
+        self.incus("config", "device", "add", "v1", "again", "disk", "pool=default", "source=data", "io.bus=virtio-blk", "limits.max=90MB")
+        wait_for(lambda: self.inside("head -n 1 /dev/vda; true") == "kept", 30, 0.3)
+        self.incus("config", "device", "remove", "v1", "again")
+
+    def test_what_machines_do_not_have_is_refused_by_name(self) -> None:
+        upload_image(self.yard[0].unix(60), self.yard.folder, "box")
+        self.incus("init", "box", "c1", given="")
+        self.incus("storage", "volume", "create", "default", "folder")
+        add = ("config", "device", "add", "v1", "x")
+        for why, *arguments in [("doesn't match instance type", "query", "-XPOST", "/1.0/virtual-machines", "-d", '{"source": {"alias": "box"}}'),
+                                ("key of containers only", "config", "set", "v1", "security.nesting=true"),
+                                ("key of virtual machines only", "config", "set", "c1", "security.csm=true"),
+                                ("Folders are not shared", *add, "disk", "pool=default", "source=folder", "path=/x"),
+                                ("Folders are not shared", *add, "disk", "source=/tmp", "path=/x"),
+                                ("Is a directory", *add, "disk", "source=/tmp"),
+                                ("no devices of type unix-char", *add, "unix-char", "path=/dev/null"),
+                                ("type macvlan", *add, "nic", "nictype=macvlan", "parent=hub"),
+                                ("containers have folders only", "config", "device", "add", "c1", "x", "disk", "source=cloud-init:config")]:
+            self.refused(why, *arguments)
+        self.incus("project", "create", "few", "-c", "limits.virtual-machines=0", "-c", "features.images=false", "-c", "features.profiles=false")
+        self.refused('instances of type "virtual-machine"', "init", "tiny", "no", "--project", "few")
+        self.incus("init", "tiny", "wrong", "-c", "raw.qemu=-no-such-option", given="")
+        self.refused("-no-such-option: invalid option", "start", "wrong")
+        self.refused("not running", "file", "pull", "wrong/etc/hostname", "-")
+        self.assertEqual(len(self.yard.qemus(self.yard[0])), 1)
+
+    def test_images_of_two_files_and_no_disk_that_needs_another(self) -> None:
+        self.incus("image", "import", f"{GUEST}/metadata.tar", f"{GUEST}/rootfs.img", "--alias", "split")
+        self.incus("init", "split", "of-two", given="")
+        self.assertEqual(self.yard.shown("of-two")["type"], "virtual-machine")
+        subprocess.run(["qemu-img", "create", "-qf", "qcow2", "-F", "raw", "-b", f"{GUEST}/guest.raw", self.path("over.qcow2")], check=True)
+        self.refused("needs another file", "image", "import", f"{GUEST}/metadata.tar", self.path("over.qcow2"))
+
+    def test_a_name_on_an_image_server_stands_for_the_disk(self) -> None:
+        web = WebServer(self.yard.folder)
+        self.addCleanup(web.server.shutdown)
+        with open(f"{GUEST}/metadata.tar", "rb") as metadata, open(f"{GUEST}/rootfs.img", "rb") as disk:
+            web.files = {"/m": metadata.read() + bytes(512), "/d": disk.read()}
+        fingerprint = hashlib.sha256(web.files["/m"] + web.files["/d"]).hexdigest()
+        items = {"m": {"ftype": "incus.tar.xz", "path": "m", "combined_disk-kvm-img_sha256": fingerprint, "combined_squashfs_sha256": "0" * 64},
+                 "d": {"ftype": "disk-kvm.img", "path": "d"}, "s": {"ftype": "squashfs", "path": "s"}}
+        web.files["/streams/v1/index.json"] = json.dumps({"index": {"images": {"datatype": "image-downloads", "path": "list"}}}).encode()
+        web.files["/list"] = json.dumps({"products": {"t": {"aliases": "tiny/1", "arch": "amd64", "versions": {"1": {"items": items}}}}}).encode()
+        with open(web.certificate) as f:
+            source = {"type": "image", "protocol": "simplestreams", "server": web.url, "alias": "tiny/1", "certificate": f.read()}
+        self.yard[0].unix(60).done("POST", "/1.0/instances", {"name": "pulled", "type": "virtual-machine", "source": source})
+        self.assertEqual(self.yard.shown("pulled")["config"]["volatile.base_image"], fingerprint)
+
+    def test_secure_boot_starts_nothing_unsigned(self) -> None:
+        self.incus("launch", "tiny", "strict", *SMALL, given="")
+        self.addCleanup(self.incus, "delete", "-f", "strict")
+        wait_for(lambda: "Access Denied" in self.yard[0].unix().get("/1.0/instances/strict/console").body.decode("latin-1"), 120, 0.3)
+
+    def test_snapshots_backups_images_and_copies(self) -> None:
+        """One more boot, of what has been through all of them."""
+        self.inside("echo then >/root/mark")  # only in its memory so far
+        self.incus("snapshot", "create", "v1", "then")
+        self.inside("echo later >/root/mark")
+        self.incus("export", "v1", self.path("v1.tar"), "--compression", "none")
+        with tarfile.open(self.path("v1.tar")) as tar:
+            self.assertLessEqual({"backup/virtual-machine.img", "backup/virtual-machine-snapshots/then.img"}, set(tar.getnames()))
+        self.assertLess(os.path.getsize(self.path("v1.tar")), 200 << 20)
+        self.incus("import", self.path("v1.tar"), "back")
+        self.incus("snapshot", "restore", "back", "then")
+        self.incus("copy", "back", "copied", "--instance-only")
+        self.incus("publish", "copied", "--alias", "published", "--compression", "none")
+        self.incus("launch", "published", "last", *BIOS, given="")
+        self.addCleanup(self.incus, "delete", "-f", "last")
+        self.incus("image", "delete", "published")
+        self.yard.wait_agent("last")
+        self.assertEqual(self.yard.inside("last", "cat /root/mark; hostname; ls /sys/firmware | grep efi; true").split(), ["then", "last"])
+        self.incus("stop", "last", "--timeout", "50")
+        self.assertIn("guest-shutdown", self.incus("info", "last", "--show-log"))
+        self.assertEqual(json.loads(self.incus("query", "/1.0/instances/last/state"))["status"], "Stopped")
+
+
+if __name__ == "__main__":
+    unittest.main()

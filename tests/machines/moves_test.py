@@ -1,0 +1,96 @@
+"""A machine that writes goes from member to member while it runs, and goes on from its replica. Emulated."""
+import unittest
+
+from clients import run_in
+from loopback import Member, upload_image, wait_for
+from replicas_test import end_of
+from yard import BIOS, Yard
+
+
+class Moves(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.yard = Yard(3)
+        cls.addClassCleanup(cls.yard.__exit__, None)
+        cls.incus = cls.yard.incus
+        cls.incus("network", "create", "lan", "--type=ovn", "ipv4.address=10.92.0.1/24", "ipv6.address=none")
+        cls.yard.launch("v1", *BIOS, "-c", "migration.stateful=true", "-n", "lan", "--target", "n2")
+        cls.yard.begin_writer("v1")
+        cls.boot = cls.yard.boot_id("v1")
+
+    def assert_runs_on(self, member: Member) -> None:
+        """The same one, there alone, and its disk lacks no line."""
+        self.yard.wait_agent("v1", 60)
+        self.assertEqual((self.yard.owner("v1").name, self.yard.boot_id("v1")), (member.name, self.boot))
+        self.assertEqual(self.yard.running_on(), [member.name])
+        lines = self.yard.lines("v1")
+        self.assertEqual(lines, list(range(1, max(len(lines), 1) + 1)))
+
+    def others(self) -> tuple[Member, Member]:
+        """Who has it, and the other one of n2 and n3: the client asks n1."""
+        here = self.yard.owner("v1")
+        return here, self.yard[2] if here is self.yard[1] else self.yard[1]
+
+    def dies_in_a_move(self, member: Member, at: str) -> None:
+        member.kill()
+        member.start(env={"MUSTER_TEST_FAULT": at}).wait_ready()
+        self.yard.wait_agent("v1")
+        wait_for(lambda: self.incus.run("move", "v1", "--target", self.others()[1].name, timeout=120) and not member.is_running(), 60, 0.5)
+
+    def test_1_it_moves_with_its_snapshots_its_hardware_and_its_address(self) -> None:
+        upload_image(self.yard[0].unix(60), self.yard.folder, "box")
+        self.incus("launch", "box", "c1", "-n", "lan", "--target", "n1", given="")
+        self.incus("snapshot", "create", "v1", "first")
+        self.incus("config", "set", "v1", "limits.memory=320MiB")
+        address = wait_for(lambda: self.incus("list", "v1", "-c4", "-fcsv").split(), 60, 0.3)[0]
+        self.incus("move", "v1", "--target", "n3")
+        self.assert_runs_on(self.yard[2])
+        run_in(self.yard[0].unix(60), "c1", "ip", "addr", "add", "10.92.0.3/24", "dev", "eth0")
+        wait_for(lambda: run_in(self.yard[0].unix(60), "c1", "ping", "-c1", "-W1", address)[0] == 0, 30)
+        self.incus("copy", "v1/first", "of-first")
+        self.incus("delete", "-f", "of-first", "c1")
+
+    def test_2_evacuation_and_restore_move_it_alive(self) -> None:
+        here, _ = self.others()
+        self.incus("cluster", "evacuate", here.name, "--force")
+        self.assertIsNot(self.yard.owner("v1"), here)
+        self.incus("cluster", "restore", here.name, "--force")
+        self.assert_runs_on(here)
+
+    def test_3_it_goes_on_here_when_the_other_member_dies_before_it_has_taken_it(self) -> None:
+        here, there = self.others()
+        self.dies_in_a_move(there, "live.before_record")
+        self.yard.wait_agent("v1", 60)
+        self.yard.restart(there)
+        self.assert_runs_on(here)
+        wait_for(lambda: not self.yard.qemus(there), 60, 0.2)
+
+    def test_4_it_goes_on_there_when_that_member_dies_having_taken_it(self) -> None:
+        _, there = self.others()
+        self.dies_in_a_move(there, "live.after_record")
+        self.yard.restart(there)
+        self.assert_runs_on(there)
+
+    def test_5_it_goes_on_here_when_its_member_dies_about_to_hand_it_over(self) -> None:
+        here, _ = self.others()
+        self.dies_in_a_move(here, "live.before_wake")
+        self.yard.restart(here)
+        self.assert_runs_on(here)
+
+    def test_6_it_goes_on_from_its_replica_when_its_server_is_lost(self) -> None:
+        here, _ = self.others()
+        self.incus("config", "set", "cluster.healing_threshold=4", "cluster.offline_threshold=10")
+        known = len(self.yard.lines("v1"))
+        self.incus("config", "set", "v1", "cluster.replicas=1", "cluster.healing=replica")
+        unix = self.yard[0].unix(60)
+        wait_for(lambda: any(r["age_ms"] is not None for r in unix.get("/internal/overview").metadata["replicas"]), 90, 0.3)
+        wait_for(lambda: "volatile.healing.guarded" in self.yard.shown("v1")["config"], 30, 0.2)
+        end_of(here)
+        wait_for(lambda: self.yard.owner("v1") is not here, 90, 0.3)
+        self.yard.wait_agent("v1")
+        lines = self.yard.lines("v1")
+        self.assertEqual(lines, list(range(1, max(len(lines), known) + 1)))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,92 @@
+"""Members on hosts of their own that have the guest's image, and what tests and trials ask of machines. Needs root."""
+import glob
+import os
+import re
+import socket
+from typing import Any
+
+import guest
+from apart import Apart
+from incus_test import Incus
+from loopback import ROOT, Member, wait_for
+
+GUEST = os.path.join(ROOT, "build/guest")
+BOOT_S = 180  # emulated, beside other tests
+SMALL = ["-c", "limits.memory=192MiB"]
+BIOS = [*SMALL, "-c", "security.csm=true"]
+# Each line is on the disk before the next is written, and says when it was by the guest's clock.
+WRITER = """n=$(tail -n 1 /lines | cut -d' ' -f1)
+while :; do n=$((n + 1)); read -r up _ </proc/uptime; echo $n $up >>/lines; sync /lines; echo tick $n >/dev/ttyS0; usleep 20000; done"""
+
+
+class Yard(Apart):
+    def __init__(self, count: int = 3) -> None:
+        image = guest.make(GUEST)
+        super().__init__(count)
+        try:
+            self.wait_voters(count if count > 2 else 1)
+            self.incus = Incus(self.folder, self[0].dir)
+            self.incus("image", "import", image, "--alias", "tiny")
+        except BaseException:
+            self.__exit__(True)
+            raise
+
+    def shown(self, name: str, below: str = "") -> dict[str, Any]:
+        return self[0].unix(60).get(f"/1.0/instances/{name}{below}").metadata
+
+    def inside(self, name: str, script: str, given: str = "") -> str:
+        return self.incus("exec", name, "--", "sh", "-c", script, given=given).strip()
+
+    def wait_agent(self, name: str, within_s: int = BOOT_S) -> None:
+        try:
+            wait_for(lambda: self.incus.run("exec", name, "true", given="").returncode == 0, within_s, 0.3)
+        except AssertionError:
+            print(self.incus.run("console", name, "--show-log").stdout[-2000:], self.incus.run("info", name, "--show-log"))
+            raise
+
+    def launch(self, name: str, *more: str) -> None:
+        self.incus("launch", "tiny", name, "--vm", *more, given="")
+        self.wait_agent(name)
+
+    def boot_id(self, name: str) -> str:
+        return self.inside(name, "cat /proc/sys/kernel/random/boot_id")
+
+    def begin_writer(self, name: str) -> None:
+        self.inside(name, "touch /lines; cat >/run/writer; setsid sh /run/writer </dev/null >/dev/null 2>&1 &", WRITER)
+
+    def lines(self, name: str) -> list[int]:
+        """As its disk has them."""
+        text = self.inside(name, "sync; echo 1 >/proc/sys/vm/drop_caches; cut -d' ' -f1 /lines")
+        return [int(n) for n in text.split()]
+
+    def owner(self, name: str) -> Member:
+        location = self.shown(name)["location"]
+        return next(m for m in self.members if m.name == location)
+
+    def running_on(self) -> list[str]:
+        """By QEMU's own word."""
+        found = []
+        for path in glob.glob(f"{self.folder}/n?/containers/i*[0-9]/*machine/screen"):
+            with socket.socket(socket.AF_UNIX) as s:
+                s.settimeout(2)
+                try:
+                    s.connect(path)
+                    s.sendall(b'{"execute":"qmp_capabilities"}{"execute":"query-status"}')
+                    if '"running": true' in next((line for line in s.makefile() if '"running"' in line), ""):
+                        found.append(path.removeprefix(self.folder).split("/")[1])
+                except OSError:  # it has ended
+                    continue
+        return found
+
+    @staticmethod
+    def qemus(member: Member) -> list[int]:
+        """Also those that wait for a machine."""
+        found = []
+        for path in glob.glob("/proc/[0-9]*/cmdline"):
+            try:
+                with open(path) as f:
+                    said = re.search(f"machine-monitor\0{re.escape(member.dir)}/[^\0]*\0([0-9]+)", f.read())
+            except OSError:  # it has ended
+                continue
+            found += [int(said[1])] if said else []
+        return found

@@ -1,0 +1,205 @@
+#include "tools/adopt/newcomer.hpp"
+
+#include "http/config/device_keys.hpp"
+#include "http/config/instance_keys.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+
+#include <cstring>
+#include <fcntl.h>
+#include <iostream>
+
+namespace muster::adopt {
+
+namespace {
+
+/// Archives of strangers say what they like, and this goes to a terminal.
+std::string shown(std::string text) {
+  constexpr std::size_t line_max = 200;
+  std::replace_if(
+      text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
+  return text.size() > line_max ? text.substr(0, line_max) + "..." : text;
+}
+
+bool has(const wishes& with, const std::string& what, const std::string& name) {
+  return with.here
+      .show("/1.0/" + what + "/" + text_rules::percent_encode(name) + in_project(with.project))
+      .ok();
+}
+
+/// Why it has no place; empty: it has.
+std::string why_not(const newcomer& of, const std::string& name, const string_map& device) {
+  constexpr std::string_view before = "\": ";
+  if (const auto good = http::check_devices({{name, device}}); !good) {
+    const auto& why = good.error().detail;
+    return why.find(before) == std::string::npos ? why
+                                                 : why.substr(why.find(before) + before.size());
+  }
+  if (of.type != machine_type) return {};
+  const auto type = value_in(device, "type");
+  const auto how = value_in(device, "nictype");
+  const bool is_folder = !value_in(device, "source").empty() && !value_in(device, "path").empty();
+  const bool is_other = type.starts_with("unix-") || how == "macvlan" || how == "physical";
+  return is_folder || is_other ? "virtual machines have no such device yet" : "";
+}
+
+void sift_device(const wishes& with, newcomer& of, const std::string& name, string_map& device) {
+  const auto type = value_in(device, "type");
+  if (device.contains("pool")) device["pool"] = pool_for(with, device["pool"]);
+  if (type == "nic" && !with.network.empty()) {
+    std::erase_if(device, [](const auto& item) {
+      return item.first != "type" && item.first != "name" && item.first != "hwaddr";
+    });
+    device["network"] = with.network;
+  }
+  if (value_in(device, "path") == "/" && !with.bus.empty()) device["io.bus"] = with.bus;
+  const auto& tables = http::device_keys();
+  if (std::none_of(tables.begin(), tables.end(), [&](const auto& t) { return t.kind == type; }))
+    return;
+  std::vector<std::string> keys;
+  device.erase("type");
+  sift_keys("devices", type, device, keys);
+  device["type"] = type;
+  for (const auto& key : keys) of.left_out.push_back("of device " + name + ": " + key);
+}
+
+}  // namespace
+
+newcomer read_newcomer(const json_object& shown, const std::string& type) {
+  newcomer one{shown.text("name"),
+               type,
+               shown.text("description"),
+               shown.map("config").value_or(string_map{}),
+               shown.devices("devices").value_or(device_map{}),
+               shown.list("profiles").value_or(std::vector<std::string>{})};
+  for (auto [name, device] : shown.devices("expanded_devices").value_or(one.devices))
+    if (const auto made_up = value_in(one.config, "volatile." + name + ".hwaddr");
+        !made_up.empty() && value_in(device, "type") == "nic") {
+      device.try_emplace("hwaddr", made_up);
+      one.devices[name] = device;
+    }
+  return one;
+}
+
+void sift_keys(const std::string& of, const std::string& kind, string_map& config,
+               std::vector<std::string>& left_out) {
+  const auto& all = http::all_key_tables();
+  std::erase_if(config, [&](const auto& item) {
+    const std::string& key = item.first;
+    if (key.starts_with("user.")) return false;
+    if (key.starts_with("volatile.")) return true;
+    const bool is_known = std::any_of(all.begin(), all.end(), [&](const http::key_table& t) {
+      const auto* known =
+          t.of == of && (kind.empty() || t.kind == kind) ? http::find_key(t.keys, key) : nullptr;
+      return known && known->does != effect::refused && known->takes.is_valid(item.second);
+    });
+    if (!is_known) left_out.push_back(key + "=" + item.second + ": no such key or value here");
+    return !is_known;
+  });
+}
+
+std::string pool_for(const wishes& with, const std::string& name) {
+  if (!with.pool.empty()) return with.pool;
+  if (!name.empty() && has(with, "storage-pools", name)) return name;
+  if (const auto usual = with.here.show("/1.0/profiles/default"))
+    for (const auto& [called, device] : usual->devices("devices").value_or(device_map{}))
+      if (value_in(device, "path") == "/") return value_in(device, "pool");
+  return "default";
+}
+
+void sift(const wishes& with, newcomer& one) {
+  std::erase_if(one.config, [&](const auto& item) {
+    if (item.first.starts_with("volatile.")) return true;
+    auto good = http::check_instance_config({item});
+    if (good && !one.type.empty())
+      good = http::check_keys_of_kind({item}, one.type == machine_type);
+    if (!good) one.left_out.push_back(item.first + "=" + item.second + ": " + good.error().detail);
+    return !good;
+  });
+  if (!one.type.empty())
+    for (const auto& [key, value] : with.config) one.config[key] = value;
+  for (auto& [name, device] : one.devices) sift_device(with, one, name, device);
+  std::erase_if(one.devices, [&](const auto& item) {
+    const auto why = why_not(one, item.first, item.second);
+    if (!why.empty()) one.left_out.push_back("device " + item.first + ": " + why);
+    return !why.empty();
+  });
+}
+
+void settle_alone(const wishes& with, newcomer& one) {
+  if (!with.name.empty()) one.name = with.name;
+  std::erase_if(one.profiles, [&](const std::string& name) {
+    return !has(with, "profiles", name) &&
+           (one.left_out.push_back("profile " + name + ": it is not here"), true);
+  });
+  const bool has_root = std::any_of(one.devices.begin(), one.devices.end(), [](const auto& d) {
+    return value_in(d.second, "path") == "/";
+  });
+  if (!has_root) one.devices["root"] = {{"type", "disk"}, {"path", "/"}, {"pool", ""}};
+  sift(with, one);
+  std::erase_if(one.devices, [&](const auto& item) {
+    const auto network = value_in(item.second, "network");
+    const auto source = value_in(item.second, "source");
+    const auto pool = value_in(item.second, "pool");
+    std::string why;
+    if (!network.empty() && !has(with, "networks", network))
+      why = "its network " + network + " is not here; --network names another";
+    if (!pool.empty() && !source.empty() &&
+        !has(with, "storage-pools/" + text_rules::percent_encode(pool) + "/volumes/custom",
+             source.substr(0, source.find('/'))))
+      why = "its volume " + source + " is not here";
+    if (!why.empty()) one.left_out.push_back("device " + item.first + ": " + why);
+    return !why.empty();
+  });
+}
+
+void print(const std::string& what, const std::vector<std::string>& left_out) {
+  std::cout << shown(what) << "\n";
+  for (const auto& line : left_out) std::cout << "    left out: " << shown(line) << "\n";
+  std::cout << std::flush;
+}
+
+void print(const newcomer& one) {
+  std::cout << (one.type.empty() ? "profile" : one.type) << " " << shown(one.name) << "\n";
+  for (const auto& [key, value] : one.config)
+    if (!key.starts_with("image.")) std::cout << "    " << shown(key + "=" + value) << "\n";
+  for (const auto& [name, device] : one.devices) {
+    auto line = "device " + name + ":";
+    for (const auto& [key, value] : device) line += " " + key + "=" + value;
+    std::cout << "    " << shown(line) << "\n";
+  }
+  for (const auto& line : one.left_out) std::cout << "    left out: " << shown(line) << "\n";
+  std::cout << std::flush;
+}
+
+void write_fields(json_writer& w, const newcomer& one) {
+  w.field("name", one.name).field("description", one.description);
+  w.field("config", one.config).field("devices", one.devices);
+  if (!one.type.empty()) w.field("type", one.type).field("profiles", one.profiles);
+}
+
+std::string index_of(const newcomer& one, const std::string& snapshots) {
+  json_writer w;
+  w.begin_object().field("name", one.name).field("type", one.type).key("config").begin_object();
+  write_fields(w.key("container").begin_object(), one);
+  return w.end_object().key("snapshots").raw(snapshots).end_object().end_object().take();
+}
+
+std::string in_project(const std::string& name) {
+  return "?project=" + text_rules::percent_encode(name);
+}
+
+status check_free(const wishes& with, const newcomer& one) {
+  if (!has(with, "instances", one.name)) return ok();
+  return fail(errc::conflict,
+              "there is an instance " + one.name + " already: choose another --name");
+}
+
+result<int> scratch_file(const wishes& with) {
+  const int fd = ::open(with.work_dir.c_str(), O_TMPFILE | O_RDWR, 0600);  // programs get it, too
+  if (fd >= 0) return fd;
+  return fail(errc::refused, "cannot write to " + with.work_dir + ": " + std::strerror(errno) +
+                                 "; choose another --work-dir");
+}
+
+}  // namespace muster::adopt

@@ -1,0 +1,125 @@
+#include "tools/adopt/vma.hpp"
+
+#include <openssl/evp.h>
+
+#include <bit>
+#include <cstring>
+#include <unistd.h>
+
+namespace muster::adopt {
+
+namespace {
+
+constexpr std::size_t sum_bytes = 16;
+constexpr std::size_t block_bytes = 4096;
+constexpr std::size_t cluster_bytes = 16 * block_bytes;
+constexpr std::size_t extent_head_bytes = 512;
+constexpr std::size_t first_cluster_at = 40;
+
+failure damaged_vma(const std::string& how) {
+  return fail(errc::bad_request, "the archive is damaged: " + how);
+}
+
+std::uint64_t big_endian(std::string_view bytes, std::size_t at, std::size_t size) {
+  std::uint64_t n = 0;
+  for (const char c : bytes.substr(at, size)) n = n << 8 | static_cast<unsigned char>(c);
+  return n;
+}
+
+/// The sum was made with zeros in its place.
+bool has_right_sum(std::string bytes, std::size_t at) {
+  const auto told = bytes.substr(at, sum_bytes);
+  bytes.replace(at, sum_bytes, sum_bytes, '\0');
+  unsigned char made[EVP_MAX_MD_SIZE];
+  return EVP_Digest(bytes.data(), bytes.size(), made, nullptr, EVP_md5(), nullptr) == 1 &&
+         std::memcmp(made, told.data(), sum_bytes) == 0;
+}
+
+/// Its length, alone in this format, is little endian.
+std::string blob_at(std::string_view blobs, std::uint64_t at) {
+  if (at == 0 || at + 2 > blobs.size()) return {};
+  const std::string blob(
+      blobs.substr(at + 2, big_endian(blobs, at, 1) | big_endian(blobs, at + 1, 1) << 8));
+  return blob.substr(0, blob.find('\0'));
+}
+
+status write_cluster(archive* from, const vma_disk& disk, std::uint64_t cluster,
+                     std::uint16_t mask) {
+  const auto size = static_cast<std::size_t>(std::popcount(mask)) * block_bytes;
+  const auto blocks = read_bytes(from, size);
+  if (!blocks || blocks->size() != size) return blocks ? damaged_vma("it is cut") : blocks.error();
+  const char* next = blocks->data();
+  for (auto at = cluster * cluster_bytes; mask != 0 && disk.to >= 0 && at < disk.bytes;
+       mask >>= 1, at += block_bytes) {
+    if ((mask & 1) == 0) continue;
+    const auto bytes = std::min<std::uint64_t>(block_bytes, disk.bytes - at);
+    if (::pwrite(disk.to, next, bytes, static_cast<off_t>(at)) != static_cast<ssize_t>(bytes))
+      return fail(errc::unavailable, "a disk cannot be written: choose another --work-dir");
+    next += block_bytes;
+  }
+  return ok();
+}
+
+}  // namespace
+
+result<vma_header> read_vma_header(archive* from) {
+  constexpr std::size_t fixed_bytes = 12288;
+  constexpr std::size_t bytes_max = 32U << 20;
+  constexpr std::size_t names_at = 2044;
+  constexpr std::size_t texts_at = 3068;
+  constexpr std::size_t disks_at = 4096;
+  auto head = read_bytes(from, fixed_bytes);
+  if (!head) return head.error();
+  if (head->size() != fixed_bytes || big_endian(*head, 4, 4) != 1)
+    return damaged_vma("it is not of version 1");
+  const auto size = big_endian(*head, 56, 4);
+  const auto rest = size >= fixed_bytes && size <= bytes_max
+                        ? read_bytes(from, size - fixed_bytes)
+                        : damaged_vma("its header has no size");
+  if (!rest) return rest.error();
+  *head += *rest;
+  const auto blobs_at = big_endian(*head, 48, 4);
+  if (!has_right_sum(*head, 32) || blobs_at > head->size())
+    return damaged_vma("the sum of its header is wrong");
+  const auto blobs = std::string_view(*head).substr(blobs_at, big_endian(*head, 52, 4));
+  vma_header all{head->substr(8, sum_bytes), {}, {}};
+  for (std::size_t n = 0; n < 256; ++n) {
+    if (const auto name = blob_at(blobs, big_endian(*head, names_at + 4 * n, 4)); !name.empty())
+      all.texts[name] = blob_at(blobs, big_endian(*head, texts_at + 4 * n, 4));
+    if (const auto name = blob_at(blobs, big_endian(*head, disks_at + 32 * n, 4)); !name.empty())
+      all.disks[static_cast<unsigned>(n)] = {name, big_endian(*head, disks_at + 32 * n + 8, 8)};
+  }
+  return all;
+}
+
+status read_vma_disks(archive* from, const vma_header& of) {
+  std::map<unsigned, std::uint64_t> clusters;
+  for (const auto& [number, disk] : of.disks)
+    if (disk.to >= 0 && ::ftruncate(disk.to, static_cast<off_t>(disk.bytes)) != 0)
+      return fail(errc::unavailable, "no file of the size of " + disk.name + " can be made");
+  for (;;) {
+    const auto head = read_bytes(from, extent_head_bytes);
+    if (!head) return head.error();
+    if (head->empty()) break;
+    if (head->size() != extent_head_bytes || !head->starts_with("VMAE") ||
+        head->substr(8, sum_bytes) != of.uuid || !has_right_sum(*head, 24))
+      return damaged_vma("the sum of an extent is wrong");
+    for (std::size_t at = first_cluster_at; at < extent_head_bytes; at += 8) {
+      const auto number = static_cast<unsigned>(big_endian(*head, at + 3, 1));
+      if (number == 0) continue;
+      const auto disk = of.disks.find(number);
+      if (disk == of.disks.end()) return damaged_vma("an extent is of no disk");
+      const auto mask = static_cast<std::uint16_t>(big_endian(*head, at, 2));
+      if (auto written = write_cluster(from, disk->second, big_endian(*head, at + 4, 4), mask);
+          !written)
+        return written;
+      ++clusters[number];
+    }
+  }
+  for (const auto& [number, disk] : of.disks)  // empty clusters are listed, too
+    if (disk.to >= 0 && clusters[number] * cluster_bytes < disk.bytes)
+      return damaged_vma("it is cut in " + disk.name);
+  return ok();
+}
+
+}  // namespace muster::adopt

@@ -1,0 +1,11 @@
+# Runs inside virtual machines, whatever system they have, and is emulated there at times: static,
+# optimised, and without sanitizers in every build. musterd works without it.
+set(from ${CMAKE_SOURCE_DIR}/actors/instances)
+add_executable(muster-agent main.cpp command.cpp facts.cpp guest_care.cpp
+  ${from}/machines/agent/channels.cpp ${from}/machines/agent/messages.cpp ${from}/files/packets.cpp ${from}/files/server.cpp
+  ${CMAKE_SOURCE_DIR}/storage/disk/log_pace.cpp)
+target_include_directories(muster-agent PRIVATE ${CMAKE_SOURCE_DIR})
+target_link_libraries(muster-agent PRIVATE muster_warnings)
+target_compile_options(muster-agent PRIVATE -O1 -fno-sanitize=all)
+target_link_options(muster-agent PRIVATE -static -s -fno-sanitize=all)
+set_target_properties(muster-agent PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 12)

@@ -1,0 +1,191 @@
+#include "actors/instances/machines/agent/messages.hpp"
+#include "storage/disk/write_all.hpp"
+#include "tools/agent/services.hpp"
+
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <deque>
+#include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <utility>
+
+namespace muster::agent {
+
+namespace {
+
+using instances::machines::said;
+using instances::machines::send_message;
+using instances::machines::words_of;
+
+unsigned number_in(const std::string& text) {
+  return static_cast<unsigned>(std::strtoul(text.c_str(), nullptr, 10));
+}
+
+[[noreturn]] void give_up(const std::string& what, int code) {
+  (void)storage::write_all(STDERR_FILENO, what + ": " + std::strerror(errno) + "\n");
+  ::_exit(code);
+}
+
+/// @param words see `said::command`
+[[noreturn]] void become_command(std::vector<std::string> words, const int (&own)[3]) {
+  constexpr std::size_t first_variable = 5;
+  constexpr int not_run = 126;
+  constexpr int not_found = 127;
+  const auto user = number_in(words[0]);
+  const auto group = number_in(words[1]);
+  ::setsid();
+  for (int fd = 0; fd < 3; ++fd) {
+    ::dup2(own[fd], fd);
+    (void)!::fchown(fd, user, group);  // for /dev/stdout
+  }
+  if (!words[3].empty()) ::ioctl(STDIN_FILENO, TIOCSCTTY, 0);
+  sigset_t none;
+  ::sigemptyset(&none);
+  ::sigprocmask(SIG_SETMASK, &none, nullptr);
+  for (int number = 1; number < NSIG; ++number) (void)::signal(number, SIG_DFL);
+  if (::setgroups(0, nullptr) != 0 || ::setgid(group) != 0 || ::setuid(user) != 0)
+    give_up("user " + words[0], not_run);
+  if (::chdir(words[2].c_str()) != 0 && (words[2] != "/root" || ::chdir("/") != 0))
+    give_up(words[2], not_run);
+  ::clearenv();
+  std::vector<char*> command;
+  for (std::size_t i = first_variable; i < words.size(); ++i)
+    if (i < first_variable + number_in(words[4]))
+      ::putenv(words[i].data());
+    else
+      command.push_back(words[i].data());
+  if (command.empty()) ::_exit(not_run);
+  command.push_back(nullptr);
+  ::execvp(command[0], command.data());
+  give_up(command[0], errno == ENOENT ? not_found : not_run);
+}
+
+class command {
+public:
+  explicit command(int line) : line_(line) {}
+
+  void run(const std::vector<std::string>& words) {
+    int theirs[3];
+    sigset_t ended;
+    ::sigemptyset(&ended);
+    ::sigaddset(&ended, SIGCHLD);
+    ::sigprocmask(SIG_BLOCK, &ended, nullptr);
+    const int ends = ::signalfd(-1, &ended, SFD_CLOEXEC);
+    has_terminal_ = !words[3].empty();
+    if (has_terminal_ ? !open_terminal(theirs) : !open_pipes(theirs))
+      return refuse("no pipe or terminal could be made");
+    if (has_terminal_) hear();  // its size
+    child_ = ::fork();
+    if (child_ == 0) become_command(words, theirs);
+    if (child_ < 0) return refuse("no process could be started");
+    for (int n = 0; n < (has_terminal_ ? 1 : 3); ++n) ::close(theirs[n]);
+    for (const int fd : {in_, out_[0], out_[1]}) ::fcntl(fd, F_SETFL, O_NONBLOCK);
+    int state = 0;
+    while (::waitpid(child_, &state, WNOHANG) == 0)
+      if (!carry(ends)) return hang_up();
+    constexpr int last_parts_max = 64;  // what it has left behind may write for ever
+    for (int n = 0; n < last_parts_max && (pass_on(0) || pass_on(1));) ++n;
+    send_message(line_, said::ended,
+                 std::to_string(WIFEXITED(state) ? WEXITSTATUS(state) : 128 + WTERMSIG(state)));
+  }
+
+private:
+  bool open_terminal(int (&theirs)[3]) {
+    out_[0] = ::posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
+    if (out_[0] < 0 || ::unlockpt(out_[0]) != 0) return false;
+    in_ = ::fcntl(out_[0], F_DUPFD_CLOEXEC, 0);
+    theirs[0] = theirs[1] = theirs[2] = ::open(::ptsname(out_[0]), O_RDWR | O_NOCTTY | O_CLOEXEC);
+    return theirs[0] >= 0;
+  }
+
+  bool open_pipes(int (&theirs)[3]) {
+    for (int n = 0; n < 3; ++n) {
+      int ends[2];
+      if (::pipe2(ends, O_CLOEXEC) != 0) return false;
+      theirs[n] = ends[n == 0 ? 0 : 1];
+      (n == 0 ? in_ : out_[n - 1]) = ends[n == 0 ? 1 : 0];
+    }
+    return true;
+  }
+
+  void refuse(const std::string& why) const {
+    send_message(line_, said::errors, why + "\n");
+    send_message(line_, said::ended, "126");
+  }
+
+  /// As for containers: a command has no use without its client.
+  void hang_up() const { ::kill(child_, has_terminal_ ? SIGHUP : SIGKILL); }
+
+  bool hear() {
+    auto heard = instances::machines::next_message(line_);
+    if (!heard) return false;
+    if (heard->what == said::signal && child_ > 0)
+      ::kill(child_, static_cast<int>(number_in(heard->content)));
+    if (const auto both = words_of(heard->content); heard->what == said::size && both.size() == 2) {
+      const winsize size{static_cast<unsigned short>(number_in(both[1])),
+                         static_cast<unsigned short>(number_in(both[0])), 0, 0};
+      ::ioctl(out_[0], TIOCSWINSZ, &size);
+    }
+    if (heard->what == said::input) input_.push_back(std::move(heard->content));
+    return true;
+  }
+
+  void feed() {
+    while (!input_.empty()) {
+      auto& next = input_.front();
+      const auto n = next.empty() ? -1 : ::write(in_, next.data(), next.size());
+      if (n < 0 && !next.empty() && errno == EAGAIN) return;
+      if (n < 0 && in_ >= 0) ::close(std::exchange(in_, -1));
+      if (n >= 0 && !next.erase(0, static_cast<std::size_t>(n)).empty()) return;
+      input_.pop_front();
+      send_message(line_, said::taken);
+    }
+  }
+
+  /// Whether there was something.
+  bool pass_on(int which) {
+    char part[32 << 10];
+    const auto n = out_[which] < 0 ? 0 : ::read(out_[which], part, sizeof part);
+    if (n > 0)
+      return send_message(line_, which == 0 ? said::output : said::errors,
+                          {part, static_cast<std::size_t>(n)});
+    if (n == 0 || errno != EAGAIN) out_[which] = -1;  // a terminal that is closed would hang up
+    return false;
+  }
+
+  bool carry(int ends) {
+    pollfd all[]{{line_, POLLIN, 0},
+                 {out_[0], POLLIN, 0},
+                 {out_[1], POLLIN, 0},
+                 {input_.empty() ? -1 : in_, POLLOUT, 0},
+                 {ends, POLLIN, 0}};
+    ::poll(all, std::size(all), -1);
+    if (all[0].revents != 0 && !hear()) return false;
+    feed();
+    for (int which = 0; which < 2; ++which)
+      if (all[1 + which].revents != 0) pass_on(which);
+    signalfd_siginfo one{};
+    return all[4].revents == 0 || ::read(ends, &one, sizeof one) > 0;
+  }
+
+  const int line_;
+  bool has_terminal_ = false;
+  pid_t child_ = 0;
+  int in_ = -1;
+  int out_[2]{-1, -1};
+  std::deque<std::string> input_;
+};
+
+}  // namespace
+
+void run_command(int line, const std::string& wish) {
+  constexpr std::size_t words_min = 6;
+  if (const auto words = words_of(wish); words.size() >= words_min) command(line).run(words);
+}
+
+}  // namespace muster::agent

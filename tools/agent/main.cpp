@@ -1,0 +1,131 @@
+/// The program inside a virtual machine. Units of images for Incus find it on a CD-ROM under the
+/// name incus-agent, and start it as root. It is linked statically, and needs nothing but the port.
+#include "actors/instances/files/server.hpp"
+#include "actors/instances/machines/agent/channels.hpp"
+#include "actors/instances/machines/agent/messages.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/disk/write_all.hpp"
+#include "tools/agent/services.hpp"
+
+#include <csignal>
+#include <cstdlib>
+#include <fcntl.h>
+#include <filesystem>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+/// The file server asks this before it writes. A guest keeps no room for the log of a cluster.
+muster::status muster::storage::check_room(const std::string&, std::uint64_t) { return ok(); }
+
+namespace muster::agent {
+
+namespace {
+
+using instances::machines::channels;
+using instances::machines::said;
+
+/// By its name in /sys: not every guest has udev.
+int open_port() {
+  std::error_code none;
+  for (const auto& entry : std::filesystem::directory_iterator("/sys/class/virtio-ports", none))
+    if (text_of(entry.path() / "name") == "org.linuxcontainers.incus\n")
+      return ::open(("/dev" / entry.path().filename()).c_str(), O_RDWR | O_CLOEXEC);
+  return -1;
+}
+
+/// systemd ends a unit that does not say so, and the boot waits for it.
+void say_ready() {
+  const char* name = std::getenv("NOTIFY_SOCKET");
+  if (!name) return;
+  sockaddr_un to{AF_UNIX, {}};
+  const auto size = std::string_view(name).copy(to.sun_path, sizeof to.sun_path);
+  if (to.sun_path[0] == '@') to.sun_path[0] = 0;
+  const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  constexpr std::string_view ready = "READY=1";
+  ::sendto(fd, ready.data(), ready.size(), 0, reinterpret_cast<const sockaddr*>(&to),
+           static_cast<socklen_t>(sizeof to.sun_family + size));
+  ::close(fd);
+}
+
+void serve_files(int line) {
+  ::umask(0);
+  sftp::server files;
+  sftp::packet_cutter in;
+  std::string part(256U << 10, '\0');
+  for (ssize_t n = 0; !in.is_broken() && (n = ::read(line, part.data(), part.size())) > 0;) {
+    in.add({part.data(), static_cast<std::size_t>(n)});
+    while (const auto packet = in.next())
+      if (const auto answer = files.answer(*packet); !answer || !storage::write_all(line, *answer))
+        return;
+    in.forget();
+  }
+}
+
+void serve(int line) {
+  const auto wish = instances::machines::next_message(line);
+  if (!wish) return;
+  if (wish->what == said::files) serve_files(line);
+  if (wish->what == said::command) run_command(line, wish->content);
+  if (wish->what == said::state) (void)storage::write_all(line, facts());
+  if (wish->what == said::freeze) hold_frozen(line);
+  if (wish->what == said::wake) wake_hardware();
+}
+
+void open_channel(channels& all, std::uint32_t channel) {
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+    return all.say(channels::kind::close, channel);
+  if (::fork() == 0) {
+    constexpr int line = 3;
+    ::dup2(ends[1], line);
+    ::fcntl(line, F_SETFD, FD_CLOEXEC);
+    ::closefrom(line + 1);
+    (void)::signal(SIGCHLD, SIG_DFL);
+    serve(line);
+    ::_exit(0);
+  }
+  ::close(ends[1]);
+  all.add(channel, ends[0]);
+}
+
+void greet(channels& all) {
+  timespec now{};
+  ::clock_gettime(CLOCK_REALTIME, &now);
+  all.reset(static_cast<std::uint32_t>(now.tv_sec * 1'000'003 + now.tv_nsec) | 1U);
+  all.say(channels::kind::greeting);
+}
+
+int run() {
+  std::error_code none;
+  const auto folder = std::filesystem::read_symlink("/proc/self/exe", none).parent_path();
+  ::umask(022);
+  write_first_files(folder);
+  if (::fork() == 0) {  // modules that came before a reboot are there from the beginning
+    wake_hardware();
+    ::_exit(0);
+  }
+  const int port = open_port();
+  if (port < 0) {
+    (void)storage::write_all(STDERR_FILENO, "the port to the server is not there, or in use\n");
+    return 1;
+  }
+  for (const int number : {SIGCHLD, SIGPIPE}) (void)::signal(number, SIG_IGN);
+  channels all(port);
+  greet(all);
+  say_ready();
+  for (std::vector<pollfd> nothing;;)
+    for (const auto& word : all.turn(nothing, -1)) {
+      if (word.what == channels::kind::hello) greet(all);
+      if (word.what == channels::kind::open) open_channel(all, word.channel);
+    }
+}
+
+}  // namespace
+
+}  // namespace muster::agent
+
+int main() try { return muster::agent::run(); } catch (const std::exception& e) {
+  (void)muster::storage::write_all(STDERR_FILENO, e.what());
+  return 1;
+}

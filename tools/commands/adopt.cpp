@@ -1,0 +1,102 @@
+#include "schemas/basic/text_rules.hpp"
+#include "storage/identity.hpp"
+#include "tools/adopt/vma.hpp"
+#include "tools/commands/commands.hpp"
+
+#include <csignal>
+#include <filesystem>
+#include <iostream>
+
+namespace muster::tools {
+
+namespace {
+
+struct adopt_options {
+  adopt::wishes wishes{};
+  std::string data_dir;
+  std::vector<std::string> config;
+  std::string certificate;
+  std::string key;
+};
+
+/// By what it holds, whatever it is called.
+result<status (*)(const adopt::wishes&)> source_of(const std::string& what) {
+  namespace fs = std::filesystem;
+  std::error_code none;
+  if (what.starts_with("https://") || fs::is_socket(what, none) ||
+      fs::is_socket(what + "/unix.socket", none))
+    return adopt::adopt_server;
+  if (!fs::is_regular_file(what, none) && !fs::is_block_file(what, none))
+    return fail(errc::not_found,
+                what + " is no file, no socket of a server, and does not begin with https://");
+  if (adopt::early_file(what, "backup/index.yaml")) return adopt::adopt_export;
+  if (adopt::early_file(what, "etc/vzdump/pct.conf")) return adopt::adopt_proxmox_container;
+  const auto bytes = adopt::open_archive(what, false);
+  const auto first =
+      bytes ? adopt::read_bytes(bytes->get(), adopt::vma_mark.size()) : bytes.error();
+  return first && *first == adopt::vma_mark ? adopt::adopt_proxmox_machine : adopt::adopt_disk;
+}
+
+status adopt_it(const adopt_options& given) {
+  auto with = given.wishes;
+  with.here.socket = given.data_dir + "/unix.socket";
+  for (const auto& one : given.config) {
+    if (one.find('=') == std::string::npos)
+      return fail(errc::bad_request, "-c takes KEY=VALUE, not " + one);
+    with.config[one.substr(0, one.find('='))] = one.substr(one.find('=') + 1);
+  }
+  if (with.what.starts_with("https://")) {
+    const auto certificate = storage::read_file(given.certificate);
+    const auto key = storage::read_file(given.key);
+    if (!certificate || !key)
+      return fail(errc::bad_request,
+                  "name a certificate that the server trusts: --certificate FILE --key FILE");
+    with.there.client = {*certificate, *key};
+  }
+  const auto source = source_of(with.what);
+  if (!source) return source.error();
+  if (auto there = with.here.show("/1.0/projects/" + text_rules::percent_encode(with.project));
+      !there)
+    return there.error();
+  (void)std::signal(SIGPIPE, SIG_IGN);
+  auto done = (*source)(with);
+  if (done)
+    std::cout << (with.does_it ? "adopted; what has come is stopped\n"
+                               : "nothing was changed: --yes adopts it\n");
+  return done;
+}
+
+}  // namespace
+
+void add_adopt(CLI::App& app, ended& how) {
+  const auto with = std::make_shared<adopt_options>();
+  auto& w = with->wishes;
+  w.project = "default";
+  w.work_dir = "/var/tmp";
+  auto* to = app.add_subcommand(
+      "adopt",
+      "make instances of a disk, a Proxmox backup, an export, or a running Incus or LXD server");
+  to->add_option("WHAT", w.what, "a file; or the socket, folder or https:// address of a server")
+      ->required();
+  to->add_flag("--yes", w.does_it, "do it; else only show what would come");
+  to->add_option("--name", w.name, "of the instance");
+  to->add_option("--project", w.project, "that an instance from a file goes into")
+      ->capture_default_str();
+  to->add_option("--storage", w.pool, "the pool for all disks");
+  to->add_option("--network", w.network, "the network for all interfaces");
+  to->add_option("--firmware", w.firmware, "of a virtual machine, if not as it is found")
+      ->check(CLI::IsMember({"bios", "uefi"}));
+  to->add_option("--bus", w.bus, "of its root disk: nvme for systems without virtio")
+      ->check(CLI::IsMember({"virtio-scsi", "virtio-blk", "nvme"}));
+  to->add_option("-c,--config", with->config, "KEY=VALUE for each instance")
+      ->allow_extra_args(false);
+  to->add_option("--work-dir", w.work_dir, "where disks lie meanwhile")->capture_default_str();
+  to->add_option("--certificate", with->certificate,
+                 "for an https:// server: a client certificate that it trusts");
+  to->add_option("--key", with->key, "its key");
+  to->add_option("--fingerprint", w.there.fingerprint, "of that server's certificate");
+  add_data_dir(to, with->data_dir);
+  to->callback([with, &how] { how = end_of(adopt_it(*with)); });
+}
+
+}  // namespace muster::tools

@@ -73,6 +73,13 @@ struct Hello {
   version @9 :Text;
 }
 
+# In a large cluster: said whenever it is another than before in this session.
+struct Presence {
+  isNeedless @0 :Bool;        # the sender can do without this session
+  isDeaf @1 :Bool;            # nobody there listens to operations of other members
+  hears @2 :List(UInt64);     # members that the sender has a session with; empty: others tell that
+}
+
 # Everything a session carries after its hello. In order, at most once.
 struct LinkMessage {
   sequence @0 :UInt64;
@@ -87,6 +94,8 @@ struct LinkMessage {
     submitRefused :group { tag @9 :UInt64; code @10 :UInt8; text @11 :Text; }
     operationEvent @12 :Text; # JSON of an Incus event, to be shown on this member too
     handOver @13 :Bool;       # false: the sender stops soon; true: its roles are with others, as far as may be
+    presence @15 :Presence;
+    eventForAll @16 :Text;    # as operationEvent; the receiver passes it on to all who listen
   }
   wallMs @14 :UInt64;         # beat: the sender's clock
 }

@@ -437,9 +437,10 @@ status daemon::start() {
   spawn_keeper();
   spawn_networks();
   spawn_workflows();
-  api_ = std::make_unique<http::api>(http::services{*work_, events_, *addresses_,
-                                                    [this] { return shut_down(); }, *probe_,
-                                                    refresher_, [this] { return is_booted(); }});
+  api_ = std::make_unique<http::api>(http::services{
+      *work_, events_, *addresses_, [this] { return shut_down(); }, *probe_, refresher_,
+      [this] { return is_booted(); },
+      [this](const auto& project, const auto& answer) { elsewhere_->expect(project, answer); }});
   http::add_resources(*api_);
   http::front_settings f;
   f.handle = [this](http::request& r) { return api_->handle(r); };
@@ -517,6 +518,7 @@ void daemon::tell_of_links() {
 void daemon::keep_house() {
   if (MallocExtension_ReleaseFreeMemory) MallocExtension_ReleaseFreeMemory();
   node_->keep_house();
+  if (events_.heard->all() != 0) node_->hear_others();
   api_->keep_house();
   settle_syslog();
   workflows::drop_expired_backups(*work_);

@@ -15,6 +15,7 @@ namespace muster::health {
 namespace {
 
 constexpr auto look_every = std::chrono::milliseconds(200);
+constexpr auto spare_looks_every = std::chrono::milliseconds(800);
 /// This process was held up for so long: nobody could be heard meanwhile.
 constexpr auto pause_min = std::chrono::seconds(1);
 
@@ -145,12 +146,17 @@ void watcher::write(command_body body) {
 
 caf::behavior health_actor(caf::stateful_actor<health_state>* self, health_settings with) {
   raft::stop_on_exception(self, "health monitor", with.stop);
+  const auto pause = [facts = with.facts, id = with.self] {
+    const auto now = facts();
+    const auto* me = now->find(id);
+    return me && me->role == "spare" ? spare_looks_every : look_every;
+  };
   self->state.watch = std::make_unique<watcher>(std::move(with));
   self->delayed_send(self, look_every, caf::tick_atom_v);
   return {
       [=](caf::tick_atom) {
         self->state.watch->look();
-        self->delayed_send(self, look_every, caf::tick_atom_v);
+        self->delayed_send(self, pause(), caf::tick_atom_v);
       },
   };
 }

@@ -5,7 +5,7 @@ muster_library(muster_tls
 muster_library(muster_websocket SOURCES websocket/websocket.cpp websocket/websocket_line.cpp
                LINKS muster_tls PkgConfig::SIMDJSON)
 
-muster_core(muster_link_core SOURCES session_core.cpp dials/dials.cpp)
+muster_core(muster_link_core SOURCES session_core.cpp mesh_core.cpp dials/dials.cpp)
 
 muster_library(muster_link
   SOURCES pump.cpp basp/basp_inject.cpp basp/basp_stream.cpp link_actor.cpp links.cpp probe.cpp caf_system.cpp

@@ -5,6 +5,7 @@
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/codec/levels.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/send.hpp>
@@ -96,7 +97,21 @@ bool link_driver::is_silent(steady::time_point now) {
 /// The lower id dials: two members that dial each other at once would close both connections.
 bool link_driver::dials() const { return with_.with->hello().member < with_.remote.id; }
 
+bool link_driver::is_wanted() const {
+  return with_.board->is_wanted || steady::now() < asked_for_until_;
+}
+
+/// CAF 0.17.6 does not close the mailbox of a broker that has ended: a message in it must not name
+/// the broker as its sender, or both stay for ever.
+void link_driver::keep_ticking() {
+  if (is_ticking_ || !(is_wanted() || stream_ || dialling_)) return;
+  is_ticking_ = true;
+  caf::delayed_anon_send(caf::actor_cast<caf::actor>(self_),
+                         until_next(session_ ? look_every : tick_every), link_tick{});
+}
+
 void link_driver::on_tick() {
+  is_ticking_ = false;
   const auto now = steady::now();
   while (!lost_at_.empty() && now - lost_at_.front() > losses_told_for) lost_at_.pop_front();
   with_.board->times_lost = static_cast<std::uint32_t>(lost_at_.size());
@@ -106,13 +121,18 @@ void link_driver::on_tick() {
       next_clock_ = now + clock_period;
       on_send(codec::link_body{codec::beat{wall_ms()}});
     }
-    return;
+    return tell_presence();
   }
   if (stream_ && now - stream_since_ > retries_.patience()) {
     close_stream();
     on_failed(true);
   }
-  if (stream_ || dialling_) return;
+  reach_out();
+}
+
+void link_driver::reach_out() {
+  if (stream_ || dialling_ || !is_wanted()) return;
+  const auto now = steady::now();
   if (dials()) {
     if (now >= next_dial_) dial();
   } else if (now >= next_knock_) {
@@ -120,10 +140,48 @@ void link_driver::on_tick() {
   }
 }
 
+void link_driver::on_mesh(std::chrono::milliseconds crowd) {
+  if (session_) return tell_presence();
+  if (!with_.board->is_wanted) with_.board->level = 0;  // it may be upgraded unseen
+  if (crowd.count() != 0) {
+    const auto some = [&] { return crowd * static_cast<int>(random_number() % 1000) / 1000; };
+    next_dial_ = steady::now() + some();
+    next_knock_ = steady::now() + knock_after + crowd + some();
+  }
+  reach_out();
+}
+
+/// A session ends when both sides have said that they can do without it.
+void link_driver::tell_presence() {
+  if (!session_ || with_.board->level < levels::fifth) return;
+  auto now = with_.circle->presence_for(with_.remote.id);
+  if (now.is_needless && is_needless_there_) return close_session("not needed");
+  if (now == said_) return;
+  said_ = now;
+  on_send(codec::link_body{std::move(now)});
+}
+
+/// None: it is told when there may be one, and ticks look again.
+std::optional<dial_places::time> link_driver::take_place() {
+  if (with_.circle->comes_first(with_.remote.id)) return steady::now();
+  const auto place = with_.places->take(steady::now());
+  if (!place && !std::exchange(is_in_line_, true))
+    with_.places->wait([address = self_->address()] {
+      if (const auto self = caf::actor_cast<caf::actor>(address))
+        caf::anon_send(self, place_is_free{});
+    });
+  return place;
+}
+
+void link_driver::on_place() {
+  is_in_line_ = false;
+  reach_out();
+}
+
 void link_driver::knock() {
   const auto now = steady::now();
-  const auto place = with_.places->take(now);
-  if (!place) return;  // the next tick looks again
+  const auto place = take_place();
+  if (!place) return;
   knock_pause_ = std::min<std::chrono::milliseconds>(knock_pause_ * 2, knock_after_max);
   next_knock_ = now + knock_pause_ / 2 + std::chrono::milliseconds(random_number() % 1000);
   (void)in_background([with = with_.with, to = with_.remote, places = with_.places, place] {
@@ -134,14 +192,15 @@ void link_driver::knock() {
 
 void link_driver::on_dial_at_once() {
   if (session_ || dialling_ || stream_ || !dials()) return;
+  asked_for_until_ = steady::now() + limits::dial_deadline;
   dial();
 }
 
 /// A connect can take its whole deadline, so each has a thread of its own.
 void link_driver::dial() {
   const auto now = steady::now();
-  place_ = with_.places->take(now);
-  if (!place_) return;  // the next tick looks again
+  place_ = take_place();
+  if (!place_) return;
   dialling_ = true;
   const auto reached_by = now + limits::dial_deadline;
   const dial_patience patience{reached_by, now + retries_.patience(), with_.stop};
@@ -255,7 +314,11 @@ void link_driver::open_session(const caf::actor& remote, std::uint64_t session,
   with_.board->last_heard = steady::now().time_since_epoch().count();
   with_.board->is_up.store(true, std::memory_order_release);
   counts().sessions_opened.fetch_add(1, std::memory_order_relaxed);
+  said_ = {};
+  is_needless_there_ = false;
+  with_.circle->session_changed(with_.remote.id);
   with_.with->on_session(with_.remote.id, true);
+  tell_presence();
 }
 
 void link_driver::tell(const std::string& what) {
@@ -265,7 +328,8 @@ void link_driver::tell(const std::string& what) {
 
 void link_driver::close_session(const char* why) {
   if (!session_) return;
-  tell(std::string("the session has ended: ") + why);
+  const bool is_loss = with_.board->is_wanted;
+  if (is_loss) tell(std::string("the session has ended: ") + why);
   session_.reset();
   asked_ = {};
   with_.board->round_trip = 0;
@@ -273,14 +337,19 @@ void link_driver::close_session(const char* why) {
   self_->demonitor(remote_);
   remote_ = nullptr;
   with_.board->closed = steady::now().time_since_epoch().count();
-  lost_at_.push_back(steady::now());
+  if (is_loss)
+    lost_at_.push_back(steady::now());
+  else
+    with_.board->level = 0;
   with_.board->is_up.store(false, std::memory_order_release);
   counts().sessions_closed.fetch_add(1, std::memory_order_relaxed);
   close_stream();
   next_knock_ = steady::now() + knock_after;
+  with_.circle->session_changed(with_.remote.id);
   with_.with->on_session(with_.remote.id, false);
-  caf::delayed_anon_send(caf::actor_cast<caf::actor>(self_), retries_.pause(random_number()),
-                         dial_at_once{});
+  if (is_loss)
+    caf::delayed_anon_send(caf::actor_cast<caf::actor>(self_), retries_.pause(random_number()),
+                           dial_at_once{});
 }
 
 void link_driver::close_stream() {
@@ -309,15 +378,24 @@ void link_driver::on_message(const flat& message) {
   if (m->session != session_->number()) return;
   if (!session_->take(*m, message.words.size_bytes())) return close_session("out of order");
   with_.board->last_heard = steady::now().time_since_epoch().count();
-  if (const auto* beat = std::get_if<codec::beat>(&m->body)) {
-    note_clock(*beat);
-  } else {
-    note_answer(m->body);
-    with_.with->on_message(with_.remote.id,
-                           std::make_shared<const codec::link_body>(std::move(m->body)));
-  }
+  take(std::move(m->body));
   show_window();
   if (session_ && session_->owes_acknowledgement()) on_send(codec::link_body{codec::beat{}});
+}
+
+void link_driver::take(codec::link_body body) {
+  if (const auto* beat = std::get_if<codec::beat>(&body)) return note_clock(*beat);
+  if (auto* theirs = std::get_if<codec::presence>(&body)) {
+    is_needless_there_ = theirs->is_needless;
+    return with_.circle->hear(with_.remote.id, std::move(*theirs));
+  }
+  if (auto* event = std::get_if<codec::event_for_all>(&body)) {
+    with_.circle->pass_on(with_.remote.id, event->json);
+    body = codec::operation_event{std::move(event->json)};
+  }
+  note_answer(body);
+  with_.with->on_message(with_.remote.id,
+                         std::make_shared<const codec::link_body>(std::move(body)));
 }
 
 void link_driver::on_send(const codec::link_body& body) {
@@ -332,6 +410,7 @@ void link_driver::on_send(const codec::link_body& body) {
     counts().link_messages_dropped.fetch_add(1, std::memory_order_relaxed);
     return;
   }
+  counts().link_messages_sent.fetch_add(1, std::memory_order_relaxed);
   show_window();
   session_->acknowledged_now();
   const auto now = steady::now();
@@ -354,27 +433,33 @@ caf::behavior link_actor(caf::io::stateful_broker<link_state>* self, link_settin
   self->set_default_handler([](caf::scheduled_actor*, const caf::message_view&) {
     return caf::result<caf::message>{caf::sec::unexpected_message};
   });
-  // CAF 0.17.6 does not close the mailbox of a broker that has ended: a message in it must not name
-  // the broker as its sender, or both stay for ever.
-  const auto tick_after = [self](std::chrono::milliseconds pause) {
-    caf::delayed_anon_send(caf::actor_cast<caf::actor>(self), pause, link_tick{});
-  };
-  tick_after(1ms);
+  caf::anon_send(caf::actor_cast<caf::actor>(self), look_at_mesh{});
   return {
       [=](link_tick) {
         drive->on_tick();
-        tick_after(until_next(drive->has_session() ? look_every : tick_every));
+        drive->keep_ticking();
       },
+      [=](const look_at_mesh& m) {
+        drive->on_mesh(m.crowd);
+        drive->keep_ticking();
+      },
+      [=](place_is_free) { drive->on_place(); },
       [=](const body_to_send& m) {
         drive->on_send(*m.body);
         drive->sent(m.queued_bytes);
       },
       [=](const flat& m) { drive->on_message(m); },
       [=](const flat& m, const caf::actor& remote) { drive->on_hello(m, remote); },
-      [=](const stream_accepted& m) { drive->on_accepted(m.stream); },
+      [=](const stream_accepted& m) {
+        drive->on_accepted(m.stream);
+        drive->keep_ticking();
+      },
       [=](const stream_dialled& m) { drive->on_dialled(m); },
       [=](const stream_closed& m) { drive->on_closed(m.number); },
-      [=](dial_at_once) { drive->on_dial_at_once(); },
+      [=](dial_at_once) {
+        drive->on_dial_at_once();
+        drive->keep_ticking();
+      },
   };
 }
 

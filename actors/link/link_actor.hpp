@@ -15,6 +15,7 @@ namespace muster::link {
 /// What others may see of a link without asking its actor.
 struct link_board {
   std::atomic<bool> is_up{false};
+  std::atomic<bool> is_wanted{true};  ///< by this side
   std::atomic<bool> is_other{false};  ///< whoever answers there is not that member
   std::atomic<std::chrono::steady_clock::rep> last_heard{0};
   std::atomic<std::chrono::steady_clock::rep> closed{0};  ///< the last session
@@ -26,8 +27,21 @@ struct link_board {
   std::atomic<std::chrono::steady_clock::rep> round_trip{0};  ///< of the last heartbeat
 };
 
+/// All links of a member, as one of them sees them. Thread-safe.
+class link_circle {
+public:
+  virtual ~link_circle() = default;
+  [[nodiscard]] virtual codec::presence presence_for(member_id other) const = 0;
+  virtual void hear(member_id of, codec::presence theirs) = 0;
+  virtual void session_changed(member_id with) = 0;
+  virtual void pass_on(member_id from, const std::string& event_json) = 0;
+  /// Hubs of a large cluster are few, and dialled before all others.
+  [[nodiscard]] virtual bool comes_first(member_id other) const = 0;
+};
+
 struct link_settings {
   peer remote;
+  link_circle* circle = nullptr;  ///< lives as long as somebody has `with`
   std::shared_ptr<const links_settings> with;
   std::shared_ptr<link_board> board;
   std::shared_ptr<dial_places> places;
@@ -53,6 +67,11 @@ struct body_to_send {
 };
 struct dial_at_once {};
 struct link_tick {};
+struct place_is_free {};
+/// What is wanted of the link, or to be told over it, may be another.
+struct look_at_mesh {
+  std::chrono::milliseconds crowd{};  ///< many begin to want it: each within this time
+};
 
 /// Drives the session to one member: dials or waits, says hello, numbers messages, watches silence.
 /// From the remote side it takes (flat, actor) = hello with the handle to answer to, and (flat) = a
@@ -72,11 +91,19 @@ public:
   /// What was counted as queued is no more.
   void sent(std::size_t queued_bytes);
   void on_dial_at_once();
-  [[nodiscard]] bool has_session() const { return session_ != nullptr; }
+  void on_place();
+  void on_mesh(std::chrono::milliseconds crowd);
+  /// Orders the next tick, unless one is on its way, or there is nothing to look at.
+  void keep_ticking();
 
 private:
+  void reach_out();
   void dial();
   void knock();
+  [[nodiscard]] std::optional<dial_places::time> take_place();
+  void tell_presence();
+  void take(codec::link_body body);
+  [[nodiscard]] bool is_wanted() const;
   void on_failed(bool was_reached);
   void give_place_back();
   [[nodiscard]] bool is_silent(std::chrono::steady_clock::time_point now);
@@ -101,6 +128,11 @@ private:
   std::uint64_t offered_session_ = 0;  ///< dialler: number in our hello
   incarnation seen_;
   bool dialling_ = false;
+  bool is_ticking_ = false;
+  bool is_in_line_ = false;  ///< for a place to dial
+  codec::presence said_;     ///< in this session
+  bool is_needless_there_ = false;
+  std::chrono::steady_clock::time_point asked_for_until_;  ///< by a knock of the other side
   std::chrono::steady_clock::time_point next_dial_;
   std::chrono::steady_clock::time_point stream_since_;
   std::chrono::steady_clock::time_point next_beat_;
@@ -132,3 +164,5 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::link::stream_closed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::link::body_to_send)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::link::dial_at_once)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::link::link_tick)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::link::place_is_free)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::link::look_at_mesh)

@@ -2,18 +2,42 @@
 
 #include "actors/link/flat.hpp"
 #include "actors/link/link_actor.hpp"
+#include "schemas/codec/levels.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/io/middleman.hpp>
 #include <caf/send.hpp>
 
+#include <algorithm>
 #include <future>
 #include <map>
 #include <mutex>
 
 namespace muster::link {
 
-struct links::impl {
+namespace {
+
+using moment = std::chrono::steady_clock::time_point;
+
+constexpr auto listens_for = std::chrono::seconds(150);
+/// Sessions that begin or end within this time are told of together.
+constexpr auto changes_together = std::chrono::milliseconds(50);
+/// What a new hub is given for the handshake with each member.
+constexpr auto time_for_each = std::chrono::milliseconds(10);
+
+moment moment_of(const std::atomic<std::chrono::steady_clock::rep>& count) {
+  return moment{std::chrono::steady_clock::duration{count.load()}};
+}
+
+/// Silence counts from now on.
+void begin_to_count(link_board& board) {
+  board.last_heard = std::chrono::steady_clock::now().time_since_epoch().count();
+  board.closed = board.last_heard.load();
+}
+
+}  // namespace
+
+struct links::impl final : link_circle {
   caf::actor_system& system;
   std::shared_ptr<std::promise<void>>
       unused;  ///< set when the last link or dialling thread has let go of `with`
@@ -26,8 +50,16 @@ struct links::impl {
     peer who;
     caf::actor actor;
     std::shared_ptr<link_board> board;
+    codec::presence said{};  ///< in its session
+    [[nodiscard]] bool is_up() const { return board->is_up.load(std::memory_order_acquire); }
   };
   std::map<member_id, one> all;
+  member_id self;
+  mesh plan;
+  std::vector<member_id> linked;     ///< sorted
+  std::vector<member_id> witnessed;  ///< the last that was told: it counts between two leaders
+  moment listens_until;
+  moment told_at;  ///< who is linked
 
   impl(caf::actor_system& s, links_settings w)
       : system(s),
@@ -35,10 +67,98 @@ struct links::impl {
         with(new links_settings(std::move(w)), [done = unused](const links_settings* p) {
           delete p;
           done->set_value();
-        }) {}
+        }) {
+    self = with->hello().member;
+  }
 
+  codec::presence presence_for(member_id other) const override;
+  void hear(member_id of, codec::presence theirs) override;
+  void session_changed(member_id with_whom) override;
+  void pass_on(member_id from, const std::string& event_json) override;
+  bool comes_first(member_id other) const override;
+
+  // With the lock held.
   void set_peers(const std::vector<peer>& peers);
+  void follow_sessions();
+  void follow_witnesses();
+  void send_to_listeners(member_id but, const std::string& event_json) const;
+  [[nodiscard]] const one* hub_for_events() const;
 };
+
+codec::presence links::impl::presence_for(member_id other) const {
+  const std::lock_guard guard(lock);
+  if (!plan.is_large) return {};
+  return {!plan.links(self, other), std::chrono::steady_clock::now() > listens_until,
+          plan.is_witness(self) ? linked : std::vector<member_id>{}};
+}
+
+void links::impl::hear(member_id of, codec::presence theirs) {
+  const std::lock_guard guard(lock);
+  if (const auto at = all.find(of); at != all.end()) at->second.said = std::move(theirs);
+  follow_witnesses();
+}
+
+void links::impl::session_changed(member_id with_whom) {
+  const std::lock_guard guard(lock);
+  if (const auto at = all.find(with_whom); at != all.end()) at->second.said = {};
+  follow_sessions();
+}
+
+void links::impl::pass_on(member_id from, const std::string& event_json) {
+  const std::lock_guard guard(lock);
+  send_to_listeners(from, event_json);
+}
+
+bool links::impl::comes_first(member_id other) const {
+  const std::lock_guard guard(lock);
+  return plan.is_large && plan.is_hub(other);
+}
+
+void links::impl::follow_sessions() {
+  linked.clear();
+  for (const auto& [id, link] : all)
+    if (link.is_up()) linked.push_back(id);
+  follow_witnesses();
+  const auto now = std::chrono::steady_clock::now();
+  if (!plan.is_witness(self) || now < told_at) return;
+  told_at = now + changes_together;
+  for (const auto id : linked)
+    caf::delayed_anon_send(all.at(id).actor, changes_together, look_at_mesh{});
+}
+
+/// The leader's word counts; without one, that of all who tell.
+void links::impl::follow_witnesses() {
+  std::set<member_id> told;
+  for (const auto id : linked)
+    if (const auto& said = all.at(id).said.hears; !plan.leader || id == plan.leader)
+      told.insert(said.begin(), said.end());
+  if (plan.is_witness(self)) told.insert(linked.begin(), linked.end());
+  const bool has_hub =
+      std::any_of(linked.begin(), linked.end(), [&](member_id id) { return plan.is_hub(id); });
+  if (!told.empty() || !has_hub) witnessed = {told.begin(), told.end()};
+}
+
+void links::impl::send_to_listeners(member_id but, const std::string& event_json) const {
+  const auto shared = std::make_shared<const codec::link_body>(codec::operation_event{event_json});
+  for (const auto& [id, link] : all)
+    if (id != but && link.is_up() && !link.said.is_deaf)
+      caf::anon_send(link.actor, body_to_send{shared, 0});
+}
+
+/// The leader, else any hub. Null: this member reaches as many itself.
+const links::impl::one* links::impl::hub_for_events() const {
+  if (!plan.is_large) return nullptr;
+  const auto up = [&](member_id id) {
+    const auto at = all.find(id);
+    const bool passes_on =
+        at != all.end() && at->second.is_up() && at->second.board->level >= levels::fifth;
+    return passes_on ? &at->second : nullptr;
+  };
+  if (const auto* leader = up(plan.leader)) return leader;
+  if (plan.is_hub(self)) return nullptr;
+  const auto any = std::find_if(plan.hubs.begin(), plan.hubs.end(), up);
+  return any == plan.hubs.end() ? nullptr : up(*any);
+}
 
 links::links(caf::actor_system& system, links_settings with)
     : impl_(std::make_unique<impl>(system, std::move(with))) {}
@@ -55,14 +175,35 @@ void links::impl::set_peers(const std::vector<peer>& peers) {
     }
     if (!old.empty()) caf::anon_send_exit(old.mapped().actor, caf::exit_reason::user_shutdown);
     auto board = std::make_shared<link_board>();
-    board->last_heard = std::chrono::steady_clock::now().time_since_epoch().count();
-    board->closed = board->last_heard.load();
+    begin_to_count(*board);
+    board->is_wanted = plan.links(self, p.id);
     auto actor = system.middleman().spawn_broker(
-        link_actor, link_settings{p, with, board, places, stop.get_token()});
+        link_actor, link_settings{p, this, with, board, places, stop.get_token()});
     next[p.id] = {p, std::move(actor), std::move(board)};
   }
   for (auto& [id, gone] : all) caf::anon_send_exit(gone.actor, caf::exit_reason::user_shutdown);
   all = std::move(next);
+  const auto before = std::exchange(linked, {});
+  for (const auto& [id, link] : all)
+    if (link.is_up()) linked.push_back(id);
+  if (linked != before) follow_sessions();
+}
+
+void links::set_mesh(const mesh& next) {
+  const std::lock_guard guard(impl_->lock);
+  if (std::exchange(impl_->plan, next) == next) return;
+  impl_->follow_witnesses();
+  // A new hub has a handshake with everybody to do: its own dials come first.
+  const auto crowd = time_for_each * static_cast<int>(impl_->all.size());
+  for (const auto& [id, link] : impl_->all) {
+    const bool wants = next.links(impl_->self, id);
+    const bool begins = wants && !link.board->is_wanted;
+    if (begins && !link.is_up()) begin_to_count(*link.board);
+    const bool wanted = link.board->is_wanted.exchange(wants);
+    const bool is_crowded = begins && !next.is_hub(impl_->self);
+    if (wants || wanted || link.is_up())
+      caf::anon_send(link.actor, look_at_mesh{is_crowded ? crowd : decltype(crowd){}});
+  }
 }
 
 void links::set_peers(const std::vector<peer>& peers) {
@@ -105,27 +246,53 @@ bool links::is_full(member_id to) const {
              limits::link_window_bytes;
 }
 
-void links::send_to_all(const codec::link_body& body) {
-  const auto shared = std::make_shared<const codec::link_body>(body);
+void links::tell_listeners(const std::string& event_json) {
   const std::lock_guard guard(impl_->lock);
-  for (const auto& [id, one] : impl_->all)
-    if (one.board->is_up.load(std::memory_order_acquire))
-      caf::anon_send(one.actor, body_to_send{shared, 0});
+  const auto* hub = impl_->hub_for_events();
+  if (!hub) return impl_->send_to_listeners({}, event_json);
+  caf::anon_send(
+      hub->actor,
+      body_to_send{std::make_shared<const codec::link_body>(codec::event_for_all{event_json}), 0});
+}
+
+void links::listen() {
+  const std::lock_guard guard(impl_->lock);
+  const auto now = std::chrono::steady_clock::now();
+  if (std::exchange(impl_->listens_until, now + listens_for) >= now || !impl_->plan.is_large)
+    return;
+  for (const auto id : impl_->linked) caf::anon_send(impl_->all.at(id).actor, look_at_mesh{});
+}
+
+std::set<member_id> links::reachable() const {
+  const std::lock_guard guard(impl_->lock);
+  std::set<member_id> found;
+  const auto& told = impl_->witnessed;
+  for (const auto& [id, link] : impl_->all) {
+    // While a link that has just come to be wanted is dialled, the member is no less there.
+    const bool is_told = impl_->plan.is_large && (!link.board->is_wanted || link.board->level == 0);
+    if (link.is_up() || (is_told && std::binary_search(told.begin(), told.end(), id)))
+      found.insert(found.end(), id);
+  }
+  return found;
 }
 
 std::vector<peer_health> links::health() const {
   const std::lock_guard guard(impl_->lock);
+  const auto now = std::chrono::steady_clock::now();
   std::vector<peer_health> all;
-  for (const auto& [id, one] : impl_->all)
-    all.push_back({id, one.board->is_up.load(),
-                   std::chrono::steady_clock::time_point{
-                       std::chrono::steady_clock::duration{one.board->last_heard.load()}},
-                   std::chrono::steady_clock::time_point{
-                       std::chrono::steady_clock::duration{one.board->closed.load()}},
-                   one.board->level.load(), one.board->skew_ms.load(),
-                   std::chrono::steady_clock::duration{one.board->round_trip.load()},
-                   one.board->queued_bytes + one.board->unacknowledged_bytes,
-                   one.board->times_lost.load(), one.board->is_other.load()});
+  all.reserve(impl_->all.size());
+  for (const auto& [id, link] : impl_->all) {
+    const auto& board = *link.board;
+    if (!board.is_wanted && !link.is_up()) {
+      all.push_back({.id = id, .last_heard = now, .closed = now, .is_unlinked = true});
+      continue;
+    }
+    all.push_back({id, link.is_up(), moment_of(board.last_heard), moment_of(board.closed),
+                   board.level.load(), board.skew_ms.load(),
+                   std::chrono::steady_clock::duration{board.round_trip.load()},
+                   board.queued_bytes + board.unacknowledged_bytes, board.times_lost.load(),
+                   board.is_other.load()});
+  }
   return all;
 }
 

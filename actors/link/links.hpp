@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/link/mesh_core.hpp"
 #include "actors/link/session_core.hpp"
 #include "schemas/codec/codec.hpp"
 
@@ -7,6 +8,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -40,6 +42,8 @@ struct peer_health {
   std::size_t queued_bytes = 0;  ///< on their way there
   unsigned times_lost = 0;       ///< sessions, within `losses_told_for`
   bool is_other = false;         ///< whoever answers there has another certificate
+  /// No session is wanted: there is no silence to tell of, and both times are now.
+  bool is_unlinked = false;
 };
 
 /// How long a dial may take. Who is reached and does not get on is given more time the next time.
@@ -78,6 +82,8 @@ public:
 
   /// Links to members that are gone are closed, new ones opened.
   void set_peers(const std::vector<peer>& peers);
+  /// Which of them a session is wanted with; until this is said, with all.
+  void set_mesh(const mesh& next);
   /// An authenticated stream of a member that dialled us. @errors errc::not_found: not a member.
   status accept(member_id from, std::shared_ptr<tls::stream> stream);
   /// A member asks to be dialled now.
@@ -86,7 +92,12 @@ public:
   bool send(member_id to, codec::link_body body);
   /// Whether more than the window allows is on its way to a member, or waits to be.
   [[nodiscard]] bool is_full(member_id to) const;
-  void send_to_all(const codec::link_body& body);
+  /// To every member where somebody listens.
+  void tell_listeners(const std::string& event_json);
+  /// Somebody here wants events of the others, from now on and for some minutes.
+  void listen();
+  /// Others that have a session with this member, or with the leader if none is wanted here.
+  [[nodiscard]] std::set<member_id> reachable() const;
   [[nodiscard]] std::vector<peer_health> health() const;
   /// Afterwards none of the callbacks runs; a dial under way is cut off, or waited for until
   /// somebody is reached (limits::dial_deadline).

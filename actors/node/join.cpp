@@ -103,6 +103,13 @@ result<codec::join_accepted> node::accept_join(const codec::join_request& asked,
   for (const auto& m : (*r)->view()->all<member>())
     if (m.id() != accepted.member)
       accepted.peers.push_back({m.id(), m.name, m.address, m.fingerprint});
+  const auto log = (*r)->board().raft;
+  const auto rank = [&](const auto& p) {
+    return std::pair(p.id != log.leader, !raft::is_voter(log.members, p.id));
+  };
+  // The joiner of a large cluster turns to the first ones.
+  std::stable_sort(accepted.peers.begin(), accepted.peers.end(),
+                   [&](const auto& one, const auto& other) { return rank(one) < rank(other); });
   return accepted;
 }
 

@@ -234,10 +234,9 @@ result<std::shared_ptr<runtime>> node::now() const {
 }
 
 std::set<member_id> node::online() const {
-  std::set<member_id> all{self()};
-  if (auto r = now())
-    for (const auto& h : (*r)->peers().health())
-      if (h.is_up) all.insert(h.id);
+  const auto r = now();
+  auto all = r ? (*r)->peers().reachable() : std::set<member_id>{};
+  all.insert(self());
   return all;
 }
 
@@ -360,7 +359,11 @@ std::optional<std::uint64_t> node::silent_since_ms(member_id id,
 }
 
 void node::tell_others(const std::string& operation_json) {
-  if (auto r = now()) (*r)->peers().send_to_all(codec::operation_event{operation_json});
+  if (auto r = now()) (*r)->peers().tell_listeners(operation_json);
+}
+
+void node::hear_others() const {
+  if (auto r = now()) (*r)->peers().listen();
 }
 
 codec::probe_report node::report() const {
@@ -383,8 +386,7 @@ codec::probe_report node::report() const {
   p.commit = board.raft.commit;
   p.applied = board.applied;
   p.members.push_back(p.name);
-  for (const auto& [id, is_up] : board.sessions)
-    if (is_up) p.members.push_back(name_of(id));
+  for (const auto id : (*r)->peers().reachable()) p.members.push_back(name_of(id));
   return p;
 }
 
@@ -481,9 +483,7 @@ result<std::shared_ptr<tls::stream>> node::dial_member(const std::string& addres
 result<tls::way> node::way_to(const member& to, clock::time_point deadline) const {
   const auto who = to.address + " " + to.fingerprint;
   const auto r = now();
-  const auto heard = r ? (*r)->board().sessions : std::map<member_id, bool>{};
-  const auto at = heard.find(to.id());
-  const bool is_heard = at != heard.end() && at->second;
+  const bool is_heard = r && (*r)->peers().reachable().contains(to.id());
   const auto facts = r ? (*r)->facts() : nullptr;
   const auto* noted = facts ? facts->find(to.id()) : nullptr;
   if (!is_heard && noted && noted->is_offline)

@@ -111,7 +111,10 @@ public:
   /// Since when a member is offline, ms since the epoch; none: it is online.
   [[nodiscard]] std::optional<std::uint64_t> silent_since_ms(member_id id,
                                                              const member_standing& noted) const;
+  /// An event of an operation or an act, for whoever listens on other members.
   void tell_others(const std::string& operation_json);
+  /// Somebody here listens to those of others: to be said again each minute.
+  void hear_others() const;
   [[nodiscard]] codec::probe_report report() const;
   /// What is due each minute: old snapshots go, the leader drops tokens whose time has passed.
   void keep_house();

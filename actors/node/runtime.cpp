@@ -93,6 +93,7 @@ void runtime::spawn_actors(caf::actor_system& system) {
     caf::anon_send(roles_, raft::session_changed{peer, is_up});
   };
   links_ = std::make_unique<link::links>(system, std::move(link_settings));
+  mesh_ = std::make_unique<mesh_keeper>(with_.who.member, *links_);
 
   writer_ = system.spawn<caf::detached>(raft::log_writer, log_, with_.stop_member);
   spawn_roles(system);
@@ -120,6 +121,9 @@ void runtime::spawn_actors(caf::actor_system& system) {
   };
   drive.snapshot_in_use = [this] { return outgoing_.oldest_in_use(clock::now()); };
   drive.facts = [this] { return facts(); };
+  drive.show_voters = [this](const raft::configuration& now, member_id leader) {
+    mesh_->set_log(now, leader);
+  };
   drive.is_blocked = [this] { return is_blocked(); };
   drive.show_standing = with_.show_standing;
   drive.note_standing = with_.note_standing;
@@ -186,7 +190,9 @@ void runtime::spawn_applier(caf::actor_system& system) {
 
 void runtime::follow(const row_changes& changes) {
   if (state::decides_facts(changes)) {
+    const bool was_large = facts()->is_large();
     refresh_facts();
+    if (facts()->is_large() != was_large) refresh_peers();
     caf::anon_send(roles_, roles::look_at_roles{});
   }
   with_.show_changes(changes);
@@ -249,6 +255,7 @@ void runtime::refresh_members() {
 }
 
 void runtime::refresh_peers() {
+  const std::lock_guard alone(peers_lock_);
   std::vector<link::peer> peers;
   const auto members = view()->all<member>();
   for (const auto& m : members)
@@ -263,7 +270,25 @@ void runtime::refresh_peers() {
   }
   for (auto& p : leaving())
     if (p.id != with_.who.member) peers.push_back(std::move(p));
+  mesh_keeper::records known;
+  known.is_large = knows_self ? facts()->is_large() : peers.size() >= limits::small_cluster_max;
+  for (const auto& p : peers) known.others.push_back(p.id);
+  if (knows_self)
+    known.members = holder_->get()->meta().members;
+  else
+    for (const auto& p : with_.first_peers) known.named_first.push_back(p.id);
+  mesh_->set_records(std::move(known));
   links_->set_peers(peers);
+}
+
+bool runtime::wait_until_applied(log_index index, clock::time_point deadline) const {
+  return board_->wait_until(deadline, [&](const raft::board_view& b) {
+    const auto has_it = [&](const raft::progress_view& p) {
+      return p.applied >= index || p.condemned || !b.sessions.contains(p.peer);
+    };
+    return b.raft.now == raft::role::leader && b.applied >= index &&
+           std::all_of(b.raft.progress.begin(), b.raft.progress.end(), has_it);
+  });
 }
 
 /// The raft actor asks for one at a time: the thread before has done its work.

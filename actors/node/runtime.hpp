@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/link/links.hpp"
 #include "actors/node/member_files.hpp"
+#include "actors/node/mesh_keeper.hpp"
 #include "actors/raft/raft_actor.hpp"
 #include "actors/roles/role_balancer.hpp"
 #include "actors/state/applier.hpp"
@@ -95,6 +96,9 @@ public:
       return b.roles_rest_at && b.roles_rest_at >= index;
     });
   }
+  /// Leader: waits until this member and all that have a session have applied the entry; false at
+  /// the deadline.
+  bool wait_until_applied(log_index index, clock::time_point deadline) const;
   /// By what is applied here.
   [[nodiscard]] bool is_in_configuration(member_id id) const;
   /// Removed members that the configuration still needs: they stay linked until it does not.
@@ -164,6 +168,8 @@ private:
   mutable std::mutex raft_lock_;
   raft::raft_handle raft_;
   std::unique_ptr<link::links> links_;
+  std::unique_ptr<mesh_keeper> mesh_;
+  std::mutex peers_lock_;  ///< held while they are looked for
   std::shared_ptr<std::atomic<std::size_t>> reads_waiting_ =
       std::make_shared<std::atomic<std::size_t>>(0);
   std::atomic<bool> stopped_{false};

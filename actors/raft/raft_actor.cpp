@@ -16,6 +16,14 @@ constexpr std::size_t entries_held_max = 64;
 constexpr log_keeping::bounds between_flushes{limits::log_kept_entries_max / 2,
                                               limits::log_kept_bytes_max / 2};
 
+constexpr int ticks_a_beat_at_rest = 4;
+
+/// Most members of a large cluster are spares, and waking up is most of what they do.
+bool is_at_rest(const state::cluster_facts& facts, member_id self) {
+  const auto* me = facts.find(self);
+  return facts.is_large() && me && me->role == "spare";
+}
+
 }  // namespace
 
 driver::driver(raft_handle::broker_pointer self, driver_settings with)
@@ -29,6 +37,7 @@ driver::driver(raft_handle::broker_pointer self, driver_settings with)
       tick_period_(with_.facts()->election_timeout / with_.core.election_ticks),
       is_condemned_(core_.is_condemned()) {
   reads_.applied(applied_);
+  with_.show_voters(core_.members(), core_.leader());
   show_board();
 }
 
@@ -42,8 +51,11 @@ void driver::step(const input& in) {
 
 void driver::on_beat() {
   if (const auto now = clock::now(); now >= next_tick_) {
+    const bool rests =
+        is_at_rest(*with_.facts(), with_.core.self) && !is_voter(core_.members(), with_.core.self);
+    const auto due = rests ? 1 + (now - next_tick_) / tick_period_ : 1;
     next_tick_ = now + tick_period_;
-    tick_core();
+    for (int i = 0; i < due && i < ticks_a_beat_at_rest; ++i) tick_core();
   }
   look_at_applied();
   take_writes();  // also while others wait for their quorum: it may be gone
@@ -56,9 +68,15 @@ void driver::tick_core() {
   ++ticks_;
   counts().log_turns.fetch_add(1, std::memory_order_relaxed);
   const auto common_ms = wall_ms() + static_cast<std::uint64_t>(with_.clock_offset_ms());
+  const auto facts = with_.facts();
+  const auto rest_ticks = facts->is_large() ? limits::spare_rest / tick_period_ : 0;
+  core_.let_spares_rest(static_cast<std::uint32_t>(rest_ticks));
   step(tick{stamps_.read(common_ms, steady_ms(), core_.role_now() == role::leader)});
   look_at_roles();
-  if (ticks_ % 16 == 0) tick_period_ = with_.facts()->election_timeout / with_.core.election_ticks;
+  if (ticks_ % 16 == 0) {
+    tick_period_ = facts->election_timeout / with_.core.election_ticks;
+    with_.show_voters(core_.members(), core_.leader());
+  }
   if (with_.is_blocked()) core_.forbid_leading();
   show_board();
 }
@@ -82,6 +100,7 @@ void driver::carry_out_now() {
     with_.note_standing(id, is_wrong);
   if (!std::exchange(out_.status_changed, false)) return;
   follow_standing();
+  with_.show_voters(core_.members(), core_.leader());
   show_board();
   const auto leader = core_.leader();
   const auto term = core_.hard().term;
@@ -303,7 +322,8 @@ void driver::on_let_lead(member_id next) {
 // --- apply, compaction, snapshots
 
 void driver::look_at_applied() {
-  for (const auto& report : with_.applied->take(!reads_.is_empty())) on_applied(report);
+  const bool wakes = !reads_.is_empty() || is_at_rest(*with_.facts(), with_.core.self);
+  for (const auto& report : with_.applied->take(wakes)) on_applied(report);
 }
 
 void driver::on_applied(const applied_report& report) {
@@ -355,6 +375,9 @@ void driver::show_board() {
 raft_handle::behavior_type raft_actor(raft_handle::stateful_broker_pointer<raft_actor_state> self,
                                       driver_settings with) {
   stop_on_exception(static_cast<caf::io::abstract_broker*>(self), "raft actor", with.stop);
+  const auto beats_left_out = [facts = with.facts, id = with.core.self, waiters = with.waiters] {
+    return is_at_rest(*facts(), id) && waiters->size() == 0 ? ticks_a_beat_at_rest - 1 : 0;
+  };
   self->state.drive = std::make_unique<driver>(self, std::move(with));
   const auto tick_after = [self](std::chrono::milliseconds pause) {
     caf::delayed_anon_send(caf::actor_cast<raft_handle>(self), pause, tick_now{});
@@ -363,7 +386,7 @@ raft_handle::behavior_type raft_actor(raft_handle::stateful_broker_pointer<raft_
   return {
       [=](tick_now) {
         self->state.drive->on_beat();
-        tick_after(self->state.drive->beat_period());
+        tick_after(self->state.drive->beat_period() * (1 + beats_left_out()));
       },
       [=](group_due) { self->state.drive->on_group_due(); },
       [=](look_into_inboxes) { self->state.drive->on_inboxes(); },

@@ -40,6 +40,8 @@ struct driver_settings {
   /// The cluster as applied: who is in it and what is wanted. A tick, and so a heartbeat, is a part
   /// of its election timeout.
   std::function<std::shared_ptr<const state::cluster_facts>()> facts;
+  /// Who votes and leads: whenever that changes, and now and then. Must not block.
+  std::function<void(const configuration&, member_id leader)> show_voters;
   /// The own state has turned out to be wrong, or is right again; must not block.
   std::function<void(bool is_condemned)> show_standing;
   /// Leader: so has the state of another member.

@@ -11,6 +11,7 @@ namespace muster::roles {
 namespace {
 
 constexpr unsigned ticks_between_looks = 4;
+constexpr unsigned looks_of_a_spare = 4;  ///< it looks at one of so many
 constexpr unsigned ticks_between_notes = 16;
 /// Who lacks no more than this is about to have caught up: the log takes it the moment it has.
 constexpr std::uint64_t entries_near = 1000;
@@ -25,8 +26,10 @@ bool has_role(const raft::configuration& now, member_id id) {
 }  // namespace
 
 std::chrono::milliseconds balancer::period() const {
-  const auto tick = with_.board->get().tick_period;
-  return std::max(tick, std::chrono::milliseconds(1)) * ticks_between_looks;
+  const auto board = with_.board->get();
+  const bool is_idle = !left_ && board.raft.leader && !has_role(board.raft.members, with_.self);
+  return std::max(board.tick_period, std::chrono::milliseconds(1)) * ticks_between_looks *
+         (is_idle ? looks_of_a_spare : 1);
 }
 
 /// The board and the link tell of a session one after the other: it is up when both say so.

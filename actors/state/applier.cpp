@@ -11,6 +11,7 @@
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
+#include <algorithm>
 #include <pthread.h>
 
 namespace muster::state {
@@ -26,7 +27,8 @@ struct group {
   std::vector<std::uint64_t> digests;
   raft::snapshot_meta at;
   bool members_changed = false;
-  bool is_blocked = false;  ///< what comes next is for newer builds
+  bool links_changed = false;  ///< whom a member must reach, or let in
+  bool is_blocked = false;     ///< what comes next is for newer builds
 };
 
 /// Whether builds newer than this one may have written to the log.
@@ -58,6 +60,13 @@ bool apply_command(transaction& tx, const applier_settings& with, const entry& e
   return true;
 }
 
+/// Their rows were written before, and the log has the rest.
+bool only_adds_spares(const raft::configuration& before, const raft::configuration& after) {
+  return before.voters == after.voters && before.standbys == after.standbys &&
+         std::includes(after.spares.begin(), after.spares.end(), before.spares.begin(),
+                       before.spares.end());
+}
+
 group apply_entries(transaction& tx, const applier_settings& with, raft::snapshot_meta at,
                     const std::vector<entry>& entries) {
   group g;
@@ -73,6 +82,7 @@ group apply_entries(transaction& tx, const applier_settings& with, raft::snapsho
     at.term = e.term;
     at.stamp_ms = e.stamp_ms;
     if (e.kind == entry_kind::configuration) {
+      g.links_changed = g.links_changed || !only_adds_spares(at.members, *e.members);
       at.members = *e.members;
       g.members_changed = true;
     }
@@ -81,7 +91,7 @@ group apply_entries(transaction& tx, const applier_settings& with, raft::snapsho
   }
   if (!g.digests.empty()) at.digest = g.digests.back();
   g.at = std::move(at);
-  g.members_changed = g.members_changed || touches(tx.changes(), table::member);
+  if (touches(tx.changes(), table::member)) g.members_changed = g.links_changed = true;
   return g;
 }
 
@@ -100,7 +110,7 @@ void apply_group(applier_state& state, const std::vector<entry>& entries,
   auto g = apply_entries(tx, with, store->meta(), entries);
   store->write(tx.changes(), g.at);
   // A member that starts again must know whom to dial before the log is replayed to it.
-  if (g.members_changed)
+  if (g.links_changed)
     if (auto flushed = store->flush(); !flushed) return with.stop(flushed.error());
   for (const auto& s : g.own) report.settled.push_back(s.sequence);
   // Who is answered finds what was changed also in what is kept beside the rows, like trust.

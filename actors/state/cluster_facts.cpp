@@ -2,11 +2,13 @@
 
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/spread.hpp"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <map>
 
 namespace muster::state {
 
@@ -19,6 +21,39 @@ void read_number(const string_map& config, const char* key, T& into) {
     std::from_chars(at->second.data(), at->second.data() + at->second.size(), into);
 }
 
+/// Each table is read once, however many members there are.
+std::vector<member_facts> members_in(const state_view& state) {
+  std::map<member_id, member_facts> all;
+  state.each(table::member, std::nullopt, [&](const object& row) {
+    const auto& m = std::get<member>(row);
+    auto& its = all[m.id()];
+    its.id = m.id();
+    its.name = m.name;
+    its.failure_domain = m.failure_domain;
+    its.is_drained = m.state != member_state::created;
+    return true;
+  });
+  state.each(table::member_standing, std::nullopt, [&](const object& row) {
+    const auto& s = std::get<member_standing>(row);
+    const auto at = all.find({s.head.id.value});
+    if (at == all.end()) return true;
+    at->second.role = s.role;
+    at->second.is_offline = s.is_offline;
+    at->second.level = s.level;
+    return true;
+  });
+  each_spread(state, [&](const object& row) {
+    for (auto& [id, its] : all) its.owes = its.owes || is_due(*spread_of(row), id);
+    return true;
+  });
+  for (const auto& left : state.all<leftover>())
+    if (const auto at = all.find(left.on); at != all.end()) at->second.owes = true;
+  std::vector<member_facts> in_order;
+  in_order.reserve(all.size());
+  for (auto& [id, its] : all) in_order.push_back(std::move(its));
+  return in_order;
+}
+
 }  // namespace
 
 const member_facts* cluster_facts::find(member_id id) const {
@@ -27,21 +62,13 @@ const member_facts* cluster_facts::find(member_id id) const {
   return at != members.end() && at->id == id ? &*at : nullptr;
 }
 
+bool cluster_facts::is_large() const {
+  return members.size() > limits::small_cluster_max && level >= levels::fifth;
+}
+
 cluster_facts facts_of(const state_view& state) {
   cluster_facts f;
-  for (const auto& m : state.all<member>()) {
-    const auto s = state.row<member_standing>({}, m.head.id).value_or(member_standing{});
-    f.members.push_back({m.id(),
-                         m.name,
-                         m.failure_domain,
-                         s.role,
-                         s.is_offline,
-                         false,
-                         s.level,
-                         {},
-                         m.state != member_state::created,
-                         owes(state, m.id())});
-  }
+  f.members = members_in(state);
   for (const auto& w : state.all<warning>()) {
     const auto of = std::find_if(f.members.begin(), f.members.end(),
                                  [&](const member_facts& m) { return m.id == w.location; });

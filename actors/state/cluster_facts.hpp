@@ -31,6 +31,8 @@ struct cluster_facts {
   std::chrono::milliseconds offline_threshold{};
 
   [[nodiscard]] const member_facts* find(member_id id) const;
+  /// Not all members are linked to each other, and spares rest.
+  [[nodiscard]] bool is_large() const;
 };
 
 cluster_facts facts_of(const state_view& state);

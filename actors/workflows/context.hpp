@@ -100,8 +100,13 @@ public:
   void roles_rest() const;
   /// On the leader: whether they rest, within a second.
   [[nodiscard]] bool wait_for_roles(log_index index) const;
+  /// On the leader: whether all that are online have applied the entry, within a second.
+  [[nodiscard]] bool wait_until_applied(log_index index) const;
 
 private:
+  /// Until the leader answers `target` with 200, or `here` is true on it. False: there is none.
+  bool ask_leader(const std::string& target, const std::function<bool()>& here,
+                  clock::time_point deadline) const;
   [[nodiscard]] std::map<std::string, std::string> ask_until_answered(const char* target) const;
 
   const services with_;

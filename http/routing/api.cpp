@@ -337,7 +337,10 @@ response api::forward(const request& r, const member& to, clock::duration within
 }
 
 response api::ask_of_operation(const request& r, const member& where) {
+  node_.hear_others();  // who asks waits for its end
   auto answer = forward(r, where);
+  if (answer.status == 200 && r.segments.size() == 3 && caller_of(r).sees(project_asked(r)))
+    with_.expect_end(project_asked(r), answer.body);
   // Without Retry-After it is the operation that has failed, and the member says so.
   if (answer.status != 503 || !answer.headers.contains("Retry-After")) return answer;
   return error(503, "Cluster member \"" + where.name +

@@ -17,6 +17,8 @@ struct services {
   link::probe_host& probe;
   workflows::refresher_handle newer_images;
   std::function<bool()> is_ready;  ///< all is done that a start has to do
+  /// A client was shown this answer about an operation of another member, and may wait for its end.
+  std::function<void(const std::string& project, const std::string& answer)> expect_end;
 };
 
 }  // namespace muster::http

@@ -27,7 +27,8 @@ void front::impl::run() {
     }
     if (stop_by && (asked_ == 0 || *stop_by < clock::now())) return;
     counts().front_turns.fetch_add(1, std::memory_order_relaxed);
-    const int n = ::epoll_wait(epoll_, events, 128, stop_by ? 20 : 100);
+    const int usual_ms = connections() == 0 ? 1000 : 100;  // only they have deadlines
+    const int n = ::epoll_wait(epoll_, events, 128, stop_by ? 20 : usual_ms);
     for (int i = 0; i < n; ++i) on_event(events[i].data.fd, events[i].events);
     take_delivered();
     end_pauses();

@@ -34,6 +34,7 @@ constexpr std::size_t config_value_bytes_max = 64u << 10;  ///< errc::bad_reques
 // Counts.
 constexpr std::uint64_t log_kept_entries_max = 20'000;  ///< log is compacted
 constexpr std::size_t members_max = 256;
+constexpr std::size_t small_cluster_max = 8;  ///< members; more are not all linked to each other
 constexpr std::size_t commits_waiting_max = 2048;  ///< errc::busy
 constexpr std::size_t reads_waiting_max = 4096;    ///< errc::busy
 constexpr std::size_t snapshots_kept_max = 2;      ///< if all are in use: errc::busy
@@ -62,6 +63,7 @@ constexpr auto offline_threshold = 20s;     ///< unless cluster.offline_threshol
 constexpr auto hand_over_deadline = 10s;    ///< for others to take over the roles of one that stops
 constexpr std::int64_t clock_skew_max_ms = 5000;  ///< then members are warned of
 constexpr auto link_beat_period = 1s;
+constexpr auto spare_rest = 900ms;     ///< of a large cluster, between two heartbeats
 constexpr auto link_silence_max = 3s;  ///< session is closed
 constexpr auto parts_deadline = 20s;   ///< for members to do their part of a pool or network
 constexpr auto shutdown_deadline = 5s;

@@ -38,6 +38,9 @@ private:
   F(entries_applied, "muster_entries_applied_total", "Entries applied here.") \
   F(sessions_opened, "muster_sessions_opened_total", "Sessions with other members.") \
   F(sessions_closed, "muster_sessions_closed_total", "Sessions that ended.") \
+  F(link_messages_sent, "muster_link_messages_sent_total", "Messages to other members, over links.") \
+  F(member_requests, "muster_member_requests_total", "Requests to other members, over HTTPS.") \
+  F(member_handshakes, "muster_member_handshakes_total", "Connections that were opened to other members.") \
   F(link_messages_dropped, "muster_link_messages_dropped_total", "Messages that a full link did not take.") \
   F(events_cut, "muster_events_cut_total", "Listeners to events that were too slow and cut off.")
 #define SHOWN_TIMES(F) \

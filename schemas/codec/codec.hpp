@@ -72,6 +72,19 @@ struct hand_over {
   bool is_done = false;
 };
 #define FIELDS_hand_over(F) F(is_done, HandOver)
+/// In a large cluster: how the sender stands to this session.
+struct presence {
+  bool is_needless = false;
+  bool is_deaf = false;            ///< nobody there listens to operations of other members
+  std::vector<member_id> hears{};  ///< it has a session with them; empty: others tell that
+  bool operator==(const presence&) const = default;
+};
+#define FIELDS_presence(F) F(is_needless, IsNeedless), F(is_deaf, IsDeaf), F(hears, Hears)
+/// An `operation_event` that the receiver passes on to all who listen.
+struct event_for_all {
+  std::string json;
+};
+#define FIELDS_event_for_all(F) F(json, EventForAll)
 /// All that a session carries, in the order of messages.capnp. G has a group or struct of fields
 /// there, V one field; H is written by hand in the codec.
 #define ALL_LINK_BODIES(G, V, H)     \
@@ -81,7 +94,9 @@ struct hand_over {
   G(submit, Submit)                  \
   H(submit_refused, SubmitRefused)   \
   V(operation_event, OperationEvent) \
-  V(hand_over, HandOver)
+  V(hand_over, HandOver)             \
+  G(presence, Presence)              \
+  V(event_for_all, EventForAll)
 using link_body = variant_of<void ALL_LINK_BODIES(AS_TYPE, AS_TYPE, AS_TYPE)>;
 struct link_message {
   std::uint64_t sequence = 0;

@@ -3,6 +3,7 @@
 #include "schemas/codec/codec.hpp"
 #include "storage/disk/quiet_log.hpp"
 #include "storage/rows/fresh_rows.hpp"
+#include "storage/rows/kept_scans.hpp"
 #include "storage/rows/keys.hpp"
 
 #include <rocksdb/db.h>
@@ -11,6 +12,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/write_batch.h>
 
+#include <algorithm>
 #include <filesystem>
 
 namespace muster::storage {
@@ -65,15 +67,14 @@ public:
         if (next->second && !see(*next->second)) return false;
       return true;
     };
-    std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator(options_));
-    for (at->Seek(prefix); at->Valid() && at->key().starts_with(prefix); at->Next()) {
-      const auto key = keys::read_row(text(at->key()));
-      if (!show_before(&key)) return;
-      if (next != over.end() && next->first == key) continue;
-      if (!see(decoded(text(at->value())))) return;
-    }
-    MUSTER_ENSURE(at->status().ok(), "the state store cannot be read");
-    show_before(nullptr);
+    const auto read = [](const rocksdb::Iterator& at) {
+      return std::pair(keys::read_row(text(at.key())), decoded(text(at.value())));
+    };
+    const auto show = [&](const std::pair<row_key, object>& row) {
+      if (!show_before(&row.first)) return false;
+      return (next != over.end() && next->first == row.first) || see(row.second);
+    };
+    if (scan(prefix, rows_, read, show)) show_before(nullptr);
   }
 
   /// Those in `over` are known better.
@@ -86,20 +87,38 @@ public:
       for (; next != over.end() && (!limit || next->first < *limit); ++next)
         if (next->second) all.push_back(next->first);
     };
-    std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator(options_));
-    for (at->Seek(prefix); all.size() < most && at->Valid() && at->key().starts_with(prefix);
-         at->Next()) {
-      const auto key = keys::read_referrer(text(at->key()));
+    const auto read = [](const rocksdb::Iterator& at) {
+      return keys::read_referrer(text(at.key()));
+    };
+    scan(prefix, referrers_, read, [&](const row_key& key) {
       add_before(&key);
       if (next == over.end() || next->first != key) all.push_back(key);
-    }
-    MUSTER_ENSURE(at->status().ok(), "the state store cannot be read");
+      return all.size() < most;
+    });
     if (all.size() < most) add_before(nullptr);
     if (all.size() > most) all.resize(most);
     return all;
   }
 
 private:
+  /// Shows what `item_at` makes of each key behind the prefix. False: `show` has had enough.
+  template <class Item, class Read, class Show>
+  bool scan(const std::string& prefix, kept_scans<Item>& kept, Read item_at, Show show) const {
+    if (const auto known = kept.find(prefix))
+      return std::all_of(known->begin(), known->end(), show);
+    std::vector<Item> whole;
+    std::size_t bytes = 0;
+    std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator(options_));
+    for (at->Seek(prefix); at->Valid() && at->key().starts_with(prefix); at->Next()) {
+      auto item = item_at(*at);
+      if (!show(item)) return false;
+      bytes += sizeof item + at->value().size();
+      if (bytes <= kept.bytes_of_one_max) whole.push_back(std::move(item));
+    }
+    MUSTER_ENSURE(at->status().ok(), "the state store cannot be read");
+    kept.keep(prefix, std::move(whole), bytes);
+    return true;
+  }
   bool read(const std::string& key, rocksdb::PinnableSlice& into) const {
     const auto s = db_->Get(options_, db_->DefaultColumnFamily(), key, &into);
     MUSTER_ENSURE(s.ok() || s.IsNotFound(), "the state store cannot be read");
@@ -109,6 +128,8 @@ private:
   std::shared_ptr<rocksdb::DB> db_;
   const rocksdb::Snapshot* snapshot_;
   rocksdb::ReadOptions options_;
+  mutable kept_scans<std::pair<row_key, object>> rows_;
+  mutable kept_scans<row_key> referrers_;
 };
 
 constexpr std::size_t kept_max = 4096;  ///< rows and names that were asked for

@@ -13,7 +13,7 @@ foreach(concern crowd failover replicas replicas_of_folders)
   set_tests_properties(cluster_${concern}_test PROPERTIES RUN_SERIAL TRUE)
 endforeach()
 # They have much to do at times.
-foreach(concern data_dir healing joins power quorum roles scriptlets security snapshot upgrade)
+foreach(concern data_dir healing joins large power quorum roles scriptlets security snapshot upgrade)
   set_tests_properties(cluster_${concern}_test PROPERTIES PROCESSORS 2)
 endforeach()
 # The longest begin first.

@@ -42,6 +42,7 @@ struct large_cluster {
   static cluster_settings settings_for(std::size_t count) {
     cluster_settings with;
     with.members = count;
+    with.spare_rest_ticks = 15;
     return with;
   }
 
@@ -77,7 +78,8 @@ BOOST_AUTO_TEST_CASE(settle_beat_and_replace_what_is_lost) {
   c.run_for(10'000);
   const auto rate = (c.members.messages_sent() - sent) / 10;
   BOOST_TEST_MESSAGE("messages at rest: " << rate << "/s, all members");
-  BOOST_TEST(rate < 100U * 2 * 1000 / 60 * 11 / 10);  // a heartbeat and its answer a tick
+  // A heartbeat and its answer: to four members each other tick, to spares once a second.
+  BOOST_TEST(rate < (4U * 2 * 1000 / 120 + 95U * 2 * 1000 / 900) * 11 / 10);
   for (int i = 0; i < 2; ++i) {
     const auto leader = c.members.leader()->m.id();
     const auto victim = *std::find_if(now.voters.begin(), now.voters.end(),

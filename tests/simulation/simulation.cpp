@@ -32,6 +32,7 @@ plan draw(chance& random, const run_options& with) {
   if (random.one_in(4)) p.members.uncommitted_bytes_max = random.between(500, 4'000);
   p.members.plans_roles = !random.one_in(8);
   p.members.gathers = random.one_in(2);
+  if (p.members.gathers) p.members.spare_rest_ticks = 15;
   const bool is_long = random.one_in(16);
   p.length_ms = is_long ? 240'000 : random.between(4'000, 16'000);
   p.call_pause_ms_max = is_long ? 4'000 : random.between(20, 400);

@@ -1,2 +1,2 @@
-muster_test(cores_test SOURCES ${CMAKE_CURRENT_LIST_DIR}/cores_test.cpp roles_test.cpp health_test.cpp raft_core_test.cpp desks_test.cpp digests_test.cpp images_core_test.cpp scheduler_test.cpp snapshot_names_test.cpp lease_test.cpp dials_test.cpp replicas_test.cpp replicas_search_test.cpp
+muster_test(cores_test SOURCES ${CMAKE_CURRENT_LIST_DIR}/cores_test.cpp roles_test.cpp health_test.cpp raft_core_test.cpp desks_test.cpp digests_test.cpp images_core_test.cpp scheduler_test.cpp snapshot_names_test.cpp lease_test.cpp dials_test.cpp large_clusters_test.cpp replicas_test.cpp replicas_search_test.cpp
   LINKS muster_raft_core muster_roles_core muster_health_core muster_instances_core muster_scheduler_core muster_link_core muster_images_core muster_fence_core)

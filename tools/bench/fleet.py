@@ -1,14 +1,17 @@
 """What members take for the instances that they have, idle and asked for their state. They are virtual: two processes
-that wait instead of a container, all else is real. One member with its share of 10,000 on 30, unless told otherwise."""
+that wait instead of a container, all else is real. One member with its share of 10,000 on 30, unless told otherwise.
+With more than three members also what they cost each other: joins, messages, losses, an evacuation, an upgrade."""
 import argparse
 import concurrent.futures
 import os
 import statistics
+import subprocess
 import sys
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from loopback import BIN, Cluster, upload_image  # noqa: E402
+import members  # noqa: E402
 from state import median_ms, process_use  # noqa: E402
 
 SETTLES_S = 15
@@ -23,13 +26,21 @@ def launch(cluster, n):
 def main():
     options = argparse.ArgumentParser(prog="tools/dev bench fleet", description=__doc__)
     options.add_argument("-m", "--members", type=int, default=1)
-    options.add_argument("-i", "--instances", type=int, default=333, help="on each")
+    options.add_argument("-i", "--instances", type=int, help="on each; 333, and 1,000 in all at most")
     options.add_argument("--idle", type=float, default=20, metavar="SECONDS")
+    options.add_argument("--client", metavar="INCUS", help="the stock client, to time its list, too")
     wanted = options.parse_args()
     os.environ["MUSTER_TEST_HELPER"] = os.path.join(BIN, "muster-virtual-box")
-    with Cluster(wanted.members) as c:
-        upload_image(c[0].unix(60), c.folder)
-        count = wanted.members * wanted.instances
+    are_many = wanted.members > 3
+    with Cluster(1) as c:
+        members.grow(c, wanted.members)
+        if are_many:
+            members.spread_image(c)
+            members.list_members(c)
+            members.count_messages(c)
+        else:
+            upload_image(c[0].unix(60), c.folder)
+        count = wanted.members * (min(333, 1000 // wanted.members) if wanted.instances is None else wanted.instances)
         began = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             list(pool.map(lambda n: launch(c, n), range(count)))
@@ -39,14 +50,23 @@ def main():
         time.sleep(wanted.idle)
         used = [process_use(m) for m in c.members]
         idle = [(after - b) / wanted.idle for (after, _), b in zip(used, before)]
-        print(f"idle {statistics.median(idle):.1%} of a core, {max(idle):.1%} at most; "
-              f"{statistics.median(mib for _, mib in used):.0f} MiB", flush=True)
+        print(f"idle {statistics.median(idle):.2%} of a core, {max(idle):.2%} at most; "
+              f"{statistics.median(mib for _, mib in used):.0f} MiB, {max(mib for _, mib in used):.0f} at most", flush=True)
         for recursion in (1, 2):
             client = c[0].unix(60)
             took = median_ms(lambda _: client.get(f"/1.0/instances?recursion={recursion}"), 30 // wanted.members + 5)
             print(f"recursion={recursion}: {took:.1f} ms", flush=True)
         silent = [i["name"] for i in client.get("/1.0/instances?recursion=2").metadata if not i["state"]]
         print(f"{len(silent)} without a state: their members did not answer in time", flush=True)
+        if wanted.client:
+            command = [wanted.client, "list"]
+            env = {**os.environ, "INCUS_DIR": c[0].dir, "INCUS_CONF": os.path.join(c.folder, "client")}
+            took = median_ms(lambda _: subprocess.run(command, env=env, check=True, capture_output=True), 11)
+            print(f"incus list: {took:.0f} ms", flush=True)
+        if are_many:
+            members.evacuate(c)
+            members.suffer(c)
+            members.upgrade(c)
 
 
 if __name__ == "__main__":

@@ -32,10 +32,21 @@ std::optional<dial_places::time> dial_places::take(time now) {
   return *free;
 }
 
-void dial_places::give_back(time until) {
+void dial_places::wait(std::function<void()> then) {
   const std::lock_guard guard(lock_);
+  line_.push_back(std::move(then));
+}
+
+void dial_places::give_back(time until) {
+  std::unique_lock guard(lock_);
   const auto mine = std::find(taken_until_.begin(), taken_until_.end(), until);
-  if (mine != taken_until_.end()) *mine = {};
+  if (mine == taken_until_.end()) return;
+  *mine = {};
+  if (line_.empty()) return;
+  const auto next = std::move(line_.front());
+  line_.pop_front();
+  guard.unlock();
+  next();
 }
 
 void dial_retries::failed(bool was_reached) {

@@ -2,6 +2,8 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <mutex>
 #include <optional>
 
@@ -17,11 +19,14 @@ public:
 
   /// Until when there is a place; none: there is none now.
   std::optional<time> take(time now);
+  /// `then` is called once, when a place is given back and it is first in the line.
+  void wait(std::function<void()> then);
   void give_back(time until);
 
 private:
   std::mutex lock_;
   std::array<time, 4> taken_until_{};
+  std::deque<std::function<void()>> line_;
 };
 
 /// Dials of one member that have failed since the last session.

@@ -1,6 +1,7 @@
 #include "actors/link/tls/kept_streams.hpp"
 
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/metrics.hpp"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -51,6 +52,7 @@ void kept_streams::keep(const std::string& to, std::shared_ptr<stream> one) {
 }
 
 result<http_response> way::ask(const http_request& request, const http_options& with) {
+  counts().member_requests.fetch_add(1, std::memory_order_relaxed);
   auto answer = tls::ask(*on_, request, with);
   if (answer && answer->can_go_on) kept_->keep(to_, on_);
   return answer;

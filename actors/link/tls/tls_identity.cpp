@@ -70,7 +70,7 @@ bool is_dns_name(const std::string& host) {
 }  // namespace
 
 pem_pair make_certificate(const std::string& host) {
-  const owned<EVP_PKEY> key(EVP_EC_gen("P-384"));
+  const owned<EVP_PKEY> key(EVP_EC_gen("P-256"));
   const owned<X509> certificate(X509_new());
   MUSTER_ENSURE(key && certificate, "a key cannot be made");
   X509_set_version(certificate.get(), 2);
@@ -94,7 +94,7 @@ pem_pair make_certificate(const std::string& host) {
   add_extension(certificate.get(), NID_ext_key_usage, "serverAuth,clientAuth");
   const std::string dns = is_dns_name(host) ? "DNS:" + host + "," : "";
   add_extension(certificate.get(), NID_subject_alt_name, dns + "IP:127.0.0.1,IP:::1");
-  MUSTER_ENSURE(X509_sign(certificate.get(), key.get(), EVP_sha384()) > 0,
+  MUSTER_ENSURE(X509_sign(certificate.get(), key.get(), EVP_sha256()) > 0,
                 "a certificate cannot be signed");
   const owned<BIO> bio(BIO_new(BIO_s_mem()));
   PEM_write_bio_PrivateKey(bio.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr);

@@ -13,7 +13,7 @@ struct pem_pair {
   std::string key;
 };
 
-/// Self-signed EC P-384, 10 years, CN root@<host>; names: host, 127.0.0.1, ::1.
+/// Self-signed EC P-256, 10 years, CN root@<host>; names: host, 127.0.0.1, ::1.
 pem_pair make_certificate(const std::string& host);
 /// SHA-256 of the DER form, lower hex. @errors errc::bad_request if it is not one PEM certificate.
 result<std::string> fingerprint_of(std::string_view certificate_pem);

@@ -1,6 +1,7 @@
 #include "actors/link/tls/tls_stream.hpp"
 
 #include "actors/link/tls/names.hpp"
+#include "schemas/basic/metrics.hpp"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -247,6 +248,8 @@ struct server_contexts::impl {
     const std::lock_guard guard(all->lock);
     SSL_set_SSL_CTX(ssl, all->members.get());
     SSL_set_min_proto_version(ssl, TLS1_3_VERSION);
+    SSL_set_num_tickets(ssl,
+                        0);  // members resume no sessions, and each ticket parses a certificate
     return SSL_TLSEXT_ERR_OK;
   }
 };
@@ -423,12 +426,34 @@ result<std::shared_ptr<stream>> reach(const dial_options& with) {
   return made;
 }
 
+/// Making one and reading the key costs as much as a handshake: the last one is used again. Null:
+/// the own certificate cannot be used.
+context_ptr context_for(const dial_options& with) {
+  const auto make = [&] {
+    auto made = make_context(TLS_client_method());
+    return with.own && !use_pair(made.get(), *with.own) ? nullptr : made;
+  };
+  if (with.by_authority || !with.own) return make();
+  struct kept {
+    std::mutex lock;
+    pem_pair own;
+    context_ptr context;
+  };
+  static auto* const last = new kept;  // threads may dial while the process ends
+  const std::lock_guard guard(last->lock);
+  if (!last->context || last->own.certificate != with.own->certificate ||
+      last->own.key != with.own->key) {
+    last->context = make();
+    last->own = *with.own;
+  }
+  return last->context;
+}
+
 }  // namespace
 
 result<std::shared_ptr<stream>> dial(const dial_options& with) {
-  const auto context = make_context(TLS_client_method());
-  if (with.own && !use_pair(context.get(), *with.own))
-    return fail(errc::corrupt, "the own certificate cannot be used");
+  const auto context = context_for(with);
+  if (!context) return fail(errc::corrupt, "the own certificate cannot be used");
   const auto connected = reach(with);
   if (!connected) return connected.error();
   const auto& made = *connected;
@@ -438,6 +463,8 @@ result<std::shared_ptr<stream>> dial(const dial_options& with) {
   SSL_set_connect_state(ssl);
   if (with.by_authority) ask_authority(context.get(), ssl, split_address(with.host_port).first);
   if (!with.server_name.empty()) SSL_set_tlsext_host_name(ssl, with.server_name.c_str());
+  if (with.server_name == member_name)
+    counts().member_handshakes.fetch_add(1, std::memory_order_relaxed);
   made->begin_tls(ssl);
   const std::stop_callback cut_off(with.stop, [&] { made->shutdown(); });
   auto shaken = made->handshake(with.deadline);

@@ -147,7 +147,10 @@ void core::take(const message& m, const timeout_now&, output& out) {
 
 void core::tick_follower(output& out) {
   ++ticks_;
-  ++ticks_silent_;
+  if (ticks_at_rest_ > 0)
+    --ticks_at_rest_;
+  else
+    ++ticks_silent_;
   if (ask_ticks_ > 0) --ask_ticks_;
   std::vector<std::uint64_t> old;
   for (auto& [tag, ticks] : forwarded_)
@@ -173,6 +176,9 @@ void core::tick_leader(output& out) {
   for (auto& [id, p] : progress_) {
     ++p.ticks_silent;
     ++p.ticks_waiting;
+    ++p.ticks_unasked;
+    p.is_due = p.next <= log_.last();
+    if (p.ticks_hurried > 0) --p.ticks_hurried;
   }
   // Smallest silence that a quorum keeps within: as numbers reached, counted down.
   constexpr std::uint64_t far = 1u << 30;

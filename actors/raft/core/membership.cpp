@@ -16,10 +16,11 @@ void core::sync_progress() {
     return !std::binary_search(all.begin(), all.end(), item.first);
   });
   for (const auto id : all) {
-    if (id == with_.self || progress_.contains(id)) continue;
-    progress p;
-    p.next = log_.last() + 1;
-    progress_[id] = std::move(p);
+    if (id == with_.self) continue;
+    const auto [at, is_new] = progress_.try_emplace(id);
+    if (is_new) at->second.next = log_.last() + 1;
+    at->second.is_spare = !is_voter(members_, id) &&
+                          std::binary_search(members_.spares.begin(), members_.spares.end(), id);
   }
 }
 
@@ -50,6 +51,9 @@ std::optional<failure> core::why_not(const configuration& target) const {
 /// Joint consensus from the start: old and new voters decide together until this entry commits
 /// (Raft §6).
 void core::on(const change_members& c, output& out) {
+  for (const auto id : c.target.voters)
+    if (const auto p = progress_.find(id); p != progress_.end())
+      p->second.ticks_hurried = 2 * with_.election_ticks;
   if (auto why = why_not(c.target)) {
     out.refused.push_back({c.tag, *std::move(why)});
     return;

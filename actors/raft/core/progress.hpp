@@ -18,12 +18,19 @@ struct progress {
   bool is_noted = false;            ///< others were told that it is wrong
   std::uint32_t ticks_waiting = 0;  ///< since the last append or offer that is unanswered
   std::uint32_t ticks_silent = 0;   ///< since anything was heard
+  bool is_spare = false;
+  bool is_due = false;              ///< a spare that rests: it gets what it lacks now
+  std::uint32_t ticks_unasked = 0;  ///< since its last heartbeat
+  std::uint32_t ticks_hurried = 0;  ///< so long it does not rest: it is to vote
   std::uint64_t read_round = 0;     ///< highest it has confirmed
   log_index commit_sent;
   log_index commit_wanted;  ///< somebody there waits until this is committed
   std::deque<std::pair<log_index, std::size_t>> inflight;  ///< last index and bytes of each append
   std::size_t inflight_bytes = 0;
 
+  [[nodiscard]] bool is_waited_for() const {
+    return commit_wanted > commit_sent || commit_wanted >= next;
+  }
   void to_probe() {
     now = mode::probe;
     next = match + 1;

@@ -28,6 +28,9 @@ public:
   /// From now on so many appends are on their way to a follower at most.
   void allow_appends(std::size_t inflight_max) { with_.inflight_appends_max = inflight_max; }
 
+  /// See `settings::spare_rest_ticks`.
+  void let_spares_rest(std::uint32_t ticks) { with_.spare_rest_ticks = ticks; }
+
   /// This member cannot apply what others can: it votes and keeps the log, but never leads.
   void forbid_leading() { may_lead_ = false; }
 
@@ -102,7 +105,10 @@ private:
   void send_appends(member_id to, progress& p, output& out);
   void send_one_append(member_id to, progress& p, std::vector<entry> part, output& out);
   void offer_snapshot(member_id to, progress& p, output& out);
+  void send_heartbeat(member_id to, progress& p, output& out);
   void send_heartbeats(output& out);
+  [[nodiscard]] bool rests(const progress& p) const;
+  void hear_leader(const message& m, output& out);
   void advance_commit(output& out);
   void set_commit(log_index to, output& out);
   void take_entries(const message& m, const append_request& b, output& out);
@@ -157,7 +163,8 @@ private:
 
   std::uint32_t ticks_ = 0;  ///< follower: since the leader was heard or a vote given
   std::uint32_t timeout_ = 0;
-  std::uint32_t ticks_silent_ = 0;  ///< since quorum contact
+  std::uint32_t ticks_silent_ = 0;   ///< since quorum contact
+  std::uint32_t ticks_at_rest_ = 0;  ///< of a spare: so long the leader may say nothing
   bool lost_leader_link_ = false;
   bool may_lead_ = true;
   std::map<member_id, bool> votes_;

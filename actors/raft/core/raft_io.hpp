@@ -18,7 +18,10 @@ struct settings {
   std::size_t inflight_appends_max = 2;           ///< to a follower; what comes meanwhile gathers
   std::size_t uncommitted_bytes_max = 64u << 20;  ///< leader refuses proposals above: errc::busy
   std::uint32_t reads_waiting_max = 4096;         ///< errc::busy above
-  std::uint64_t seed = 0;                         ///< chance for election timeouts
+  /// Not 0: spares get entries once a tick, unless somebody there waits, and a heartbeat once in so
+  /// many ticks when they have applied all. The same on all members.
+  std::uint32_t spare_rest_ticks = 0;
+  std::uint64_t seed = 0;  ///< chance for election timeouts
 };
 
 /// What the disk held at start.

@@ -31,6 +31,11 @@ void core::ask_read(std::uint64_t tag, member_id from, output& out) {
 void core::take(const message& m, const read_request& b, output& out) {
   if (role_ != role::leader || m.term > hard_.term)
     return send(m.from, read_response{b.tag, true, {}}, out);
+  // It has asked after its read began, and in this term: that is its word that this member leads.
+  const bool is_confirmed =
+      m.term == hard_.term && has_committed_in_term() &&
+      count_votes(members_, {{with_.self, true}, {m.from, true}}) == tally::won;
+  if (is_confirmed) return answer({b.tag, m.from, commit_, 0}, out);
   ask_read(b.tag, m.from, out);
 }
 
@@ -56,7 +61,8 @@ void core::start_round(output& out) {
     r.index = commit_;
   }
   if (!fresh) return;
-  send_heartbeats(out);
+  for (auto& [id, p] : progress_)
+    if (is_voter(members_, id)) send_heartbeat(id, p, out);
   answer_reads(out);
 }
 

@@ -46,6 +46,7 @@ void core::send_appends(member_id to, progress& p, output& out) {
     p.ticks_waiting = 0;
     return send_one_append(to, p, log_.slice(p.next, with_.append_bytes_max), out);
   }
+  if (rests(p) && !p.is_due && !p.is_waited_for()) return;
   while (p.next <= log_.last() && p.inflight_bytes < with_.inflight_bytes_max &&
          p.inflight.size() < with_.inflight_appends_max) {
     auto part = log_.slice(p.next, with_.append_bytes_max);
@@ -58,11 +59,37 @@ void core::send_appends(member_id to, progress& p, output& out) {
   }
   if (p.commit_sent < std::min(commit_, p.commit_wanted) && p.next > log_.last())
     send_one_append(to, p, {}, out);
+  if (p.next > log_.last()) p.is_due = false;
 }
 
+bool core::rests(const progress& p) const {
+  return with_.spare_rest_ticks != 0 && p.is_spare && p.ticks_hurried == 0 && !p.is_condemned &&
+         !p.is_noted && !condemned_;
+}
+
+void core::send_heartbeat(member_id to, progress& p, output& out) {
+  p.ticks_unasked = 0;
+  if (rests(p)) p.commit_sent = std::max(p.commit_sent, std::min(commit_, p.match));
+  send(to, heartbeat{std::min(commit_, p.match), read_round_, verdict_on(to)}, out);
+}
+
+/// A spare that rests is told of a commit, but not beside entries that are about to tell it the
+/// same.
 void core::send_heartbeats(output& out) {
-  for (auto& [id, p] : progress_)
-    send(id, heartbeat{std::min(commit_, p.match), read_round_, verdict_on(id)}, out);
+  for (auto& [id, p] : progress_) {
+    const bool lags = p.commit_sent < std::min(commit_, p.match) && p.next > log_.last();
+    if (!rests(p) || lags || p.ticks_unasked >= with_.spare_rest_ticks) send_heartbeat(id, p, out);
+  }
+}
+
+void core::hear_leader(const message& m, output& out) {
+  become_follower(m.term, m.from, out);
+  ticks_ = ticks_silent_ = 0;
+  lost_leader_link_ = false;
+  const bool may_rest =
+      with_.spare_rest_ticks != 0 && !is_voter(members_, with_.self) &&
+      std::binary_search(members_.spares.begin(), members_.spares.end(), with_.self);
+  ticks_at_rest_ = may_rest ? with_.spare_rest_ticks : 0;
 }
 
 /// Answers a stale leader so that it steps down; true if the message is of the current term.
@@ -74,9 +101,7 @@ void core::take(const message& m, const append_request& b, output& out) {
     return send(m.from, stale, out);
   }
   MUSTER_ENSURE(role_ != role::leader || m.term > hard_.term, "one leader a term (Raft §5.2)");
-  become_follower(m.term, m.from, out);
-  ticks_ = ticks_silent_ = 0;
-  lost_leader_link_ = false;
+  hear_leader(m, out);
   take_entries(m, b, out);
 }
 
@@ -163,9 +188,7 @@ void core::take(const message& m, const heartbeat& b, output& out) {
     return send(m.from, stale, out);
   }
   MUSTER_ENSURE(role_ != role::leader || m.term > hard_.term, "one leader a term (Raft §5.2)");
-  become_follower(m.term, m.from, out);
-  ticks_ = ticks_silent_ = 0;
-  lost_leader_link_ = false;
+  hear_leader(m, out);
   set_commit(std::min(b.commit, log_.last()), out);
   hear_verdict(b.condemned, out);
   if (condemned_) ask_for_state(m.from, out);
@@ -186,9 +209,7 @@ void core::take(const message& m, const heartbeat_response& b, output& out) {
 
 void core::take(const message& m, const snapshot_offer& b, output& out) {
   if (m.term < hard_.term) return;
-  become_follower(m.term, m.from, out);
-  ticks_ = ticks_silent_ = 0;
-  lost_leader_link_ = false;
+  hear_leader(m, out);
   if (b.meta.index <= commit_) return acknowledge_append(m.from, commit_, out);
   out.fetch_snapshot = b.meta;
   out.fetch_from = m.from;

@@ -37,6 +37,7 @@ silence listen_to_all(const context& ctx) {
       units::number(value_in(config, "cluster.healing_threshold"), threshold_s_max).value_or(0);
   silence now{(*running)->board().raft.now == raft::role::leader && threshold_s != 0,
               1000 * threshold_s};
+  if (!now.is_healing) return now;
   for (const auto& peer : (*running)->peers().health()) {
     const auto m = s->row<member>({}, {peer.id.value});
     if (!m) continue;

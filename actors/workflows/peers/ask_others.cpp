@@ -48,8 +48,23 @@ std::vector<std::string> context::ask_others(const state_view& s, const std::str
   return all;
 }
 
-/// A read index taken after the write covers it.
-void context::seen_everywhere() const { (void)ask_until_answered("/internal/current"); }
+/// A read index taken after the write covers it. In a large cluster not each member is asked for
+/// one: the leader knows what they have applied.
+void context::seen_everywhere() const {
+  const auto now = server().now();
+  if (!now || !(*now)->facts()->is_large()) return (void)ask_until_answered("/internal/current");
+  const auto deadline = clock::now() + limits::seen_deadline;
+  (void)server().wait_readable().ok();  // another member may have written it
+  const auto index = server().local_view()->applied();
+  ask_leader(
+      "/internal/current?everywhere=" + std::to_string(index.value),
+      [&] { return wait_until_applied(index); }, deadline);
+}
+
+bool context::wait_until_applied(log_index index) const {
+  auto now = server().now();
+  return now && (*now)->wait_until_applied(index, clock::now() + answer_within);
+}
 
 std::vector<std::string> context::networks_follow() const {
   auto here = std::async(std::launch::async, [this] { return follow_networks_here(); });
@@ -93,25 +108,32 @@ std::map<std::string, std::string> context::ask_until_answered(const char* targe
   return answers;
 }
 
-/// The leader knows; it may change while it is asked.
-void context::roles_rest() const {
-  const auto deadline = clock::now() + rest_deadline;
-  const auto index = server().local_view()->applied();
+/// It may change while it is asked.
+bool context::ask_leader(const std::string& target, const std::function<bool()>& here,
+                         clock::time_point deadline) const {
   while (clock::now() < deadline) {
     auto now = server().now();
-    if (!now || !(*now)->has_leader()) return;
+    if (!now || !(*now)->has_leader()) return false;
     const auto leader = (*now)->board().raft.leader;
     if (leader == server().self()) {
-      if (wait_for_roles(index)) break;
+      if (here()) break;
     } else if (const auto m = server().local_view()->row<member>({}, {leader.value})) {
       const auto said = ask_each(
-          {*m},
-          [&](const auto&) { return "/internal/roles-rest?index=" + std::to_string(index.value); },
+          {*m}, [&](const auto&) { return target; },
           std::min(deadline, clock::now() + 2 * answer_within));
       if (said[0]) break;
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
+  return true;
+}
+
+void context::roles_rest() const {
+  const auto index = server().local_view()->applied();
+  if (!ask_leader(
+          "/internal/roles-rest?index=" + std::to_string(index.value),
+          [&] { return wait_for_roles(index); }, clock::now() + rest_deadline))
+    return;
   (void)server().wait_readable().ok();  // this member shows them, too
   seen_everywhere();
 }

@@ -93,6 +93,7 @@ response show_status(api& a) {
   w.field("runs_for", node::why_to_run(*view, a.server().self()));
   w.field("voters", static_cast<std::uint64_t>(raft.members.voters.size()));
   show_snapshots(w.key("snapshots"));
+  const auto online = a.online();
   w.key("members").begin_array();
   for (const auto& m : view->all<member>()) {
     w.begin_object().field("name", m.name).field("address", m.address);
@@ -103,8 +104,7 @@ response show_status(api& a) {
       w.field("role_reason", standing->role_reason);
       w.field("role_since", render::time(standing->role_since_ms));
     }
-    const bool up = m.id() == (*r)->who().member || board.sessions.contains(m.id());
-    w.field("reachable", up);
+    w.field("reachable", online.contains(m.id())).field("linked", board.sessions.contains(m.id()));
     for (const auto& p : raft.progress)
       if (p.peer == m.id()) {
         w.field("lag", raft.last.value - std::min(raft.last.value, p.match.value));
@@ -131,6 +131,18 @@ response own_operations(api& a, bool with_projects) {
   response out;
   out.body = w.end_object().take();
   return out;
+}
+
+/// With `everywhere`, an entry: the leader answers once all members have applied it.
+response be_current(api& a, const request& r) {
+  if (!r.query.contains("everywhere")) {
+    auto current = a.server().wait_readable();
+    return current ? empty_sync() : error(current.error());
+  }
+  const auto index = number_of(r.parameter("everywhere"));
+  if (!index) return error(400, "the index of an entry is a number");
+  return a.work().wait_until_applied({*index}) ? empty_sync()
+                                               : error(503, "not all members have applied it");
 }
 
 response show_log_levels() {
@@ -200,10 +212,8 @@ void add_internal_routes(router& routes, api& a) {
     return a.is_ready() ? empty_sync() : error(503, "Daemon is starting up");
   });
   // Once this answers, the member has applied all that was committed when it was asked.
-  routes.add("GET", "/internal/current", [&a](const request&, const captures&) {
-    auto current = a.server().wait_readable();
-    return current ? empty_sync() : error(current.error());
-  });
+  routes.add("GET", "/internal/current",
+             [&a](const request& r, const captures&) { return be_current(a, r); });
   routes.add("GET", "/internal/roles-rest", [&a](const request& r, const captures&) {
     const auto index = number_of(r.parameter("index"));
     if (!index) return error(400, "the index of an entry is a number");

@@ -53,7 +53,8 @@ std::string name_in(const state_view& s, member_id id) {
 
 /// What the links to the others have heard.
 void write_links(metric_page& page, node::runtime& r, const state_view& s) {
-  const auto health = r.peers().health();
+  auto health = r.peers().health();
+  std::erase_if(health, [](const link::peer_health& h) { return h.is_unlinked; });
   page.begin({"muster_member_silent_seconds", gauge, "Since another member was last heard."});
   for (const auto& h : health)
     if (h.last_heard != clock::time_point{})

@@ -7,6 +7,8 @@
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 
+#include <algorithm>
+#include <array>
 #include <condition_variable>
 
 namespace muster::http {
@@ -17,6 +19,9 @@ constexpr auto told_every = std::chrono::seconds(1);
 constexpr int times_silent_max = 10;
 constexpr int compared_every = 5;  ///< looks
 constexpr std::size_t told_max = 10'000;
+constexpr std::size_t ends_kept = 1'000;
+constexpr std::array kept_fields{"id",         "class",      "description",
+                                 "created_at", "updated_at", "location"};
 
 /// As its member would tell that it has failed.
 std::string as_lost(const json_object& event) {
@@ -25,8 +30,7 @@ std::string as_lost(const json_object& event) {
   json_writer w;
   w.begin_object().field("type", "operation").field("timestamp", event.text("timestamp"));
   w.key("metadata").begin_object();
-  for (const char* same : {"id", "class", "description", "created_at", "updated_at", "location"})
-    w.field(same, o.text(same));
+  for (const char* same : kept_fields) w.field(same, o.text(same));
   w.field("status", "Failure").field("status_code", static_cast<int>(node::op_status::failure));
   w.key("resources").begin_object().end_object().key("metadata").null();
   w.field("may_cancel", false);
@@ -71,10 +75,28 @@ void operations_elsewhere::hear(const std::string& event_json) {
   const auto o = event->object("metadata");
   const auto id = o.text("id");
   const std::lock_guard guard(lock_);
-  if (o.number("status_code") >= static_cast<int>(node::op_status::success))
+  if (o.number("status_code") >= static_cast<int>(node::op_status::success)) {
     all_.erase(id);
-  else if (all_.size() < told_max)
+    ended_.push_back(id);
+    if (ended_.size() > ends_kept) ended_.pop_front();
+  } else if (all_.size() < told_max) {
     all_[id] = {event_json};
+  }
+}
+
+void operations_elsewhere::expect(const std::string& project, const std::string& answer) {
+  const auto body = json_object::parse(answer);
+  if (!body) return;
+  const auto o = body->object("metadata");
+  const auto id = o.text("id");
+  if (id.empty() || o.number("status_code") >= static_cast<int>(node::op_status::success)) return;
+  json_writer w;
+  w.begin_object().field("timestamp", o.text("updated_at")).key("metadata").begin_object();
+  for (const char* same : kept_fields) w.field(same, o.text(same));
+  w.end_object().field("location", o.text("location")).field("project", project);
+  const std::lock_guard guard(lock_);
+  if (all_.size() < told_max && std::find(ended_.begin(), ended_.end(), id) == ended_.end())
+    all_.try_emplace(id, running{w.end_object().take()});
 }
 
 void operations_elsewhere::look() {

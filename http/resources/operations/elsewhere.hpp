@@ -1,6 +1,7 @@
 #pragma once
 #include "schemas/basic/strong.hpp"
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -22,6 +23,8 @@ public:
       const std::vector<std::pair<member_id, std::string>>& targets)>;
   operations_elsewhere(std::function<std::set<member_id>()> online, asker ask, teller tell);
   void hear(const std::string& event_json);
+  /// One that may have begun before anybody here listened. @param answer to a GET of it
+  void expect(const std::string& project, const std::string& answer);
 
 private:
   struct running {
@@ -38,6 +41,7 @@ private:
   const teller tell_;
   std::mutex lock_;
   std::map<std::string, running> all_;  ///< by their ids
+  std::deque<std::string> ended_;       ///< the last ones: an end may overtake an answer
   std::jthread watch_;
 };
 

@@ -118,6 +118,7 @@ upgrade_answer api::open_events(const request& r, const caller& who) {
   static std::atomic<std::uint64_t> next{1};
   const auto id = next++;
   const auto sink = std::make_shared<socket_sink>(with_.events, id);
+  node_.hear_others();
   with_.events.come({id, sink, wish, after});
   // Goes with the answer, also when the client has gone during the handshake.
   const std::shared_ptr<void> place(nullptr, [sink](void*) { sink->leave_unless_open(); });

@@ -101,6 +101,7 @@ public:
   look(api& a, std::shared_ptr<node::runtime> now, bool has_quorum)
       : api_(a), now_(std::move(now)), state_(now_->view()), board_(now_->board()) {
     found_.has_quorum = has_quorum;
+    online_ = a.online();
     for (const auto& text : a.work().ask_others(*state_, "/internal/overview/own")) add_part(text);
     add_part(own_part(a));
     for (const auto& h : now_->peers().health()) links_[h.id] = h;
@@ -183,13 +184,12 @@ private:
     seen_member s;
     s.name = m.name;
     s.role = roles::role_name(board_.raft.members, m.id());
-    const auto& deciding = raft::deciding_voters(board_.raft.members, [this](member_id id) {
-      return id == api_.server().self() || board_.sessions.contains(id);
-    });
+    const auto& deciding = raft::deciding_voters(
+        board_.raft.members, [this](member_id id) { return online_.contains(id); });
     s.is_voter = std::binary_search(deciding.begin(), deciding.end(), m.id());
     if (s.role.empty()) s.role = "joining";
     if (m.id() == board_.raft.leader) s.role = "leader";
-    s.is_reachable = m.id() == api_.server().self() || board_.sessions.contains(m.id());
+    s.is_reachable = online_.contains(m.id());
     const auto shown = status_of(api_, *state_, m);
     s.status = shown.status;
     s.message = shown.message;
@@ -314,6 +314,7 @@ private:
   std::shared_ptr<node::runtime> now_;
   std::unique_ptr<state_view> state_;
   raft::board_view board_;
+  std::set<member_id> online_;
   std::map<std::string, json_object> parts_;  ///< by member: what only it knows
   std::map<member_id, link::peer_health> links_;
   std::vector<std::string> mended_;  ///< by the members themselves, lately

@@ -70,6 +70,7 @@ void cluster::boot(node& n) {
   s.append_bytes_max = with_.append_bytes_max;
   s.inflight_bytes_max = with_.inflight_bytes_max;
   s.uncommitted_bytes_max = with_.uncommitted_bytes_max;
+  s.spare_rest_ticks = with_.spare_rest_ticks;
   if (!n.m.start(s).ok()) return;
   if (told_)
     *told_ << time_.now_ms() << " member " << n.m.id().value << " starts: " << describe(n.m.core())

@@ -36,6 +36,7 @@ struct cluster_settings {
   std::size_t append_bytes_max = 1u << 20;
   std::size_t inflight_bytes_max = 8u << 20;
   std::size_t uncommitted_bytes_max = 64u << 20;
+  std::uint32_t spare_rest_ticks = 0;
   bool plans_roles = true;
   bool gathers = false;           ///< what comes within a moment is carried out together
   bool lies_about_disks = false;  ///< wrong members, to test the rules

@@ -1,0 +1,142 @@
+"""A cluster in which not all members are linked to each other: what it promises is the same."""
+import json
+import signal
+import unittest
+
+from clients import make_certificate, trust
+from loopback import Cluster, Member, WebSocket, upload_image, wait_for
+
+MEMBERS = 11
+SOURCE = {"type": "image", "alias": "tiny"}
+
+
+def names(member: Member, field: str) -> set[str]:
+    return {m["name"] for m in member.status()["members"] if m[field]}
+
+
+def messages_sent(member: Member) -> int:
+    lines = member.unix().get("/1.0/metrics").body.decode().split("\n")
+    return next(int(float(line.split()[-1])) for line in lines if line.startswith("muster_link_messages_sent_total"))
+
+
+def end_of(events: WebSocket, operation: str) -> dict:
+    while True:
+        said = json.loads(events.read()[1])["metadata"]
+        if said["id"] == operation and said["status_code"] >= 200:
+            return said
+
+
+class Large(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = Cluster(MEMBERS)
+        cls.addClassCleanup(cls.cluster.__exit__, None)
+        upload_image(cls.cluster[0].unix(60), cls.cluster.folder)
+
+    def setUp(self) -> None:
+        for m in self.cluster.members:
+            if not m.is_running():
+                self.cluster.restart(m)
+        wait_for(self.is_at_rest, 60)
+
+    def running(self) -> list[Member]:
+        return [m for m in self.cluster.members if m.is_running()]
+
+    def of_kind(self, *kinds: str) -> list[Member]:
+        said = {m["name"]: m["kind"] for m in self.cluster.leader().status()["members"]}
+        return [m for m in self.running() if said.get(m.name) in kinds]
+
+    def is_at_rest(self) -> bool:
+        """Five hubs have a session with all, the others with them alone, and each member knows who is there."""
+        everybody = {m.name for m in self.running()}
+        hubs = {m.name for m in self.of_kind("voter", "stand-by")}
+        return len(hubs) == 5 and all(
+            names(m, "reachable") == everybody and names(m, "linked") == (everybody - {m.name} if m.name in hubs else hubs)
+            for m in self.running())
+
+    def test_spares_know_of_each_other_through_the_leader(self) -> None:
+        one, other = self.of_kind("spare")[:2]
+        asked = f"/1.0?target={other.name}"
+        self.assertEqual(one.unix().get(asked).metadata["environment"]["server_name"], other.name)
+        other.kill()
+        wait_for(lambda: other.name not in names(one, "reachable"))
+        self.assertIn("Not reachable", one.unix().get(f"/1.0/cluster/members/{other.name}").metadata["message"])
+        self.cluster.restart(other)
+        wait_for(lambda: one.unix().get(f"/1.0/cluster/members/{other.name}").metadata["message"] == "Fully operational")
+
+    def test_a_listener_on_a_spare_hears_each_step_on_another_once(self) -> None:
+        one, other = self.of_kind("spare")[-2:]
+        events = WebSocket.unix(one.socket, "/1.0/events?type=operation")
+        self.addCleanup(events.close)
+        client, heard = one.unix(60), []
+        ids = [client.done("POST", f"/1.0/instances?target={other.name}", {"name": "heard", "source": SOURCE})["id"],
+               client.done("DELETE", "/1.0/instances/heard")["id"]]
+        while (ids[1], "Success") not in heard:
+            said = json.loads(events.read()[1])["metadata"]
+            heard.append((said["id"], said["status"]))
+        self.assertEqual([step for step in heard if step[1] == "Success"], [(one_id, "Success") for one_id in ids])
+
+    def test_who_begins_to_listen_late_hears_that_the_member_of_an_operation_is_lost(self) -> None:
+        other, one = self.of_kind("spare")[:2]
+        self.assertEqual(one.kill(signal.SIGTERM), 0)  # it has listened to nothing when it is back
+        other.unix(60).done("POST", f"/1.0/instances?target={other.name}", {"name": "slow", "start": True, "source": SOURCE})
+        begun = other.unix().ask("POST", "/1.0/instances/slow/exec", {"command": ["sleep", "600"]}).metadata["id"]
+        self.cluster.restart(one)
+        events = WebSocket.unix(one.socket, "/1.0/events?type=operation", 40)
+        self.addCleanup(events.close)
+        wait_for(lambda: one.unix().get(f"/1.0/operations/{begun}").status == 200)
+        other.kill()
+        self.assertIn("may have happened", end_of(events, begun)["err"])
+
+    def test_a_certificate_counts_everywhere_when_the_call_returns(self) -> None:
+        pair = make_certificate(self.cluster.folder, "new")
+        self.assertEqual(trust(self.of_kind("spare")[0], "new", pair).status, 201)
+        for m in self.running():
+            self.assertEqual(m.tls(*pair).get("/1.0/profiles?consistency=stale").status, 200, m.name)
+
+    def test_a_member_finds_back_though_none_of_its_hubs_is_left(self) -> None:
+        away, hubs = self.of_kind("spare")[-1], self.of_kind("voter", "stand-by")
+        away.kill()
+        for hub in hubs:
+            self.assertEqual(hub.kill(signal.SIGTERM), 0)
+            wait_for(self.is_at_rest, 60)
+        self.cluster.restart(away)
+        wait_for(self.is_at_rest, 60)
+        away.unix().done("PATCH", "/1.0/profiles/default", {"description": "back"})
+
+    def test_a_removed_member_hears_of_it_though_none_of_its_hubs_is_left(self) -> None:
+        hubs = self.of_kind("voter", "stand-by")
+        gone = self.cluster.add("gone")
+        self.addCleanup(self.cluster.members.remove, gone)
+        self.addCleanup(gone.kill)
+        gone.kill()
+        for hub in hubs:
+            self.assertEqual(hub.kill(signal.SIGTERM), 0)
+            wait_for(self.is_at_rest, 60)
+        self.cluster.leader().unix(60).done("DELETE", "/1.0/cluster/members/gone?force=1")
+        self.cluster.restart(gone)
+        wait_for(lambda: gone.status()["removed"], 60)
+
+    def test_hubs_that_are_killed_are_replaced_and_nobody_else_is_missed_meanwhile(self) -> None:
+        asked = self.of_kind("spare")[-1]
+        for _ in range(2):
+            self.cluster.leader().kill()
+            everybody = {m.name for m in self.running()}
+
+            def is_replaced() -> bool:
+                self.assertLessEqual(everybody, names(asked, "reachable"))
+                return self.is_at_rest()
+            wait_for(lambda: everybody <= names(asked, "reachable") and asked.status()["leader"] in everybody)
+            wait_for(is_replaced, 60)
+            asked.unix().done("PATCH", "/1.0/profiles/default", {"description": "on"})
+
+    def test_a_read_costs_spares_nothing(self) -> None:
+        one, other = self.of_kind("spare")[:2]
+        before, client = messages_sent(other), one.unix()
+        for _ in range(2000):
+            self.assertEqual(client.get("/1.0/profiles/default?consistency=strict").status, 200)
+        self.assertLess(messages_sent(other) - before, 1000)  # its beats go on
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -385,7 +385,7 @@ struct lease_addresses {
   C(seed_replica, SeedReplica, fourth)                     \
   C(heal_instance, HealInstance, fourth)                   \
   C(lease_addresses, LeaseAddresses, fourth)
-using command_body = variant_of<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
+using command_body = one_of_many<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
 
 struct command {
   request_id id;

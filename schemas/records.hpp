@@ -1,4 +1,5 @@
 #pragma once
+#include "schemas/basic/kinds.hpp"
 #include "schemas/basic/result.hpp"
 #include "schemas/network_records.hpp"
 #include "schemas/tables.hpp"
@@ -579,10 +580,7 @@ struct leftover {
   R(load_balancer, LoadBalancer, fourth)         \
   R(network_zone, NetworkZone, fourth)           \
   R(zone_record, ZoneRecord, fourth)
-#define AS_TYPE(type, ...) , type
-template <class None, class... Types>
-using variant_of = std::variant<Types...>;
-using object = variant_of<void ALL_RECORDS(AS_TYPE)>;
+using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 /// A row that many share; null: there is none.
 using row_ptr = std::shared_ptr<const object>;
 

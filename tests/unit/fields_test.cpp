@@ -88,7 +88,7 @@ struct filler {
 /// One of each kind.
 template <class Kinds, std::size_t... I>
 std::vector<Kinds> all_filled(filler with, std::index_sequence<I...>) {
-  std::vector<Kinds> all{Kinds{std::in_place_index<I>}...};
+  std::vector<Kinds> all{Kinds{std::variant_alternative_t<I, Kinds>{}}...};
   for (auto& one : all) std::visit([&](auto& value) { with.fill(value, ""); }, one);
   return all;
 }

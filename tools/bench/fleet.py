@@ -28,9 +28,11 @@ def main():
     options.add_argument("-m", "--members", type=int, default=1)
     options.add_argument("-i", "--instances", type=int, help="on each; 333, and 1,000 in all at most")
     options.add_argument("--idle", type=float, default=20, metavar="SECONDS")
+    options.add_argument("--real", action="store_true", help="real containers of a small image")
     options.add_argument("--client", metavar="INCUS", help="the stock client, to time its list, too")
     wanted = options.parse_args()
-    os.environ["MUSTER_TEST_HELPER"] = os.path.join(BIN, "muster-virtual-box")
+    if not wanted.real:
+        os.environ["MUSTER_TEST_HELPER"] = os.path.join(BIN, "muster-virtual-box")
     are_many = wanted.members > 3
     with Cluster(1) as c:
         members.grow(c, wanted.members)

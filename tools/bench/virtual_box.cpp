@@ -7,6 +7,7 @@
 #include <csignal>
 #include <cstdio>
 #include <fcntl.h>
+#include <sched.h>
 #include <string>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -31,6 +32,7 @@ pid_t begin_waiting(const container& c) {
     return init;
   }
   ::setsid();
+  (void)::unshare(CLONE_NEWNET);  // else it would show all interfaces of the machine
   const pid_t monitor = ::getpid();
   const pid_t init = ::fork();
   if (init != 0) {

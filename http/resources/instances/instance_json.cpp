@@ -9,6 +9,7 @@
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/restrictions/notes.hpp"
 #include "actors/workflows/at_once.hpp"
+#include "http/resources/instances/kept_interfaces.hpp"
 #include "http/resources/machines/guest_state.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
@@ -47,16 +48,24 @@ namespace instance_json {
 
 namespace {
 
-void write_network(json_writer& w, const instances::container& box, pid_t pid) {
-  string_map ends;  // on the server, by what they were called inside at the start
-  if (const auto has = instances::devices_of(box, pid))
-    for (const auto& n : has->nics) ends[n.name] = n.host_name;
-  w.key("network").begin_object();
-  for (const auto& [name, i] : host::interfaces_of(pid)) {
-    write_interface(w.key(name).begin_object(), i, true);
-    w.field("host_name", value_in(ends, name)).end_object();
-  }
-  w.end_object();
+/// @param is_listed with others: then it is asked only if it may have changed
+std::string network_of(const instances::container& box, const instances::usage& use,
+                       bool is_listed) {
+  const auto has = instances::devices_of(box, use.pid);
+  const auto nics = has ? has->nics : std::vector<instances::nic>{};
+  const auto look = [&] {
+    string_map ends;  // on the server, by what they were called inside at the start
+    for (const auto& n : nics) ends[n.name] = n.host_name;
+    json_writer w;
+    w.begin_object();
+    for (const auto& [name, i] : host::interfaces_of(use.pid)) {
+      write_interface(w.key(name).begin_object(), i, true);
+      w.field("host_name", value_in(ends, name)).end_object();
+    }
+    return w.end_object().take();
+  };
+  static kept_interfaces kept;
+  return is_listed && use.cpu_ns != 0 ? kept.of(box.id, use, nics, look) : look();
 }
 
 /// Another one whenever its files are not what they have become, but those of another time.
@@ -161,7 +170,8 @@ std::string whole(const state_view& s, const instance& row, bool is_owner_online
 namespace {
 
 std::string state(const state_view& s, const instance& row,
-                  const std::optional<instances::usage>& use, const std::string& data_dir) {
+                  const std::optional<instances::usage>& use, const std::string& data_dir,
+                  bool is_listed) {
   const auto status = use ? status_of(row) : shown_status{"Stopped", 102};
   const auto u = use.value_or(instances::usage{});
   json_writer w;
@@ -178,10 +188,7 @@ std::string state(const state_view& s, const instance& row,
       .field("usage_peak", u.memory_peak_bytes);
   w.field("total", use ? instances::memory_total_bytes() : std::uint64_t{0});
   w.field("swap_usage", 0).field("swap_usage_peak", 0).end_object();
-  if (use)
-    write_network(w, box, u.pid);
-  else
-    w.key("network").null();
+  w.key("network").raw(use ? network_of(box, u, is_listed) : "null");
   w.field("pid", static_cast<std::int64_t>(u.pid)).field("processes", u.processes);
   w.key("cpu").begin_object().field("usage", u.cpu_ns);
   w.field("allocated_time",
@@ -203,7 +210,7 @@ std::map<object_id, std::string> states(api& a, const std::vector<instance>& row
     return [&, s = std::shared_ptr(a.server().local_view())](std::size_t i) {
       const bool is_stopped = rows[i].status == instance_status::stopped;
       found[i] = state(*s, rows[i], is_stopped ? std::nullopt : a.driver().use_of(rows[i].head.id),
-                       a.server().data_dir());
+                       a.server().data_dir(), rows.size() > 1);
     };
   });
   std::map<object_id, std::string> all;

@@ -1,0 +1,59 @@
+#pragma once
+#include "actors/instances/container.hpp"
+#include "actors/instances/instance_driver.hpp"
+#include "storage/identity.hpp"
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <string>
+#include <vector>
+
+namespace muster::http {
+
+/// What lists have shown of the interfaces of containers. Asking the kernel is most of what a state
+/// costs, and nothing changes there unless a process of the container runs, a packet passes, or its
+/// devices are changed. Thread-safe.
+class kept_interfaces {
+public:
+  /// @param look gives the JSON, as it is now
+  std::string of(object_id id, const instances::usage& use, std::vector<instances::nic> nics,
+                 const std::function<std::string()>& look) {
+    const auto counted = storage::read_file("/proc/" + std::to_string(use.pid) + "/net/dev");
+    if (!counted) return look();
+    signs now{use.pid, use.started_ms, use.cpu_ns, *counted, std::move(nics)};
+    const auto time = std::chrono::steady_clock::now();
+    {
+      const std::lock_guard guard(lock_);
+      if (time >= forgets_at_) {
+        all_.clear();
+        forgets_at_ = time + kept_for;
+      }
+      if (const auto at = all_.find(id); at != all_.end() && at->second.first == now)
+        return at->second.second;
+    }
+    auto json = look();
+    const std::lock_guard guard(lock_);
+    all_[id] = {std::move(now), json};
+    return json;
+  }
+
+private:
+  /// Addresses also expire by themselves.
+  static constexpr std::chrono::minutes kept_for{1};
+
+  struct signs {
+    pid_t init = 0;
+    std::uint64_t started_ms = 0;
+    std::uint64_t cpu_ns = 0;
+    std::string packets;
+    std::vector<instances::nic> nics;
+    bool operator==(const signs&) const = default;
+  };
+  std::mutex lock_;
+  std::map<object_id, std::pair<signs, std::string>> all_;
+  std::chrono::steady_clock::time_point forgets_at_;
+};
+
+}  // namespace muster::http

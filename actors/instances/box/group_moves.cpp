@@ -4,6 +4,7 @@
 #include "storage/identity.hpp"
 
 #include <atomic>
+#include <chrono>
 #include <fcntl.h>
 #include <sstream>
 #include <string>
@@ -14,6 +15,10 @@
 namespace muster::instances {
 
 namespace {
+
+/// Starts come in rows. The kernel forgets a move after some milliseconds.
+constexpr auto ready_for = std::chrono::seconds(1);
+constexpr auto moves_every = std::chrono::milliseconds(3);
 
 /// Lines are "NUMBER:CONTROLLERS:PATH"; cgroup v2 names no controllers.
 std::string folder_of(const std::string& line) {
@@ -38,11 +43,15 @@ void move_to_own_group() {
 }  // namespace
 
 void expect_group_moves() {
+  using steady = std::chrono::steady_clock;
   static std::atomic<bool> is_under_way = false;
+  static std::atomic<steady::time_point> until;
+  until = steady::now() + ready_for;
   if (is_under_way.exchange(true)) return;
   try {
     std::thread([] {
-      move_to_own_group();
+      for (; steady::now() < until.load(); std::this_thread::sleep_for(moves_every))
+        move_to_own_group();
       is_under_way = false;
     }).detach();
   } catch (const std::system_error&) {  // no thread to be had: moves take their time

@@ -14,18 +14,6 @@ muster_executable(musterd SOURCES musterd.cpp LINKS muster_daemon muster_offline
 muster_executable(muster-box SOURCES box/muster_box.cpp LINKS muster_box_verbs muster_guard)
 add_dependencies(musterd muster-box)
 add_subdirectory(agent)
-# Runs placement scriptlets for it; Go is where their language is at home.
-find_program(GO_COMPILER go REQUIRED)
-set(scriptlet_helper ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/muster-scriptlet)
-file(GLOB scriptlet_sources CONFIGURE_DEPENDS scriptlet/*.go)
-add_custom_command(OUTPUT ${scriptlet_helper}
-  COMMAND ${CMAKE_COMMAND} -E env GO111MODULE=off GOPROXY=off GOFLAGS= GOPATH=/usr/share/gocode
-          GOCACHE=${CMAKE_BINARY_DIR}/go-cache CGO_ENABLED=0
-          ${GO_COMPILER} build -trimpath -ldflags "-s -w" -o ${scriptlet_helper}
-  DEPENDS ${scriptlet_sources}
-  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/scriptlet VERBATIM)
-add_custom_target(muster-scriptlet ALL DEPENDS ${scriptlet_helper})
-add_dependencies(musterd muster-scriptlet)
 # The same, one level on: tests upgrade a cluster to it.
 muster_executable(musterd-next SOURCES musterd.cpp LINKS muster_daemon muster_offline)
 target_compile_definitions(musterd-next PRIVATE MUSTER_LEVEL=muster::levels::of_this_build+1)
@@ -47,6 +35,21 @@ muster_executable(muster
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_MODE GROUP)
 set_source_files_properties(muster.cpp ${commands} PROPERTIES UNITY_GROUP commands)
+if(MUSTER_DEMO)
+  return()
+endif()
+# Runs placement scriptlets for it; Go is where their language is at home.
+find_program(GO_COMPILER go REQUIRED)
+set(scriptlet_helper ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/muster-scriptlet)
+file(GLOB scriptlet_sources CONFIGURE_DEPENDS scriptlet/*.go)
+add_custom_command(OUTPUT ${scriptlet_helper}
+  COMMAND ${CMAKE_COMMAND} -E env GO111MODULE=off GOPROXY=off GOFLAGS= GOPATH=/usr/share/gocode
+          GOCACHE=${CMAKE_BINARY_DIR}/go-cache CGO_ENABLED=0
+          ${GO_COMPILER} build -trimpath -ldflags "-s -w" -o ${scriptlet_helper}
+  DEPENDS ${scriptlet_sources}
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/scriptlet VERBATIM)
+add_custom_target(muster-scriptlet ALL DEPENDS ${scriptlet_helper})
+add_dependencies(musterd muster-scriptlet)
 muster_library(muster_load
   SOURCES load/wire.cpp load/http_speaker.cpp load/grpc_speaker.cpp
   LINKS muster_records OpenSSL::SSL OpenSSL::Crypto)

@@ -157,8 +157,9 @@ void link_driver::tell_presence() {
   auto now = with_.circle->presence_for(with_.remote.id);
   if (now.is_needless && is_needless_there_) return close_session("not needed");
   if (now == said_) return;
-  said_ = now;
-  on_send(codec::link_body{std::move(now)});
+  const auto sequence = session_->next_sequence();
+  on_send(codec::link_body{now});
+  if (session_->next_sequence() != sequence) said_ = std::move(now);  // else its window is full
 }
 
 /// None: it is told when there may be one, and ticks look again.

@@ -59,7 +59,8 @@ struct links::impl final : link_circle {
   std::vector<member_id> linked;     ///< sorted
   std::vector<member_id> witnessed;  ///< the last that was told: it counts between two leaders
   moment listens_until;
-  moment told_at;  ///< who is linked
+  moment told_at;        ///< who is linked
+  moment all_linked_at;  ///< a cluster that has become small has its links by then
 
   impl(caf::actor_system& s, links_settings w)
       : system(s),
@@ -128,6 +129,7 @@ void links::impl::follow_sessions() {
 
 /// The leader's word counts; without one, that of all who tell.
 void links::impl::follow_witnesses() {
+  if (!plan.is_large) return;
   std::set<member_id> told;
   for (const auto id : linked)
     if (const auto& said = all.at(id).said.hears; !plan.leader || id == plan.leader)
@@ -191,7 +193,10 @@ void links::impl::set_peers(const std::vector<peer>& peers) {
 
 void links::set_mesh(const mesh& next) {
   const std::lock_guard guard(impl_->lock);
-  if (std::exchange(impl_->plan, next) == next) return;
+  if (impl_->plan == next) return;
+  if (impl_->plan.is_large && !next.is_large)
+    impl_->all_linked_at = std::chrono::steady_clock::now() + limits::link_silence_max;
+  impl_->plan = next;
   impl_->follow_witnesses();
   // A new hub has a handshake with everybody to do: its own dials come first.
   const auto crowd = time_for_each * static_cast<int>(impl_->all.size());
@@ -200,7 +205,7 @@ void links::set_mesh(const mesh& next) {
     const bool begins = wants && !link.board->is_wanted;
     if (begins && !link.is_up()) begin_to_count(*link.board);
     const bool wanted = link.board->is_wanted.exchange(wants);
-    const bool is_crowded = begins && !next.is_hub(impl_->self);
+    const bool is_crowded = begins && next.is_large && !next.is_hub(impl_->self);
     if (wants || wanted || link.is_up())
       caf::anon_send(link.actor, look_at_mesh{is_crowded ? crowd : decltype(crowd){}});
   }
@@ -267,9 +272,11 @@ std::set<member_id> links::reachable() const {
   const std::lock_guard guard(impl_->lock);
   std::set<member_id> found;
   const auto& told = impl_->witnessed;
+  const bool is_witnessed =
+      impl_->plan.is_large || std::chrono::steady_clock::now() < impl_->all_linked_at;
   for (const auto& [id, link] : impl_->all) {
     // While a link that has just come to be wanted is dialled, the member is no less there.
-    const bool is_told = impl_->plan.is_large && (!link.board->is_wanted || link.board->level == 0);
+    const bool is_told = is_witnessed && (!link.board->is_wanted || link.board->level == 0);
     if (link.is_up() || (is_told && std::binary_search(told.begin(), told.end(), id)))
       found.insert(found.end(), id);
   }

@@ -282,9 +282,12 @@ void runtime::refresh_peers() {
 }
 
 bool runtime::wait_until_applied(log_index index, clock::time_point deadline) const {
+  const auto known = facts();
   return board_->wait_until(deadline, [&](const raft::board_view& b) {
     const auto has_it = [&](const raft::progress_view& p) {
-      return p.applied >= index || p.condemned || !b.sessions.contains(p.peer);
+      const auto* m = known->find(p.peer);
+      const bool is_blocked = m && m->level != 0 && m->level < known->level;
+      return p.applied >= index || p.condemned || is_blocked || !b.sessions.contains(p.peer);
     };
     return b.raft.now == raft::role::leader && b.applied >= index &&
            std::all_of(b.raft.progress.begin(), b.raft.progress.end(), has_it);

@@ -328,7 +328,8 @@ response api::forward(const request& r, const member& to, clock::duration within
   out.body = std::move(answer->body);
   for (const char* name :
        {"Location", "ETag", "Retry-After", "Content-Disposition", "Content-Range", "Accept-Ranges",
-        "Last-Modified", "X-Content-Type-Options", "X-Muster-Stale", "X-Incus-Type"})
+        "Last-Modified", "X-Content-Type-Options", "X-Muster-Stale", "X-Muster-Project",
+        "X-Incus-Type"})
     if (const auto at = answer->headers.find(text_rules::lower(name)); at != answer->headers.end())
       out.headers[name] = at->second;
   if (const auto type = answer->headers.find("content-type"); type != answer->headers.end())
@@ -339,8 +340,10 @@ response api::forward(const request& r, const member& to, clock::duration within
 response api::ask_of_operation(const request& r, const member& where) {
   node_.hear_others();  // who asks waits for its end
   auto answer = forward(r, where);
-  if (answer.status == 200 && r.segments.size() == 3 && caller_of(r).sees(project_asked(r)))
-    with_.expect_end(project_asked(r), answer.body);
+  // Its member says whose it is: a client may see operations of other projects than it names.
+  if (const auto said = answer.headers.extract("X-Muster-Project"); !said.empty())
+    if (const auto project = percent_decode(said.mapped(), false); project && !project->empty())
+      with_.expect_end(project->substr(1), answer.body);
   // Without Retry-After it is the operation that has failed, and the member says so.
   if (answer.status != 503 || !answer.headers.contains("Retry-After")) return answer;
   return error(503, "Cluster member \"" + where.name +

@@ -79,12 +79,14 @@ class Large(unittest.TestCase):
     def test_who_begins_to_listen_late_hears_that_the_member_of_an_operation_is_lost(self) -> None:
         other, one = self.of_kind("spare")[:2]
         self.assertEqual(one.kill(signal.SIGTERM), 0)  # it has listened to nothing when it is back
-        other.unix(60).done("POST", f"/1.0/instances?target={other.name}", {"name": "slow", "start": True, "source": SOURCE})
-        begun = other.unix().ask("POST", "/1.0/instances/slow/exec", {"command": ["sleep", "600"]}).metadata["id"]
+        client = other.unix(60)
+        client.done("POST", "/1.0/projects", {"name": "own", "config": {"features.images": "false", "features.profiles": "false"}})
+        client.done("POST", f"/1.0/instances?project=own&target={other.name}", {"name": "slow", "start": True, "source": SOURCE})
+        begun = client.ask("POST", "/1.0/instances/slow/exec?project=own", {"command": ["sleep", "600"]}).metadata["id"]
         self.cluster.restart(one)
-        events = WebSocket.unix(one.socket, "/1.0/events?type=operation", 40)
+        events = WebSocket.unix(one.socket, "/1.0/events?type=operation&project=own", 40)
         self.addCleanup(events.close)
-        wait_for(lambda: one.unix().get(f"/1.0/operations/{begun}").status == 200)
+        wait_for(lambda: one.unix().get(f"/1.0/operations/{begun}").status == 200)  # who asks need not name its project
         other.kill()
         self.assertIn("may have happened", end_of(events, begun)["err"])
 
@@ -129,6 +131,25 @@ class Large(unittest.TestCase):
             wait_for(lambda: everybody <= names(asked, "reachable") and asked.status()["leader"] in everybody)
             wait_for(is_replaced, 60)
             asked.unix().done("PATCH", "/1.0/profiles/default", {"description": "on"})
+
+    def test_without_any_hub_nobody_is_said_to_be_off_who_may_run(self) -> None:
+        one, *others = self.of_kind("spare")
+        hubs = self.of_kind("voter", "stand-by")
+        for sig in (signal.SIGSTOP, signal.SIGKILL):  # none of them sees the others go
+            for hub in hubs:
+                hub.process.send_signal(sig)
+        for hub in hubs:
+            hub.process.wait(20)
+
+        def said() -> set[str]:
+            return {m["message"].split(":")[0] for m in one.unix().get("/1.0/cluster/members?recursion=1&consistency=stale").metadata
+                    if m["server_name"] in {other.name for other in others}}
+        wait_for(lambda: "It may run" in said())
+        wait_for(lambda: "Reachable, but the cluster has no leader" in said())
+        for hub in hubs:
+            hub.start()
+        for hub in hubs:
+            hub.wait_ready(60)
 
     def test_a_read_costs_spares_nothing(self) -> None:
         one, other = self.of_kind("spare")[:2]

@@ -22,6 +22,18 @@ void bound_silence(const stream& one) {
   ::setsockopt(one.fd(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
 }
 
+/// A long answer is not waited for over a line that is cut, though the leader may hear both sides.
+void probe_while_silent(const stream& one) {
+  const int on = 1;
+  const int after_s = 10;
+  const int every_s = 2;
+  const int times = 3;
+  ::setsockopt(one.fd(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+  ::setsockopt(one.fd(), IPPROTO_TCP, TCP_KEEPIDLE, &after_s, sizeof after_s);
+  ::setsockopt(one.fd(), IPPROTO_TCP, TCP_KEEPINTVL, &every_s, sizeof every_s);
+  ::setsockopt(one.fd(), IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof times);
+}
+
 bool is_quiet(stream& one) {
   pollfd p{one.fd(), POLLIN | POLLRDHUP, 0};
   return ::poll(&p, 1, 0) == 0 && !one.has_pending();
@@ -53,6 +65,7 @@ void kept_streams::keep(const std::string& to, std::shared_ptr<stream> one) {
 
 result<http_response> way::ask(const http_request& request, const http_options& with) {
   counts().member_requests.fetch_add(1, std::memory_order_relaxed);
+  probe_while_silent(*on_);
   auto answer = tls::ask(*on_, request, with);
   if (answer && answer->can_go_on) kept_->keep(to_, on_);
   return answer;

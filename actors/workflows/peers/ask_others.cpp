@@ -56,9 +56,10 @@ void context::seen_everywhere() const {
   const auto deadline = clock::now() + limits::seen_deadline;
   (void)server().wait_readable().ok();  // another member may have written it
   const auto index = server().local_view()->applied();
-  ask_leader(
+  const bool has_leader = ask_leader(
       "/internal/current?everywhere=" + std::to_string(index.value),
       [&] { return wait_until_applied(index); }, deadline);
+  if (!has_leader) (void)ask_until_answered("/internal/current");
 }
 
 bool context::wait_until_applied(log_index index) const {

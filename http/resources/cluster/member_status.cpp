@@ -14,6 +14,14 @@ std::string duration_text(std::uint64_t seconds) {
   return text + std::to_string(seconds % 60) + "s";
 }
 
+std::string without_leader(api& a, node::runtime& r, member_id id) {
+  if (a.online().contains(id)) return "Reachable, but the cluster has no leader";
+  for (const auto& link : r.peers().health())
+    if (link.id == id && link.is_unlinked)
+      return "It may run: this member has no link to it, and the cluster has no leader";
+  return "Not reachable, and the cluster has no leader";
+}
+
 }  // namespace
 
 member_status status_of(api& a, const state_view& s, const member& m) {
@@ -31,10 +39,7 @@ member_status status_of(api& a, const state_view& s, const member& m) {
   const auto since = a.server().silent_since_ms(m.id(), noted);
   if (!since) {
     const auto r = a.server().now();
-    if (r && !(*r)->has_leader())
-      return {"Offline", a.online().contains(m.id())
-                             ? "Reachable, but the cluster has no leader"
-                             : "Not reachable, and the cluster has no leader"};
+    if (r && !(*r)->has_leader()) return {"Offline", without_leader(a, **r, m.id())};
     if (noted.level != 0 && r && noted.level < (*r)->facts()->level)
       return {"Blocked", "Needs updating to newer version"};
     if (r && m.id() != a.server().self() && !a.online().contains(m.id()))

@@ -128,7 +128,12 @@ response shown_own(const request& r, const node::operation& o) {
 
 response show_operation(api& a, const request& r, const state_view& s, const std::string& uuid) {
   if (const auto t = find_token(s, uuid)) return shown_token(a, r, *t);
-  if (const auto o = own_operation(a, r, uuid)) return shown_own(r, *o);
+  if (const auto o = own_operation(a, r, uuid)) {
+    auto answer = shown_own(r, *o);
+    // Never empty: operations of the server have no project.
+    if (a.is_of_member(r)) answer.headers["X-Muster-Project"] = "/" + percent_encode(o->project);
+    return answer;
+  }
   if (auto there = passed_on(a, r, s, uuid)) return *std::move(there);
   return no_operation();
 }

@@ -138,7 +138,13 @@ public:
   }
   status operator()(const orders::send& how) { return send_away(subject_, *how.parcel); }
   status operator()(const orders::leave&) {
-    if (auto noted = note_if_lost(with_.data_dir, row_); !noted) return noted;
+    if (auto marked = note_if_lost(with_.data_dir, row_); !marked) return marked;
+    // `muster undelete` goes by it, and a member that is lost soon after an arrival has none yet.
+    const auto folder = container_directory(with_.data_dir, row_.head.id);
+    log_index noted;
+    if (const auto me = with_.acting();
+        me && ::access((folder + lost_name).c_str(), F_OK) == 0 && !read_last_record(folder))
+      note_record(*me->view, row_, folder, noted);
     return driver().leave(box_);
   }
   status operator()(const orders::remake& how) { return remake(subject_, *how.wish); }

@@ -345,12 +345,14 @@ void link_driver::close_session(const char* why) {
   with_.board->is_up.store(false, std::memory_order_release);
   counts().sessions_closed.fetch_add(1, std::memory_order_relaxed);
   close_stream();
-  next_knock_ = steady::now() + knock_after;
+  const auto behind_others = with_.circle->pause_after_loss(with_.remote.id);
+  next_dial_ += behind_others;
+  next_knock_ = steady::now() + knock_after + 3 * behind_others;
   with_.circle->session_changed(with_.remote.id);
   with_.with->on_session(with_.remote.id, false);
   if (is_loss)
-    caf::delayed_anon_send(caf::actor_cast<caf::actor>(self_), retries_.pause(random_number()),
-                           dial_at_once{});
+    caf::delayed_anon_send(caf::actor_cast<caf::actor>(self_),
+                           behind_others + retries_.pause(random_number()), dial_at_once{});
 }
 
 void link_driver::close_stream() {

@@ -37,6 +37,8 @@ public:
   virtual void pass_on(member_id from, const std::string& event_json) = 0;
   /// Hubs of a large cluster are few, and dialled before all others.
   [[nodiscard]] virtual bool comes_first(member_id other) const = 0;
+  /// Many links are lost together: those among hubs and those of the leader are made again first.
+  [[nodiscard]] virtual std::chrono::milliseconds pause_after_loss(member_id other) const = 0;
 };
 
 struct link_settings {

@@ -56,6 +56,7 @@ struct links::impl final : link_circle {
   std::map<member_id, one> all;
   member_id self;
   mesh plan;
+  member_id last_leader;
   std::vector<member_id> linked;     ///< sorted
   std::vector<member_id> witnessed;  ///< the last that was told: it counts between two leaders
   moment listens_until;
@@ -77,6 +78,7 @@ struct links::impl final : link_circle {
   void session_changed(member_id with_whom) override;
   void pass_on(member_id from, const std::string& event_json) override;
   bool comes_first(member_id other) const override;
+  std::chrono::milliseconds pause_after_loss(member_id other) const override;
 
   // With the lock held.
   void set_peers(const std::vector<peer>& peers);
@@ -113,6 +115,13 @@ void links::impl::pass_on(member_id from, const std::string& event_json) {
 bool links::impl::comes_first(member_id other) const {
   const std::lock_guard guard(lock);
   return plan.is_large && plan.is_hub(other);
+}
+
+std::chrono::milliseconds links::impl::pause_after_loss(member_id other) const {
+  const std::lock_guard guard(lock);
+  const bool is_urgent = !plan.is_large || self == last_leader || other == last_leader ||
+                         (plan.is_hub(self) && plan.is_hub(other));
+  return time_for_each * (is_urgent ? 0 : static_cast<int>(all.size()));
 }
 
 void links::impl::follow_sessions() {
@@ -197,6 +206,7 @@ void links::set_mesh(const mesh& next) {
   if (impl_->plan.is_large && !next.is_large)
     impl_->all_linked_at = std::chrono::steady_clock::now() + limits::link_silence_max;
   impl_->plan = next;
+  if (next.leader) impl_->last_leader = next.leader;
   impl_->follow_witnesses();
   // A new hub has a handshake with everybody to do: its own dials come first.
   const auto crowd = time_for_each * static_cast<int>(impl_->all.size());

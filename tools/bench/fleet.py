@@ -23,11 +23,22 @@ def launch(cluster, n):
         "name": f"v{n}", "start": True, "source": {"type": "image", "alias": "tiny"}})
 
 
+def rest(c, seconds):
+    time.sleep(SETTLES_S)
+    before = [process_use(m)[0] for m in c.members]
+    time.sleep(seconds)
+    used = [process_use(m) for m in c.members]
+    idle = [(after - b) / seconds for (after, _), b in zip(used, before)]
+    print(f"idle {statistics.median(idle):.2%} of a core, {max(idle):.2%} at most; "
+          f"{statistics.median(mib for _, mib in used):.0f} MiB, {max(mib for _, mib in used):.0f} at most", flush=True)
+
+
 def main():
     options = argparse.ArgumentParser(prog="tools/dev bench fleet", description=__doc__)
     options.add_argument("-m", "--members", type=int, default=1)
     options.add_argument("-i", "--instances", type=int, help="on each; 333, and 1,000 in all at most")
     options.add_argument("--idle", type=float, default=20, metavar="SECONDS")
+    options.add_argument("--no-upgrade", dest="upgrade", action="store_false", help="it takes a second a member")
     options.add_argument("--real", action="store_true", help="real containers of a small image")
     options.add_argument("--client", metavar="INCUS", help="the stock client, to time its list, too")
     wanted = options.parse_args()
@@ -40,6 +51,7 @@ def main():
             members.spread_image(c)
             members.list_members(c)
             members.count_messages(c)
+            rest(c, wanted.idle)
         else:
             upload_image(c[0].unix(60), c.folder)
         count = wanted.members * (min(333, 1000 // wanted.members) if wanted.instances is None else wanted.instances)
@@ -47,13 +59,7 @@ def main():
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             list(pool.map(lambda n: launch(c, n), range(count)))
         print(f"{count} launched, {count / (time.monotonic() - began):.0f}/s", flush=True)
-        time.sleep(SETTLES_S)
-        before = [process_use(m)[0] for m in c.members]
-        time.sleep(wanted.idle)
-        used = [process_use(m) for m in c.members]
-        idle = [(after - b) / wanted.idle for (after, _), b in zip(used, before)]
-        print(f"idle {statistics.median(idle):.2%} of a core, {max(idle):.2%} at most; "
-              f"{statistics.median(mib for _, mib in used):.0f} MiB, {max(mib for _, mib in used):.0f} at most", flush=True)
+        rest(c, wanted.idle)
         for recursion in (1, 2):
             client = c[0].unix(60)
             took = median_ms(lambda _: client.get(f"/1.0/instances?recursion={recursion}"), 30 // wanted.members + 5)
@@ -68,6 +74,7 @@ def main():
         if are_many:
             members.evacuate(c)
             members.suffer(c)
+        if are_many and wanted.upgrade:
             members.upgrade(c)
 
 

@@ -82,6 +82,7 @@ private:
   }
   void add_listener(listener l);
   void run();
+  int stay_awake(epoll_event* events, int most);
   void on_event(int fd, std::uint32_t events);
   void greet(const connection_ptr& c, std::uint32_t events);
   bool hear_proxy(const connection_ptr& c) const;
@@ -138,8 +139,10 @@ private:
   std::map<std::string, std::size_t> strangers_of_;  ///< by host
   std::mutex delivered_lock_;
   std::vector<delivered> delivered_;
-  bool has_ended_ = false;  ///< nobody takes them any more
-  std::size_t asked_ = 0;   ///< answers that come later; for the loop
+  bool has_ended_ = false;          ///< nobody takes them any more
+  std::size_t asked_ = 0;           ///< answers that come later; for the loop
+  bool has_begun_read_ = false;     ///< in this turn
+  clock::time_point sleeps_until_;  ///< until then it stays awake for no read
   int epoll_;
   int wake_;
   int spare_ = -1;  ///< given up to refuse a connection when no other descriptor is left

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <pthread.h>
+#include <sched.h>
 
 namespace muster::http {
 
@@ -12,6 +13,8 @@ namespace {
 
 /// For the rest of a handshake: one of two machines may have much to do.
 constexpr std::chrono::seconds handshake_rest_max{30};
+constexpr std::chrono::microseconds awake_max{800};
+constexpr std::chrono::milliseconds awake_again_after{20};
 
 }  // namespace
 
@@ -28,13 +31,28 @@ void front::impl::run() {
     if (stop_by && (asked_ == 0 || *stop_by < clock::now())) return;
     counts().front_turns.fetch_add(1, std::memory_order_relaxed);
     const int usual_ms = connections() == 0 ? 1000 : 100;  // only they have deadlines
-    const int n = ::epoll_wait(epoll_, events, 128, stop_by ? 20 : usual_ms);
+    int n = std::exchange(has_begun_read_, false) && asked_ == 1 ? stay_awake(events, 128) : 0;
+    if (n <= 0) n = ::epoll_wait(epoll_, events, 128, stop_by ? 20 : usual_ms);
     for (int i = 0; i < n; ++i) on_event(events[i].data.fd, events[i].events);
     take_delivered();
     end_pauses();
     if (clock::now() - swept < std::chrono::milliseconds(100)) continue;
     swept = clock::now();
     sweep();
+  }
+}
+
+/// A quorum nearby confirms a lone read in less time than it takes to sleep and wake. Where it is
+/// far away, or the processors have other work, this is seldom tried.
+int front::impl::stay_awake(epoll_event* events, int most) {
+  const auto began = clock::now();
+  if (began < sleeps_until_) return 0;
+  for (;;) {
+    const int n = ::epoll_wait(epoll_, events, most, 0);
+    const bool is_late = clock::now() - began > awake_max;
+    if (is_late) sleeps_until_ = clock::now() + awake_again_after;
+    if (n != 0 || is_late) return n;
+    ::sched_yield();
   }
 }
 
@@ -259,6 +277,7 @@ void front::impl::wait_for(const connection_ptr& c, const std::shared_ptr<reques
                            response& answer) {
   c->waits = answer.waits;
   c->deadline = c->waits ? c->waits->until : clock::now() + bounds::later_time_max;
+  has_begun_read_ = !c->waits && r->method == "GET";
   if (c->waits) be_watched(c, false);  // to hear of a client that goes
   answer.later([this, c, r](std::function<response()> make) { give(c, r, std::move(make)); });
 }

@@ -68,7 +68,7 @@ struct both_ends {
 
 BOOST_AUTO_TEST_CASE(firmware_and_processor_follow_from_keys) {
   const std::tuple<string_map, std::string> all[]{
-      {{}, "secure host"},
+      {string_map{}, "secure host"},
       {{{"security.secureboot", "false"}, {"migration.stateful", "true"}},
        "uefi Westmere,enforce=on"},
       {{{"security.csm", "true"}}, "bios host"},

@@ -203,6 +203,8 @@ private:
       if (auto row = me->view->row<instance>(key.project, key.id)) all.push_back(*std::move(row));
     for (const auto& row : all) {
       if (driver().pid_of(row.head.id) == 0 || row.wanted == power::frozen) continue;
+      if (machines::is_halted(container_directory(with_.data_dir, row.head.id)))
+        continue;  // in a move: only its record may let it go on
       still.push_back(container_of(*me->view, row, with_.data_dir));
       if (auto done = driver().freeze(still.back(), true); !done) return done;
     }

@@ -181,7 +181,7 @@ constexpr config_key instance_table[] = {
      acts,
      "Users and groups of the server, and who they are in its disks: both 1000 1000"},
     {"raw.lxc", values::any, start, "Lines for liblxc's configuration"},
-    {"raw.qemu", values::any, start, "Further arguments for QEMU"},
+    {"raw.qemu", {"string", text_rules::is_line}, start, "Further arguments for QEMU"},
     {"raw.", values::any, refused, "Configuration of what runs the instance"},
     {"security.csm", values::flag, start, "Whether a virtual machine has a BIOS in place of UEFI",
      "false"},

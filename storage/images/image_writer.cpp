@@ -258,7 +258,10 @@ status image_writer::add_disk(const std::string& name, int file, bool is_sparse)
   archive_entry_set_perm(e.get(), 0600);
   archive_entry_set_size(e.get(), size);
   std::vector<std::pair<off_t, off_t>> filled;
-  for (off_t at = 0; at < size && (at = ::lseek(file, at, SEEK_DATA)) >= 0;) {
+  for (off_t at = 0; at < size;) {
+    at = ::lseek(file, at, SEEK_DATA);
+    if (at < 0 && errno != ENXIO) return not_read(name, std::strerror(errno));
+    if (at < 0) break;  // the rest is a hole
     const off_t end = std::max(::lseek(file, at, SEEK_HOLE), at + 1);
     constexpr off_t hole_min = 1 << 20;  // readers take no endless list of them
     if (filled.empty() || at - filled.back().second >= std::max(hole_min, size >> 15))

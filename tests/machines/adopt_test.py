@@ -106,6 +106,14 @@ class Adopt(unittest.TestCase):
         tree = f"{self.yard[0].dir}/containers/i*[0-9]/tree-{self.yard.shown(name)['config']['volatile.uuid']}"
         subprocess.run(["qemu-img", "compare", "-qf", "raw", "-F", "raw", like, *glob.glob(f"{tree}/root.img")], check=True)
 
+    def test_a_disk_brings_no_other_file_of_the_server(self) -> None:
+        other, file = self.path("of-the-server"), self.path("named.vmdk")
+        with open(other, "wb") as f:
+            f.write(bytes(1 << 20))
+        with open(file, "w") as f:
+            f.write(f'# Disk DescriptorFile\nversion=1\nCID=1\nparentCID=ffffffff\ncreateType="monolithicFlat"\nRW 2048 FLAT "{other}" 0\n')
+        self.assertIn("no .vmdk file beside it", self.adopt(file, "--yes", fails=True))
+
     def test_a_disk_of_each_format(self) -> None:
         for form in ("raw", "qcow2", "vmdk", "vhdx"):
             file = self.path(f"old_{form}.disk")

@@ -146,9 +146,21 @@ class Machines(unittest.TestCase):
         self.assertEqual(self.inside("head -c 8 /dev/sr2; echo kept >/dev/sdb; sync"), "a CD-ROM")
         self.incus("config", "device", "remove", "v1", "cd", "data", "second")
         self.assertNotIn("second0", subprocess.run(["ip", "link"], capture_output=True, text=True).stdout)
-        self.incus("config", "device", "add", "v1", "again", "disk", "pool=default", "source=data", "io.bus=virtio-blk", "limits.max=90MB")
+        self.incus("config", "device", "add", "v1", "again", "disk", "pool=default", "source=data", "io.bus=virtio-blk", "io.cache=unsafe", "limits.max=90MB")
         wait_for(lambda: self.inside("head -n 1 /dev/vda; true") == "kept", 30, 0.3)
         self.incus("config", "device", "remove", "v1", "again")
+
+    def test_a_disk_that_is_larger_than_it_is_said_to_be_does_not_start(self) -> None:
+        client = self.yard[0].unix(60)
+        root = {"type": "disk", "path": "/", "pool": "default"}
+        client.done("POST", "/1.0/profiles", {"name": "sized", "devices": {"root": {**root, "size": "1GiB"}}})
+        client.done("POST", "/1.0/instances", {"name": "sized", "type": "virtual-machine", "profiles": ["sized"], "source": {"type": "none"}})
+        self.addCleanup(client.done, "DELETE", "/1.0/instances/sized")
+        for action in ("start", "stop"):
+            client.done("PUT", "/1.0/instances/sized/state", {"action": action, "force": True})
+        client.done("PUT", "/1.0/profiles/sized", {"devices": {"root": {**root, "size": "64MiB"}}})
+        with self.assertRaisesRegex(AssertionError, "its disk has 1024 MiB"):
+            client.done("PUT", "/1.0/instances/sized/state", {"action": "start"})
 
     def test_what_machines_do_not_have_is_refused_by_name(self) -> None:
         upload_image(self.yard[0].unix(60), self.yard.folder, "box")

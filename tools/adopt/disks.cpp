@@ -57,6 +57,25 @@ status bring_machine(const wishes& with, const newcomer& one, int disk) {
   });
 }
 
+namespace {
+
+/// The text at the head of a vmdk may name any file of this server as a part of the disk.
+status check_extents(const json_object& about, const std::filesystem::path& file) {
+  const auto data = about.object("format-specific").object("data");
+  for (const auto& part : data.objects("extents").value_or(std::vector<json_object>{})) {
+    const std::filesystem::path at = part.text("filename");
+    std::error_code unknown;
+    const bool is_beside = at.parent_path() == file.parent_path() && at.extension() == ".vmdk" &&
+                           !std::filesystem::is_symlink(at, unknown);
+    if (at != file && !is_beside)
+      return fail(errc::bad_request,
+                  "the disk needs " + at.string() + ", which is no .vmdk file beside it");
+  }
+  return ok();
+}
+
+}  // namespace
+
 status adopt_disk(const wishes& with) {
   const auto file =
       std::filesystem::absolute(with.what).string();  // so no protocol is read into it
@@ -67,6 +86,7 @@ status adopt_disk(const wishes& with) {
       about->object("format-specific").object("data").has("data-file"))
     return fail(errc::bad_request,
                 "the disk needs another file: make it whole with qemu-img convert");
+  if (auto near = check_extents(*about, file); !near) return near;
   const auto format = about->text("format");
   const auto scratch = scratch_file(with);
   if (!scratch) return scratch.error();

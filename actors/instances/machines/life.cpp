@@ -13,6 +13,7 @@
 #include "actors/instances/machines/taps.hpp"
 #include "storage/identity.hpp"
 
+#include <algorithm>
 #include <csignal>
 #include <filesystem>
 #include <fstream>
@@ -71,6 +72,20 @@ std::vector<container_lock> lock_volumes(const container& c) {
   return held;
 }
 
+/// Projects count the size that is set: a backup, or a profile that was changed, may say less than
+/// the disk has.
+status check_root_size(const container& c) {
+  constexpr std::uint64_t rounded_by = 16U << 20;  // pools of other servers round sizes up
+  std::error_code none;
+  const auto has = std::filesystem::file_size(files_of(c) + root_name, none);
+  const bool is_set = std::any_of(c.drives.begin(), c.drives.end(), [](const auto& drive) {
+    return !value_in(drive.second, "size").empty();
+  });
+  if (none || !is_set || has <= root_bytes_of(c.drives) + rounded_by) return ok();
+  return fail(errc::bad_request, "its disk has " + std::to_string(has >> 20) +
+                                     " MiB: give its root disk at least that size");
+}
+
 status boot(const container& c) {
   const auto directory = directory_of(c);
   const auto folder = directory + run_name;
@@ -78,6 +93,7 @@ status boot(const container& c) {
   if (auto there = check_qemu(); !there) return there;
   auto all = plan_hardware(c, look_at_host(), !agent_program().empty());
   if (!all) return all.error();
+  if (auto fits = check_root_size(c); !fits) return fits;
   if (auto grown = grow_root(tree, root_bytes_of(c.drives)); !grown) return grown;
   remove_folder(folder);
   if (::mkdir(folder.c_str(), 0700) != 0) return cannot("make " + folder);

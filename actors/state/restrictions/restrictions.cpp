@@ -236,6 +236,7 @@ std::optional<std::uint64_t> number_in(const std::string& text, const std::strin
 
 result<std::uint64_t> amount(const project& p, const member_of_project& i,
                              const std::string& limit) {
+  if (i.is_machine && limit == "limits.processes") return std::uint64_t{0};
   const auto where = "Instance " + in_quotes(i.name) + " in project " + in_quotes(p.name);
   std::string text;
   if (limit.starts_with("limits.disk")) {
@@ -251,7 +252,8 @@ result<std::uint64_t> amount(const project& p, const member_of_project& i,
   if (text.empty())
     return bad(where + " has no " + in_quotes(limit) + " config, either directly or via a profile");
   const auto n = number_in(text, limit);
-  if (!n) return bad(where + " has a " + in_quotes(limit) + " that cannot be added up: " + text);
+  if (!n || (i.is_machine && *n == 0))  // it would get what is usual
+    return bad(where + " has a " + in_quotes(limit) + " that cannot be added up: " + text);
   return *n;
 }
 

@@ -75,7 +75,7 @@ result<std::string> sftp_client::ask(sftp::packet_writer& packet, sftp::kind wan
   sftp::packet_reader in(*whole);
   const auto what = static_cast<sftp::kind>(in.byte());
   in.number();
-  if (what == wanted && what != sftp::kind::status) return whole->substr(5);
+  if (what == wanted && what != sftp::kind::status && in.is_good()) return whole->substr(5);
   if (what == sftp::kind::status) return refusal(in, told_);
   is_broken_ = true;
   return nonsense();
@@ -139,6 +139,7 @@ result<std::vector<std::string>> sftp_client::list(const std::string& path) {
   std::size_t bytes = 0;
   status more = ok();
   told_ = sftp::outcome::ok;
+  const auto end = tls::clock::now() + 2 * silence_max;
   while (more) {
     auto next = about(sftp::kind::readdir);
     auto body = ask(next.text(folder), sftp::kind::name);
@@ -151,10 +152,11 @@ result<std::vector<std::string>> sftp_client::list(const std::string& path) {
       const std::string name(in.text());
       in.text();
       in.about();
-      bytes += name.size();
+      bytes += std::max<std::size_t>(name.size(), 8);  // a guest may send empty ones
       if (name != "." && name != "..") names.push_back(name);
     }
     if (bytes > names_bytes_max) more = fail(errc::too_large, "the folder holds too many files");
+    if (tls::clock::now() > end) more = fail(errc::timed_out, "the folder's list does not end");
   }
   const bool is_over = told_ == sftp::outcome::end_of_file;
   const auto closed = close(folder);

@@ -9,6 +9,7 @@
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/restrictions/notes.hpp"
 #include "actors/workflows/at_once.hpp"
+#include "http/config/instance_keys.hpp"
 #include "http/resources/instances/kept_interfaces.hpp"
 #include "http/resources/machines/guest_state.hpp"
 #include "schemas/expanded.hpp"
@@ -140,7 +141,12 @@ string_map with_interfaces(const state_view& s, const instance& row, const devic
 
 std::string whole(const state_view& s, const instance& row, bool is_owner_online,
                   const std::optional<details>& more) {
-  const auto all = expand(s, row);
+  auto all = expand(s, row);
+  if (!is_machine(row))  // a profile may serve both kinds
+    std::erase_if(all.config, [](const auto& one) {
+      return (one.first.starts_with("security.") || one.first.starts_with("raw.")) &&
+             !check_keys_of_kind({one}, false);
+    });
   const auto cloud_init = instances::cloud_init_id(row, all.config, all.devices);
   const auto status = is_owner_online ? status_of(row) : shown_status{"Error", 112};
   json_writer w;

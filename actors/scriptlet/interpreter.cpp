@@ -6,9 +6,12 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto turn_time_max = 30s;  ///< until others have had theirs
-constexpr auto work_time_max = 4s;   ///< of the helper, which ends after 750 ms of a processor
-constexpr auto run_time_max = 5s;    ///< with all that it asks
+constexpr auto turn_time_max = 30s;    ///< until others have had theirs
+constexpr auto work_time_max = 4s;     ///< of the helper, which ends after 750 ms of a processor
+constexpr auto run_time_max = 5000ms;  ///< with all that it asks
+/// One that asks without end takes more of this process than of the helper, and others wait.
+constexpr int many_frames = 2000;
+constexpr auto run_time_of_many = 750ms;
 constexpr auto send_time_max = 1s;
 
 failure strange() { return fail(errc::corrupt, "the helper for scriptlets says what it may not"); }
@@ -71,9 +74,10 @@ result<std::string> interpreter::run(const question& what) {
 
 /// Answers what the scriptlet asks until it has ended.
 result<std::string> interpreter::follow(const question& what) {
-  const auto until = clock::now() + run_time_max;
+  const auto began = clock::now();
   clock::duration patience = work_time_max;
-  for (;;) {
+  for (int frames = 0;; ++frames) {
+    const auto until = began + (frames < many_frames ? run_time_max : run_time_of_many);
     auto next = receive(patience);
     if (!next) return fail(errc::refused, "Failed to run: " + next.error().detail);
     auto& [said, parts] = *next;

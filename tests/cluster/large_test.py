@@ -84,6 +84,7 @@ class Large(unittest.TestCase):
         client.done("POST", f"/1.0/instances?project=own&target={other.name}", {"name": "slow", "start": True, "source": SOURCE})
         begun = client.ask("POST", "/1.0/instances/slow/exec?project=own", {"command": ["sleep", "600"]}).metadata["id"]
         self.cluster.restart(one)
+        wait_for(lambda: one.unix().get("/1.0/projects/own").status == 200)
         events = WebSocket.unix(one.socket, "/1.0/events?type=operation&project=own", 40)
         self.addCleanup(events.close)
         wait_for(lambda: one.unix().get(f"/1.0/operations/{begun}").status == 200)  # who asks need not name its project

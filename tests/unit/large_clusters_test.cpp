@@ -119,6 +119,15 @@ BOOST_FIXTURE_TEST_CASE(an_idle_spare_rests_and_misses_no_leader, five_cores) {
   BOOST_TEST(cores.at({5}).ticks_silent() >= rest_ticks);  // one that is gone is missed
 }
 
+BOOST_FIXTURE_TEST_CASE(who_has_heard_its_leader_before_it_knew_of_the_rest_misses_none,
+                        five_cores) {
+  cores.at({5}).let_spares_rest(0);
+  write({5});
+  cores.at({5}).let_spares_rest(rest_ticks);
+  for (std::uint32_t i = 0; i < rest_ticks; ++i) step({5}, raft::tick{});
+  BOOST_TEST(cores.at({5}).ticks_silent() == 0U);
+}
+
 BOOST_FIXTURE_TEST_CASE(a_spare_gets_the_writes_of_a_tick_together, five_cores) {
   for (int i = 0; i < 10; ++i) write();
   BOOST_TEST(got[{5}] == 0);

@@ -147,8 +147,11 @@ void core::take(const message& m, const timeout_now&, output& out) {
 
 void core::tick_follower(output& out) {
   ++ticks_;
-  if (ticks_at_rest_ > 0)
-    --ticks_at_rest_;
+  const bool is_spare =
+      !is_voter(members_, with_.self) &&
+      std::binary_search(members_.spares.begin(), members_.spares.end(), with_.self);
+  if (is_spare && leader_ && ticks_at_rest_ < with_.spare_rest_ticks)
+    ++ticks_at_rest_;
   else
     ++ticks_silent_;
   if (ask_ticks_ > 0) --ask_ticks_;

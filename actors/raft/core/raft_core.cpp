@@ -124,7 +124,10 @@ void core::on(const applied& a, output& out) {
   applied_ = std::max(applied_, a.index);
   digests_.add(a.index, a.digests);
   serve_when_whole(out);
-  if (role_ == role::follower && leader_ && ticks_at_rest_ > 0 && applied_ == log_.last())
+  const bool rests_here =
+      with_.spare_rest_ticks != 0 && !is_voter(members_, with_.self) &&
+      std::binary_search(members_.spares.begin(), members_.spares.end(), with_.self);
+  if (rests_here && role_ == role::follower && leader_ && applied_ == log_.last())
     send(leader_, heartbeat_response{0, digests_.last(), condemned_}, out);  // nobody asks soon
 }
 
@@ -136,7 +139,6 @@ void core::on(const link_down& l, output& out) {
   drop_reads_of(l.peer);
   if (role_ != role::follower || l.peer != leader_) return;
   lost_leader_link_ = true;
-  ticks_at_rest_ = 0;
   leader_ = {};
   refuse_reads(fail(errc::not_leader, "the leader cannot be reached"), out);
   if (!may_campaign()) return;

@@ -164,7 +164,7 @@ private:
   std::uint32_t ticks_ = 0;  ///< follower: since the leader was heard or a vote given
   std::uint32_t timeout_ = 0;
   std::uint32_t ticks_silent_ = 0;   ///< since quorum contact
-  std::uint32_t ticks_at_rest_ = 0;  ///< of a spare: so long the leader may say nothing
+  std::uint32_t ticks_at_rest_ = 0;  ///< of a spare: silence of its leader that is no loss
   bool lost_leader_link_ = false;
   bool may_lead_ = true;
   std::map<member_id, bool> votes_;

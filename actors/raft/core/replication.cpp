@@ -86,10 +86,7 @@ void core::hear_leader(const message& m, output& out) {
   become_follower(m.term, m.from, out);
   ticks_ = ticks_silent_ = 0;
   lost_leader_link_ = false;
-  const bool may_rest =
-      with_.spare_rest_ticks != 0 && !is_voter(members_, with_.self) &&
-      std::binary_search(members_.spares.begin(), members_.spares.end(), with_.self);
-  ticks_at_rest_ = may_rest ? with_.spare_rest_ticks : 0;
+  ticks_at_rest_ = 0;
 }
 
 /// Answers a stale leader so that it steps down; true if the message is of the current term.

@@ -12,6 +12,7 @@ one_of_many<None, Kinds...>::one_of_many(const T& value)
     : std::variant<Kinds...>(std::in_place_type<T>, value) {}
 template <class None, class... Kinds>
 template <among<Kinds...> T>
+// NOLINTNEXTLINE(bugprone-forwarding-reference-overload): of rvalues only
 one_of_many<None, Kinds...>::one_of_many(T&& value)
     : std::variant<Kinds...>(std::in_place_type<T>, std::forward<T>(value)) {}
 template <class None, class... Kinds>

@@ -79,7 +79,7 @@ def count_messages(cluster: Any) -> None:
         time.sleep(0.3)
 
     def event() -> None:
-        client.get("/1.0/instances/heard/logs/lxc.log")  # an act that leaves nothing in the log
+        client.done("GET", "/1.0/instances/heard/metadata")  # an act that leaves nothing in the log
 
     client.done("POST", f"/1.0/instances?target={member.name}", {"name": "heard", "start": True, "source": {"type": "image", "alias": "tiny"}})
     rows: list[tuple[str, int, Callable[[], object]]] = [

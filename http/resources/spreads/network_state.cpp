@@ -124,12 +124,35 @@ std::string own_leases(api& a, const network& n) {
   return all;
 }
 
+/// Where the log gives addresses, members drop the lease of a deleted instance a moment later.
+std::string without_ended_leases(const state_view& s, const std::string& leases) {
+  const auto parsed = json_object::parse("{\"all\":" + leases + "}", leases.size() + 16);
+  const auto all = parsed ? parsed->objects("all") : std::nullopt;
+  if (!all) return leases;
+  std::set<std::string> known;
+  for (const auto& one : s.all<network_lease>()) known.insert(one.name);
+  for (const auto& one : s.all<instance>()) known.insert(one.name);
+  json_writer w;
+  w.begin_array();
+  for (const auto& one : *all) {
+    if (one.text("type") != "gateway" && !known.contains(one.text("address")) &&
+        !known.contains(one.text("hostname")))
+      continue;
+    w.begin_object();
+    for (const char* name : {"hostname", "hwaddr", "address", "type", "location"})
+      w.field(name, one.text(name));
+    w.end_object();
+  }
+  return w.end_array().take();
+}
+
 response show_leases(api& a, const request& r, const state_view& s) {
   const auto n = find_network(s, api::project_of(s, r, ""), r.found.at("name"));
   if (!n || !may_look_into(a.caller_of(r), n)) return error(404, "Network not found");
   if (!lender_of(*n))
     return error(400, "Leases of networks of type " + n->type + " are not kept here");
-  return sync(leases_everywhere(a, s, *n));
+  const auto all = leases_everywhere(a, s, *n);
+  return sync(kind_of_network(n->type).is_cluster_wide ? without_ended_leases(s, all) : all);
 }
 
 response show_own_leases(api& a, const request& r, const std::string& name) {

@@ -146,7 +146,8 @@ class Adopt(unittest.TestCase):
         self.incus("start", "shop")
         self.addCleanup(self.incus, "stop", "-f", "shop")
         self.yard.wait_agent("shop")
-        said = self.yard.inside("shop", "grep -c ^processor /proc/cpuinfo; cat /sys/class/net/eth0/address; md5sum </dev/sdb")
+        small_disk = "/dev/$(grep -lx 2048 /sys/block/sd?/size | cut -d/ -f4)"
+        said = self.yard.inside("shop", f"grep -c ^processor /proc/cpuinfo; cat /sys/class/net/eth0/address; md5sum <{small_disk}")
         self.assertEqual(said.split()[:3], ["2", "bc:24:11:00:00:01", hashlib.md5(data).hexdigest()])
 
     def test_a_container_of_proxmox(self) -> None:

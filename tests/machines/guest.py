@@ -22,7 +22,8 @@ KERNEL_LINE = "console=ttyS0 quiet mitigations=off panic=-1 cryptomgr.notests no
 FIRST = """#!/bin/busybox sh
 for m in /modules/*; do /bin/busybox insmod $m; done
 /bin/busybox mount -t devtmpfs none /dev
-until /bin/busybox mount -t ext4 /dev/sda2 /root || /bin/busybox mount -t ext4 /dev/vda2 /root; do /bin/busybox sleep 0.1; done
+# Linux gives disks their letters as they answer, so the first disk need not be sda.
+until /bin/busybox mount -t ext4 /dev/[sv]d?2 /root; do /bin/busybox sleep 0.1; done
 exec /bin/busybox switch_root /root /sbin/init
 """
 FILES = {

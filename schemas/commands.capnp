@@ -106,5 +106,6 @@ struct Command {
     seedReplica :group { seeded @87 :RowKey; generation @88 :UInt64; tree @89 :Text; holder @90 :UInt64; }
     healInstance :group { healed @91 :RowKey; to @92 :UInt64; lostGeneration @93 :UInt64; lostMs @94 :UInt64; volumes @97 :List(Pair); }
     leaseAddresses :group { holder @95 :RowKey; }
+    noteVault @98 :Row;
   }
 }

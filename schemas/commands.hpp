@@ -347,6 +347,13 @@ struct lease_addresses {
 };
 #define FIELDS_lease_addresses(F) F(key, Holder)
 
+/// Leader: a `vault_note`, in place of the one of its name.
+struct note_vault {
+  object value;
+  bool operator==(const note_vault&) const = default;
+};
+#define FIELDS_note_vault(F) F(value, NoteVault)
+
 /// All commands, in the order of commands.capnp: name, name there, first format that has it. V: its
 /// one field stands there in place of a group; N: it has none.
 #define ALL_COMMANDS(C, V, N)                              \
@@ -384,7 +391,8 @@ struct lease_addresses {
   C(place_replicas, PlaceReplicas, fourth)                 \
   C(seed_replica, SeedReplica, fourth)                     \
   C(heal_instance, HealInstance, fourth)                   \
-  C(lease_addresses, LeaseAddresses, fourth)
+  C(lease_addresses, LeaseAddresses, fourth)               \
+  V(note_vault, NoteVault, fifth)
 using command_body = one_of_many<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
 
 struct command {

@@ -258,6 +258,23 @@ struct MemberStanding {
   level @5 :UInt32;
 }
 
+struct Vault { name @0 :Text; uuid @1 :Text; description @2 :Text; config @3 :List(Pair); secrets @4 :List(Pair); epoch @5 :UInt64; }
+struct VaultNote {
+  home @0 :UInt64;
+  name @1 :Text;
+  shown @2 :Text;
+  owner @3 :Text;
+  triedMs @4 :UInt64;
+  savedMs @5 :UInt64;
+  bytes @6 :UInt64;
+  savedBy @7 :Text;
+  error @8 :Text;
+  checkedMs @9 :UInt64;
+  restoredMs @10 :UInt64;
+  checkError @11 :Text;
+  flawed @12 :List(Text);
+}
+
 struct Row {
   head @0 :Head;
   union {
@@ -293,5 +310,7 @@ struct Row {
     loadBalancer @30 :LoadBalancer;
     networkZone @31 :NetworkZone;
     zoneRecord @32 :ZoneRecord;
+    vault @33 :Vault;
+    vaultNote @34 :VaultNote;
   }
 }

@@ -50,6 +50,7 @@ row_key parent_of(const object& row) {
   if (const auto* f = std::get_if<network_forward>(&row)) return in(table::network, *f);
   if (const auto* b = std::get_if<load_balancer>(&row)) return in(table::network, *b);
   if (const auto* r = std::get_if<zone_record>(&row)) return in(table::network_zone, *r);
+  if (const auto* n = std::get_if<vault_note>(&row)) return in(table::vault, *n);
   return {};
 }
 
@@ -78,6 +79,8 @@ bool is_named(table t) {
     case table::load_balancer:
     case table::network_zone:
     case table::zone_record:
+    case table::vault:
+    case table::vault_note:
       return true;
     case table::counters:
     case table::cluster:

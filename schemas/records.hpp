@@ -3,6 +3,7 @@
 #include "schemas/basic/result.hpp"
 #include "schemas/network_records.hpp"
 #include "schemas/tables.hpp"
+#include "schemas/vault_records.hpp"
 
 #include <cstdint>
 #include <map>
@@ -579,7 +580,9 @@ struct leftover {
   R(network_forward, NetworkForward, fourth)     \
   R(load_balancer, LoadBalancer, fourth)         \
   R(network_zone, NetworkZone, fourth)           \
-  R(zone_record, ZoneRecord, fourth)
+  R(zone_record, ZoneRecord, fourth)             \
+  R(vault, Vault, fifth)                         \
+  R(vault_note, VaultNote, fifth)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 /// A row that many share; null: there is none.
 using row_ptr = std::shared_ptr<const object>;

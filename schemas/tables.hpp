@@ -51,7 +51,9 @@ enum class table : std::uint8_t {
   load_balancer = 30,
   network_zone = 31,
   zone_record = 32,
-  last = zone_record,
+  vault = 33,
+  vault_note = 34,
+  last = vault_note,
 };
 
 /// Where a row lies. `project` is none for tables that know no projects; snapshots and backups have

@@ -2,7 +2,7 @@ find_package(CAF 0.17.6 REQUIRED COMPONENTS core io)
 pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET spdlog)
 
 muster_library(muster_daemon
-  SOURCES daemon.cpp data_dir.cpp log.cpp service/options.cpp service/host_shutdown.cpp service/invitation.cpp service/notify.cpp
+  SOURCES daemon.cpp daemon_sockets.cpp data_dir.cpp log.cpp service/options.cpp service/host_shutdown.cpp service/invitation.cpp service/notify.cpp
   service/sudden_end.cpp service/syslog_socket.cpp
   LINKS muster_http muster_node PkgConfig::SPDLOG PkgConfig::SYSTEMD PkgConfig::YAML)
 
@@ -30,7 +30,7 @@ muster_library(muster_adopt
 file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see commands.hpp
 muster_executable(muster
   SOURCES muster.cpp ${commands}
-          page/door.cpp status/screen.cpp status/status.cpp support/masked.cpp support/support.cpp
+          page/door.cpp status/screen.cpp vault/vault_screens.cpp status/status.cpp support/masked.cpp support/support.cpp
   LINKS muster_adopt muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_MODE GROUP)

@@ -3,13 +3,16 @@
 #include "actors/images/requirements.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/volumes/server_folders.hpp"
+#include "actors/workflows/applications/application_keeper.hpp"
+#include "actors/workflows/applications/health_keeper.hpp"
+#include "actors/workflows/images/remote/registry.hpp"
 #include "actors/workflows/members/evacuation.hpp"
 #include "actors/workflows/members/rebalancing.hpp"
 #include "actors/workflows/placement/loads.hpp"
 #include "actors/workflows/placement/placement.hpp"
+#include "actors/workflows/vaults/vault_runs.hpp"
 #include "actors/workflows/volumes/volume_arrivals.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
-#include "http/resources/guest/guest_api.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
 #include "http/server/listen.hpp"
@@ -20,7 +23,6 @@
 #include "tools/log.hpp"
 #include "tools/service/host_shutdown.hpp"
 #include "tools/service/notify.hpp"
-#include "tools/service/own_address.hpp"
 
 #include <caf/event_based_actor.hpp>
 #include <caf/scoped_actor.hpp>
@@ -28,7 +30,6 @@
 #include <caf/typed_event_based_actor.hpp>
 
 #include <csignal>
-#include <grp.h>
 #include <sys/stat.h>
 #include <thread>
 #include <unistd.h>
@@ -144,10 +145,10 @@ void daemon::show_changes(const row_changes& changes) {
     has_new_settings_ = true;
   if (touches(changes, table::member) && is_ready_) settle_syslog();
   if (touches(changes, table::token) && api_) api_->follow_tokens();
-  constexpr table on_networks[]{table::network,         table::network_acl,   table::address_set,
-                                table::network_lease,   table::load_balancer, table::instance,
-                                table::network_forward, table::profile,       table::member,
-                                table::network_zone,    table::zone_record};
+  constexpr table on_networks[]{
+      table::network,       table::network_acl,  table::address_set,     table::network_lease,
+      table::load_balancer, table::instance,     table::network_forward, table::profile,
+      table::member,        table::network_zone, table::zone_record,     table::member_standing};
   if (networks_ && std::any_of(std::begin(on_networks), std::end(on_networks),
                                [&](table one) { return touches(changes, one); }))
     caf::anon_send(networks_, networks::follow{});
@@ -333,46 +334,6 @@ void daemon::make_fence() {
   fence_ = std::make_shared<fence::fence>(std::move(f));
 }
 
-void daemon::make_listeners() {
-  http::listeners_settings l;
-  l.file = with_.data_dir + "/addresses";
-  l.open = [this](const std::string& address, bool only_metrics) -> status {
-    auto port = front_->listen_tls(address, node_->contexts(), {only_metrics, !is_ready_});
-    return port ? ok() : status(port.error());
-  };
-  l.close = [this](const std::string& address) { front_->stop_listening(address); };
-  l.told = [this](const std::string& address) { node_->set_address(address); };
-  addresses_ = std::make_unique<http::listeners>(std::move(l));
-}
-
-void daemon::follow_address() {
-  constexpr auto between_looks = std::chrono::seconds(5);
-  address_watch watch(with_.address_as_given);
-  do watch.look(node_->address(), [this](const std::string& now) { return move_to(now); });
-  while (!rows_.wait_until(node::clock::now() + between_looks,
-                           [this] { return is_stopping_.load(); }));
-}
-
-/// A name that stays may mean another place, which is opened anew.
-status daemon::move_to(const std::string& address) {
-  if (is_stopping_) return fail(errc::unavailable, "this server ends");
-  if (address != node_->address()) return addresses_->set({address, address});
-  const auto heard = http::listeners_of(addresses_->now());
-  if (std::find(heard.begin(), heard.end(), address) == heard.end()) return ok();
-  front_->stop_listening(address);
-  const auto port = front_->listen_tls(address, node_->contexts());
-  return port ? ok() : status(port.error());
-}
-
-status daemon::give_to_group(const std::string& path) const {
-  if (with_.group.empty()) return ok();
-  const auto* group = ::getgrnam(with_.group.c_str());
-  if (!group) return fail(errc::bad_request, "there is no group " + with_.group);
-  if (::chown(path.c_str(), static_cast<uid_t>(-1), group->gr_gid) != 0)
-    return fail(errc::refused, "cannot give " + path + " to the group: " + std::strerror(errno));
-  return ok();
-}
-
 /// As by SIGTERM, but that no instance is left running here. Who has asked hears when they have
 /// ended and the member has stopped: its disk is free then.
 status daemon::shut_down() {
@@ -508,6 +469,10 @@ void daemon::ready() {
       system_.spawn<caf::detached>(workflows::healer, workflows::healer_of(*work_, stop_member));
   replicas_ = system_.spawn<caf::detached>(workflows::replica_keeper,
                                            workflows::replicas_of(*work_, stop_member));
+  for (const auto of :
+       {workflows::vault_keeper_of, workflows::application_keeper_of, workflows::health_keeper_of})
+    periodic_.push_back(caf::actor_cast<caf::actor>(
+        system_.spawn<caf::detached>(workflows::periodic, of(*work_, stop_member))));
   workflows::go_on_evacuating(*work_);
 }
 
@@ -522,42 +487,10 @@ void daemon::keep_house() {
   api_->keep_house();
   settle_syslog();
   workflows::drop_expired_backups(*work_);
+  workflows::drop_unused_layers(*work_);
   workflows::rebalance_if_due(*work_, ++minutes_);
   caf::anon_send(images_, images::sweep_files{});
   caf::anon_send(reader_, images::read_a_file{});
-}
-
-/// At a socket of their own, in a folder that every instance is shown: nothing else answers there.
-status daemon::serve_guests() {
-  const auto folder = with_.data_dir + "/guestapi";
-  std::error_code failed;
-  std::filesystem::create_directories(folder, failed);
-  ::chmod(folder.c_str(), 0755);
-  http::front_settings f;
-  f.handle = [this](http::request& r) { return http::answer_guest(*work_, r); };
-  f.is_quick = [](http::request&) { return true; };
-  f.is_upload = [](const http::request&) { return false; };
-  f.admit = http::admit_guest;
-  f.is_stranger = [](const http::peer_info&) { return true; };
-  f.on_upgrade = [](const std::string&, http::request&) {
-    http::upgrade_answer no;
-    no.refusal = http::error(501, "not implemented");
-    return no;
-  };
-  guests_ = std::make_unique<http::front>(std::move(f));
-  if (auto heard = guests_->listen_unix(folder + "/sock"); !heard) return heard;
-  constexpr mode_t for_all = 0666;
-  return ::chmod((folder + "/sock").c_str(), for_all) == 0
-             ? ok()
-             : status(fail(errc::unavailable, "nobody but root may ask at " + folder));
-}
-
-void daemon::settle_syslog() {
-  const std::lock_guard guard(syslog_lock_);
-  if (!syslog_) return;
-  const auto own = node_->local_view()->row<member>({}, {node_->self().value}).value_or(member{});
-  const bool is_wanted = units::is_true(value_in(own.own_config, "core.syslog_socket"));
-  if (auto served = syslog_->serve(is_wanted); !served) log_error(served.error().detail);
 }
 
 void daemon::stop() {
@@ -578,6 +511,7 @@ void daemon::stop() {
   caf::anon_send_exit(fences_, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(healer_, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(replicas_, caf::exit_reason::user_shutdown);
+  for (const auto& one : periodic_) caf::anon_send_exit(one, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(refresher_, caf::exit_reason::user_shutdown);
   if (fence_) fence_->stand_down();
   if (node_ && !has_ended_instances_) node_->hand_over();  // else it was done

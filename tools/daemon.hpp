@@ -117,6 +117,7 @@ private:
   std::unique_ptr<link::probe_host> probe_;
   std::unique_ptr<workflows::context> work_;
   workflows::healer_handle healer_;
+  std::vector<caf::actor> periodic_;
   workflows::replicas_handle replicas_;
   workflows::refresher_handle refresher_;
   std::unique_ptr<http::api> api_;

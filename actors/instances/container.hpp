@@ -29,6 +29,10 @@ struct nic {
   std::string gate{};
   std::string routes{};  ///< further ranges that lead to it, with commas
   std::string vlan{};    ///< PARENT.NUMBER: see vlans.hpp
+  /// Of an application container, which asks no DHCP server: its IPv4 address with the bits of its
+  /// network, and where all else goes.
+  std::string own{};
+  std::string gateway{};
   bool operator==(const nic&) const = default;
 };
 
@@ -85,6 +89,7 @@ struct reservation {
   std::string address;     ///< IPv4; empty: one that is free
   std::string name;        ///< for DNS; empty: what it says itself
   std::string address6{};  ///< IPv6, where DHCP gives it
+  std::string domain{};    ///< set: it takes no lease, and DNS is to know its name all the same
 };
 
 /// In place of a fingerprint: it began empty.
@@ -108,6 +113,7 @@ struct container {
   std::vector<reservation> reservations{};  ///< not for the helper
   std::vector<disk_bound> bounds{};
   std::uint64_t image_root_at = 0;  ///< where its root begins, if the image is of two files
+  std::vector<std::string> related_images{};  ///< that have its first layer; not for the helper
   std::string architecture{};
   bool is_ephemeral = false;
   std::uint64_t disk_size = 0;   ///< most bytes that its own files take; 0: no bound

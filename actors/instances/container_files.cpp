@@ -10,6 +10,7 @@
 #include <fstream>
 #include <map>
 #include <poll.h>
+#include <set>
 #include <signal.h>
 #include <sstream>
 #include <sys/file.h>
@@ -239,6 +240,15 @@ result<container_lock> container_lock::take(const std::string& directory, when_h
       held.st_dev != there.st_dev)
     return fail(errc::not_found, directory + " has gone while it was waited for");
   return lock;
+}
+
+std::vector<container_lock> hold_volumes(const container& c) {
+  std::set<std::string> folders;
+  for (const auto& d : c.disks) folders.insert(d.directory);
+  std::vector<container_lock> held;
+  for (const auto& folder : folders)
+    if (auto lock = container_lock::take(folder)) held.push_back(*std::move(lock));
+  return held;
 }
 
 container_lock::~container_lock() {

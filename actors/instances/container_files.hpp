@@ -95,4 +95,8 @@ private:
   int fd_;
 };
 
+/// Nobody copies them meanwhile. Each once, though several disks may show it, and all instances in
+/// one order: else they would wait for themselves, or for each other.
+std::vector<container_lock> hold_volumes(const container& c);
+
 }  // namespace muster::instances

@@ -1,3 +1,4 @@
+#include "actors/instances/applications/addresses.hpp"
 #include "actors/instances/devices/nic_filter.hpp"
 #include "actors/instances/devices/node_watch.hpp"
 #include "actors/instances/devices/vlans.hpp"
@@ -8,6 +9,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/volumes/volume_files.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -311,6 +313,22 @@ void make_machine(const state_view& state, const instance& row, const device_map
   }
 }
 
+/// Some of its project that begin with the same layer, the newest first.
+std::vector<std::string> related_to(const state_view& state, const image& it) {
+  constexpr std::size_t related_max = 8;
+  const auto first_layer = [](const image& i) {
+    const auto all = value_in(i.properties, "oci.layers");
+    return all.substr(0, all.find(','));
+  };
+  std::vector<std::string> all;
+  if (first_layer(it).empty()) return all;
+  for (const auto& other : state.all<image>(it.head.project))
+    if (other.head.id != it.head.id && first_layer(other) == first_layer(it))
+      all.insert(all.begin(), other.fingerprint);
+  all.resize(std::min(all.size(), related_max));
+  return all;
+}
+
 /// In a project whose containers have to be apart from each other.
 bool has_own_ids(const state_view& state, const instance& row) {
   const auto found = state.get({table::project, {}, {row.head.project.value}});
@@ -346,8 +364,10 @@ container container_of(const state_view& state, const instance& row, const std::
   c.architecture = row.architecture;
   c.is_ephemeral = row.ephemeral;
   c.image = row.image_fingerprint.empty() ? no_image : row.image_fingerprint;
-  if (const auto of = state.referring<image>({table::image, c.image}); !of.empty())
+  if (const auto of = state.referring<image>({table::image, c.image}); !of.empty()) {
     c.image_root_at = of.front().root_at;
+    if (row.status == instance_status::creating) c.related_images = related_to(state, of.front());
+  }
   c.tree = row.tree;
   auto all = expand(state, row);
   std::erase_if(all.devices, [](const auto& device) {  // their names become those of files
@@ -355,6 +375,7 @@ container container_of(const state_view& state, const instance& row, const std::
   });
   const auto& devices = all.devices;
   c.config = std::move(all.config);
+  if (!is_application(row.config)) c.config.erase("image.type");  // no profile makes it one
   c.config[cloud_init_key] = cloud_init_id(row, c.config, devices);
   if (has_own_ids(state, row)) c.config["security.idmap.isolated"] = "true";
   if (const auto pool = root_pool_of(devices); !pool.empty()) c.pool = pool;
@@ -371,6 +392,7 @@ container container_of(const state_view& state, const instance& row, const std::
     add_way(state, row, devices.at(n.device), leases, n);
   }
   c.reservations = reservations_of(state, devices, row, c.nics, leases);
+  if (is_application(c.config)) give_addresses(state, row, devices, c);
   c.disks = disks_of(state, devices, row, data_dir);
   for (auto& d : c.disks)
     if (!d.host_path.empty() && !d.is_shifted && d.node.empty())

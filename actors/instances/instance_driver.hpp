@@ -52,6 +52,8 @@ struct backup_wish {
   /// Instead of a file: has the rsync of another server at its other end, for each of them anew.
   talker talk{};
   string_map rsync{};  ///< what the two servers have agreed on
+  /// Instead of both: a folder on the disk of its pool, in which its root lies as it is to have it.
+  std::string ready{};
 };
 
 /// What runs instances of one kind on this member, and keeps their files. They outlive this

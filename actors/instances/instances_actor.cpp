@@ -1,5 +1,6 @@
 #include "actors/instances/instances_actor.hpp"
 
+#include "actors/instances/applications/endings.hpp"
 #include "actors/instances/limits/disk_size.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
@@ -12,6 +13,7 @@
 #include "actors/instances/volumes/volume_rounds.hpp"
 #include "actors/instances/worker.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/units.hpp"
@@ -210,9 +212,14 @@ void report_ended(self_pointer self, const instance& row) {
   const auto& with = *self->state.with;
   const auto me = with.acting();
   const auto config = me ? expand(*me->view, row).config : string_map{};
-  if (units::is_true(value_in(config, "boot.autorestart")) &&
-      may_restart(self->state.known[row.head.id], now_ms(with)))
-    return take_order(self, own_order(orders::start{}, key_of(row)));
+  auto& known = self->state.known[row.head.id];
+  if (me && is_application(row.config) ? pause_application(with, *me, row, known, now_ms(with))
+                                       : units::is_true(value_in(config, "boot.autorestart")) &&
+                                             may_restart(known, now_ms(with))) {
+    if (known.rests_until_ms <= now_ms(with))
+      take_order(self, own_order(orders::start{}, key_of(row)));
+    return;
+  }
   if (!with.write(want_instance{key_of(row), power::stopped, {}}, {}, "reconcile")) return;
   if (!row.ephemeral) return report(with, row, instance_status::stopped, "shutdown");
   note_last_record(with, row);
@@ -414,6 +421,8 @@ void tend(self_pointer self, const acting_member& me, const situation& seen) {
       continue;
     }
     const bool is_running = here != seen.seen.end() && here->second.is_running;
+    if (is_application(row.config) && is_steady(state.known[id], seen.now_ms))
+      note(*state.with, me, application_ends, key_of(row), ok());
     follow_schedule(self, me, row, is_running);
     if (upkeep_of(*me.view, row, state.with->data_dir, settled).is_due())
       take_order(self, own_order(orders::tend{}, key_of(row)));

@@ -90,7 +90,8 @@ void plan_own(std::vector<task>& plan, const situation& now, const instance& row
   const bool has_ended =
       order == step::start && known.was_running && !(seen && seen->has_failed_again);
   const bool waits_for_people = order == step::start && row.status == instance_status::error;
-  if (order && !has_ended && !waits_for_people && now.now_ms >= known.not_before_ms)
+  const bool rests = order == step::start && now.now_ms < known.rests_until_ms;
+  if (order && !has_ended && !waits_for_people && !rests && now.now_ms >= known.not_before_ms)
     return plan.push_back({*order, id});
   if (has_remains) plan.push_back({step::tidy, id});
   if (const auto changed = now.changed.find(id);
@@ -144,6 +145,18 @@ bool may_restart(memory& known, std::uint64_t now_ms) {
   if (known.restarts_ms.size() >= restarts_max) return false;
   known.restarts_ms.push_back(now_ms);
   return true;
+}
+
+bool is_steady(const memory& known, std::uint64_t now_ms) {
+  return now_ms >= known.rests_until_ms + wait_ms_max;
+}
+
+std::uint64_t note_pause(memory& known, std::uint64_t now_ms) {
+  const auto pause_ms = is_steady(known, now_ms) ? 0 : known.pause_ms;
+  known.pause_ms = std::clamp(2 * pause_ms, wait_ms_min, wait_ms_max);
+  known.rests_until_ms = now_ms + pause_ms;
+  known.was_running = false;
+  return pause_ms;
 }
 
 std::uint64_t wait_after_ms(unsigned failures) {

@@ -56,6 +56,8 @@ struct memory {
   std::uint64_t snapshot_minute = 0;   ///< that its schedule has had its snapshot in
   std::uint64_t failing_since_ms = 0;  ///< the first of `failures`; 0: none
   std::vector<std::uint64_t> restarts_ms{};  ///< it had ended by itself: see `may_restart`
+  std::uint64_t rests_until_ms = 0;          ///< an application container: see `note_pause`
+  std::uint64_t pause_ms = 0;                ///< that is due at its next end
 };
 
 struct situation {
@@ -78,6 +80,11 @@ void remember(std::map<object_id, memory>& known, const situation& now);
 /// Whether one that is to go on when it ends by itself is started once more, which it notes. Not if
 /// that has helped too often within a minute.
 bool may_restart(memory& known, std::uint64_t now_ms);
+/// An application container has ended, and is to be started again: at once, then after pauses that
+/// grow to a minute. One that has run for a minute begins anew. Gives the pause.
+std::uint64_t note_pause(memory& known, std::uint64_t now_ms);
+/// Whether it has run for so long since its last pause.
+bool is_steady(const memory& known, std::uint64_t now_ms);
 /// When an order of the actor's own that has failed is due again.
 std::uint64_t wait_after_ms(unsigned failures);
 

@@ -16,13 +16,14 @@ struct remake_wish {
     of_another,
     that_came,
     in_another_pool,
-    of_another_server
+    of_another_server,
+    that_lie_ready
   };
   remake_object what;
   files how = files::of_image;
   instance from{};                                           ///< of_another: it may run
   std::vector<std::pair<std::string, std::string>> trees{};  ///< folders, and what they become
-  std::shared_ptr<const backup_wish> theirs = nullptr;       ///< of_another_server
+  std::shared_ptr<const backup_wish> theirs = nullptr;       ///< of_another_server, that_lie_ready
 };
 
 /// Files of an instance on their way to another member. Which they are is read when its turn has
@@ -88,6 +89,7 @@ struct tend {};
 struct stand_still {
   std::function<status()> meanwhile;
   std::vector<row_key> others{};
+  bool is_frozen = true;  ///< false: they go on, and only nobody else works on them
 };
 /// Its files go to another member.
 struct send {

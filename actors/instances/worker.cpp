@@ -129,7 +129,7 @@ public:
   status operator()(const orders::tend&) { return tend(subject_); }
   status operator()(const orders::stand_still& how) {
     std::vector<container> still;
-    auto done = freeze_all(how.others, still);
+    auto done = how.is_frozen ? freeze_all(how.others, still) : ok();
     if (done) done = how.meanwhile();
     for (const auto& c : still)
       if (driver().pid_of(c.id) != 0)

@@ -42,12 +42,12 @@ std::vector<mesh_peer> all_peers(const state_view& s) {
 }  // namespace
 
 /// What an earlier run of this server has allowed is judged anew.
-mesh_follower::mesh_follower(std::string data_dir)
+mesh_follower::mesh_follower(std::string data_dir, std::function<void()> on_news)
     : data_dir_(std::move(data_dir)),
       generation_(static_cast<unsigned>(wall_ms() / 1000 % generations)),
       chassis_(data_dir_),
       wireguard_(data_dir_),
-      health_(health_file(data_dir_)) {}
+      health_(health_file(data_dir_), std::move(on_news)) {}
 
 std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
   std::map<row_key, std::string> failed;
@@ -74,13 +74,17 @@ std::map<row_key, std::string> mesh_follower::follow(const acting_member& me) {
     if (last.router != router) (last = told{}).router = router;
     if (std::exchange(last.seen, me.view->applied()) != me.view->applied())
       last.cards = cards_on(*me.view, n);
-    const subject one{
-        me, n, last.cards, members, doors_of(*me.view, n, health_.offline(entered_by)), entered_by};
+    auto looked_at = checks_of(*me.view, n);
+    const subject one{me,
+                      n,
+                      last.cards,
+                      members,
+                      doors_of(*me.view, n, health_.left_out(entered_by, looked_at)),
+                      entered_by};
     // Tunnels of all networks take the same two ways.
     probes.try_emplace(
         is_encrypted(n),
         tunnel_probe{entered_by, units::number(value_in(n.config, "bridge.mtu")).value_or(1280)});
-    auto looked_at = checks_of(*me.view, n);
     // By IPv6 all routers have one address, and answers would end at another member's.
     std::erase_if(looked_at, [&](const backend_check& c) {
       return c.address.find(':') != std::string::npos &&

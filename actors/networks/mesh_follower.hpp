@@ -16,7 +16,8 @@ namespace muster::networks {
 /// rules, and ways in from outside. For one thread.
 class mesh_follower {
 public:
-  explicit mesh_follower(std::string data_dir);
+  /// @param on_news a backend has turned out to answer, or not to
+  mesh_follower(std::string data_dir, std::function<void()> on_news);
   /// What could not be done, by network.
   std::map<row_key, std::string> follow(const acting_member& me);
   /// What is wrong with the ways to other members; empty texts: nothing.

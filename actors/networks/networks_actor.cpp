@@ -119,7 +119,8 @@ bool look(network_self self, bool is_whole) {
 }  // namespace
 
 networks_handle::behavior_type networks_actor(network_self self, networks_settings with) {
-  self->state.meshes = std::make_unique<mesh_follower>(with.data_dir);
+  self->state.meshes = std::make_unique<mesh_follower>(
+      with.data_dir, [to = networks_handle(self)] { caf::anon_send(to, follow{}); });
   self->state.places = std::make_unique<instance_places>(with.data_dir);
   self->state.zones = std::make_unique<zone_server>(with.data_dir);
   self->state.log = std::make_unique<acl_log>(with.data_dir);

@@ -152,13 +152,18 @@ status node::join(const join_intent& intent) {
 }
 
 /// @param was_asked the cluster may have taken it in: only a no ends that
-status node::join_alone(const join_intent& intent, bool was_asked) {
+status node::check_empty() const {
   if (is_clustered()) return fail(errc::bad_request, "This server is already clustered");
   if (const auto own = local_view();
       !own->all<instance>().empty() || !own->all<image>().empty() || !own->all<volume>().empty())
     return fail(errc::bad_request,
                 "this server has instances, images or storage volumes of its own: a server that "
                 "joins a cluster must be empty");
+  return ok();
+}
+
+status node::join_alone(const join_intent& intent, bool was_asked) {
+  if (auto empty = check_empty(); !empty) return empty;
   auto token = decode_join_token(intent.token);
   if (!token) return token.error();
   if (token->server_name != intent.name)

@@ -123,6 +123,9 @@ public:
   status enable(const std::string& name, const requestor& who, const std::string& trace);
   /// Joins the cluster of the token; blocks until this server has applied its own membership.
   status join(const join_intent& intent);
+  /// This empty server takes the place of a member in the cluster of a backup: see
+  /// recovery/restore.hpp. @errors errc::bad_request: it is not empty
+  status go_on_from(const std::string& backup_file, const std::string& member_name);
   /// The other side: what a joiner may have. @param fingerprint of the joiner's certificate.
   result<codec::join_accepted> accept_join(const codec::join_request& asked,
                                            const std::string& certificate,
@@ -171,6 +174,7 @@ public:
 private:
   status load_certificates();
   [[nodiscard]] status check_reachable() const;
+  [[nodiscard]] status check_empty() const;
   status begin_new(bool bootstrap);
   status run_member();
   status ensure_bootstrapped(bool enabled);

@@ -110,6 +110,9 @@ public:
   result<std::string> snapshot_chunk(const std::string& id, std::size_t n) {
     return outgoing_.chunk(id, n, clock::now());
   }
+  status write_backup(const std::string& path, const std::string& pair) {
+    return outgoing_.write_backup(*holder_->get(), path, pair);
+  }
   /// Now and then: drops snapshots that nobody wants any more.
   void keep_house();
   void stop();

@@ -1,3 +1,5 @@
+muster_core(muster_renewal_core SOURCES applications/renewal_core.cpp)
+
 muster_library(muster_workflows
   SOURCES context.cpp
           peers/ask_member.cpp peers/ask_others.cpp peers/heard_while.cpp peers/parcel_post.cpp
@@ -11,5 +13,7 @@ muster_library(muster_workflows
           replicas/held_replicas.cpp replicas/own_replicas.cpp replicas/holders.cpp replicas/replica_healing.cpp replicas/replica_keeper.cpp replicas/replica_report.cpp replicas/journeys.cpp
           replicas/round_ways.cpp replicas/subvolume_rounds.cpp replicas/mirror_rounds.cpp instances/refresh_changes.cpp
           machines/abilities.cpp machines/live_moves.cpp
+          vaults/restic.cpp vaults/saved_record.cpp stage.cpp vaults/saving.cpp vaults/vault_runs.cpp vaults/restoring.cpp vaults/way_back.cpp
+          applications/application_keeper.cpp applications/health_keeper.cpp images/remote/registry.cpp images/remote/runtime_config.cpp periodic.cpp
           projects/emptying.cpp recovery/take_up.cpp networks/in_force.cpp
-  LINKS muster_json muster_websocket muster_codec muster_node muster_images muster_instances muster_volumes muster_keeper muster_networks muster_scheduler muster_fence muster_host)
+  LINKS muster_renewal_core muster_json muster_websocket muster_codec muster_node muster_images muster_instances muster_volumes muster_keeper muster_networks muster_scheduler muster_fence muster_host)

@@ -84,8 +84,8 @@ set(CPACK_DEBIAN_MUSTER_PACKAGE_SHLIBDEPS ON)
 # lxc: liblxc's hooks and common configuration. The others are programs that musterd starts.
 # fuse3: with it the unit of lxcfs can begin again after a crash.
 set(CPACK_DEBIAN_MUSTER_PACKAGE_DEPENDS "adduser, lxc, mount, uidmap, iproute2, nftables, dnsmasq-base, dnsmasq-utils, xz-utils, squashfs-tools-ng, rsync")
-set(CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS "btrfs-progs, apparmor, lxcfs, fuse3, iputils-ping, keepalived, wireguard-tools, qemu-system-x86, qemu-utils, ovmf")
-set(CPACK_DEBIAN_MUSTER_PACKAGE_SUGGESTS "incus-client, muster-incusd, nsd, wireguard-go")
+set(CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS "btrfs-progs, apparmor, lxcfs, fuse3, iputils-ping, keepalived, wireguard-tools, qemu-system-x86, qemu-utils, ovmf, restic, skopeo, umoci, tini")
+set(CPACK_DEBIAN_MUSTER_PACKAGE_SUGGESTS "incus-client, muster-incusd, nsd, openssh-client, wireguard-go")
 set(CPACK_COMPONENT_MUSTER_DESCRIPTION "control plane for containers on a cluster of servers
 muster joins servers into one cluster and runs system containers on them. It
 speaks the REST API of Incus, so that the incus client drives it unchanged.")

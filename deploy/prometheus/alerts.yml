@@ -47,6 +47,16 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} replicas of instances on {{ $labels.instance }} are missing or old: muster status replicas"}
+      - alert: MusterVaultFailing
+        expr: max by (vault) (muster_vault_failing) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "backups do not reach vault {{ $labels.vault }}: muster vault show {{ $labels.vault }}"}
+      - alert: MusterVaultUnrestorable
+        expr: max by (vault) (muster_vault_unrestorable) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "a backup in vault {{ $labels.vault }} could not be restored: muster vault show {{ $labels.vault }}"}
       - alert: MusterWarnings
         expr: max(incus_warnings_total) > 0
         for: 15m

@@ -5,6 +5,8 @@
 #include "actors/instances/limits/lxc_lines.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/trees/schedule.hpp"
+#include "schemas/applications.hpp"
+#include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/identity.hpp"
@@ -76,10 +78,43 @@ bool is_together(std::string_view v) { return values::is_one_of(v, {"spread", "c
 bool is_place(std::string_view v) { return values::is_one_of(v, {"member", "domain"}); }
 bool is_rigor(std::string_view v) { return values::is_one_of(v, {"strict", "permissive"}); }
 
+bool is_replica_count(std::string_view v) { return units::number(v, 1000).has_value(); }
+bool is_command(std::string_view v) {
+  return !split_command(v).value_or(std::vector<std::string>{}).empty();
+}
+bool is_folder_inside(std::string_view v) { return v.starts_with('/'); }
+bool is_id_inside(std::string_view v) { return units::number(v, UINT32_MAX - 1).has_value(); }
+bool is_address_with_bits(std::string_view v) {
+  const auto slash = v.find('/');
+  return slash != std::string_view::npos && values::is_ipv4(v.substr(0, slash)) &&
+         units::number(v.substr(slash + 1), 32);
+}
+bool are_name_servers(std::string_view v) {
+  const auto all = units::words(v);
+  return std::all_of(all.begin(), all.end(),
+                     [](const auto& one) { return ip_text::parse_one(one).has_value(); });
+}
+bool are_domains(std::string_view v) {
+  return v.find_first_not_of(
+             "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_, ") ==
+         std::string_view::npos;
+}
+bool is_health_check(std::string_view v) {
+  return v == "none" || health_check_of({{"oci.healthcheck", std::string(v)}});
+}
+
 using enum effect;
 constexpr config_key instance_table[] = {
+    {"application.image", values::any, acts,
+     "Of a profile: alias or fingerprint of the image of its replicas"},
+    {"application.replicas",
+     {"integer", is_replica_count},
+     acts,
+     "Of a profile: how many instances of it the cluster keeps running"},
     {"boot.autorestart", values::flag, acts,
-     "Whether it is started again when it ends by itself, up to ten times a minute", "false"},
+     "Whether it is started again when it ends by itself, up to ten times a minute. Application "
+     "containers: after growing pauses; unset, if they have failed",
+     "false"},
     {"boot.autostart",
      {"string", is_autostart},
      acts,
@@ -176,6 +211,37 @@ constexpr config_key instance_table[] = {
     {"nvidia.require.driver", values::any, start, "Version of the driver it needs"},
     {"nvidia.runtime", values::flag, start,
      "Whether NVIDIA's driver and all its cards are shown in it, by nvidia-container-cli", "false"},
+    {"oci.address",
+     {"string", is_address_with_bits},
+     start,
+     "Address of an application container on a network that is not the cluster's: 192.0.2.7/24"},
+    {"oci.cwd", {"string", is_folder_inside}, start, "Folder that its program begins in"},
+    {"oci.dns.domain", {"string", are_domains}, start, "Its own domain"},
+    {"oci.dns.nameservers",
+     {"string", are_name_servers},
+     start,
+     "Its name servers; unset: those of its network"},
+    {"oci.dns.search",
+     {"string", are_domains},
+     start,
+     "Domains in which it looks for names; unset: those of its network"},
+    {"oci.entrypoint",
+     {"string", is_command},
+     start,
+     "Its program with arguments, quoted as in a shell"},
+    {"oci.gateway", values::ipv4, start, "Gateway of oci.address"},
+    {"oci.gid", {"integer", is_id_inside}, start, "Group that its program runs as"},
+    {"oci.healthcheck",
+     {"string", is_health_check},
+     acts,
+     "What says whether it is well: tcp:PORT, http:PORT/PATH, a command, or none"},
+    {"oci.healthcheck.interval", values::seconds, acts, "Seconds between two checks", "10"},
+    {"oci.healthcheck.retries", values::count, acts,
+     "Checks that fail one after the other until it is unhealthy", "3"},
+    {"oci.healthcheck.start", values::seconds, acts,
+     "Seconds after its start in which they may fail", "60"},
+    {"oci.healthcheck.timeout", values::seconds, acts, "Seconds that one may take", "5"},
+    {"oci.uid", {"integer", is_id_inside}, start, "User that its program runs as"},
     {"raw.idmap",
      {"string", is_idmap},
      acts,
@@ -293,14 +359,26 @@ status check_instance_config(const string_map& config) {
 }
 
 status check_keys_of_kind(const string_map& config, bool of_machine) {
-  constexpr std::array of_containers{"limits.hugepages.", "limits.kernel.",   "limits.memory.",
-                                     "limits.processes",  "linux.",           "nvidia.",
-                                     "raw.idmap",         "raw.lxc",          "security.guestapi",
-                                     "security.idmap.",   "security.nesting", "security.privileged",
-                                     "security.syscalls."};
+  constexpr std::array of_containers{"limits.hugepages.",
+                                     "limits.kernel.",
+                                     "limits.memory.",
+                                     "limits.processes",
+                                     "linux.",
+                                     "nvidia.",
+                                     "raw.idmap",
+                                     "raw.lxc",
+                                     "security.guestapi",
+                                     "security.idmap.",
+                                     "security.nesting",
+                                     "security.privileged",
+                                     "security.syscalls.",
+                                     "oci."};
   constexpr std::array of_machines{"raw.qemu", "security.csm", "security.secureboot"};
   for (const auto& [key, value] : config) {
     const auto is_it = [&name = key](const char* start) { return name.starts_with(start); };
+    if (!value.empty() && key.starts_with("application."))
+      return fail(errc::bad_request,
+                  key + " is a key of profiles: incus profile set PROFILE " + key + "=...");
     if (value.empty() ||
         (key.starts_with("security.") && of_machine && units::flag(value) == false))
       continue;

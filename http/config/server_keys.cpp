@@ -272,6 +272,8 @@ constexpr server_key server_table[] = {
      "gzip"},
     {"images.default_architecture", architecture, "string", acts,
      "Architecture of images when none is named", ""},
+    {"images.registries", text, "string", acts,
+     "OCI registries that clients with bounds may pull from", "docker.io,ghcr.io,quay.io"},
     {"images.remote_cache_expiry", integer<0, any>, "integer", acts,
      "Days after which an unused cached image goes", "10"},
     {"instances.lxcfs.per_instance", boolean, "bool", none,

@@ -40,6 +40,8 @@ void add_resources(api& a) {
       add_forward_routes,
       add_zone_routes,
       add_allocation_routes,
+      add_vault_routes,
+      add_application_routes,
       add_sql_routes,
       add_internal_routes,
       add_debug_routes,

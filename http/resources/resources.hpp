@@ -55,6 +55,8 @@ void add_acl_routes(router& routes, api& a);
 void add_forward_routes(router& routes, api& a);
 void add_zone_routes(router& routes, api& a);
 void add_allocation_routes(router& routes, api& a);
+void add_vault_routes(router& routes, api& a);
+void add_application_routes(router& routes, api& a);
 void add_sql_routes(router& routes, api& a);
 void add_overview_routes(router& routes, api& a);
 void add_internal_routes(router& routes, api& a);

@@ -80,6 +80,16 @@ constexpr std::array of_server{
     endpoint{"POST", "/1.0/storage-pools/{name}", open_to::whole},
     endpoint{"DELETE", "/1.0/storage-pools/{name}", open_to::whole},
     endpoint{"GET", "/1.0/storage-pools/{name}/resources", open_to::bounded},
+    endpoint{"GET", "/1.0/vaults", open_to::whole},
+    endpoint{"POST", "/1.0/vaults", open_to::whole},
+    endpoint{"GET", "/1.0/vaults/{name}", open_to::whole},
+    endpoint{"PATCH", "/1.0/vaults/{name}", open_to::whole},
+    endpoint{"DELETE", "/1.0/vaults/{name}", open_to::whole},
+    endpoint{"GET", "/1.0/vaults/{name}/backups", open_to::whole},
+    endpoint{"POST", "/1.0/vaults/{name}/run", open_to::whole},
+    endpoint{"POST", "/1.0/vaults/{name}/check", open_to::whole},
+    endpoint{"POST", "/1.0/vaults/{name}/restore", open_to::whole},
+    endpoint{"POST", "/1.0/vaults/{name}/everything", open_to::whole},
     endpoint{"GET", "/1.0/warnings", open_to::whole},
     endpoint{"GET", "/1.0/warnings/{uuid}", open_to::whole},
     endpoint{"PUT", "/1.0/warnings/{uuid}", open_to::whole},
@@ -320,6 +330,8 @@ constexpr std::array of_members{
     endpoint{"GET", "/internal/sql", open_to::members},
     endpoint{"POST", "/internal/sql", open_to::members},
     endpoint{"GET", "/internal/status", open_to::members},
+    endpoint{"DELETE", "/internal/applications/{id}", open_to::members},
+    endpoint{"POST", "/internal/vaults/{id}", open_to::members},
     endpoint{"GET", "/internal/what-if", open_to::members}};
 
 std::string_view shown(open_to may) {

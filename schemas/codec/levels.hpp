@@ -22,7 +22,8 @@ inline constexpr std::uint32_t third = 8;
 inline constexpr std::uint32_t fourth = 9;
 /// Virtual machines: their devices, their keys in projects with restrictions, their number, and
 /// moves while they run.
-/// Large clusters link their hubs only, and let spares rest.
+/// Large clusters link their hubs only, and let spares rest. Vaults. Application containers: their
+/// keys, their addresses on bridges, and load balancers that name them.
 inline constexpr std::uint32_t fifth = 10;
 inline constexpr std::uint32_t of_this_build = fifth;
 

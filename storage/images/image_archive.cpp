@@ -134,6 +134,7 @@ struct findings {
   std::optional<image_metadata> metadata;
   bool has_root = false;
   std::optional<std::string> disk_head{};
+  std::string runtime_config{};
 };
 
 status inspect(const part& of, const unpack_budget& budget, findings& found) {
@@ -149,6 +150,12 @@ status inspect(const part& of, const unpack_budget& budget, findings& found) {
     const std::string name = archive_entry_pathname(*e);
     found.has_root = found.has_root || name.starts_with("rootfs/") ||
                      (name == "rootfs" && archive_entry_filetype(*e) == AE_IFDIR);
+    if (const auto clean = clean_name(name.c_str()); clean && *clean == "config.json") {
+      auto content = t->content(*e, metadata_bytes_max);
+      if (!content) return content.error();
+      found.runtime_config = *std::move(content);
+      continue;
+    }
     if (name != "metadata.yaml" || found.metadata) {
       // Read, not skipped: what is decompressed is counted on the way.
       std::string head;
@@ -202,6 +209,7 @@ result<image_metadata> inspect_image(const std::string& path, const unpack_budge
     found.metadata->is_disk = true;
   } else if (!found.has_root)
     return fail(errc::bad_request, "the image has no rootfs directory");
+  found.metadata->runtime_config = std::move(found.runtime_config);
   return *std::move(found.metadata);
 }
 

@@ -87,6 +87,7 @@ struct image_metadata {
   std::uint64_t expires_ms = 0;  ///< 0: never
   std::map<std::string, std::string> properties;
   bool is_disk = false;  ///< of a virtual machine: `disk_name` stands in place of a root directory
+  std::string runtime_config{};  ///< config.json, which images of application containers have
 };
 /// A qcow2 file.
 constexpr const char* disk_name = "rootfs.img";

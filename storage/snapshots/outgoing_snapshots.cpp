@@ -1,6 +1,7 @@
 #include "storage/snapshots/outgoing_snapshots.hpp"
 
 #include "schemas/basic/metrics.hpp"
+#include "storage/snapshots/backup_file.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
 
 #include <algorithm>
@@ -78,6 +79,18 @@ result<std::string> outgoing_snapshots::chunk(const std::string& id, std::size_t
   }
   counts().snapshot_chunks_sent.fetch_add(1, std::memory_order_relaxed);
   return one->manifest.read_chunk(one->directory, n);
+}
+
+status outgoing_snapshots::write_backup(state_store& store, const std::string& path,
+                                        const std::string& pair) {
+  std::unique_lock guard(lock_);
+  const auto directory = outgoing_directory(data_dir_, made_++);
+  guard.unlock();
+  const auto one = make(store, directory, {}, clock::now());
+  if (!one) return one.error();
+  const auto& what = (*one)->manifest;
+  return backup_file::write(path, what, pair,
+                            [&](std::size_t n) { return what.read_chunk(directory, n); });
 }
 
 /// Several may fetch the same one.

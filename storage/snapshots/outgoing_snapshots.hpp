@@ -25,6 +25,8 @@ public:
   result<std::string> offer(state_store& store, log_index at_least, clock::time_point now);
   /// @errors errc::not_found if it is not kept (any more) or has no such chunk.
   result<std::string> chunk(const std::string& id, std::size_t n, clock::time_point now);
+  /// Writes a backup_file of `store`. It takes the room of none that others fetch.
+  status write_backup(state_store& store, const std::string& path, const std::string& pair);
   /// The state they were made of has turned out to be wrong, or has been replaced.
   void forget();
   void drop_unused(clock::time_point now);

@@ -129,6 +129,18 @@ class Rounds(Helper):
         self.check_like_source(store, 2)
         self.assertNotEqual(self.box("take-round", store, "1", data=changes).returncode, 0)  # it came late
 
+    def test_a_subvolume_within_ends_rounds_and_the_last_one_stays(self) -> None:
+        store = f"{self.holder}/{STORE}"
+        self.done("take-round", store, "1", data=self.make_round(1))
+        run("btrfs", "subvolume", "create", f"{self.live[0]}/within")
+        begun = self.box("begin-round", f"{self.source}/{STORE}", f"{self.source}/containers/i7", "still", message=note_of(2))
+        self.assertNotEqual(begun.returncode, 0)
+        self.assertIn(b"subvolume", begun.stderr)
+        self.check_like_source(store, 1)
+        run("btrfs", "subvolume", "delete", f"{self.live[0]}/within")
+        self.done("take-round", store, "1", data=self.make_round(3, 1))
+        self.check_like_source(store, 3)
+
     def test_it_goes_on_from_there(self) -> None:
         store, there = f"{self.holder}/{STORE}", f"{self.holder}/containers/i7"
         self.done("take-round", store, "1", data=self.make_round(1))

@@ -106,6 +106,8 @@ std::vector<object> samples() {
                                  {{"d", "tcp", "80", {"a"}}}});
   all.emplace_back(network_zone{head, "example.org", "d", {{"dns.contact", "a"}}});
   all.emplace_back(zone_record{head, {3}, "www", "d", {}, {{"A", "192.0.2.1", 60}}});
+  all.emplace_back(vault{head, "nas", "u", "d", {{"to", "/mnt"}}, {{"key", "k"}}, 2});
+  all.emplace_back(vault_note{head, {3}, "u", "p/c", "n1", 4, 5, 6, "n2", "e", 7, 8, "c", {"f"}});
   return all;
 }
 
@@ -259,6 +261,7 @@ BOOST_AUTO_TEST_CASE(commands_come_back) {
        raise_warning{"t", {3}, {table::network, {}, {2}}, "m", severity::moderate}},
       {{{1}, {2}, 3}, {}, {}, settle_warning{"t", {3}, {table::network, {}, {2}}}},
       {{{1}, {2}, 3}, {}, {}, lease_addresses{{table::instance, {1}, {2}}}},
+      {{{1}, {2}, 3}, {}, {}, note_vault{vault_note{}}},
   };
   for (const auto& c : others) {
     auto back = codec::decode_command(codec::encode(c));

@@ -186,10 +186,9 @@ private:
                                       " do not go from server to server yet"});
     auto config = config_of(shown);
     std::vector<std::string> left_out;
-    if (const auto ids = value_in(config, "volatile.idmap.last"); !ids.empty() && ids != "[]")
-      left_out.emplace_back(
-          "its owners: that server has shifted them on its disk; chown them here");
+    const auto shift = value_in(config, "volatile.idmap.last");
     sift_keys(http::volume_keys().of, "", config, left_out);
+    if (!shift.empty()) config["volatile.idmap.last"] = shift;  // by it, its owners are put right
     const auto here = "storage-pools/" + percent_encode(pool_for(with_, pool)) + "/volumes/custom";
     print("volume " + name + " of pool " + pool + ", into pool " + pool_for(with_, pool), left_out);
     if (!volumes_.insert(with_.project + " " + here + " " + name).second)

@@ -18,11 +18,18 @@ inline ended end_of(const status& done) { return done ? ended(0) : ended(done.er
 // clang-format off
 #define MUSTER_COMMANDS(F) \
   F(token) F(init) F(join) F(ready) F(shutdown) F(status) F(page) F(probe) F(recover) F(reset) \
-  F(explain) F(scriptlet) F(what_if) F(rebalance) F(events) F(log_level) F(support) \
-  F(adopt) F(undelete) F(backup) F(restore)
+  F(explain) F(scriptlet) F(what_if) F(rebalance) F(events) F(logs) F(log_level) F(support) \
+  F(adopt) F(undelete) F(backup) F(restore) F(vault)
 // clang-format on
 #define MUSTER_DECLARE_COMMAND(name) void add_##name(CLI::App& app, ended& how);
 MUSTER_COMMANDS(MUSTER_DECLARE_COMMAND)
+
+/// What `muster token` prints.
+result<std::string> join_token_for(const std::string& data_dir, const std::string& name,
+                                   bool replaces);
+/// As `muster join`.
+status join_by_token(const std::string& data_dir, const std::string& token,
+                     const std::string& address);
 
 /// Where the Debian package has the member.
 inline constexpr const char* default_data_dir = "/var/lib/muster";

@@ -98,6 +98,11 @@ status join(const begin_options& with) {
 
 }  // namespace
 
+status join_by_token(const std::string& data_dir, const std::string& token,
+                     const std::string& address) {
+  return join({data_dir, {}, address, token, {}, {}});
+}
+
 void add_init(CLI::App& app, ended& how) {
   const auto with = std::make_shared<begin_options>();
   auto* to = app.add_subcommand(

@@ -17,11 +17,20 @@ struct token_options {
 };
 
 status token(const token_options& with) {
+  const auto made = join_token_for(with.data_dir, with.name, with.replace);
+  if (made) std::cout << *made << "\n";
+  return made ? ok() : status(made.error());
+}
+
+}  // namespace
+
+result<std::string> join_token_for(const std::string& data_dir, const std::string& name,
+                                   bool replaces) {
   json_writer w;
-  w.begin_object().field("server_name", with.name).field("cluster_token", "");
-  if (with.replace) w.field("replace", true);
+  w.begin_object().field("server_name", name).field("cluster_token", "");
+  if (replaces) w.field("replace", true);
   w.end_object();
-  auto operation = ask_member(with.data_dir, "POST", "/1.0/cluster/members", w.take());
+  auto operation = ask_member(data_dir, "POST", "/1.0/cluster/members", w.take());
   if (!operation) return operation.error();
   auto made = json_object::parse(json_at(*operation, "metadata").value_or("{}"));
   if (!made) return made.error();
@@ -31,11 +40,8 @@ status token(const token_options& with) {
   t.addresses = made->list("addresses").value_or(std::vector<std::string>{});
   t.secret = made->text("secret");
   t.expires_at = made->text("expiresAt");
-  std::cout << node::encode(t) << "\n";
-  return ok();
+  return node::encode(t);
 }
-
-}  // namespace
 
 void add_token(CLI::App& app, ended& how) {
   const auto with = std::make_shared<token_options>();

@@ -1,5 +1,7 @@
 #include "tools/status/screen.hpp"
 
+#include "tools/vault/vault_screens.hpp"
+
 #include <algorithm>
 
 namespace muster::tools {
@@ -10,27 +12,6 @@ using row = std::vector<std::string>;
 
 std::vector<json_object> list(const json_object& of, const char* field) {
   return of.objects(field).value_or(std::vector<json_object>{});
-}
-
-/// Whatever a name holds stays on its line.
-std::string one_line(std::string text) {
-  std::replace_if(
-      text.begin(), text.end(), [](char c) { return c >= 0 && c < ' '; }, ' ');
-  return text;
-}
-
-std::string table_of(const std::vector<row>& rows) {
-  std::vector<std::size_t> widths(rows[0].size());
-  for (const auto& r : rows)
-    for (std::size_t i = 0; i < r.size(); ++i) widths[i] = std::max(widths[i], r[i].size());
-  std::string text;
-  for (const auto& r : rows) {
-    std::string line;
-    for (std::size_t i = 0; i < r.size(); ++i)
-      line += "  " + r[i] + std::string(widths[i] - r[i].size(), ' ');
-    text += line.substr(0, line.find_last_not_of(' ') + 1) + "\n";
-  }
-  return text;
 }
 
 std::string quorum_sentence(const json_object& q, const std::string& state) {
@@ -124,6 +105,26 @@ std::string replicas_line(const json_object& seen) {
 
 }  // namespace
 
+std::string one_line(std::string text) {
+  std::replace_if(
+      text.begin(), text.end(), [](char c) { return c >= 0 && c < ' '; }, ' ');
+  return text;
+}
+
+std::string table_of(const std::vector<std::vector<std::string>>& rows) {
+  std::vector<std::size_t> widths(rows[0].size());
+  for (const auto& r : rows)
+    for (std::size_t i = 0; i < r.size(); ++i) widths[i] = std::max(widths[i], r[i].size());
+  std::string text;
+  for (const auto& r : rows) {
+    std::string line;
+    for (std::size_t i = 0; i < r.size(); ++i)
+      line += "  " + r[i] + std::string(widths[i] - r[i].size(), ' ');
+    text += line.substr(0, line.find_last_not_of(' ') + 1) + "\n";
+  }
+  return text;
+}
+
 std::string replicas_of(const json_object& seen) {
   constexpr std::int64_t second_ms = 1000;
   std::vector<row> rows{{"INSTANCE", "ON", "REPLICA ON", "AGE", "LAST ROUND", "WHY"}};
@@ -152,7 +153,9 @@ std::string screen_of(const json_object& seen) {
   text += "quorum   " + quorum_sentence(seen.object("quorum"), state) + "\n";
   text += "leader   " + (leader.empty() ? "none" : leader) + ", term " +
           std::to_string(seen.number("term")) + ", entry " + std::to_string(seen.number("commit")) +
-          "\n" + replicas_line(seen) + "\n";
+          "\n" + replicas_line(seen);
+  for (const auto& v : list(seen, "vaults")) text += "vault    " + vault_sentence(v) + "\n";
+  text += "\n";
   std::vector<row> rows{
       {"NAME", "ROLE", "STATUS", "LAG", "BEAT", "DISK", "RUNNING", "WARNINGS", "ADDRESS"}};
   std::string roles;

@@ -1,6 +1,10 @@
 #include "actors/instances/box/container_helper.hpp"
 
+#include "actors/instances/applications/application_start.hpp"
+#include "actors/instances/applications/registry_verbs.hpp"
+#include "actors/instances/applications/shared_files.hpp"
 #include "actors/instances/box/attaching.hpp"
+#include "actors/instances/box/outside_program.hpp"
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/devices/device_changes.hpp"
 #include "actors/instances/devices/disks.hpp"
@@ -24,6 +28,8 @@
 #include "actors/instances/travel/parcel.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
 #include "actors/instances/trees/pack.hpp"
+#include "actors/instances/trees/restic_verb.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -41,7 +47,6 @@
 #include <fstream>
 #include <grp.h>
 #include <sched.h>
-#include <set>
 #include <signal.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
@@ -70,7 +75,7 @@ int complain(const std::string& text, int code = 1) {
 }
 
 int unpack(int argc, char** argv) {
-  if (argc < 4) return complain("unpack FILE DIRECTORY FINGERPRINT ROOT_AT");
+  if (argc < 4) return complain("unpack FILE DIRECTORY FINGERPRINT ROOT_AT [UNPACKED...]");
   if (auto whole = storage::check_fingerprint(argv[0], argv[2]); !whole)
     return complain(whole.error().detail);
   if (::chdir(argv[1]) != 0) return complain(std::string("cannot enter ") + argv[1]);
@@ -79,6 +84,7 @@ int unpack(int argc, char** argv) {
   auto done = storage::unpack_image(argv[0], ::geteuid() == 0, {}, has_room,
                                     std::strtoull(argv[3], nullptr, 10));
   if (done) done = machines::settle_image();
+  if (done) share_files_with({argv + 4, argv + argc});
   if (done) done = disk.sync();  // else a power cut may leave empty files under its name
   return done ? 0 : complain(done.error().detail);
 }
@@ -170,17 +176,6 @@ status load_modules(const container& c) {
   return ok();
 }
 
-/// Nobody copies them meanwhile. Each once, though several disks may show it, and all containers in
-/// one order: else they would wait for themselves, or for each other.
-std::vector<container_lock> hold_volumes(const container& c) {
-  std::set<std::string> folders;
-  for (const auto& d : c.disks) folders.insert(d.directory);
-  std::vector<container_lock> held;
-  for (const auto& folder : folders)
-    if (auto lock = container_lock::take(folder)) held.push_back(*std::move(lock));
-  return held;
-}
-
 status begin(container c, opened& o) {
   name_nics(c.nics);
   const auto directory = container_directory(c.data_dir, c.id);
@@ -197,12 +192,16 @@ status begin(container c, opened& o) {
   auto* lxc = o.lxc.get();
   ::unlink((directory + "/lxc.log").c_str());
   if (auto written = write_templates(c, who->how); !written) return written;
+  auto program =
+      is_application(c.config) ? prepare_application(c, who->how) : std::vector<std::string>{};
+  if (!program) return program.error();
   const auto configured = configure(lxc, c, who->how);
   lxc->want_daemonize(lxc, true);
   lxc->want_close_all_fds(lxc, true);
   // It would look there for newuidmap, and ask it by four more processes for what root may do.
   if (::geteuid() == 0) ::unsetenv("PATH");
-  const bool has_started = configured && lxc->start(lxc, 0, nullptr);
+  const bool has_started =
+      configured && lxc->start(lxc, 0, program->empty() ? nullptr : pointers_to(*program).data());
   if (!configured) return configured;
   if (!has_started)
     return fail(errc::refused, "Failed to start the container: " + first_lxc_error(c));
@@ -513,6 +512,14 @@ int helper_main(int argc, char** argv) {
                                                              {"renew", renew}};
   if (const auto at = verbs.find(verb); at != verbs.end()) return locked(at->second, w);
   if (verb == "probe") return probe(w);
+  const std::map<std::string, status (*)(const wish&)> of_no_instance{{"restic", run_restic},
+                                                                      {"skopeo", run_skopeo},
+                                                                      {"umoci", run_umoci},
+                                                                      {"pack-bundle", pack_bundle}};
+  if (const auto at = of_no_instance.find(verb); at != of_no_instance.end()) {
+    const auto done = at->second(w);
+    return done ? 0 : complain(done.error().detail);
+  }
   if (verb == "sweep") {
     sweep_trash(w.what.data_dir);
     return 0;

@@ -263,13 +263,6 @@ result<process_end> follow(pid_t child, int errors, std::chrono::milliseconds de
   return passed ? result<process_end>(std::move(end)) : passed.error();
 }
 
-std::string find_program(const std::string& name) {
-  for (const char* folder :
-       {"/usr/sbin/", "/sbin/", "/usr/bin/", "/bin/", "/usr/local/sbin/", "/usr/local/bin/"})
-    if (::access((folder + name).c_str(), X_OK) == 0) return folder + name;
-  return {};
-}
-
 std::string package_of(const std::string& program) {
   constexpr std::pair<std::string_view, const char*> all[]{
       {"nft", "nftables"}, {"dnsmasq", "dnsmasq-base"}, {"ip", "iproute2"},
@@ -430,6 +423,13 @@ result<process_end> run_box_with(const std::vector<std::string>& arguments,
   auto ended = follow(*child, ::dup(heard.fd), patience);
   // Its own words are better than that it has gone.
   return talked || (ended && !ended->text.empty()) ? std::move(ended) : talked.error();
+}
+
+std::string find_program(const std::string& name) {
+  for (const char* folder :
+       {"/usr/sbin/", "/sbin/", "/usr/bin/", "/bin/", "/usr/local/sbin/", "/usr/local/bin/"})
+    if (::access((folder + name).c_str(), X_OK) == 0) return folder + name;
+  return {};
 }
 
 bool has_program(const std::string& name) { return !find_program(name).empty(); }

@@ -59,6 +59,8 @@ result<process_end> run_box_with(const std::vector<std::string>& arguments,
 /// Whole, in a helper; the descriptor is closed. @errors errc::corrupt, errc::too_large
 result<std::string> take_message();
 
+/// Where a program of the system lies; empty: in none of the usual folders.
+std::string find_program(const std::string& name);
 /// Whether a program of the system is in the usual folders.
 bool has_program(const std::string& name);
 /// Runs a program of the system to its end, found in the usual folders whatever PATH says. Gives

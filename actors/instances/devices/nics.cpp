@@ -6,6 +6,7 @@
 #include "actors/instances/devices/nic_filter.hpp"
 #include "actors/instances/devices/nic_scripts.hpp"
 #include "actors/instances/devices/vlans.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
@@ -53,6 +54,13 @@ status make_macvlan(const nic& n, pid_t init) {
   auto named = run_in(init, {"ip", "link", "set", "dev", first, "name", n.name});
   if (!named) (void)run_in(init, {"ip", "link", "delete", "dev", first}).ok();
   return named;
+}
+
+status give_address(const nic& n, pid_t init) {
+  if (n.own.empty()) return ok();
+  auto given = run_in(init, {"ip", "addr", "add", n.own, "dev", n.name});
+  if (!given || n.gateway.empty()) return given;
+  return run_in(init, {"ip", "route", "append", "default", "via", n.gateway, "dev", n.name});
 }
 
 status make(const container& c, const nic& n, pid_t init) {
@@ -113,6 +121,7 @@ result<lxc_lines> nic_lines(const container& c) {
   if (!hooks) return hooks;
   lxc_lines all = *std::move(hooks);
   if (has_wires_only) all.emplace_back("lxc.net.0.type", "empty");
+  if (has_wires_only && is_application(c.config)) all.emplace_back("lxc.net.0.flags", "up");  // lo
   std::size_t i = 0;
   for (const auto& n : c.nics) {
     if (has_script(n)) continue;
@@ -133,6 +142,8 @@ result<lxc_lines> nic_lines(const container& c) {
     if (n.type == "macvlan") add("macvlan.mode", "bridge");
     if (n.type == "veth") add("veth.pair", first_name(c.uuid, n));
     add("hwaddr", n.hwaddr);
+    add("ipv4.address", n.own);
+    add("ipv4.gateway", n.gateway);
     lend(c, n);
     ++i;
   }
@@ -147,7 +158,8 @@ status plug(const container& c, const nic& n, pid_t init) {
        [&] { return make(c, n, init); }, [&] { return is_usual ? ok() : tune(c, n, n, init); },
        [&] {
          return run_in(init, {"ip", "link", "set", "dev", n.name, "up"});
-       }});
+       },
+       [&] { return has_script(n) ? ok() : give_address(n, init); }});
 }
 
 status unplug(const container& c, const nic& n, pid_t init) {

@@ -59,6 +59,10 @@ fs::path file_of(const container& c, const reservation& r) {
   return fs::path(reservations_folder(c.data_dir, r.network)) / (files_of(c) + r.device);
 }
 
+fs::path name_file_of(const fs::path& reserved) {
+  return reserved.parent_path().parent_path() / static_names_folder / reserved.filename();
+}
+
 /// What has changed or gone is known only after this.
 void read_again(const std::string& data_dir, const std::string& network) {
   if (const auto server = dhcp_server_of(data_dir, network); server != 0) ::kill(server, SIGHUP);
@@ -102,6 +106,7 @@ void drop(const std::string& data_dir, const fs::path& file) {
   const auto network = file.parent_path().parent_path().filename().string();
   const auto line = storage::read_file(file);
   std::error_code ignored;
+  fs::remove(name_file_of(file), ignored);
   if (!fs::remove(file, ignored)) return;
   read_again(data_dir, network);
   if (!line) return;
@@ -110,9 +115,26 @@ void drop(const std::string& data_dir, const fs::path& file) {
 }
 
 /// It gets its name when it is whole. Each start writes it: it need not outlive a power cut.
+/// DNS knows by itself only those that have taken their lease.
+void keep_name(const std::string& data_dir, const reservation& r, const fs::path& file) {
+  const bool is_wanted = !r.domain.empty() && !r.name.empty() && !r.address.empty();
+  const auto line =
+      is_wanted ? r.address + " " + r.name + "." + r.domain + " " + r.name + "\n" : "";
+  const auto known = storage::read_file(file);
+  if ((known ? *known : "") == line) return;
+  ::unlink(file.c_str());
+  const auto unfinished = file.parent_path().parent_path() / (file.filename().string() + ".name");
+  if (is_wanted && storage::write_passing_file(unfinished, line)) {
+    ::chmod(unfinished.c_str(), 0644);
+    ::rename(unfinished.c_str(), file.c_str());
+  }
+  if (known) read_again(data_dir, r.network);
+}
+
 void keep(const std::string& data_dir, const reservation& r, const fs::path& file) {
   static std::mutex writing;  // a start, and who follows the records: dnsmasq reads a file once
   std::unique_lock alone(writing);
+  keep_name(data_dir, r, name_file_of(file));
   const auto line = line_of(r);
   const auto known = storage::read_file(file);
   if (known && *known == line) return;

@@ -13,6 +13,8 @@ namespace muster::instances {
 /// nothing else. None: this server has no such user.
 std::optional<std::pair<std::string, unsigned>> dhcp_user();
 std::string reservations_folder(const std::string& data_dir, const std::string& network);
+/// Beside that: names of those that take no lease, as /etc/hosts has them.
+inline constexpr const char* static_names_folder = "dnsmasq.names";
 /// Its interfaces have their names and addresses from now on.
 void reserve(const container& c);
 /// Nobody here has them any more.

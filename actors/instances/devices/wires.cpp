@@ -21,6 +21,9 @@ nic_script wire_script(const container& c, const nic& n) {
     if (!by.empty())
       s.outside += "route replace " + range + " via " + by + " dev " + end + " onlink\n";
   }
+  if (!n.own.empty()) s.inside = "addr add " + n.own + " dev " + n.name + "\n";
+  if (!n.gateway.empty())
+    s.inside += "route append default via " + n.gateway + " dev " + n.name + " onlink\n";
   // It would have this address some seconds later by itself, from what the router announces.
   if (!n.ipv6.empty())
     s.tried = "addr add " + n.ipv6 + "/64 dev " + n.name +

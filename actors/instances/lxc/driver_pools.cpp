@@ -80,9 +80,10 @@ status lxc_driver::make_unpacked(const std::string& pool, const std::string& ima
 /// It is whole and on the disk when this succeeds.
 status lxc_driver::unpack_into(const std::string& unfinished, const container& c) const {
   if (c.image == no_image) return make_empty(unfinished);
-  auto ended = run_box({"unpack", storage::image_path(data_dir_, c.image), unfinished, c.image,
-                        std::to_string(c.image_root_at)},
-                       unpack_time_max);
+  std::vector<std::string> words{"unpack", storage::image_path(data_dir_, c.image), unfinished,
+                                 c.image, std::to_string(c.image_root_at)};
+  for (const auto& other : c.related_images) words.push_back("../" + other);
+  auto ended = run_box(words, unpack_time_max);
   if (!ended) return ended.error();
   return ended->code == 0
              ? ok()

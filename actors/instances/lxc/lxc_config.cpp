@@ -1,5 +1,6 @@
 #include "actors/instances/lxc/lxc_config.hpp"
 
+#include "actors/instances/applications/application_start.hpp"
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/devices/disks.hpp"
 #include "actors/instances/devices/nics.hpp"
@@ -8,6 +9,7 @@
 #include "actors/instances/lxc/lxcfs.hpp"
 #include "actors/instances/lxc/mounts.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/identity.hpp"
@@ -298,7 +300,10 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   to.set("lxc.console.logfile", directory + "/console.log");
   to.set("lxc.console.size", "128KB");  // then the file begins anew
   to.set("lxc.console.rotate", "1");    // and the one before is kept
+  to.set("lxc.tty.max", "0");           // the server has only some thousand terminals for all
   set_limits(to, c);
+  if (is_application(c.config))
+    for (const auto& [key, value] : application_lines(c, *ids)) to.set(key, value);
   for (const auto& [key, value] : lines_of(c.config)) to.set(key, value);
   if (auto set = to.result(); !set) return set;
   if (!lxc->save_config(lxc, nullptr))

@@ -228,6 +228,8 @@ std::vector<std::string> arguments_for(const board& of, const container& c) {
   };
   add("-name", c.host_name);
   add("-uuid", c.uuid);
+  // cloud-init decides whether it runs before a guest may have the driver for the CD-ROM.
+  if (wants_cloud_init(c)) add("-smbios", "type=1,serial=ds=nocloud");
   add("-display", "none");
   add("-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
   // By its version: members with a later QEMU build the same machine.

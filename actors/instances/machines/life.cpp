@@ -62,16 +62,6 @@ status end_run(const container& c) {
   return ok();
 }
 
-/// Nobody copies them meanwhile.
-std::vector<container_lock> lock_volumes(const container& c) {
-  std::set<std::string> folders;
-  for (const auto& d : c.disks) folders.insert(d.directory);
-  std::vector<container_lock> held;
-  for (const auto& folder : folders)
-    if (auto lock = container_lock::take(folder)) held.push_back(*std::move(lock));
-  return held;
-}
-
 /// Projects count the size that is set: a backup, or a profile that was changed, may say less than
 /// the disk has.
 status check_root_size(const container& c) {
@@ -102,7 +92,7 @@ status boot(const container& c) {
       store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
   if (done) done = make_cdroms(c, *all, folder);
   if (!done) return done;
-  const auto held = lock_volumes(c);
+  const auto held = hold_volumes(c);
   const auto qemu = launch(c, all->base, folder, tree, false);
   if (!qemu) return qemu.error();
   done = store_run_mark(directory, *qemu);
@@ -263,7 +253,7 @@ status fit_machine(const helper_wish& w) {
   if (!qemu_of(c)) return ok();
   auto has = load_hardware(folder);
   if (!has) return has.error();
-  const auto held = lock_volumes(c);
+  const auto held = hold_volumes(c);
   qmp to(folder);
   const auto fitted = refit({c, folder, files_of(c), to}, *has);
   const auto noted = store_hardware(folder, *has);

@@ -1,6 +1,7 @@
 #include "actors/instances/travel/folder_verbs.hpp"
 
 #include "actors/instances/replicas/mirrors.hpp"
+#include "actors/instances/replicas/replica_copy.hpp"
 #include "actors/instances/replicas/round_steps.hpp"
 #include "actors/instances/replicas/rounds.hpp"
 #include "actors/instances/travel/foreign.hpp"
@@ -53,6 +54,8 @@ const std::map<std::string, folder_verb>& folder_verbs() {
       {"take-round", {2, [](const texts& of, const teller&) { return take_round(of[0], of[1]); }}},
       {"open-round",
        {3, [](const texts& of, const teller&) { return open_round(of[0], of[1], of[2]); }}},
+      {"copy-replica",
+       {2, [](const texts& of, const teller& tell) { return copy_replica(of[0], of[1], tell); }}},
       {"drop-parts",
        {2, [](const texts& of, const teller&) { return drop_parts(of[0], behind_first(of)); }}},
       {"end-sessions",

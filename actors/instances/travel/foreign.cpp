@@ -1,5 +1,6 @@
 #include "actors/instances/travel/foreign.hpp"
 
+#include "actors/instances/box/seclusion.hpp"
 #include "actors/instances/files/image_texts.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/travel/parcel.hpp"
@@ -31,62 +32,6 @@ namespace fs = std::filesystem;
 
 status not_done(const std::string& what) {
   return fail(errc::refused, what + ": " + std::strerror(errno));
-}
-
-// --- a root with nothing but programs and the files
-
-status lay_programs(const std::string& root) {
-  std::error_code failed;
-  for (const std::string name : {"/usr", "/bin", "/lib", "/lib64"}) {
-    if (fs::is_symlink(name, failed)) {
-      fs::copy_symlink(name, root + name, failed);
-    } else if (fs::exists(name, failed)) {
-      const auto tree = copy_mount(name, {true, true});
-      if (!tree) return tree.error();
-      const storage::descriptor held(*tree);
-      fs::create_directory(root + name, failed);
-      if (auto laid = place_mount(held.fd, root + name); !laid) return laid;
-    }
-    if (failed) return fail(errc::refused, root + name + ": " + failed.message());
-  }
-  fs::create_directory(root + "/dev", failed);
-  std::ofstream(root + "/dev/null").flush();  // an empty file will do for a shell
-  return ok();
-}
-
-/// Whatever comes is data: no program, no device.
-status be_only_data(const char* place, bool is_read_only) {
-  mount_attr attributes{};
-  attributes.attr_set = MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC;
-  if (is_read_only) attributes.attr_set |= MOUNT_ATTR_RDONLY;
-  if (::syscall(SYS_mount_setattr, AT_FDCWD, place, AT_RECURSIVE, &attributes, sizeof attributes) !=
-      0)
-    return not_done("mount_setattr");
-  return ok();
-}
-
-/// This process sees nothing else from now on, and reaches nobody.
-/// @param files a mount without a place, that comes to `place`
-status hide_the_rest(const std::string& stage, int files, const std::string& place) {
-  if (auto laid = lay_programs(stage); !laid) return laid;
-  std::error_code failed;
-  fs::create_directories(stage + place, failed);
-  if (auto laid = place_mount(files, stage + place); !laid) return laid;
-  if (::chdir(stage.c_str()) != 0 || ::syscall(SYS_pivot_root, ".", ".") != 0 ||
-      ::umount2(".", MNT_DETACH) != 0 || ::chdir("/") != 0)
-    return not_done("cannot enter " + stage);
-  mount_attr attributes{};
-  attributes.attr_set = MOUNT_ATTR_RDONLY;
-  if (::syscall(SYS_mount_setattr, AT_FDCWD, "/", 0, &attributes, sizeof attributes) != 0)
-    return not_done("mount_setattr");
-  if (::unshare(CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWPID) != 0) return not_done("unshare");
-  return ok();
-}
-
-status begin_stage(const std::string& stage) {
-  if (::mount("abroad", stage.c_str(), "tmpfs", MS_NOSUID | MS_NODEV, "mode=755") != 0)
-    return not_done("cannot mount " + stage);
-  return ok();
 }
 
 /// An ordinary user with rights over files, whoever owns them. Devices can be made, as they lie in

@@ -58,6 +58,10 @@ status prepare(const subject& of, const remake_wish& wish, const container& next
     return copy_trees(of, wish, s);
   }
   if (wish.how == files_from::that_came) return settle_trees(of, wish);
+  if (wish.how == files_from::that_lie_ready) {
+    const auto begun = of.with.driver->create(next);
+    return begun ? take_ready(next, wish.theirs->ready) : begun;
+  }
   if (wish.how == files_from::of_another_server) {
     if (auto there = of.with.driver->bring_unpacked(next, next.id); !there) return there;
     return of.with.driver->receive(next, *wish.theirs);

@@ -1,6 +1,7 @@
 #include "actors/instances/trees/keeping.hpp"
 
 #include "actors/instances/trash.hpp"
+#include "actors/instances/travel/parcel.hpp"
 #include "actors/instances/travel/settling.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -173,10 +174,17 @@ status back_up(const subject& of, const orders::back_up& how) {
   return done ? ok() : status(done.error());
 }
 
+status take_ready(const container& c, const std::string& folder) {
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto settled = settle_root(folder, directory + "/" + c.tree);
+  return settled ? storage::sync_directory(directory) : settled;
+}
+
 status take_copy(const subject& of, const orders::create& how) {
   const auto to = container_directory(of.with.data_dir, of.row.head.id);
   if (of.row.tree.empty() || ::access((to + "/" + of.row.tree).c_str(), F_OK) == 0) return ok();
   if (!how.files) return end_copy(of);
+  if (!how.files->ready.empty()) return take_ready(of.box, how.files->ready);
   if (how.files->talk) return of.with.driver->receive(of.box, *how.files);
   if (!how.files->file.empty()) return of.with.driver->unpack_backup(of.box, *how.files);
   const auto& folders = how.files->snapshots;

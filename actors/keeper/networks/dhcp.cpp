@@ -96,6 +96,12 @@ status serve(const wish& w, const std::vector<std::string>& asked, const std::st
       "--dhcp-leasefile=" + folder_of(w) + "/dnsmasq.leases",
       "--dhcp-hostsdir=" + *hosts,
   };
+  if (router.empty()) {
+    const auto names = folder_of(w) + "/" + instances::static_names_folder;
+    ::mkdir(names.c_str(), 0755);
+    ::chmod(names.c_str(), 0755);
+    words.push_back("--hostsdir=" + names);
+  }
   words.insert(words.end(), asked.begin(), asked.end());
   if (!router.empty() && runs_as(w, words, router)) return ok();  // no question goes unanswered
   auto test = words;

@@ -1,11 +1,27 @@
 #include "actors/networks/health/backend_checks.hpp"
 
 #include "actors/networks/rules/doors.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
 
 namespace muster::networks {
+
+namespace {
+
+/// Each member asks, so a replica is asked at most twenty times a second.
+backend_check quick_check(std::size_t members) {
+  using std::chrono::milliseconds;
+  return {.protocol = {},
+          .address = {},
+          .every = milliseconds(50 * std::max<std::size_t>(members, 3)),
+          .patience = milliseconds(200),
+          .successes = 1,
+          .failures = 2};
+}
+
+}  // namespace
 
 std::string text_of(const backend_check& c) {
   return c.protocol + " " + text_of(door_target{c.address, std::to_string(c.port)});
@@ -14,7 +30,9 @@ std::string text_of(const backend_check& c) {
 std::vector<backend_check> checks_of(const state_view& s, const network& n) {
   std::vector<backend_check> all;
   for (const auto& b : s.all<load_balancer>(project_id{n.head.id.value})) {
-    if (!units::is_true(value_in(b.config, "healthcheck"))) continue;
+    const bool is_asked = units::is_true(value_in(b.config, "healthcheck"));
+    const bool has_replicas = std::any_of(b.backends.begin(), b.backends.end(), names_application);
+    if (!is_asked && !has_replicas) continue;
     const auto set = [&](const char* key, std::uint64_t usual) {
       return units::number(value_in(b.config, std::string("healthcheck.") + key)).value_or(usual);
     };
@@ -23,8 +41,10 @@ std::vector<backend_check> checks_of(const state_view& s, const network& n) {
     one.patience = std::chrono::seconds(set("timeout", 30));
     one.successes = static_cast<unsigned>(set("success_count", 3));
     one.failures = static_cast<unsigned>(set("failure_count", 3));
-    for (const auto& p : doors_of(b))
+    if (!is_asked) one = quick_check(s.all<member>().size());
+    for (const auto& p : doors_of(with_replicas(s, b)))
       for (const auto& to : p.targets) {
+        if (has_replicas) one.among = b.name + " " + p.protocol + " " + p.ports;
         one.protocol = p.protocol;
         one.address = to.address;
         one.port = static_cast<unsigned>(units::number(to.port).value_or(0));

@@ -13,16 +13,19 @@ struct backend_check {
   std::string protocol;  ///< tcp or udp
   std::string address;
   unsigned port = 0;
-  std::chrono::seconds every{10};
-  std::chrono::seconds patience{30};
+  std::chrono::milliseconds every{10'000};
+  std::chrono::milliseconds patience{30'000};
   unsigned successes = 3;  ///< one after the other, until it is online
   unsigned failures = 3;   ///< the same, until it is offline
+  /// Of replicas of an application: the port that leads to them. One of them is left out until it
+  /// has answered, as long as another one does.
+  std::string among{};
   bool operator==(const backend_check&) const = default;
 };
 /// "tcp 10.7.0.5:80"
 std::string text_of(const backend_check& c);
 
-/// Of load balancers with `healthcheck`, each once.
+/// Of load balancers with `healthcheck` or with applications, each once.
 std::vector<backend_check> checks_of(const state_view& s, const network& n);
 
 /// Answers one after the other.

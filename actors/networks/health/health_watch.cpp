@@ -16,7 +16,7 @@ namespace muster::networks {
 namespace {
 
 using namespace std::chrono_literals;
-constexpr auto looked_at_every = 100ms;
+constexpr auto looked_at_every = 50ms;
 /// Nobody answers an empty datagram; only an error tells something.
 constexpr auto silence_of_udp = 1s;
 
@@ -97,11 +97,21 @@ void health_watch::watch(const std::map<std::string, std::vector<backend_check>>
   changed_.notify_all();
 }
 
-std::set<std::string> health_watch::offline(const std::string& router) const {
+std::set<std::string> health_watch::left_out(const std::string& router,
+                                             const std::vector<backend_check>& among) const {
   const std::lock_guard guard(lock_);
+  const auto found = [&](const backend_check& c) {
+    const auto at = all_.find({router, text_of(c)});
+    return at == all_.end() ? backend_health::unknown : at->second.streak.is;
+  };
+  std::set<std::string> served;
+  for (const auto& c : among)
+    if (found(c) == backend_health::online) served.insert(c.among);
   std::set<std::string> all;
-  for (const auto& [k, w] : all_)
-    if (k.first == router && w.streak.is == backend_health::offline) all.insert(k.second);
+  for (const auto& c : among)
+    if (c.among.empty() ? found(c) == backend_health::offline
+                        : found(c) != backend_health::online && served.contains(c.among))
+      all.insert(text_of(c));
   return all;
 }
 
@@ -110,7 +120,10 @@ void health_watch::run() {
   while (!ends_) {
     ask_due();
     hear();
-    if (std::exchange(has_news_, false)) write_found();
+    if (std::exchange(has_news_, false)) {
+      write_found();
+      on_news_();
+    }
     if (all_.empty())
       changed_.wait(guard);
     else

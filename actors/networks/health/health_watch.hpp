@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <set>
@@ -16,15 +17,18 @@ namespace muster::networks {
 class health_watch {
 public:
   /// @param file what was found, for whoever shows it: see `health_in`
-  explicit health_watch(std::string file) : file_(std::move(file)) {}
+  /// @param on_news called on its thread; must not block
+  health_watch(std::string file, std::function<void()> on_news)
+      : file_(std::move(file)), on_news_(std::move(on_news)) {}
   health_watch(const health_watch&) = delete;
   health_watch& operator=(const health_watch&) = delete;
   ~health_watch();
 
   /// What is looked at from now on. @param all by the files by which routers are entered
   void watch(const std::map<std::string, std::vector<backend_check>>& all);
-  /// Those behind a router that are offline, as `text_of` has them.
-  [[nodiscard]] std::set<std::string> offline(const std::string& router) const;
+  /// Those behind a router that are to be left out, as `text_of` has them.
+  [[nodiscard]] std::set<std::string> left_out(const std::string& router,
+                                               const std::vector<backend_check>& among) const;
 
 private:
   struct watched {
@@ -42,6 +46,7 @@ private:
   void write_found() const;
 
   const std::string file_;
+  const std::function<void()> on_news_;
   mutable std::mutex lock_;
   std::condition_variable changed_;
   std::map<key, watched> all_;

@@ -3,6 +3,7 @@
 #include "actors/networks/rules/forward_rules.hpp"
 #include "actors/networks/rules/mesh_ways.hpp"
 #include "actors/state/networks/ports.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/ip_text.hpp"
 
 #include <algorithm>
@@ -83,7 +84,8 @@ std::vector<door> doors_of(const state_view& s, const network& n,
   const project_id within{n.head.id.value};
   std::vector<door> all;
   for (const auto& f : s.all<network_forward>(within)) all.push_back(door_of(f));
-  for (const auto& b : s.all<load_balancer>(within)) all.push_back(door_of(b, down));
+  for (const auto& b : s.all<load_balancer>(within))
+    all.push_back(door_of(with_replicas(s, b), down));
   return all;
 }
 

@@ -5,6 +5,7 @@
 #include "actors/node/member_files.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/recovery/new_epoch.hpp"
+#include "actors/node/removal/reset_files.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/snapshots/fetch.hpp"
 #include "schemas/spread.hpp"
@@ -152,6 +153,24 @@ result<std::uint64_t> restore(const std::string& data_dir, const storage::backup
       !made)
     return made.error();
   return who.epoch_counter;
+}
+
+/// If that fails, it is an empty server again.
+status node::go_on_from(const std::string& backup_file, const std::string& member_name) {
+  const std::lock_guard one_at_a_time(join_lock_);
+  if (auto empty = check_empty(); !empty) return empty;
+  if (auto good = check_reachable(); !good) return good;
+  const auto from = storage::backup_file::open(backup_file);
+  if (!from) return from.error();
+  end_runtime();
+  auto done = put_aside(with_.data_dir, aside::membership);
+  if (const auto epoch = done ? restore(with_.data_dir, *from, member_name) : done.error();
+      !epoch) {
+    done = epoch.error();
+    (void)put_aside(with_.data_dir, aside::membership).ok();
+  }
+  if (const auto started = start(false); !started) with_.stop_member(started.error());
+  return done;
 }
 
 }  // namespace muster::node

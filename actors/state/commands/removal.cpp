@@ -5,6 +5,7 @@
 #include "actors/state/log_rules.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/spreads/spreads.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "schemas/codec/levels.hpp"
 
 #include <algorithm>
@@ -39,6 +40,9 @@ void erase_dependents(transaction& tx, const object& row) {
       tx.each(where, within, collect);
   if (std::holds_alternative<network_zone>(row)) tx.each(table::zone_record, within, collect);
   if (std::holds_alternative<volume>(row)) tx.each(table::volume_snapshot, within, collect);
+  if (std::holds_alternative<vault>(row)) tx.each(table::vault_note, within, collect);
+  if (std::holds_alternative<vault>(row) || std::holds_alternative<profile>(row))
+    forget_warnings(tx, std::nullopt, key_of(row));
   for (const auto& key : keys) tx.erase(key);
 }
 

@@ -1,10 +1,12 @@
 #include "actors/state/networks/forwards.hpp"
 
 #include "actors/state/networks/ports.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/network_kinds.hpp"
 
 #include <algorithm>
@@ -159,7 +161,9 @@ status check_balancer_config(const string_map& config) {
   return ok();
 }
 
-status check_backends(const listener_check& of, const load_balancer& b) {
+status check_backends(const state_view& s, const listener_check& of, const load_balancer& b) {
+  const bool takes_applications =
+      of.listen.family == 4 && s.only<cluster>().value_or(cluster{}).level >= levels::fifth;
   std::set<std::string> names;
   for (std::size_t i = 0; i < b.backends.size(); ++i) {
     const auto& one = b.backends[i];
@@ -170,7 +174,7 @@ status check_backends(const listener_check& of, const load_balancer& b) {
     if (!names.insert(one.name).second) return unfit("Duplicate name " + in_quotes(one.name) + at);
     if (auto good = of.target(one.target_address, " for backend " + in_quotes(one.name),
                               "backend " + in_quotes(one.name) + " target address");
-        !good)
+        !good && !(takes_applications && names_application(one)))
       return good;
     if (auto ports = parse_ports(one.target_port); !ports)
       return unfit("Invalid target port for backend " + in_quotes(one.name) + ": " +
@@ -187,7 +191,7 @@ status check_balancer(const state_view& s, const object& row) {
   if (auto good = check_balancer_config(b.config); !good) return good;
   if (b.backends.size() > ports_max || b.ports.size() > ports_max)
     return unfit("There are too many ports or backends");
-  if (auto good = check_backends(*of, b); !good) return good;
+  if (auto good = check_backends(s, *of, b); !good) return good;
   std::set<std::string> taken;
   for (std::size_t i = 0; i < b.ports.size(); ++i) {
     const auto& p = b.ports[i];

@@ -2,8 +2,10 @@
 
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/restrictions/ties.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
@@ -30,11 +32,14 @@ struct lease_wish {
 std::vector<lease_wish> wishes_of(const state_view& s, const instance& of) {
   std::vector<lease_wish> all;
   const auto devices = expand(s, of).devices;
+  const bool asks_no_dhcp =
+      is_application(of.config) && s.only<cluster>().value_or(cluster{}).level >= levels::fifth;
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "nic") continue;
     const bool is_filtered = units::is_true(value_in(device, "security.ipv4_filtering"));
     auto on = find_network(s, of.head.project, link_of(device));
-    if (!on || (!kind_of_network(on->type).is_cluster_wide && !is_filtered)) continue;
+    if (!on || (!kind_of_network(on->type).is_cluster_wide && !is_filtered && !asks_no_dhcp))
+      continue;
     const auto range = ip_text::parse(value_in(on->config, "ipv4.address"));
     const auto fixed = value_in(device, "ipv4.address");
     if (range && fixed != "none")

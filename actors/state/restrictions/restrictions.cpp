@@ -68,6 +68,8 @@ std::string refused_key(const project& p, const std::string& key, const std::str
                         std::uint32_t level) {
   const std::string low_level = "Use of low-level config is forbidden";
   if (value.empty() || is_free(key)) return {};
+  if (level >= levels::fifth && (key.starts_with("oci.") || key.starts_with("application.")))
+    return {};
   if (level >= levels::fifth && key == "raw.qemu")
     return restriction(p, "restricted.virtual-machines.lowlevel", "") == "allow" ? "" : low_level;
   if (level >= levels::fifth &&

@@ -6,6 +6,7 @@
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/networks/zones.hpp"
 #include "actors/state/rules/projects.hpp"
+#include "actors/state/rules/vaults.hpp"
 #include "actors/state/rules/volumes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -376,6 +377,14 @@ table_rules member_rules() {
           .keep = keep_member};
 }
 
+table_rules certificate_rules() {
+  return {.noun = "certificate",
+          .collection = "certificates",
+          .taken = taken_certificate,
+          .check_name = check_fingerprint,
+          .may_remake = may_remake_certificate};
+}
+
 table_rules instance_rules() {
   return {.noun = "instance",
           .collection = "instances",
@@ -404,11 +413,7 @@ table_rules make_rules(table where) {
     case table::cluster_group:
       return group_rules();
     case table::certificate:
-      return {.noun = "certificate",
-              .collection = "certificates",
-              .taken = taken_certificate,
-              .check_name = check_fingerprint,
-              .may_remake = may_remake_certificate};
+      return certificate_rules();
     case table::token:
       return {.noun = "token"};
     case table::project:
@@ -453,6 +458,10 @@ table_rules make_rules(table where) {
     case table::network_zone:
     case table::zone_record:
       return rules_on_networks(where);
+    case table::vault:
+      return vault_rules();
+    case table::vault_note:
+      return {.noun = "note", .may_create = refuse_direct};
     case table::counters:
     case table::cluster:
     case table::server_config:

@@ -2,6 +2,7 @@
 
 #include "actors/host/background.hpp"
 #include "actors/workflows/images/image_copies.hpp"
+#include "actors/workflows/images/remote/runtime_config.hpp"
 #include "actors/workflows/machines/abilities.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -83,6 +84,11 @@ status add_image(const context& ctx, const caller& by, const image_wish& w,
   i.auto_update = w.auto_update;
   i.cached = w.is_cached;
   i.properties = metadata->properties;
+  if (!metadata->runtime_config.empty()) {
+    auto said = properties_in_runtime_config(metadata->runtime_config);
+    if (!said) return said.error();
+    i.properties.merge(*said);
+  }
   for (const auto& [key, value] : w.properties) i.properties[key] = value;
   i.profiles = w.profiles;
   i.made_ms = w.made_ms != 0 ? w.made_ms : metadata->made_ms;

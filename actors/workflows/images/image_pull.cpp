@@ -1,6 +1,7 @@
 #include "actors/workflows/images/image_pull.hpp"
 
 #include "actors/workflows/images/image_updates.hpp"
+#include "actors/workflows/images/remote/registry.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
@@ -127,6 +128,15 @@ status ensure_image(const context& ctx, const caller& by, const image_quest& que
   // Somebody else may have been quicker.
   if (!done && ctx.server().local_view()->by_name<image>(where, fingerprint)) return ok();
   return done;
+}
+
+status copy_from_registry(const context& ctx, const caller& by, const image_quest& quest,
+                          image_wish w, node::operations::handle& h) {
+  const auto pulled = pull_from_registry(ctx, by, quest, w, h);
+  if (!pulled || pulled->is_new) return pulled ? ok() : status(pulled.error());
+  w.fingerprint = pulled->row.fingerprint;
+  w.origin = quest.from;
+  return change_known(ctx, by, pulled->row, w, h);
 }
 
 status copy_image(const context& ctx, const caller& by, const remote_image& from,

@@ -20,6 +20,9 @@ status bring_image(const context& ctx, const caller& by, const remote_image& fro
 /// The same; of one that is here already it is done what else is wished for it. Blocks.
 status copy_image(const context& ctx, const caller& by, const remote_image& from,
                   const image_wish& w, node::operations::handle& h);
+/// The same from an OCI registry.
+status copy_from_registry(const context& ctx, const caller& by, const image_quest& quest,
+                          image_wish w, node::operations::handle& h);
 /// The file of an instance's image comes to this member, and its record to the project if it has
 /// none: from other members, else from the server that `quest` names. Blocks.
 /// @param in the instance's project

@@ -2,6 +2,7 @@
 
 #include "actors/raft/guarded.hpp"
 #include "actors/workflows/images/image_updates.hpp"
+#include "actors/workflows/periodic.hpp"
 #include "actors/workflows/told_once.hpp"
 #include "storage/owners/settled_clock.hpp"
 
@@ -90,11 +91,7 @@ refresher_handle::behavior_type image_refresher(refresher_pointer self, refreshe
 
 refresher_settings refresher_of(const context& ctx, raft::stop_member stop) {
   refresher_settings with;
-  with.leads = [&ctx] {
-    const auto running = ctx.server().now();
-    return running && (*running)->board().raft.now == raft::role::leader &&
-           (*running)->has_leader();
-  };
+  with.leads = [&ctx] { return leads(ctx); };
   with.all = [&ctx] { return ctx.server().local_view()->all<image>(); };
   with.is_unused = [&ctx](const image& i) {
     return i.cached && workflows::is_unused(*ctx.server().local_view(), i,

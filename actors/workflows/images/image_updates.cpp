@@ -2,6 +2,7 @@
 
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/images/image_pull.hpp"
+#include "actors/workflows/images/remote/registry.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -46,6 +47,35 @@ status inherit(const context& ctx, const caller& by, const image& from, image to
   if (to == before) return ok();
   const auto done = ctx.submit(by, replace_object{std::move(to), before.head.modified});
   return done ? ok() : status(done.error());
+}
+
+/// What the name of an image stands for now is here then, as the image is. Gives its fingerprint.
+result<std::string> bring_newest(const context& ctx, const caller& by, const image& old,
+                                 const image_quest& quest, node::operations::handle& h) {
+  image_wish w;
+  w.project = old.head.project;
+  w.profiles = old.profiles;
+  w.is_public = old.is_public;
+  w.is_cached = old.cached;
+  w.auto_update = old.auto_update;
+  w.last_used_ms = old.last_used_ms;
+  w.origin = old.origin;
+  w.is_trusted = old.origin_is_trusted;
+  if (is_of_registry(old.origin)) {
+    const auto pulled = pull_from_registry(ctx, by, quest, w, h);
+    return pulled ? result<std::string>(pulled->row.fingerprint) : pulled.error();
+  }
+  const auto from = find_remote_image(quest);
+  if (!from) return from.error();
+  w.fingerprint = from->what.fingerprint;
+  w.filename = from->what.filename;
+  w.properties = from->what.properties;
+  const auto is_here = [&] {
+    return ctx.server().local_view()->find(table::image, w.project, w.fingerprint).has_value();
+  };
+  if (w.fingerprint != old.fingerprint && !is_here())
+    if (auto come = bring_image(ctx, by, *from, w, h); !come && !is_here()) return come.error();
+  return w.fingerprint;
 }
 
 }  // namespace
@@ -100,34 +130,18 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
                 "known where newer versions come from");
   const auto view = ctx.server().local_view();
   const bool is_trusted = !by.is_bounded && !is_of_bounded(*view, old);
-  const auto from = find_remote_image({old.origin,
-                                       {},
-                                       {},
-                                       may_be_near(ctx, is_trusted, old.origin.server),
-                                       old.architecture,
-                                       web_proxy_of(*view),
-                                       old.type == machine_type});
-  if (!from) return from.error();
-  if (from->what.fingerprint == old.fingerprint) return false;
-  const auto next_one = [&] {
-    return ctx.server().local_view()->by_name<image>(old.head.project, from->what.fingerprint);
-  };
-  if (!next_one()) {
-    image_wish w;
-    w.project = old.head.project;
-    w.fingerprint = from->what.fingerprint;
-    w.filename = from->what.filename;
-    w.properties = from->what.properties;
-    w.profiles = old.profiles;
-    w.is_public = old.is_public;
-    w.is_cached = old.cached;
-    w.auto_update = old.auto_update;
-    w.last_used_ms = old.last_used_ms;
-    w.origin = old.origin;
-    w.is_trusted = old.origin_is_trusted;
-    if (auto come = bring_image(ctx, by, *from, w, h); !come && !next_one()) return come.error();
-  }
-  const auto next = next_one();
+  const auto newest = bring_newest(ctx, by, old,
+                                   {old.origin,
+                                    {},
+                                    {},
+                                    may_be_near(ctx, is_trusted, old.origin.server),
+                                    old.architecture,
+                                    web_proxy_of(*view),
+                                    old.type == machine_type},
+                                   h);
+  if (!newest) return newest.error();
+  if (*newest == old.fingerprint) return false;
+  const auto next = ctx.server().local_view()->by_name<image>(old.head.project, *newest);
   if (!next) return fail(errc::unavailable, "the newer image has gone again");
   if (auto inherited = inherit(ctx, by, old, *next); !inherited) return inherited.error();
   if (auto moved = move_aliases(ctx, by, old, *next); !moved) return moved.error();

@@ -45,6 +45,21 @@ status create_instance(const context& ctx, const caller& by, instance i, bool st
   return start ? ctx.order(by, key_of(i), orders::start{}) : done;
 }
 
+status create_on(const context& ctx, const caller& by, instance i, const member& owner,
+                 bool start) {
+  i.owner = owner.id();
+  const auto there = check_pool_on(*ctx.server().local_view(), i, i.owner);
+  const auto made = there ? ctx.submit(by, create_object{i}) : there.error();
+  if (!made) {
+    give_up_choice(ctx, i);
+    return made.error();
+  }
+  i.head.id = made->id;
+  note_use(ctx, by, home_of(*ctx.server().local_view(), i.head.project, "images"),
+           i.image_fingerprint);
+  return begin_at(ctx, by, i, owner, start);
+}
+
 status create_with_files(const context& ctx, const caller& by, instance i,
                          const std::vector<object>& kept, orders::create how, const member& to,
                          bool start) {

@@ -14,6 +14,10 @@ using image_bringer = std::function<status(node::operations::handle&)>;
 status create_instance(const context& ctx, const caller& by, instance i, bool start,
                        const image_bringer& bring_image, node::operations::handle& h);
 
+/// The same on any member, of an image that the cluster has. One that was made, and does not start,
+/// stays; one that could not be made is tried again by its owner.
+status create_on(const context& ctx, const caller& by, instance i, const member& owner, bool start);
+
 /// A new instance with its snapshots, whose files the order `how` finds; it goes on to `to`. What
 /// fails leaves nothing. Blocks.
 status create_with_files(const context& ctx, const caller& by, instance i,

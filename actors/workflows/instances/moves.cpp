@@ -344,4 +344,10 @@ status start_there(const context& ctx, const caller& by, const instance& i) {
   return edit_config(ctx, by, key_of(i), {{was_running_key, ""}});
 }
 
+status begin_at(const context& ctx, const caller& by, const instance& i, const member& owner,
+                bool start) {
+  return owner.id() == ctx.server().self() ? take_over(ctx, by, i, start)
+                                           : begin_there(ctx, by, i, owner, start);
+}
+
 }  // namespace muster::workflows

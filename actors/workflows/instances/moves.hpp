@@ -68,5 +68,8 @@ status take_files(const context& ctx, const instance& i, instances::layout how, 
                   const instances::part_source& read);
 /// All has come: it is this member's.
 status take_over(const context& ctx, const caller& by, const instance& i, bool start);
+/// The same, asked of its owner, which may be this member. Blocks.
+status begin_at(const context& ctx, const caller& by, const instance& i, const member& owner,
+                bool start);
 
 }  // namespace muster::workflows

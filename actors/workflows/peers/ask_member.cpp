@@ -45,7 +45,8 @@ status ask_member(const context& ctx, const caller& by, const member& to, const 
 }
 
 result<std::string> fetch_from_member(const context& ctx, const caller& by, const member& to,
-                                      const std::string& method, const std::string& path) {
+                                      const std::string& method, const std::string& path,
+                                      clock::duration within) {
   constexpr std::size_t answer_bytes_max = 2ULL << 30;
   auto way =
       ctx.server().dial_member(to.address, to.fingerprint, clock::now() + limits::dial_deadline);
@@ -55,7 +56,7 @@ result<std::string> fetch_from_member(const context& ctx, const caller& by, cons
   ask.target = path;
   ask.headers = headers_of_member(by);
   const heard_while there(ctx.heard(), to.id(), [on = *way] { on->shutdown(); });
-  auto answer = tls::ask(**way, ask, {by.end_of(limits::order_time_max), answer_bytes_max, {}});
+  auto answer = tls::ask(**way, ask, {by.end_of(within), answer_bytes_max, {}});
   if (auto told = told_by(answer); !told) return told.error();
   return std::move(answer->body);
 }

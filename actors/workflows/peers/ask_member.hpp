@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/link/tls/https_client.hpp"
 #include "actors/workflows/context.hpp"
+#include "schemas/basic/limits.hpp"
 
 /// Work that other members do.
 namespace muster::workflows {
@@ -25,6 +26,7 @@ status ask_member(const context& ctx, const caller& by, const member& to, const 
                   const std::string& path);
 /// The same, and gives its answer, which may be large.
 result<std::string> fetch_from_member(const context& ctx, const caller& by, const member& to,
-                                      const std::string& method, const std::string& path);
+                                      const std::string& method, const std::string& path,
+                                      clock::duration within = limits::order_time_max);
 
 }  // namespace muster::workflows

@@ -1,6 +1,7 @@
 #include "actors/workflows/replicas/replica_keeper.hpp"
 
 #include "actors/raft/guarded.hpp"
+#include "actors/workflows/periodic.hpp"
 #include "actors/workflows/replicas/held_replicas.hpp"
 #include "actors/workflows/replicas/holders.hpp"
 #include "actors/workflows/replicas/journeys.hpp"
@@ -116,9 +117,7 @@ replica_settings replicas_of(const context& ctx, raft::stop_member stop) {
       ctx.log("warning", "replicas of " + instances::container_name(of.id) + ": " + why);
   };
   with.place = [&ctx] {
-    const auto running = ctx.server().now();
-    if (running && (*running)->board().raft.now == raft::role::leader && (*running)->has_leader())
-      place_replicas_of_all(ctx);
+    if (leads(ctx)) place_replicas_of_all(ctx);
   };
   with.tend = [&ctx] {
     end_cut_moves(ctx);

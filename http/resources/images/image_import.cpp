@@ -5,9 +5,12 @@
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/workflows/images/image_body.hpp"
 #include "actors/workflows/images/image_pull.hpp"
+#include "actors/workflows/images/remote/registry.hpp"
+#include "http/resources/instances/places.hpp"
 #include "http/resources/instances/sources.hpp"
 #include "http/resources/resources.hpp"
 #include "http/routing/body_fields.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/projects.hpp"
@@ -179,6 +182,7 @@ response publish_instance(api& a, const request& r, const json_object& body) {
   if (!i) return error(404, "Instance not found");
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
   if (auto good = check_image_wish(s, r, *wish); !good) return error(good.error());
+  wish->properties.merge(properties_of_application(i->config));
   auto how = std::make_shared<instances::publish_wish>();
   if (type == "snapshot") {
     const auto at = s.by_name<instance_snapshot>({i->head.id.value},
@@ -206,12 +210,29 @@ response publish_instance(api& a, const request& r, const json_object& body) {
       [coming] { coming->is_given_up = true; });
 }
 
+response pull_of_registry(api& a, const request& r, const json_object& body,
+                          const workflows::image_quest& quest, workflows::image_wish w) {
+  if (auto there = passed_to_leader(a, r)) return *std::move(there);
+  if (!body.has("profiles")) w.profiles = {"default"};
+  if (auto good = check_image_wish(*a.server().local_view(), r, w); !good)
+    return error(good.error());
+  const auto by = a.for_whom(r);
+  w.is_trusted = !by.is_bounded;
+  w.properties = body.map("properties").value_or(string_map{});
+  auto o = a.new_operation("Downloading image", api::project_asked(r));
+  o.may_cancel = true;
+  return a.start_operation(std::move(o), [&a, by, quest, w](node::operations::handle& h) {
+    return workflows::copy_from_registry(a.work(), by, quest, w, h);
+  });
+}
+
 /// An image of another server.
 response pull_image(api& a, const request& r, const json_object& body) {
   auto wish = read_image_wish(body);
   if (!wish) return error(wish.error());
   const auto quest = quest_of(a, r, body.object("source"));
   if (!quest) return error(quest.error());
+  if (workflows::is_of_registry(quest->from)) return pull_of_registry(a, r, body, *quest, *wish);
   auto from = workflows::find_remote_image(*quest);
   if (!from) return error(from.error());
   auto now = a.server().read(node::freshness::usual);

@@ -2,6 +2,7 @@
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/images/image_updates.hpp"
+#include "actors/workflows/images/remote/registry.hpp"
 #include "http/resources/images/image_import.hpp"
 #include "http/resources/images/image_lookup.hpp"
 #include "http/resources/images/send_file.hpp"
@@ -35,7 +36,9 @@ std::string render_image(const state_view& s, const image& i) {
   if (!i.origin.server.empty()) {
     w.key("update_source").begin_object().field("alias", i.origin.alias);
     w.field("certificate", i.origin.certificate).field("protocol", i.origin.protocol);
-    w.field("server", i.origin.server).field("image_type", i.type).end_object();
+    w.field("server", workflows::without_password(i.origin.server))
+        .field("image_type", i.type)
+        .end_object();
   }
   return w.field("project", project_name(s, i.head.project)).end_object().take();
 }

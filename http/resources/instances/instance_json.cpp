@@ -12,6 +12,7 @@
 #include "http/config/instance_keys.hpp"
 #include "http/resources/instances/kept_interfaces.hpp"
 #include "http/resources/machines/guest_state.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "storage/disk/sha256.hpp"
@@ -84,6 +85,7 @@ void write_config(json_writer& w, const char* name, const instance& row, const s
       {state::base_image_key, row.image_fingerprint.empty()
                                   ? value_in(config, state::base_image_key)
                                   : row.image_fingerprint},
+      {"volatile.container.oci", is_application(row.config) ? "true" : ""},
       {"volatile.last_state.power", row.wanted != power::stopped ? "RUNNING" : ""},
       {"volatile.uuid", row.uuid},
       {"volatile.uuid.generation", generation_of(row)}};

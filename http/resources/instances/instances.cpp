@@ -5,6 +5,7 @@
 #include "actors/workflows/at_once.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "http/config/instance_keys.hpp"
+#include "http/resources/instances/applications.hpp"
 #include "http/resources/instances/copies.hpp"
 #include "http/resources/instances/imports.hpp"
 #include "http/resources/instances/instance_json.hpp"
@@ -17,6 +18,7 @@
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/wishes/instance_wishes.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 
@@ -106,8 +108,10 @@ std::optional<instance> find_refreshed(const state_view& s, const request& r,
   return find_instance(s, r, body.text("name"));
 }
 
-/// The record of a new instance; its owner is not chosen yet.
-result<instance> read_wish(api& a, const state_view& s, const request& r, const json_object& body) {
+/// The record of a new instance; its owner is not chosen yet. @param pulled its image, if that is
+/// known
+result<instance> read_wish(api& a, const state_view& s, const request& r, const json_object& body,
+                           const image* pulled = nullptr) {
   instance i;
   i.name = body.text("name");
   i.description = body.text("description");
@@ -126,7 +130,7 @@ result<instance> read_wish(api& a, const state_view& s, const request& r, const 
   if (!i.head.project) return fail(errc::not_found, "Project not found");
   if (auto good = check_identity(s, i, i.config); !good) return good.error();
   if (auto good = settle_notes({}, i.config, false); !good) return good.error();
-  auto from = resolve_image(a, r, s, source, type == machine_type);
+  auto from = pulled ? *pulled : resolve_image(a, r, s, source, type == machine_type);
   if (!from) return from.error();
   if (type == machine_type || (type.empty() && from->type == machine_type)) i.type = machine_type;
   if (auto fits = check_image_type(*from, i); !fits) return fits.error();
@@ -140,6 +144,7 @@ result<instance> read_wish(api& a, const state_view& s, const request& r, const 
   note_initial_keys(s, i);
   i.architecture = from->architecture;
   for (const auto& [key, value] : from->properties) i.config["image." + key] = value;
+  take_from_image(s, i);
   workflows::note_due_templates(s, i, "create");
   if (i.name.empty()) i.name = "instance-" + node::random_hex(4);
   i.uuid = node::make_uuid({0});
@@ -168,6 +173,10 @@ response create_instance(api& a, const request& r) {
   const auto& s = *state->state;
   if (const auto there = find_refreshed(s, r, *body))
     return refresh_from_server(a, r, s, *there, *body);
+  if (auto pulls = create_of_registry(a, r, s, *body, [&a, r, body = *body](auto& now, auto& of) {
+        return read_wish(a, now, r, body, &of);
+      }))
+    return *std::move(pulls);
   auto wish = read_wish(a, s, r, *body);
   if (!wish) return error(wish.error());
   if (s.find(table::instance, wish->head.project, wish->name))
@@ -346,8 +355,9 @@ response own_states(api& a, const request& r) {
 
 /// Keys that are shown and not kept in the record.
 void drop_shown_only(string_map& config) {
-  for (const char* key : {state::base_image_key, instances::cloud_init_key, "volatile.uuid",
-                          "volatile.uuid.generation", "volatile.last_state.power"})
+  for (const char* key :
+       {state::base_image_key, instances::cloud_init_key, "volatile.uuid",
+        "volatile.uuid.generation", "volatile.last_state.power", "volatile.container.oci"})
     config.erase(key);
 }
 

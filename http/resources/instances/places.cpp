@@ -20,4 +20,12 @@ void pass_choice_on(request& r, const instance& what, const member& to) {
              "&placement=" + percent_encode(value_in(what.config, workflows::choice_key));
 }
 
+std::optional<response> passed_to_leader(api& a, const request& r) {
+  const auto running = a.server().now();
+  if (!running || a.is_of_member(r)) return std::nullopt;
+  const auto leader = a.local_member((*running)->board().raft.leader);
+  if (!leader || leader->id() == a.server().self()) return std::nullopt;
+  return a.forward(r, *leader);
+}
+
 }  // namespace muster::http

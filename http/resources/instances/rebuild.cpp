@@ -7,6 +7,7 @@
 #include "http/resources/internal/arrivals.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/travel/incoming_parcels.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
 
@@ -30,7 +31,10 @@ response rebuild_instance(api& a, const request& r) {
     if (auto good = body->good(); !good) return error(good.error());
     string_map properties;
     for (const auto& [key, value] : from->properties) properties["image." + key] = value;
-    auto next = workflows::with_image(i, from->fingerprint, from->architecture, properties);
+    auto next = i;
+    give_back_to_image(next.config);
+    next = workflows::with_image(next, from->fingerprint, from->architecture, properties);
+    take_from_image(s, next);
     workflows::note_due_templates(s, next, "create");
     const auto bring_image = bringer_of(a, r, source, next);
     if (!bring_image) return error(bring_image.error());

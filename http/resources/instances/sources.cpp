@@ -2,6 +2,7 @@
 
 #include "actors/workflows/images/image_pull.hpp"
 #include "actors/workflows/images/image_updates.hpp"
+#include "actors/workflows/images/remote/registry.hpp"
 #include "http/resources/images/image_lookup.hpp"
 
 namespace muster::http {
@@ -26,6 +27,10 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
     quest->of_machine = of_machine;
     if (auto kept = workflows::kept_image(s, where, quest->from, of_machine))
       return *std::move(kept);
+    if (workflows::is_of_registry(quest->from)) {
+      node::operations::handle of_none(a.server().ops(), "");
+      return workflows::pull_for_instance(a.work(), a.for_whom(r), *quest, where, of_none);
+    }
     auto from = workflows::find_remote_image(*quest);
     if (!from) return from.error();
     if (auto known = s.by_name<image>(where, from->what.fingerprint)) return *std::move(known);

@@ -3,6 +3,7 @@
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/replicas/replica_report.hpp"
 #include "http/resources/cluster/member_status.hpp"
+#include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/text_rules.hpp"
 
 #include <algorithm>
@@ -106,6 +107,12 @@ void write_replicas(metric_page& page, api& a) {
     if (r.age_ms)
       page.line({{"name", r.name}, {"project", r.project}, {"holder", r.holder}},
                 static_cast<double>(*r.age_ms) / second_ms);
+  page.begin({"muster_replica_round_seconds", gauge,
+              "Of an instance here: how long its last round to another member took."});
+  for (const auto& r : all)
+    if (r.took_ms != 0)
+      page.line({{"name", r.name}, {"project", r.project}, {"holder", r.holder}},
+                static_cast<double>(r.took_ms) / second_ms);
   page.begin({"muster_replicas_late", gauge,
               "Replicas of instances here that are missing, or much older than they should be."});
   page.line({}, static_cast<std::uint64_t>(std::count_if(
@@ -131,6 +138,7 @@ void write_cluster_metrics(metric_page& page, api& a, const state_view& s) {
   page.begin({"muster_image_copies_missing", gauge, "Copies of images that members lack."})
       .line({}, std::uint64_t{workflows::missing_copies(a.work(), s)});
   write_replicas(page, a);
+  write_vault_metrics(page, s);
   write_work(page);
 }
 

@@ -2,6 +2,7 @@
 #include "actors/networks/health/health_watch.hpp"
 #include "actors/networks/rules/doors.hpp"
 #include "http/resources/networks/named_objects.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_places.hpp"
@@ -106,11 +107,16 @@ response show_health(api& a, const request& r, const state_view& s) {
   const auto& data_dir = a.server().data_dir();
   const auto found = networks::health_in(networks::health_file(data_dir));
   const auto router = instances::router_of(data_dir, place_name(*n));
-  const auto ports = networks::doors_of(*b);
-  const bool is_watched = units::is_true(value_in(b->config, "healthcheck"));
-  for (const auto& one : b->backends) {
-    if (!is_watched) break;
-    w.key(one.name).begin_object().field("address", one.target_address).key("ports").begin_array();
+  const auto whole = with_replicas(s, *b);
+  const auto ports = networks::doors_of(whole);
+  const bool has_replicas = std::any_of(b->backends.begin(), b->backends.end(), names_application);
+  for (const auto& one : whole.backends) {
+    if (!has_replicas && !units::is_true(value_in(b->config, "healthcheck"))) break;
+    w.key(has_replicas ? one.name + " " + one.target_address : one.name)
+        .begin_object()
+        .field("address", one.target_address)
+        .key("ports")
+        .begin_array();
     for (const auto& p : ports)
       for (const auto& to : p.targets) {
         if (to.address != one.target_address) continue;

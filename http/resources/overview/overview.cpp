@@ -4,6 +4,7 @@
 #include "http/resources/cluster/member_status.hpp"
 #include "http/resources/overview/verdict.hpp"
 #include "http/resources/resources.hpp"
+#include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/texts/version.hpp"
 #include "storage/disk/disk_room.hpp"
@@ -121,6 +122,7 @@ public:
       if (w.status == warning_status::fresh && w.type != state::member_offline)
         found_.warnings.push_back(told_of(w));
     add_late_replicas();
+    for (auto& text : idle_vaults(*state_)) found_.warnings.push_back(std::move(text));
     found_.days_left = days_left(api_.server().shown_pair().certificate);
     const auto judged = judge(found_);
     json_writer w;
@@ -135,6 +137,12 @@ public:
     w.field("may_fail", judged.may_fail).end_object();
     w.key("members").raw(members.text());
     write_work(w);
+    w.key("vaults").begin_array();
+    for (const auto& v : state_->all<vault>()) {
+      begin_vault(w, *state_, v);
+      w.end_object();
+    }
+    w.end_array();
     w.field("warnings_open", std::uint64_t{open_.size()}).key("warnings").begin_array();
     for (std::size_t i = 0; i < std::min(open_.size(), shown_max); ++i)
       w.raw(render::warning(*state_, open_[i]));

@@ -16,6 +16,8 @@ namespace {
 
 /// Only what works.
 const std::vector<std::string> extensions{"etag",
+                                          "instance_oci",
+                                          "instance_oci_entrypoint",
                                           "patch",
                                           "clustering",
                                           "clustering_join",

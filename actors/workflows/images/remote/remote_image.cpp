@@ -89,14 +89,20 @@ result<remote_image> find_by_url(const web_server& at, const image_quest& quest)
   return found;
 }
 
+/// See registry.hpp: pulled anew, it would have another fingerprint.
+result<remote_image> find_in_registry(const web_server&, const image_quest&) {
+  return fail(
+      errc::unavailable,
+      "no member that is online has the image's file: delete the image, and it is pulled anew");
+}
+
 struct protocol {
   std::string_view name;
   result<remote_image> (*find)(const web_server& at, const image_quest& quest);
 };
 constexpr std::array protocols{
-    protocol{"incus", find_on_incus},
-    protocol{"lxd", find_on_incus},
-    protocol{"simplestreams", find_in_streams_of},
+    protocol{"incus", find_on_incus},  protocol{"lxd", find_on_incus},
+    protocol{"oci", find_in_registry}, protocol{"simplestreams", find_in_streams_of},
     protocol{"url", find_by_url},
 };
 

@@ -1,0 +1,103 @@
+#include "actors/instances/applications/application_start.hpp"
+
+#include "actors/instances/files/file_server.hpp"
+#include "schemas/applications.hpp"
+#include "schemas/basic/units.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
+
+#include <algorithm>
+#include <array>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+/// It passes signals on, and waits for orphans: a program that is the first process does neither.
+constexpr const char* tini_here = "/usr/bin/tini-static";
+constexpr const char* tini_inside = "dev/.init";
+
+bool is_init_system(const std::string& program) {
+  constexpr std::array all{"/init", "/sbin/init", "/s6-init", "/usr/bin/init"};
+  return std::find(all.begin(), all.end(), program) != all.end();
+}
+
+std::string resolver_text(const string_map& config) {
+  const auto said = [&](const char* key, const char* otherwise) {
+    return units::words(value_in(config, config.contains(key) ? key : otherwise));
+  };
+  std::string text;
+  for (const auto& server : said("oci.dns.nameservers", told_name_servers_key))
+    text += "nameserver " + server + "\n";
+  auto domains = said("oci.dns.search", told_search_key);
+  if (const auto own = value_in(config, "oci.dns.domain"); !own.empty())
+    domains.insert(domains.begin(), own);
+  for (const auto& domain : domains)
+    text += (&domain == &domains.front() ? "search " : " ") + domain;
+  return text + (domains.empty() ? "" : "\n");
+}
+
+/// Whatever has its name goes. What cannot be written is missed by the program, if at all.
+void replace_inside(const char* path, const std::string& text) {
+  if (text.empty()) return;
+  ::unlink(path);
+  const storage::descriptor file(::open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644));
+  (void)storage::write_all(file.fd, text);
+}
+
+}  // namespace
+
+result<std::vector<std::string>> prepare_application(const container& c, layout how) {
+  auto words = split_command(value_in(c.config, "oci.entrypoint"));
+  if (!words || words->empty())
+    return fail(errc::refused, "it names no program to run: set oci.entrypoint");
+  if (!is_init_system(words->front())) {
+    if (::access(tini_here, X_OK) != 0)
+      return fail(errc::refused, "application containers need the Debian package tini: install it");
+    words->insert(words->begin(), {std::string("/") + tini_inside, "--"});
+  }
+  std::string own = "127.0.1.1";
+  for (const auto& n : c.nics)
+    if (!n.own.empty() && own == "127.0.1.1") own = n.own.substr(0, n.own.find('/'));
+  const auto written = work_inside(c, how, [&] {
+    for (const char* folder : {"/etc", "/proc", "/sys", "/dev"}) ::mkdir(folder, 0755);
+    replace_inside("/etc/hostname", c.host_name + "\n");
+    replace_inside("/etc/hosts", "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n" +
+                                     own + " " + c.host_name + "\n");
+    replace_inside("/etc/resolv.conf", resolver_text(c.config));
+    return ok();
+  });
+  return written ? result<std::vector<std::string>>(*std::move(words)) : written.error();
+}
+
+lxc_lines application_lines(const container& c, const id_range& ids) {
+  const auto set = [&](const char* key, const char* otherwise) {
+    const auto value = value_in(c.config, key);
+    return value.empty() ? std::string(otherwise) : value;
+  };
+  const auto words = split_command(set("oci.entrypoint", "")).value_or(std::vector<std::string>{});
+  const bool has_init = !words.empty() && is_init_system(words.front());
+  const bool is_its_user = set("oci.uid", "0") == set("image.oci.uid", "0");
+  const auto groups = is_its_user ? set("image.oci.groups", "") : std::string{};
+  lxc_lines all{
+      {"lxc.init.cwd", set("oci.cwd", "/")},
+      {"lxc.init.uid", set("oci.uid", "0")},
+      {"lxc.init.gid", set("oci.gid", "0")},
+      {"lxc.console.buffer.size", "0"},  // it would replace what earlier runs have said
+      {"lxc.log.level", "INFO"},         // there it says how the program has ended
+      {"lxc.mount.entry",
+       std::string(tini_here) + " " + tini_inside + " none bind,ro,create=file,optional 0 0"},
+      {"lxc.mount.entry", "shm dev/shm tmpfs rw,nosuid,nodev,mode=1777,create=dir,optional 0 0"},
+      {"lxc.sysctl.net.ipv4.ip_unprivileged_port_start", "0"},
+      {"lxc.sysctl.net.ipv4.ping_group_range",
+       "0 " + std::to_string(ids.count == 0 ? INT32_MAX : ids.count - 1)}};
+  if (!groups.empty()) all.emplace_back("lxc.init.groups", groups);
+  if (const auto signal = set("image.oci.signal", has_init ? "" : "SIGTERM"); !signal.empty())
+    all.emplace_back("lxc.signal.halt", signal);
+  return all;
+}
+
+}  // namespace muster::instances

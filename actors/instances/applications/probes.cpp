@@ -1,0 +1,74 @@
+#include "actors/instances/applications/probes.hpp"
+
+#include "schemas/basic/units.hpp"
+#include "storage/disk/descriptor.hpp"
+
+#include <array>
+#include <csignal>
+#include <cstring>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <sched.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+status probe_port(pid_t init, const health_check& how) {
+  const auto port = "port " + std::to_string(how.port);
+  const storage::descriptor network(
+      ::open(("/proc/" + std::to_string(init) + "/ns/net").c_str(), O_RDONLY | O_CLOEXEC));
+  if (::setns(network.fd, CLONE_NEWNET) != 0) return fail(errc::refused, "it does not run");
+  const storage::descriptor to(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const timeval patience{static_cast<time_t>(how.patience_s), 0};
+  for (const int way : {SO_SNDTIMEO, SO_RCVTIMEO})
+    ::setsockopt(to.fd, SOL_SOCKET, way, &patience, sizeof patience);
+  const sockaddr_in at{
+      AF_INET, htons(static_cast<std::uint16_t>(how.port)), {htonl(INADDR_LOOPBACK)}, {}};
+  if (::connect(to.fd, reinterpret_cast<const sockaddr*>(&at), sizeof at) != 0)
+    return fail(errc::refused,
+                port + ": " + std::strerror(errno == EINPROGRESS ? ETIMEDOUT : errno));
+  if (how.by == health_check::way::tcp) return ok();
+  const auto ask = "GET " + how.path + " HTTP/1.0\r\nHost: localhost\r\nUser-Agent: muster\r\n\r\n";
+  std::array<char, 12> head{};  // HTTP/1.1 200
+  if (::send(to.fd, ask.data(), ask.size(), MSG_NOSIGNAL) < 0 ||
+      ::recv(to.fd, head.data(), head.size(), MSG_WAITALL) != std::ssize(head))
+    return fail(errc::refused, port + " gives no answer");
+  const auto code = units::number({head.data() + 9, 3}).value_or(0);
+  if (code >= 200 && code < 400) return ok();
+  return fail(errc::refused, how.path + " is answered with " + std::to_string(code));
+}
+
+status probe_by_command(const instance_driver& driver, const container& c,
+                        const health_check& how) {
+  constexpr std::string_view of_environment = "environment.";
+  exec_wish what{
+      how.command, {{"PATH", "/usr/sbin:/usr/bin:/sbin:/bin"}}, value_in(c.config, "oci.cwd")};
+  for (const auto& [key, value] : c.config)
+    if (key.starts_with(of_environment))
+      what.environment[key.substr(of_environment.size())] = value;
+  what.uid = static_cast<unsigned>(units::number(value_in(c.config, "oci.uid")).value_or(0));
+  what.gid = static_cast<unsigned>(units::number(value_in(c.config, "oci.gid")).value_or(0));
+  const auto helper = driver.exec(c, what, {});
+  if (!helper) return helper.error();
+  const auto running = mark_of(*helper);
+  const bool is_late =
+      running && !wait_until_ended(*running, static_cast<int>(how.patience_s * 1000));
+  if (is_late) ::kill(*helper, SIGKILL);
+  const int code = wait_for_end(*helper);
+  if (code == 0) return ok();
+  return fail(errc::refused,
+              is_late ? "its check takes more than " + std::to_string(how.patience_s) + " s"
+                      : "its check ends with code " + std::to_string(code));
+}
+
+}  // namespace
+
+status probe_health(const instance_driver& driver, const container& c, const health_check& how) {
+  return how.by == health_check::way::command ? probe_by_command(driver, c, how)
+                                              : probe_port(driver.pid_of(c.id), how);
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,11 @@
+#pragma once
+#include "actors/instances/instance_driver.hpp"
+#include "schemas/applications.hpp"
+
+namespace muster::instances {
+
+/// Asks a running container once whether it is well. Blocks; for a thread of its own, which may
+/// stay in the container's network. @errors errc::refused says what it has found
+status probe_health(const instance_driver& driver, const container& c, const health_check& how);
+
+}  // namespace muster::instances

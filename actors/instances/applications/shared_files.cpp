@@ -1,0 +1,80 @@
+#include "actors/instances/applications/shared_files.hpp"
+
+#include "storage/disk/descriptor.hpp"
+
+#include <array>
+#include <fcntl.h>
+#include <filesystem>
+#include <linux/openat2.h>
+#include <set>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/xattr.h>
+#include <tuple>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+/// No link is followed on the way.
+int open_beneath(int folder, const std::string& path) {
+  open_how how{O_RDONLY | O_NONBLOCK | O_CLOEXEC, 0, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
+  return static_cast<int>(::syscall(SYS_openat2, folder, path.c_str(), &how, sizeof how));
+}
+
+bool are_alike(int one, const struct stat& a, int other, const struct stat& b) {
+  const auto facts = [](const struct stat& s) {
+    return std::tuple(s.st_mode, s.st_uid, s.st_gid, s.st_size, s.st_mtim.tv_sec);
+  };
+  if (facts(a) != facts(b) || ::flistxattr(one, nullptr, 0) > 0 ||
+      ::flistxattr(other, nullptr, 0) > 0)
+    return false;
+  std::string mine(1U << 16, '\0');
+  auto theirs = mine;
+  for (off_t at = 0; at < a.st_size;) {
+    const auto got = ::pread(one, mine.data(), mine.size(), at);
+    if (got <= 0 || ::pread(other, theirs.data(), theirs.size(), at) != got || mine != theirs)
+      return false;
+    at += got;
+  }
+  return true;
+}
+
+/// @param taken files of others that have a name here already: two names here stay two files
+void share_one(const std::filesystem::path& path, int other_image, std::set<ino_t>& taken) {
+  constexpr const char* spare_name = "shared";  // beside the root
+  const storage::descriptor one(open_beneath(AT_FDCWD, path));
+  const storage::descriptor other(open_beneath(other_image, path));
+  struct stat a {};
+  struct stat b {};
+  struct stat above {};
+  if (::fstat(one.fd, &a) != 0 || ::fstat(other.fd, &b) != 0 || a.st_nlink != 1 || a.st_size == 0 ||
+      !are_alike(one.fd, a, other.fd, b) || !taken.insert(b.st_ino).second ||
+      ::stat(path.parent_path().c_str(), &above) != 0 ||
+      ::linkat(other.fd, "", AT_FDCWD, spare_name, AT_EMPTY_PATH) != 0)
+    return;
+  if (::rename(spare_name, path.c_str()) != 0) ::unlink(spare_name);
+  const std::array<timespec, 2> as_before{above.st_atim, above.st_mtim};
+  ::utimensat(AT_FDCWD, path.parent_path().c_str(), as_before.data(), 0);
+}
+
+}  // namespace
+
+void share_files_with(const std::vector<std::string>& others) {
+  namespace fs = std::filesystem;
+  if (others.empty()) return;
+  std::vector<fs::path> files;
+  std::error_code failed;
+  for (fs::recursive_directory_iterator at("rootfs", failed), end; !failed && at != end;
+       at.increment(failed))
+    if (fs::is_regular_file(at->symlink_status(failed))) files.push_back(at->path());
+  std::set<ino_t> taken;
+  for (const auto& folder : others) {
+    const storage::descriptor other(::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+    if (other.fd < 0) continue;  // it is not unpacked here
+    for (const auto& path : files) share_one(path, other.fd, taken);
+  }
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,127 @@
+#include "actors/instances/box/outside_program.hpp"
+
+#include "actors/instances/box/process.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/disk/write_all.hpp"
+
+#include <array>
+#include <csignal>
+#include <cstring>
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+/// Bytes that it has read and written. @param processes /proc
+std::uint64_t bytes_moved_by(int processes, pid_t child) {
+  const storage::descriptor counts(
+      ::openat(processes, (std::to_string(child) + "/io").c_str(), O_RDONLY | O_CLOEXEC));
+  std::array<char, 128> text{};
+  if (::read(counts.fd, text.data(), text.size() - 1) <= 0) return 0;
+  std::uint64_t all = 0;
+  for (const char* name : {"rchar:", "wchar:"})
+    if (const char* at = std::strstr(text.data(), name))
+      all += std::strtoull(at + std::strlen(name), nullptr, 10);
+  return all;
+}
+
+/// Until it has ended, or is to be ended.
+status watch_outside(int processes, pid_t child, const outside_program& what) {
+  constexpr int between_looks_ms = 200;
+  constexpr std::uint64_t step_bytes = 32U << 10;  // more than a program moves that only waits
+  const storage::descriptor ended(static_cast<int>(::syscall(SYS_pidfd_open, child, 0)));
+  for (std::uint64_t told = 0; ended.fd >= 0;) {
+    std::array<pollfd, 2> both{{{ended.fd, POLLIN, 0}, {STDOUT_FILENO, 0, 0}}};
+    ::poll(both.data(), both.size(), between_looks_ms);
+    if (both[0].revents != 0) break;
+    if (both[1].revents != 0) return fail(errc::refused, "nobody waits for it any more");
+    for (const auto& folder : what.written)
+      if (auto room = storage::check_room(folder, 0); !room) return room;
+    if (const auto now = bytes_moved_by(processes, child); now >= told + step_bytes) {
+      if (what.bytes_max != 0 && now > what.bytes_max)
+        return fail(errc::too_large, "it holds too much for its size");
+      told = now;
+      (void)storage::write_all(STDOUT_FILENO, ".");
+    }
+  }
+  return ok();
+}
+
+}  // namespace
+
+std::vector<char*> pointers_to(std::vector<std::string>& words) {
+  std::vector<char*> all;
+  all.reserve(words.size() + 1);
+  for (auto& word : words) all.push_back(word.data());
+  all.push_back(nullptr);
+  return all;
+}
+
+status run_outside(outside_program what) {
+  constexpr int behind_instances = 10;
+  const auto program = find_program(what.command.front());
+  if (program.empty())
+    return fail(errc::refused, "install the Debian package " + what.command.front());
+  ::signal(SIGPIPE, SIG_IGN);
+  const storage::descriptor processes(what.processes >= 0 ? ::dup(what.processes)
+                                                          : ::open("/proc", O_PATH | O_CLOEXEC));
+  const storage::descriptor output(::memfd_create("output", MFD_CLOEXEC));
+  const pid_t child = output.fd < 0 ? -1 : ::fork();
+  if (child < 0) return fail(errc::unavailable, std::string("fork: ") + std::strerror(errno));
+  if (child == 0) {
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    ::setpriority(PRIO_PROCESS, 0, behind_instances);
+    ::dup2(output.fd, STDOUT_FILENO);
+    ::closefrom(STDERR_FILENO + 1);
+    for (const auto& [name, value] : what.environment) ::setenv(name.c_str(), value.c_str(), 1);
+    ::execv(program.c_str(), pointers_to(what.command).data());
+    ::_exit(127);
+  }
+  auto watched = watch_outside(processes.fd, child, what);
+  if (!watched) ::kill(child, SIGKILL);
+  const int code = wait_for_end(child);
+  std::string part = "\n";
+  for (off_t at = 0; !part.empty() && storage::write_all(STDOUT_FILENO, part);) {
+    part.resize(1U << 16);
+    const auto got = std::max<ssize_t>(::pread(output.fd, part.data(), part.size(), at), 0);
+    part.resize(static_cast<std::size_t>(got));
+    at += got;
+  }
+  if (!watched || code == 0) return watched;
+  return fail(errc::refused, code > 128 ? what.command.front() + " was killed" : "");
+}
+
+result<std::string> ask_outside(const std::string& verb, const helper_wish& w,
+                                std::chrono::milliseconds silence, std::string* said) {
+  constexpr std::size_t output_bytes_max = 256U << 20;
+  const auto end = std::chrono::steady_clock::now() + std::chrono::hours(48);
+  std::string output;
+  bool has_begun = false;
+  const auto take = [&](std::string_view part) -> status {
+    if (!has_begun) {
+      const auto dots = part.find('\n');
+      has_begun = dots != std::string_view::npos;
+      part.remove_prefix(has_begun ? dots + 1 : part.size());
+    }
+    output += part;
+    if (output.size() > output_bytes_max) return fail(errc::too_large, verb + " says too much");
+    if (std::chrono::steady_clock::now() < end) return ok();
+    return fail(errc::unavailable, verb + " has worked for two days, and was ended");
+  };
+  auto done = ended_well(run_box_into({verb, helper_message_word}, silence, encode(w), take));
+  if (said) *said = output;
+  if (!done && done.error().code == errc::timed_out)
+    return fail(errc::timed_out, verb + " has not got on for " +
+                                     std::to_string(silence.count() / 1000) + " s, and was ended");
+  return done ? result<std::string>(std::move(output)) : done.error();
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,36 @@
+#include "actors/instances/replicas/replica_copy.hpp"
+
+#include "actors/instances/container_files.hpp"
+#include "actors/instances/replicas/mirrors.hpp"
+#include "actors/instances/replicas/replica_store.hpp"
+#include "actors/instances/trees/copy_tree.hpp"
+#include "storage/identity.hpp"
+#include "storage/sizes/counted_folder.hpp"
+
+#include <sys/stat.h>
+
+namespace muster::instances {
+
+status copy_replica(const std::string& store, const std::string& to,
+                    const std::function<void()>& tell) {
+  const auto alone = container_lock::take(store);
+  if (!alone) return alone.error();
+  if (auto finished = finish_journal(store); !finished) return finished;
+  const auto note = load_round(store, round_name);
+  if (!note) return fail(errc::not_found, "it has no whole replica");
+  std::vector<std::string> parts;  // the instance's own, then those of its volumes
+  for (const auto& chain : chains_of(*note))
+    if (note->mark.empty()) parts.push_back(chain.last);
+  for (const auto& part : mirror_parts(*note))
+    if (!note->mark.empty() && !part.is_snapshot) parts.push_back(part.name);
+  for (std::size_t n = 0; n < parts.size(); ++n) {
+    const auto from = store + "/" + parts[n];
+    const auto copy = to + "/" + std::to_string(n == 0 ? 0 : note->volumes[n - 1].id);
+    if (storage::make_like(from, copy)) continue;
+    ::mkdir(copy.c_str(), 0711);
+    if (auto copied = copy_tree(from + "/files", copy + "/files", tell); !copied) return copied;
+  }
+  return storage::write_passing_file(to + round_name, text_of(*note));
+}
+
+}  // namespace muster::instances

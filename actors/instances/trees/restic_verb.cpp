@@ -1,0 +1,98 @@
+#include "actors/instances/trees/restic_verb.hpp"
+
+#include "actors/instances/box/outside_program.hpp"
+#include "actors/instances/box/seclusion.hpp"
+#include "actors/instances/lxc/lxc_config.hpp"
+#include "actors/instances/travel/parcel.hpp"
+#include "storage/disk/descriptor.hpp"
+#include "storage/identity.hpp"
+#include "storage/written_disk.hpp"
+
+#include <cstring>
+#include <filesystem>
+#include <list>
+#include <sched.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace muster::instances {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+/// What the server mounts later is seen here, too: a NAS may be mounted when it is asked for.
+status begin_restic_stage() {
+  if (::unshare(CLONE_NEWNS) != 0 || ::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0)
+    return fail(errc::refused,
+                std::string("vaults need a server that runs as root: ") + std::strerror(errno));
+  const auto stage = fs::path(restic_files).parent_path();
+  ::mkdir(stage.c_str(), 0700);
+  if (auto begun = begin_stage(stage); !begun) return begun;
+  for (const char* folder : {restic_files, restic_secrets}) ::mkdir(folder, 0700);
+  return ok();
+}
+
+status show_to_restic(const std::string& from, const std::string& name, const id_range& owners) {
+  const auto to = std::string(restic_files) + "/" + name;
+  std::error_code failed;
+  fs::create_directories(to, failed);
+  return bind_unshifted(from, to, owners);
+}
+
+status show_over_image(const std::string& own, const std::string& below) {
+  const auto view = std::string(restic_secrets) + "/../view";
+  ::mkdir(view.c_str(), 0700);
+  auto shown = mount_view(below, view, own, {});
+  return shown ? show_to_restic(view + "/rootfs", "rootfs", {}) : shown;
+}
+
+status show_new_root(const container& c, const std::string& folder) {
+  const auto above = fs::path(folder).parent_path().string();
+  const auto probed = above + "/layout";
+  ::mkdir(probed.c_str(), 0700);
+  const auto how = c.is_machine ? layout::copy : possible_layout(probed);
+  if (!how) return how.error();
+  const auto owners = *how == layout::overlay ? file_ids_of(c) : id_range{};
+  if (!owners) return owners.error();
+  if (auto begun = begin_gathering(folder, *owners); !begun) return begun;
+  const auto root = folder + "/rootfs";
+  if (::mkdir(root.c_str(), 0755) != 0 || ::chown(root.c_str(), owners->base, owners->base) != 0)
+    return fail(errc::refused, "cannot make " + root + ": " + std::strerror(errno));
+  return show_to_restic(root, "rootfs", *owners);
+}
+
+status lay_for_restic(const helper_wish& w, const std::string& option, const std::string& value) {
+  const auto name = option.substr(option.find(':') + 1);
+  if (option == "root") return show_new_root(w.what, value);
+  if (option == "show:rootfs" && !w.option("below").empty())
+    return show_over_image(value, w.option("below"));
+  if (option.starts_with("show:") || option.starts_with("fill:"))
+    return show_to_restic(value, name, {});
+  if (!option.starts_with("text:") && !option.starts_with("secret:")) return ok();
+  const std::string folder = option.starts_with("text:") ? restic_files : restic_secrets;
+  return storage::write_file_durably(folder + "/" + name, value, 0600);
+}
+
+}  // namespace
+
+status run_restic(const helper_wish& w) {
+  if (auto begun = begin_restic_stage(); !begun) return begun;
+  outside_program restic{w.command, w.environment};
+  restic.command.insert(restic.command.begin(), "restic");
+  std::list<storage::written_disk> disks;
+  for (const auto& [option, value] : w.options) {
+    if (auto laid = lay_for_restic(w, option, value); !laid) return laid;
+    if (option != "root" && option != "written" && !option.starts_with("fill:")) continue;
+    restic.written.push_back(value);
+    disks.emplace_back(value);
+  }
+  if (::chdir(restic_files) != 0) return fail(errc::refused, "restic has no folder to work in");
+  auto done = run_outside(std::move(restic));
+  for (const auto& disk : disks)
+    if (done) done = disk.sync();
+  return done;
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,52 @@
+#include "actors/state/rules/vaults.hpp"
+
+#include "actors/state/commands/handlers.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/vault_plan.hpp"
+
+#include <algorithm>
+
+namespace muster::state {
+
+namespace {
+
+/// It is a tag to restic, which takes commas apart.
+status check_vault_name(std::string_view name) {
+  if (is_valid_instance_name(name)) return ok();
+  return fail(errc::bad_request, "The name of a vault has letters, digits and hyphens only");
+}
+
+status check_vault(const state_view& s, const object& row) {
+  if (s.only<cluster>().value_or(cluster{}).level < levels::fifth)
+    return fail(errc::unavailable,
+                "members of an earlier version know no vaults: upgrade them first");
+  const auto plan = plan_of(std::get<vault>(row));
+  return plan ? ok() : status(plan.error());
+}
+
+}  // namespace
+
+table_rules vault_rules() {
+  return {.noun = "vault",
+          .collection = "vaults",
+          .may_create = check_vault,
+          .check_name = check_vault_name,
+          .may_replace = [](const state_view& s, const object&,
+                            const object& next) { return check_vault(s, next); },
+          .keep = [](const object& old,
+                     object& next) { std::get<vault>(next).uuid = std::get<vault>(old).uuid; }};
+}
+
+outcome handle(transaction& tx, const requestor&, const note_vault& b) {
+  const auto* noted = std::get_if<vault_note>(&b.value);
+  if (!noted || !tx.get(parent_of(b.value))) return refuse(errc::not_found, "Vault not found");
+  auto next = *noted;
+  if (const auto old = tx.by_name<vault_note>(next.head.project, next.name))
+    next.head = old->head;
+  else
+    next.head = {.id = tx.next_object(), .project = next.head.project, .created{}, .modified{}};
+  tx.put(next);
+  return done(next.head.id);
+}
+
+}  // namespace muster::state

@@ -1,0 +1,8 @@
+#pragma once
+#include "actors/state/rules/rules.hpp"
+
+namespace muster::state {
+
+table_rules vault_rules();
+
+}  // namespace muster::state

@@ -1,0 +1,209 @@
+#include "actors/workflows/applications/application_keeper.hpp"
+
+#include "actors/node/secrets.hpp"
+#include "actors/state/rules/rules.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/applications/renewal_core.hpp"
+#include "actors/workflows/instances/creation.hpp"
+#include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/placement/placement.hpp"
+#include "actors/workflows/projects/emptying.hpp"
+#include "schemas/applications.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/projects.hpp"
+
+#include <algorithm>
+#include <future>
+#include <thread>
+
+namespace muster::workflows {
+
+namespace {
+
+using namespace std::chrono_literals;
+constexpr auto for_requests_under_way = 2s;
+constexpr auto after_a_failed_step = 10s;
+constexpr auto short_of_replicas_told_after = 2min;
+
+result<image> image_of_application(const state_view& s, const profile& p) {
+  const auto where = home_of(s, p.head.project, "images");
+  const auto name = value_in(p.config, "application.image");
+  const auto alias = s.by_name<image_alias>(where, name);
+  auto found = alias ? s.row<image>(where, alias->target) : s.by_name<image>(where, name);
+  if (found) return *std::move(found);
+  return fail(errc::not_found, "application.image: there is no image " + in_quotes(name) +
+                                   ": incus image copy REMOTE:NAME local: --alias ALIAS");
+}
+
+/// Its version is its image, and what a running one would get only at its next start.
+instance replica_for(const state_view& s, const profile& p, const image& of) {
+  instance i;
+  i.head.project = p.head.project;
+  i.type = of.type;
+  i.architecture = of.architecture;
+  i.image_fingerprint = of.fingerprint;
+  i.profiles.emplace_back(default_project);
+  if (p.name != default_project) i.profiles.push_back(p.name);
+  auto version = of.fingerprint;
+  const auto config = expand(s, i).config;
+  for (const auto& [key, value] : config)
+    for (const char* start :
+         {"environment.", "oci.", "linux.", "raw.", "limits.kernel.", "cloud-init.",
+          "security.nesting", "security.privileged", "security.idmap."})
+      if (key.starts_with(start)) version.append("\n").append(key).append("=").append(value);
+  for (const auto& [key, value] : of.properties) i.config["image." + key] = value;
+  take_from_image(s, i);
+  note_due_templates(s, i, "create");
+  i.config[replica_of_key] = std::to_string(p.head.id.value);
+  i.config[replica_version_key] = sha256_hex(version).substr(0, 12);
+  if (!config.contains("user.placement.group"))
+    i.config["user.placement.group"] = p.name + "-" + i.config[replica_version_key];
+  return i;
+}
+
+status add_replica(const context& ctx, const caller& by, const profile& p, instance i) {
+  constexpr std::size_t stem_max = 50;
+  const auto stem = p.name.substr(0, stem_max) + "-";
+  i.name = (state::is_valid_instance_name(stem + "0") ? stem : "replica-") + node::random_hex(3);
+  i.uuid = node::make_uuid({0});
+  const auto to = choose_member(ctx, by, *ctx.server().local_view(), i, {});
+  return to ? create_on(ctx, by, std::move(i), *to, true) : to.error();
+}
+
+/// No load balancer names it any more when it is told to end.
+status retire_replica(const context& ctx, const caller& by, const instance& i) {
+  const auto s = ctx.server().local_view();
+  if (auto may = check_protection(*s, i); !may) return may;
+  if (auto noted = edit_config(ctx, by, key_of(i), {{replica_leaves_key, "true"}}); !noted)
+    return noted;
+  (void)ctx.networks_follow();
+  if (i.status == instance_status::running) std::this_thread::sleep_for(for_requests_under_way);
+  if (i.owner == ctx.server().self()) return end_replica(ctx, by, key_of(i));
+  return ask_member(ctx, by, s->row<member>({}, {i.owner.value}).value_or(member{}), "DELETE",
+                    "/internal/applications/" + std::to_string(i.head.id.value) +
+                        "?home=" + std::to_string(i.head.project.value));
+}
+
+/// One application: a step at a time, on a thread of its own.
+class kept_application {
+public:
+  void look(const context& ctx, const profile& p, std::size_t wanted) {
+    if (step_.valid() && step_.wait_for(0s) != std::future_status::ready) return;
+    if (step_.valid()) {
+      const auto done = step_.get();
+      failure_ = done ? "" : done.error().detail;
+      if (!done) not_before_ = clock::now() + after_a_failed_step;
+    }
+    const auto s = ctx.server().local_view();
+    const auto of = image_of_application(*s, p);
+    if (!of && wanted != 0) return tell(ctx, p, of.error().detail);
+    const auto next = replica_for(*s, p, of ? *of : image{});
+    const auto rows = replicas_of(*s, p);
+    const auto all = standings(*s, rows, next);
+    const auto step = next_renewal_step(wanted, all);
+    if (!step.adds && !step.retires) failure_.clear();
+    tell(ctx, p, failure_.empty() ? what_lacks(rows, all, wanted) : failure_);
+    if ((!step.adds && !step.retires) || clock::now() < not_before_) return;
+    const auto old = std::find_if(rows.begin(), rows.end(),
+                                  [&](const instance& i) { return step.retires == i.head.id; });
+    std::packaged_task<status()> work([&ctx, p, adds = step.adds, i = step.adds ? next : *old] {
+      const auto by = the_cluster("application");
+      return adds ? add_replica(ctx, by, p, i) : retire_replica(ctx, by, i);
+    });
+    step_ = work.get_future();
+    std::thread(std::move(work)).detach();
+  }
+
+  void tell(const context& ctx, const profile& p, const std::string& text) {
+    const bool is_raised =
+        state::is_raised(*ctx.server().local_view(), application_lacks, {}, key_of(p));
+    if (std::exchange(told_, text) == text && is_raised == !text.empty()) return;
+    const auto by = the_cluster("application");
+    if (!text.empty())
+      (void)ctx.submit(by, raise_warning{application_lacks, {}, key_of(p), text, severity::high})
+          .ok();
+    else if (is_raised)
+      (void)ctx.submit(by, settle_warning{application_lacks, {}, key_of(p)}).ok();
+  }
+
+private:
+  /// A new one counts when it has served for a while: without a check, it may be about to end.
+  std::vector<application_replica> standings(const state_view& s, const std::vector<instance>& rows,
+                                             const instance& next) {
+    std::vector<application_replica> all;
+    decltype(serving_since_) still;
+    for (const auto& i : rows) {
+      auto& r = all.emplace_back(application_replica{i.head.id, i.owner});
+      r.is_current = value_in(i.config, replica_version_key) == next.config.at(replica_version_key);
+      r.is_away =
+          s.row<member_standing>({}, {i.owner.value}).value_or(member_standing{}).is_offline;
+      r.is_broken = i.status == instance_status::error;
+      r.leaves = i.config.contains(replica_leaves_key);
+      if (!is_serving(s, i)) continue;
+      const std::pair run{i.head.id, i.last_used_ms};
+      const auto since = still[run] = serving_since_.try_emplace(run, clock::now()).first->second;
+      r.serves = !r.is_current || clock::now() - since > (i.config.contains(health_key) ? 1s : 5s);
+    }
+    serving_since_ = std::move(still);
+    return all;
+  }
+
+  std::string what_lacks(const std::vector<instance>& rows,
+                         const std::vector<application_replica>& all, std::size_t wanted) {
+    const auto lacks = std::find_if(all.begin(), all.end(), [](const application_replica& r) {
+      return r.is_current && !r.serves && !r.is_away && !r.leaves;
+    });
+    if (lacks == all.end() || wanted == 0) return lacks_since_.reset(), "";
+    const auto& i = rows[static_cast<std::size_t>(lacks - all.begin())];
+    if (!lacks_since_ || lacks_since_->first != i.head.id) lacks_since_ = {i.head.id, clock::now()};
+    if (clock::now() - lacks_since_->second > short_of_replicas_told_after ||
+        value_in(i.config, health_key) == "unhealthy" || told_.starts_with(i.name + " "))
+      return i.name + " does not serve, and no further one is renewed: muster logs " + i.name;
+    return {};
+  }
+
+  std::future<status> step_;
+  clock::time_point not_before_;
+  std::string failure_;
+  std::string told_;
+  std::map<std::pair<object_id, std::uint64_t>, clock::time_point> serving_since_;
+  std::optional<std::pair<object_id, clock::time_point>> lacks_since_;
+};
+
+}  // namespace
+
+status end_replica(const context& ctx, const caller& by, const row_key& key) {
+  const auto now = ctx.server().read(node::freshness::strict);
+  if (!now) return now.error();
+  const auto i = now->state->row<instance>(key.project, key.id);
+  if (!i || !i->config.contains(replica_leaves_key)) return ok();
+  const auto patience_s = instances::shutdown_patience_s(expand(*now->state, *i).config);
+  (void)ctx.order(by, key, instances::orders::stop{false, patience_s}).ok();  // else by force
+  return end_instance(ctx, by, key);
+}
+
+periodic_settings application_keeper_of(const context& ctx, raft::stop_member stop) {
+  const auto all = std::make_shared<std::map<object_id, kept_application>>();
+  const auto look = [&ctx, all]() -> std::chrono::milliseconds {
+    std::set<object_id> seen;
+    for (const auto& p :
+         leads(ctx) ? ctx.server().local_view()->all<profile>() : std::vector<profile>{}) {
+      const auto wanted = units::number(value_in(p.config, "application.replicas"));
+      if (!wanted) {  // its instances stay, and nobody looks after them
+        if (state::is_raised(*ctx.server().local_view(), application_lacks, {}, key_of(p)))
+          kept_application().tell(ctx, p, "");
+        continue;
+      }
+      if (seen.empty() && !ctx.server().wait_readable()) return 1s;
+      seen.insert(p.head.id);
+      (*all)[p.head.id].look(ctx, p, *wanted);
+    }
+    std::erase_if(*all, [&](const auto& one) { return !seen.contains(one.first); });
+    return seen.empty() ? 1000ms : 250ms;
+  };
+  return {"applications", look, std::move(stop)};
+}
+
+}  // namespace muster::workflows

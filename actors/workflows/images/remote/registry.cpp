@@ -1,0 +1,342 @@
+#include "actors/workflows/images/remote/registry.hpp"
+
+#include "actors/instances/box/outside_program.hpp"
+#include "actors/node/join_token.hpp"
+#include "actors/node/secrets.hpp"
+#include "actors/workflows/images/image_updates.hpp"
+#include "actors/workflows/images/remote/runtime_config.hpp"
+#include "actors/workflows/stage.hpp"
+#include "schemas/applications.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/json/json_writer.hpp"
+#include "storage/identity.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <sys/stat.h>
+
+namespace muster::workflows {
+
+namespace {
+
+using registry_words = std::vector<std::string>;
+constexpr auto registry_silence_max = std::chrono::seconds(60);
+constexpr std::size_t layer_digits = 16;  ///< of a digest, in the property oci.layers
+constexpr std::pair<std::string_view, const char*> architectures_of_oci[]{
+    {"x86_64", "amd64"},    {"aarch64", "arm64"},      {"i686", "386"},
+    {"armv7l", "arm"},      {"s390x", "s390x"},        {"ppc64le", "ppc64le"},
+    {"riscv64", "riscv64"}, {"loongarch64", "loong64"}};
+
+std::timed_mutex& one_pull_at_a_time() {
+  static std::timed_mutex one;
+  return one;
+}
+
+/// Each project has its own: who knows the digest of a layer has not got it by that.
+std::string layers_folder(const std::string& data_dir) { return data_dir + "/layers"; }
+
+/// An image in its registry.
+struct registry_name {
+  std::string host;
+  std::string repository;  ///< with the host
+  std::string version;     ///< :TAG or @DIGEST
+  std::string login;       ///< USER:PASSWORD
+};
+
+result<registry_name> registry_name_of(const image_origin& from) {
+  const auto at = server_at(without_password(from.server), {}, true);
+  if (!at) return at.error();
+  constexpr std::string_view letters =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@";
+  const auto path = at->path + "/" + from.alias;
+  if (path.find_first_not_of(letters) != std::string::npos || path.find("..") != std::string::npos)
+    return fail(errc::bad_request,
+                "that is no name of an image: say NAME, NAME:TAG or NAME@DIGEST");
+  registry_name n;
+  n.host =
+      at->host_port.substr(0, at->host_port.size() - (at->host_port.ends_with(":443") ? 4 : 0));
+  const auto name_end = std::min(path.find_first_of(":@"), path.size());
+  n.repository = n.host + path.substr(0, name_end);
+  n.version = path.substr(path.find('@') == std::string::npos ? name_end : path.find('@'));
+  const auto hidden = from.server.size() - without_password(from.server).size();
+  if (hidden != 0)
+    n.login = text_rules::percent_decode(from.server.substr(from.server.find("//") + 2, hidden - 1),
+                                         false)
+                  .value_or("");
+  return n;
+}
+
+/// skopeo goes wherever a registry sends it, so clients with bounds reach only some.
+status check_registry(const state_view& s, const image_quest& quest, const registry_name& n) {
+  if (s.only<cluster>().value_or(cluster{}).level < levels::fifth)
+    return fail(errc::unavailable,
+                "members of an earlier version run no application containers: upgrade them first");
+  if (quest.of_machine) return fail(errc::bad_request, "OCI images are for containers only");
+  const auto open =
+      units::words(image_setting(s, {}, "images.registries", "docker.io,ghcr.io,quay.io"));
+  if (quest.is_near || std::find(open.begin(), open.end(), n.host) != open.end()) return ok();
+  return fail(errc::forbidden, "clients with bounds get no images from " + n.host +
+                                   ": an administrator can add it to images.registries");
+}
+
+/// Their last line has the cause.
+failure told_by_tool(const failure& why) {
+  auto text = why.detail;
+  text.erase(text.find_last_not_of("\"\r\n ") + 1);
+  text.erase(0, text.rfind('\n') + 1);
+  if (const auto at = text.find("msg=\""); at != std::string::npos) text.erase(0, at + 5);
+  std::erase_if(text, [](char c) { return c < ' ' || c > '~' || c == '\\'; });
+  const auto says = [&](const char* part) { return text.find(part) != std::string::npos; };
+  if (says("unauthorized") || says("denied"))
+    return fail(errc::forbidden,
+                text + ": if it is private, name the remote as https://USER:PASSWORD@HOST");
+  const bool is_away = why.code == errc::timed_out || says("pinging container registry");
+  return fail(says("unknown") ? errc::not_found
+              : is_away       ? errc::unavailable
+                              : errc::refused,
+              text.substr(0, 1000));
+}
+
+/// One image on its way.
+class registry_pull {
+public:
+  registry_pull(const context& ctx, const image_quest& quest, registry_name name, project_id where,
+                std::shared_ptr<stage> place)
+      : ctx_(ctx),
+        quest_(quest),
+        name_(std::move(name)),
+        place_(std::move(place)),
+        blobs_(layers_folder(ctx.server().data_dir()) + "/" + std::to_string(where.value)),
+        architecture_(quest.architecture.empty() ? node::machine() : quest.architecture) {}
+
+  /// From here on it is what the name has stood for now. Gives what it is known by.
+  result<std::string> look_up() {
+    json_writer auths;
+    auths.begin_object().key("auths").begin_object();
+    if (!name_.login.empty())
+      auths.key(name_.host).begin_object().field("auth", node::base64(name_.login)).end_object();
+    auto written =
+        storage::write_passing_file(in("auth.json"), auths.end_object().end_object().take());
+    if (written && !quest_.from.certificate.empty())
+      written = storage::write_passing_file(in("registry.crt"), quest_.from.certificate);
+    if (!written) return written.error();
+    const auto manifest = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
+    if (!manifest) return manifest.error();
+    if (!name_.version.starts_with('@')) name_.version = "@sha256:" + sha256_hex(*manifest);
+    return name_.version.substr(1) + " " + architecture_;
+  }
+
+  status make(storage::image_upload& into, image_wish& w) {
+    ::mkdir(layers_folder(ctx_.server().data_dir()).c_str(), 0700);
+    ::mkdir(blobs_.c_str(), 0700);
+    const auto config = skopeo({"inspect", "--config", "--raw", source()}, "--cert-dir=");
+    if (!config) return config.error();
+    const auto copied =
+        skopeo({"copy", "--quiet", "--remove-signatures", "--retry-times=2",
+                "--dest-compress-format=gzip",  // umoci reads no zstd
+                "--dest-shared-blob-dir=" + blobs_, source(), "oci:" + in("oci") + ":it"},
+               "--src-cert-dir=");
+    if (!copied) return copied.error();
+    w.properties.merge(health_check_in(*config));
+    const auto bytes = note_layers(w.properties);
+    if (!bytes) return bytes.error();
+    const auto runtime = unpack(*bytes);
+    const auto said = runtime ? properties_in_runtime_config(*runtime) : runtime.error();
+    if (!said) return said.error();
+    instances::helper_wish pack{{}, {{"folder", in("rootfs")}, {"config", *runtime}}, {}, {}};
+    pack.options["metadata"] = metadata_of(*config);
+    pack.command = split_command(value_in(*said, "oci.volumes")).value_or(pack.command);
+    pack.command.push_back(value_in(*said, "oci.cwd"));
+    return instances::ended_well(instances::run_box_into(
+        {"pack-bundle", instances::helper_message_word}, registry_silence_max, encode(pack),
+        [&](std::string_view part) { return into.take(part); }));
+  }
+
+private:
+  [[nodiscard]] std::string in(const char* name) const { return place_->folder() + "/" + name; }
+  [[nodiscard]] std::string source() const {
+    return "docker://" + name_.repository + name_.version;
+  }
+
+  /// @param certificates its option for the folder that has the registry's
+  result<std::string> skopeo(registry_words words, const char* certificates) const {
+    words.push_back("--authfile=" + in("auth.json"));
+    if (!quest_.from.certificate.empty()) words.push_back(certificates + place_->folder());
+    for (const auto& [ours, theirs] : architectures_of_oci)
+      if (ours == architecture_)
+        words.insert(words.begin(), std::string("--override-arch=") + theirs);
+    words.insert(words.begin(), "--tmpdir=" + place_->folder());
+    instances::helper_wish w{{}, {{"written", place_->folder()}}, {}, std::move(words)};
+    if (!quest_.by.url.empty())
+      w.environment = {{"HTTPS_PROXY", quest_.by.url}, {"NO_PROXY", quest_.by.ignored}};
+    auto said = instances::ask_outside("skopeo", w, registry_silence_max);
+    return said ? std::move(said) : told_by_tool(said.error());
+  }
+
+  /// Gives how large they are.
+  result<std::uint64_t> note_layers(string_map& properties) const {
+    const auto read = [](const std::string& path) {
+      const auto text = storage::read_file(path);
+      return text ? json_object::parse(*text) : text.error();
+    };
+    const auto digest_of = [](const json_object& one) {
+      const auto digest = one.text("digest");
+      return digest.substr(digest.find(':') + 1);
+    };
+    const auto index = read(in("oci/index.json"));
+    const auto named = index ? index->objects("manifests") : std::nullopt;
+    if (!named || named->empty()) return fail(errc::refused, "skopeo has brought no image");
+    const auto manifest = read(blobs_ + "/sha256/" + digest_of(named->front()));
+    if (!manifest) return manifest.error();
+    std::uint64_t bytes = 0;
+    auto& layers = properties["oci.layers"];
+    for (const auto& one : manifest->objects("layers").value_or(std::vector<json_object>{})) {
+      std::error_code missing;
+      const auto digest = digest_of(one);
+      if (storage::is_fingerprint(digest))
+        bytes += std::filesystem::file_size(blobs_ + "/sha256/" + digest, missing);
+      if (missing || !storage::is_fingerprint(digest))
+        return fail(errc::bad_request, "the image has a layer that its registry does not hold");
+      layers += (layers.empty() ? "" : ",") + digest.substr(0, layer_digits);
+    }
+    return bytes;
+  }
+
+  /// Gives its config.json.
+  [[nodiscard]] result<std::string> unpack(std::uint64_t packed_bytes) const {
+    const storage::unpack_budget budget;
+    const auto most =
+        std::min(budget.bytes, (std::uint64_t{1} << 30) + budget.times * packed_bytes);
+    const string_map options{
+        {"folder", place_->folder()}, {"blobs", blobs_}, {"bytes_max", std::to_string(most)}};
+    for (const registry_words& words :
+         {registry_words{"raw", "unpack", "--image=/files/oci:it", "/files/rootfs"},
+          registry_words{"raw", "runtime-config", "--image=/files/oci:it", "--rootfs=/files/rootfs",
+                         "/files/config.json"}})
+      if (const auto done =
+              instances::ask_outside("umoci", {{}, options, {}, words}, registry_silence_max);
+          !done)
+        return fail(errc::bad_request,
+                    "the image cannot be unpacked: " + told_by_tool(done.error()).detail);
+    return storage::read_file(in("config.json"));
+  }
+
+  [[nodiscard]] std::string metadata_of(const std::string& config) const {
+    auto architecture = json_at(config, "architecture").value_or("");
+    for (const auto& [ours, theirs] : architectures_of_oci)
+      if (architecture == theirs) architecture = ours;
+    json_writer w;
+    w.begin_object().field("architecture", architecture.empty() ? architecture_ : architecture);
+    const auto made_ms = node::ms_of_rfc3339(json_at(config, "created").value_or(""));
+    return w.field("creation_date", made_ms.value_or(0) / 1000).end_object().take();
+  }
+
+  const context& ctx_;
+  const image_quest& quest_;
+  registry_name name_;
+  std::shared_ptr<stage> place_;
+  std::string blobs_;
+  std::string architecture_;
+};
+
+/// The newest that is so.
+template <class Test>
+std::optional<image> newest_image(const context& ctx, project_id where, Test is_so) {
+  std::optional<image> found;
+  for (auto& i : ctx.server().local_view()->all<image>(where))
+    if (is_so(i)) found = std::move(i);
+  return found;
+}
+
+void say_progress(node::operations::handle& h, const char* text) {
+  json_writer w;
+  h.set_metadata(w.begin_object().field("download_progress", text).end_object().take());
+}
+
+}  // namespace
+
+std::string without_password(const std::string& server) {
+  const auto host = server.find("//");
+  if (host == std::string::npos) return server;
+  const auto at = server.substr(0, server.find('/', host + 2)).rfind('@');
+  return at == std::string::npos ? server : server.substr(0, host + 2) + server.substr(at + 1);
+}
+
+result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
+                                        const image_quest& quest, image_wish w,
+                                        node::operations::handle& h) {
+  const auto name = registry_name_of(quest.from);
+  if (!name) return name.error();
+  if (auto may = check_registry(*ctx.server().local_view(), quest, *name); !may) return may.error();
+  const auto place = stage::begin(ctx.server().data_dir());
+  if (!place) return place.error();
+  registry_pull pull(ctx, quest, *name, w.project, *place);
+  const auto digest = pull.look_up();
+  if (!digest) return digest.error();
+  const auto known = [&] {
+    return newest_image(ctx, w.project, [&](const image& i) {
+      return is_of_registry(i.origin) && value_in(i.properties, "oci.digest") == *digest;
+    });
+  };
+  if (auto there = known()) return pulled_image{*std::move(there)};
+  say_progress(h, "Getting the image from its registry");
+  const std::unique_lock alone(one_pull_at_a_time(), std::chrono::hours(1));
+  if (!alone) return fail(errc::busy, "other images are being pulled: try again");
+  if (auto there = known()) return pulled_image{*std::move(there)};
+  auto file = storage::image_upload::begin(ctx.server().data_dir());
+  if (!file) return file.error();
+  if (auto made = pull.make(**file, w); !made) return made.error();
+  if (!h.uuid().empty() && h.is_cancelled()) return fail(errc::refused, "it was cancelled");
+  w.origin = quest.from;
+  w.properties["oci.digest"] = *digest;
+  w.properties.try_emplace("id", quest.from.alias);
+  w.properties.try_emplace("description", name->repository + " (OCI)");
+  const auto find = [&] {
+    return ctx.server().local_view()->by_name<image>(w.project, (*file)->finish());
+  };
+  if (auto same = find()) return pulled_image{*std::move(same)};  // under another manifest
+  if (auto added = add_image(ctx, by, w, **file, h); !added) return added.error();
+  const auto made = find();
+  if (!made) return fail(errc::unavailable, "the image was deleted at once");
+  return pulled_image{*made, true};
+}
+
+result<image> pull_for_instance(const context& ctx, const caller& by, const image_quest& quest,
+                                project_id where, node::operations::handle& h) {
+  image_wish w;
+  w.project = where;
+  w.profiles = {"default"};
+  w.is_cached = true;
+  w.is_trusted = !by.is_bounded;
+  w.auto_update = units::is_true(
+      image_setting(*ctx.server().local_view(), where, "images.auto_update_cached", "true"));
+  const auto pulled = pull_from_registry(ctx, by, quest, w, h);
+  if (pulled) return pulled->row;
+  const auto earlier =
+      newest_image(ctx, where, [&](const image& i) { return i.origin == quest.from; });
+  if (earlier && pulled.error().code == errc::unavailable) return *earlier;
+  return pulled.error();
+}
+
+void drop_unused_layers(const context& ctx) {
+  namespace fs = std::filesystem;
+  const std::unique_lock alone(one_pull_at_a_time(), std::try_to_lock);
+  if (!alone) return;
+  std::error_code none;
+  for (const auto& of : fs::directory_iterator(layers_folder(ctx.server().data_dir()), none)) {
+    std::set<std::string> used;
+    const project_id where{units::number(of.path().filename().string()).value_or(0)};
+    for (const auto& i : ctx.server().local_view()->all<image>(where))
+      for (auto& layer : units::words(value_in(i.properties, "oci.layers")))
+        used.insert(std::move(layer));
+    if (used.empty()) fs::remove_all(of.path(), none);
+    for (const auto& blob : fs::directory_iterator(of.path() / "sha256", none))
+      if (!used.contains(blob.path().filename().string().substr(0, layer_digits)))
+        fs::remove(blob.path(), none);
+  }
+}
+
+}  // namespace muster::workflows

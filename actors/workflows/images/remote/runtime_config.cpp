@@ -1,0 +1,76 @@
+#include "actors/workflows/images/remote/runtime_config.hpp"
+
+#include "schemas/applications.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/json/json_reader.hpp"
+
+namespace muster::workflows {
+
+namespace {
+
+using config_words = std::vector<std::string>;
+
+/// "15", "TERM" or "SIGRTMIN+3"; empty: it is none.
+std::string signal_named(std::string name) {
+  if (name.empty() ||
+      name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-") != std::string::npos)
+    return {};
+  return units::number(name) || name.starts_with("SIG") ? name : "SIG" + name;
+}
+
+/// Folders of the image that are to outlast it are mounts there, beside those of every container.
+config_words volumes_in(const json_object& all) {
+  config_words folders;
+  for (const auto& mount : all.objects("mounts").value_or(std::vector<json_object>{}))
+    if (mount.text("type") == "tmpfs" && mount.text("source") == "none")
+      folders.push_back(mount.text("destination"));
+  return folders;
+}
+
+}  // namespace
+
+result<string_map> properties_in_runtime_config(const std::string& json) {
+  const auto all = json_object::parse(json);
+  if (!all) return fail(errc::bad_request, "the image's config.json: " + all.error().detail);
+  const auto process = all->object("process");
+  auto groups = json_at(json, "process.user.additionalGids").value_or("");
+  std::erase_if(groups, [](char c) { return c != ',' && (c < '0' || c > '9'); });
+  string_map said{
+      {"type", "oci"},
+      {"oci.entrypoint", join_command(process.list("args").value_or(config_words{}))},
+      {"oci.cwd", process.text("cwd")},
+      {"oci.uid", std::to_string(process.object("user").number("uid"))},
+      {"oci.gid", std::to_string(process.object("user").number("gid"))},
+      {"oci.groups", groups},
+      {"oci.signal", signal_named(value_in(all->map("annotations").value_or(string_map{}),
+                                           "org.opencontainers.image.stopSignal"))},
+      {"oci.volumes", join_command(volumes_in(*all))}};
+  for (const auto& one : process.list("env").value_or(config_words{}))
+    if (const auto equals = one.find('='); equals != std::string::npos && equals != 0)
+      said["environment." + one.substr(0, equals)] = one.substr(equals + 1);
+  std::erase_if(said, [](const auto& item) { return item.second.empty(); });
+  const auto good = text_rules::check_config(said);
+  if (!good) return fail(errc::bad_request, "the image cannot be run: " + good.error().detail);
+  return said;
+}
+
+string_map health_check_in(const std::string& json) {
+  const auto all = json_object::parse(json);
+  if (!all) return {};
+  const auto check = all->object("config").object("Healthcheck");
+  auto test = check.list("Test").value_or(config_words{});
+  if (test.size() < 2) return {};
+  if (test.front() == "CMD-SHELL") test.insert(test.begin() + 1, {"/bin/sh", "-c"});
+  string_map said{{"oci.healthcheck", join_command({test.begin() + 1, test.end()})}};
+  constexpr std::int64_t second_ns = 1'000'000'000;
+  for (const auto& [field, key, unit] : {std::tuple{"Interval", "interval", second_ns},
+                                         {"Timeout", "timeout", second_ns},
+                                         {"StartPeriod", "start", second_ns},
+                                         {"Retries", "retries", 1}})
+    if (const auto n = check.number(field) / unit; n > 0)
+      said[std::string("oci.healthcheck.") + key] = std::to_string(n);
+  return text_rules::check_config(said) ? said : string_map{};
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,21 @@
+#include "actors/workflows/periodic.hpp"
+
+#include "actors/raft/guarded.hpp"
+#include "actors/workflows/context.hpp"
+
+namespace muster::workflows {
+
+periodic_handle::behavior_type periodic(periodic_handle::pointer self, periodic_settings with) {
+  raft::stop_on_exception(self, with.name, with.stop);
+  self->send(self, look_again{});
+  return {[self, look = std::move(with.look)](look_again) {
+    self->delayed_send(self, look(), look_again{});
+  }};
+}
+
+bool leads(const context& ctx) {
+  const auto running = ctx.server().now();
+  return running && (*running)->board().raft.now == raft::role::leader && (*running)->has_leader();
+}
+
+}  // namespace muster::workflows

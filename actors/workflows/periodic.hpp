@@ -1,0 +1,32 @@
+#pragma once
+#include "actors/raft/log_writer.hpp"
+
+#include <caf/typed_actor.hpp>
+#include <caf/typed_event_based_actor.hpp>
+
+#include <chrono>
+#include <functional>
+
+namespace muster::workflows {
+
+class context;
+
+struct periodic_settings {
+  const char* name = "";
+  /// May block. Gives when it is to be called again.
+  std::function<std::chrono::milliseconds()> look;
+  raft::stop_member stop;
+};
+
+struct look_again {};
+using periodic_handle = caf::typed_actor<caf::reacts_to<look_again>>;
+
+/// A concern that compares what is with what is wanted, again and again. Detached.
+periodic_handle::behavior_type periodic(periodic_handle::pointer self, periodic_settings with);
+
+/// Whether this member leads, and has a quorum.
+bool leads(const context& ctx);
+
+}  // namespace muster::workflows
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::look_again)

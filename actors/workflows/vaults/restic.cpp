@@ -1,0 +1,213 @@
+#include "actors/workflows/vaults/restic.hpp"
+
+#include "actors/instances/box/outside_program.hpp"
+#include "actors/instances/box/process.hpp"
+#include "actors/instances/trees/restic_verb.hpp"
+#include "actors/node/join_token.hpp"
+#include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/json/json_reader.hpp"
+
+#include <algorithm>
+#include <sys/stat.h>
+
+namespace muster::workflows {
+
+namespace {
+
+using restic_words = std::vector<std::string>;
+constexpr std::string_view no_repository = "Is there a repository at the following location?";
+
+std::chrono::seconds restic_silence_max() {
+  constexpr std::uint64_t usual_s = 600;
+  const char* const shorter = test_wish("MUSTER_TEST_VAULT_SILENCE_S");
+  return std::chrono::seconds(shorter ? units::number(shorter).value_or(usual_s) : usual_s);
+}
+
+/// Without files of its own, ssh uses root's.
+std::string ssh_command(const vault& v, const vault_place& at, instances::helper_wish& w) {
+  std::string line = "ssh -o BatchMode=yes -o ConnectTimeout=20 -o ServerAliveInterval=20";
+  for (const auto& [secret, option] :
+       {std::pair{ssh_key, " -o IdentitiesOnly=yes -i "}, {ssh_hosts, " -o UserKnownHostsFile="}}) {
+    auto text = value_in(v.secrets, secret);
+    if (text.empty()) continue;
+    std::erase(text, '\r');
+    w.options[std::string("secret:") + secret] = text + "\n";
+    line += std::string(option) + instances::restic_secrets + "/" + secret;
+  }
+  return line + (at.port.empty() ? "" : " -p " + at.port) + " " + at.login + " -s sftp";
+}
+
+/// Of restic's complaints the first and the last say most.
+failure in_plain_words(const vault& v, failure why) {
+  constexpr std::size_t line_max = 300;
+  const auto to = value_in(v.config, "to");
+  const auto says = [&](std::string_view part) {
+    return why.detail.find(part) != std::string::npos;
+  };
+  if (says("wrong password"))
+    return fail(errc::forbidden, "the key does not open what lies in " + to +
+                                     ": give the one that it was made with, by --key-file");
+  if (says("no space left on device"))
+    return fail(errc::unavailable, "no room is left in " + to + ", or on this server: make some");
+  const bool is_missing = says(no_repository);
+  auto text = why.detail.substr(0, why.detail.find(no_repository));
+  text = text.substr(0, text.find("\ngithub.com/restic"));  // where in its code that was
+  text.erase(text.find_last_not_of("\r\n ") + 1);
+  const auto first_end = text.find('\n');
+  if (first_end != std::string::npos)
+    text = text.substr(0, std::min(first_end, line_max)) + " ... " +
+           text.substr(text.rfind('\n') + 1, line_max);
+  std::replace_if(
+      text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, ' ');
+  if (!is_missing) return fail(why.code, to + ": " + text);
+  return fail(errc::not_found, "this member finds no vault in " + to +
+                                   ": is it mounted, or can it be reached? " + text);
+}
+
+/// Commas would end it.
+std::string tag_of(const std::string& name, std::string value) {
+  value = text_rules::percent_encode(value);
+  for (std::size_t at = 0; (at = value.find("%2F", at)) != std::string::npos;)
+    value.replace(at, 3, "/");
+  return "--tag=" + name + "=" + value;
+}
+
+/// It matches this path alone.
+std::string as_pattern(const std::string& path) {
+  std::string pattern;
+  for (const char c : path)
+    pattern += std::string_view("*?[]\\").find(c) == std::string_view::npos ? std::string{c}
+                                                                            : std::string{'\\', c};
+  return pattern;
+}
+
+/// Versions before 0.15 write holes out.
+bool keeps_holes() {
+  const auto help =
+      instances::run_program({"restic", "restore", "--help"}, std::chrono::seconds(30));
+  return help && help->find("--sparse") != std::string::npos;
+}
+
+}  // namespace
+
+result<std::string> repository::run(restic_words words, instances::helper_wish w,
+                                    std::string* said) const {
+  const auto at = read_vault_place(value_in(of_.config, "to"));
+  if (!at) return at.error();
+  const auto cache = data_dir_ + "/vault-cache";
+  ::mkdir(cache.c_str(), 0700);
+  w.environment = {{"RESTIC_PASSWORD", value_in(of_.secrets, vault_key)},
+                   {"RESTIC_REPOSITORY", "local:" + at->path},
+                   {"RESTIC_CACHE_DIR", cache},
+                   {"TMPDIR", cache},
+                   {"TZ", "UTC"}};
+  if (at->by == vault_place::way::sftp) {
+    w.environment["RESTIC_REPOSITORY"] = "sftp:" + at->login + ":" + at->path;
+    words.push_back("--option=sftp.command=" + ssh_command(of_, *at, w));
+  } else if (at->by == vault_place::way::s3) {
+    w.environment["RESTIC_REPOSITORY"] = "s3:" + at->path;
+    w.environment["AWS_ACCESS_KEY_ID"] = value_in(of_.secrets, s3_id);
+    w.environment["AWS_SECRET_ACCESS_KEY"] = value_in(of_.secrets, s3_secret);
+  }
+  words.insert(words.end(), {"--quiet", "--cleanup-cache"});
+  w.command = std::move(words);
+  auto output = instances::ask_outside("restic", w, restic_silence_max(), said);
+  return output ? std::move(output) : in_plain_words(of_, output.error());
+}
+
+status repository::begin() const {
+  auto done = run({"cat", "config", "--no-lock"});
+  if (!done && done.error().code == errc::not_found) done = run({"init"});
+  return done ? ok() : status(done.error());
+}
+
+status repository::open() const {
+  const auto done = run({"unlock"});
+  return done ? ok() : status(done.error());
+}
+
+saving_outcome repository::save(instances::helper_wish shown, const saved_backup& what) const {
+  restic_words words{"backup",
+                     ".",
+                     "--json",
+                     "--host=" + what.of,
+                     tag_of("name", what.shown),
+                     tag_of("member", what.owner),
+                     tag_of("cluster", what.cluster),
+                     tag_of("vault", of_.name),
+                     tag_of("of", of_.uuid)};
+  saving_outcome out{.time_ms = what.time_ms != 0 ? what.time_ms : wall_ms()};
+  if (what.time_ms != 0)
+    words.push_back("--time=" + node::rfc3339(what.time_ms).substr(0, 19).replace(10, 1, " "));
+  std::string said;
+  const auto done = run(std::move(words), std::move(shown), &said);
+  const auto summary =
+      said.substr(std::min(said.rfind("{\"message_type\":\"summary\""), said.size()));
+  if (const auto told = json_object::parse(summary)) {
+    out.id = told->text("snapshot_id");
+    out.bytes = static_cast<std::uint64_t>(told->number("data_added"));
+  }
+  if (!done) out.error = done.error().detail;
+  if (done && out.id.empty()) out.error = "restic names no backup that it has made";
+  return out;
+}
+
+result<std::vector<saved_backup>> repository::list() const {
+  const auto text = run({"snapshots", "--json", "--no-lock"});
+  if (!text) return text.error();
+  const auto told = json_object::parse("{\"all\":" + *text + "}", text->size() + 16);
+  if (!told) return fail(errc::unavailable, "restic's list cannot be read: " + told.error().detail);
+  std::vector<saved_backup> all;
+  for (const auto& one : told->objects("all").value_or(std::vector<json_object>{})) {
+    string_map tags;
+    for (const auto& tag : one.list("tags").value_or(restic_words{}))
+      if (const auto equals = tag.find('='); equals != std::string::npos)
+        tags[tag.substr(0, equals)] =
+            text_rules::percent_decode(tag.substr(equals + 1), false).value_or("");
+    if (!tags.contains("of")) continue;  // somebody else uses the repository, too
+    all.push_back({one.text("id"), node::ms_of_rfc3339(one.text("time")).value_or(0),
+                   one.text("hostname"), tags["name"], tags["member"], tags["cluster"],
+                   tags["vault"]});
+  }
+  std::stable_sort(all.begin(), all.end(),
+                   [](const auto& a, const auto& b) { return a.time_ms > b.time_ms; });
+  return all;
+}
+
+result<std::string> repository::read(const std::string& id, const std::string& file) const {
+  return run({"dump", id, "/" + file, "--no-lock"});
+}
+
+status repository::restore(const std::string& id, instances::helper_wish into,
+                           const restic_words& only) const {
+  restic_words words{"restore", id, "--no-lock", "--target=" + into.option("written", ".")};
+  if (keeps_holes()) words.emplace_back("--sparse");
+  for (const auto& path : only) words.push_back("--include=" + as_pattern(path));
+  const auto done = run(std::move(words), std::move(into));
+  return done ? ok() : status(done.error());
+}
+
+status repository::check(const std::string& id, const std::string& folder) const {
+  restic_words words{"restore", id, "--no-lock", "--no-cache", "--verify", "--target=" + folder};
+  if (keeps_holes()) words.emplace_back("--sparse");
+  auto done = run(std::move(words), {{}, {{"written", folder}}, {}, {}});
+  if (done) done = run({"check", "--no-lock"});
+  return done ? ok() : status(done.error());
+}
+
+status repository::thin_out(const restic_words& flawed) const {
+  const auto plan = plan_of(of_);
+  if (!plan) return plan.error();
+  restic_words words{"forget"};
+  words.insert(words.end(), flawed.begin(), flawed.end());
+  if (const auto gone = flawed.empty() ? std::string{} : run(words); !gone) return gone.error();
+  words = {"forget", "--prune", "--group-by=host", tag_of("of", of_.uuid)};
+  words.insert(words.end(), plan->keep.begin(), plan->keep.end());
+  const auto done = run(std::move(words));
+  return done ? ok() : status(done.error());
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,226 @@
+#include "actors/workflows/vaults/saving.hpp"
+
+#include "actors/instances/replicas/replica_store.hpp"
+#include "actors/node/recovery/restore.hpp"
+#include "actors/state/volumes.hpp"
+#include "actors/workflows/stage.hpp"
+#include "actors/workflows/vaults/saved_record.hpp"
+#include "actors/workflows/volumes/volume_work.hpp"
+#include "schemas/basic/fault_point.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "storage/sizes/counted_folder.hpp"
+
+#include <algorithm>
+#include <sys/stat.h>
+
+namespace muster::workflows {
+
+namespace {
+
+/// Copies of files that nobody changes, and how restic is shown them.
+class kept_files {
+public:
+  kept_files(const context& ctx, saved_record of) : record(std::move(of)), ctx_(ctx) {}
+
+  /// Volumes that others use, too, stand still with them.
+  status take_own(const caller& by, const row_key& what) {
+    std::vector<row_key> still;
+    if (record.it) still.push_back(what);
+    for (const auto& user : users_now())
+      if (std::find(still.begin(), still.end(), user) == still.end()) still.push_back(user);
+    if (still.empty()) return copy_own(what, still);
+    // It outlives the wait, should that end first.
+    const auto self = std::make_shared<kept_files>(*this);
+    auto done = ctx_.order(
+        by, still.front(),
+        instances::orders::stand_still{[self, what, still] { return self->copy_own(what, still); },
+                                       {still.begin() + 1, still.end()},
+                                       !record.volumes.empty()});
+    if (!done) return done;
+    record = self->record;
+    shown = self->shown;
+    stages_ = self->stages_;
+    return ok();
+  }
+
+  status take_replica(const instance& i) {
+    const auto& data_dir = ctx_.server().data_dir();
+    const auto c = instances::container_of(*ctx_.server().local_view(), i, data_dir);
+    const auto to = stage_in(c.pool);
+    if (!to) return to.error();
+    const auto store = instances::replica_store(data_dir, c.pool, c.id);
+    if (auto copied = instances::ended_well(
+            instances::run_box_into({"copy-replica", store, *to}, std::chrono::minutes(10), {},
+                                    [](std::string_view) { return ok(); }));
+        !copied)
+      return copied;
+    const auto round = instances::load_round(*to, instances::round_name);
+    if (!round) return round.error();
+    if (round->instance != i.uuid || round->of != instances::file_line{i.generation, i.tree})
+      return fail(errc::unavailable, "its replica is of files that it has no more");
+    time_ms = round->came_ms;
+    for (const auto& v : record.volumes)
+      shown.options["show:" + v.folder()] =
+          *to + "/" + std::to_string(v.row.head.id.value) + "/files";
+    show_root(c, *to + "/0/files", round->layout == "overlay");
+    return ok();
+  }
+
+  saved_record record;
+  instances::helper_wish shown;
+  std::uint64_t time_ms = 0;  ///< 0: now
+
+private:
+  [[nodiscard]] std::vector<row_key> users_now() const {
+    std::vector<row_key> all;
+    for (const auto& v : record.volumes)
+      for (const auto& user :
+           state::users_that_run(*ctx_.server().local_view(), v.row,
+                                 [this](object_id id) { return ctx_.driver().pid_of(id) != 0; }))
+        all.push_back(user);
+    return all;
+  }
+
+  result<std::string> stage_in(const std::string& pool) {
+    if (auto there = ctx_.driver().check_pool(pool); !there) return there.error();
+    const auto begun = stage::begin(ctx_.server().data_dir(), pool);
+    if (!begun) return begun.error();
+    return stages_.emplace_back(*begun)->folder();
+  }
+
+  void show_root(const instances::container& c, const std::string& files, bool is_over_image) {
+    shown.options["show:rootfs"] = files;
+    if (is_over_image)
+      shown.options["below"] =
+          instances::unpacked_directory(c.data_dir, c.pool, c.image) + "/rootfs";
+  }
+
+  status copy_volume(const saved_volume& v, const std::vector<row_key>& still) {
+    const auto from = place_of(ctx_, *ctx_.server().local_view(), v.row);
+    const auto held = volumes::volume_lock::take(from.directory());
+    if (!held) return held.error();
+    for (const auto& user : users_now())
+      if (std::find(still.begin(), still.end(), user) == still.end())
+        return fail(errc::changed, "another instance began to use its storage volume");
+    const auto to = stage_in(v.pool);
+    if (!to) return to.error();
+    const auto copy = *to + "/volume";
+    shown.options["show:" + v.folder()] = copy + "/files";
+    if (storage::make_like(from.directory(), copy)) return ok();
+    ::mkdir(copy.c_str(), 0711);
+    return volumes::copy_folder(from.files(), copy + "/files");
+  }
+
+  /// Its turn has come: it is what the records say now.
+  status copy_own(const row_key& what, const std::vector<row_key>& still) {
+    const auto s = ctx_.server().local_view();
+    auto now = record_to_save(*s, what);
+    if (!now || now->volumes.size() != record.volumes.size())
+      return fail(errc::changed, "it was changed while it waited for its turn");
+    record = *std::move(now);
+    for (const auto& v : record.volumes)
+      if (auto copied = copy_volume(v, still); !copied) return copied;
+    if (!record.it) return ok();
+    auto c = instances::container_of(*s, *record.it, ctx_.server().data_dir());
+    c.pool = instances::pool_of(c.data_dir, c.id);
+    const auto who =
+        instances::load_container_identity(instances::container_directory(c.data_dir, c.id));
+    if (!who) return who.error();
+    const bool is_over_image = who->how == instances::layout::overlay;
+    if (is_over_image)
+      if (auto there = ctx_.driver().bring_unpacked(c, c.id); !there) return there;
+    const auto to = stage_in(c.pool);
+    if (!to) return to.error();
+    if (auto kept = ctx_.driver().keep(c, "own", {}, *to); !kept) return kept;
+    show_root(c, instances::files_in(*to + "/own"), is_over_image);
+    return ok();
+  }
+
+  const context& ctx_;
+  std::vector<std::shared_ptr<stage>> stages_;
+};
+
+/// 0: there is none.
+ino_t number_of_folder(const std::string& path) {
+  struct stat about {};
+  return ::stat(path.c_str(), &about) == 0 ? about.st_ino : 0;
+}
+
+result<saving_outcome> save_subject(const context& ctx, const caller& by, const vault& v,
+                                    const row_key& what) {
+  const auto now = ctx.server().read(node::freshness::strict);
+  if (!now) return now.error();
+  const auto& s = *now->state;
+  const auto plan = plan_of(v);
+  const auto all = plan ? subjects_of(s, *plan) : std::vector<vault_subject>{};
+  const auto it = std::find_if(all.begin(), all.end(), [&](auto& one) { return one.key == what; });
+  auto record = record_to_save(s, what);
+  if (it == all.end() || !record) return fail(errc::not_found, "it has gone meanwhile");
+  const auto i = record->it;
+  if (i && i->status == instance_status::error)
+    return fail(errc::not_found, "its files are lost: muster vault restore brings it back");
+  if (i && i->status == instance_status::creating)
+    return fail(errc::busy, "it is being created or moved");
+  if (!i && it->owner != ctx.server().self()) return fail(errc::changed, "it has moved meanwhile");
+  kept_files files(ctx, *std::move(record));
+  const auto kept =
+      it->owner == ctx.server().self() ? files.take_own(by, what) : files.take_replica(*i);
+  if (!kept) return kept.error();
+  fault_point("vault.before_restic");
+  files.shown.options[std::string("text:") + saved_record_name] = text_of(files.record);
+  const auto below = number_of_folder(files.shown.option("below"));
+  const auto owner = s.row<member>({}, {it->owner.value}).value_or(member{}).name;
+  auto out =
+      repository(ctx.server().data_dir(), v)
+          .save(files.shown, {{}, files.time_ms, it->name, it->shown, owner, cluster_of(s), {}});
+  if (out.error.empty() && below != number_of_folder(files.shown.option("below")))
+    out.error = "its image was removed while it was read";
+  return out;
+}
+
+status write_records(const context& ctx, const std::string& file) {
+  const auto running = ctx.server().now();
+  if (!running) return running.error();
+  const auto pair = node::pair_to_keep(ctx.server().data_dir());
+  return pair ? (*running)->write_backup(file, *pair) : pair.error();
+}
+
+}  // namespace
+
+saving_outcome save_here(const context& ctx, const caller& by, const vault& v, const row_key& what,
+                         bool waits) {
+  static std::timed_mutex one_at_a_time;
+  const std::unique_lock alone(one_at_a_time, std::chrono::hours(waits ? 12 : 0));
+  if (!alone) return {.error = "it is busy with another backup"};
+  auto saved = save_subject(ctx, by, v, what);
+  return saved ? *std::move(saved) : saving_outcome{.error = saved.error().detail};
+}
+
+saving_outcome save_records(const context& ctx, const vault& v) {
+  const auto place = stage::begin(ctx.server().data_dir());
+  if (!place) return {.error = place.error().detail};
+  const auto folder = (*place)->folder() + "/records";
+  ::mkdir(folder.c_str(), 0700);
+  if (const auto written = write_records(ctx, folder + "/" + records_file_name); !written)
+    return {.error = written.error().detail};
+  return repository(ctx.server().data_dir(), v)
+      .save({{}, {{"show:records", folder}}, {}, {}}, {{},
+                                                       0,
+                                                       records_note,
+                                                       records_note,
+                                                       ctx.server().name(),
+                                                       cluster_of(*ctx.server().local_view()),
+                                                       {}});
+}
+
+status check_here(const context& ctx, const vault& v, const std::string& id,
+                  const std::string& pool) {
+  if (auto there = ctx.driver().check_pool(pool); !there) return there;
+  const auto place = stage::begin(ctx.server().data_dir(), pool);
+  if (!place) return place.error();
+  const auto folder = (*place)->folder() + "/restored";
+  ::mkdir(folder.c_str(), 0700);
+  return repository(ctx.server().data_dir(), v).check(id, folder);
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,20 @@
+#pragma once
+#include "actors/workflows/context.hpp"
+#include "actors/workflows/vaults/restic.hpp"
+
+/// What this member puts into a vault. All of it blocks.
+namespace muster::workflows {
+
+inline constexpr const char* records_file_name = "cluster.backup";
+
+/// An instance with its volumes as they are at one moment, or a volume: this member's own, or from
+/// the replica that it holds. One at a time. @param waits else it says that it is busy
+saving_outcome save_here(const context& ctx, const caller& by, const vault& v, const row_key& what,
+                         bool waits);
+/// The file that `muster backup` writes.
+saving_outcome save_records(const context& ctx, const vault& v);
+/// It is restored, compared and deleted.
+status check_here(const context& ctx, const vault& v, const std::string& id,
+                  const std::string& pool);
+
+}  // namespace muster::workflows

@@ -1,0 +1,380 @@
+#include "actors/workflows/vaults/vault_runs.hpp"
+
+#include "actors/node/secrets.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "actors/state/volumes.hpp"
+#include "actors/workflows/at_once.hpp"
+#include "actors/workflows/peers/ask_member.hpp"
+#include "actors/workflows/stage.hpp"
+#include "actors/workflows/vaults/restoring.hpp"
+#include "actors/workflows/vaults/saving.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/json/json_reader.hpp"
+#include "schemas/json/json_writer.hpp"
+#include "schemas/relations/identities.hpp"
+
+#include <algorithm>
+
+namespace muster::workflows {
+
+namespace {
+
+constexpr std::chrono::hours vault_work_max{60};
+constexpr std::size_t savers_at_once = 8;
+
+/// Held by who runs or checks it.
+std::timed_mutex& turn_of_vault(object_id id) {
+  static std::mutex lock;
+  static std::map<object_id, std::timed_mutex> all;
+  const std::lock_guard guard(lock);
+  return all[id];
+}
+
+result<vault> vault_now(const context& ctx, object_id id) {
+  const auto now = ctx.server().read(node::freshness::strict);
+  if (!now) return now.error();
+  auto v = now->state->row<vault>({}, id);
+  return v ? result<vault>(*std::move(v)) : fail(errc::not_found, "Vault not found");
+}
+
+void warn_of_vault(const context& ctx, const caller& by, const vault& v, const char* type,
+                   const std::string& why) {
+  if (!why.empty())
+    (void)ctx.submit(by, raise_warning{type, {}, key_of(v), why, severity::high}).ok();
+  else if (state::is_raised(*ctx.server().local_view(), type, {}, key_of(v)))
+    (void)ctx.submit(by, settle_warning{type, {}, key_of(v)}).ok();
+}
+
+class vault_run {
+public:
+  vault_run(const context& ctx, const caller& by, vault v, vault_plan plan, bool is_asked,
+            const vault_teller& tell)
+      : ctx_(ctx),
+        by_(by),
+        v_(std::move(v)),
+        plan_(std::move(plan)),
+        is_asked_(is_asked),
+        tell_(tell) {}
+
+  /// The records come last: they say what lies there.
+  status run() {
+    if (const auto there = repository(ctx_.server().data_dir(), v_).open(); !there) {
+      complain(there.error().detail);
+      return end();
+    }
+    const auto s = ctx_.server().local_view();
+    for (const auto& name : missing_names(*s, plan_))
+      complain("there is no " + name + ": muster vault set " + v_.name +
+               " changes what goes there");
+    const auto all = subjects_of(*s, plan_);
+    forget_all_but(*s, all);
+    std::map<member_id, std::vector<vault_subject>> of_members;
+    for (const auto& one : all) of_members[one.owner].push_back(one);
+    at_once(of_members.size(), savers_at_once, [&] {
+      return [&](std::size_t n) {
+        for (const auto& one : std::next(of_members.begin(), static_cast<long>(n))->second)
+          if (leads(ctx_)) save(one);
+      };
+    });
+    if (!leads(ctx_))
+      return fail(errc::unknown_outcome, "another member leads now, and goes on when that is due");
+    if (ctx_.server().is_clustered())
+      note(note_in(*s, v_, records_note), records_note, ctx_.server().name(), ctx_.server().name(),
+           save_records(ctx_, v_));
+    thin_out();
+    return end();
+  }
+
+private:
+  void complain(const std::string& text) {
+    tell_(text);
+    const std::lock_guard guard(lock_);
+    complaints_.push_back(text);
+  }
+
+  /// Their backups stay.
+  void forget_all_but(const state_view& s, const std::vector<vault_subject>& all) const {
+    std::set<std::string> names{run_note, records_note};
+    for (const auto& one : all) names.insert(one.name);
+    for (const auto& n : s.all<vault_note>(project_id{v_.head.id.value}))
+      if (!names.contains(n.name) && n.flawed.empty())
+        (void)ctx_.submit(by_, erase_object{key_of(n), {}}).ok();
+  }
+
+  [[nodiscard]] saving_outcome ask(const member& who, const row_key& what, bool waits) const {
+    if (who.id() != ctx_.server().self() && !ctx_.online().contains(who.id()))
+      return {.error = "it is offline"};
+    const auto said = ask_for_vault(
+        ctx_, by_, who, v_,
+        {{what.where == table::volume ? "volume" : "instance", std::to_string(what.id.value)},
+         {"home", std::to_string(what.project.value)},
+         {"waits", waits ? "true" : ""}});
+    const auto told = said ? json_object::parse(*said) : said.error();
+    if (!told) return {.error = told.error().detail};
+    return {told->text("id"), static_cast<std::uint64_t>(told->number("bytes")),
+            static_cast<std::uint64_t>(told->number("time_ms")), told->text("error")};
+  }
+
+  /// Its owner, else who has a replica, else its owner when that has time.
+  void save(const vault_subject& one) {
+    const auto s = ctx_.server().local_view();
+    auto n = note_in(*s, v_, one.name);
+    const auto row = s->get(one.key);
+    if (!row) return;
+    if (!is_asked_ && n.error.empty() && n.tried_ms <= began_ms_ &&
+        n.tried_ms + plan_.every_ms > began_ms_) {
+      const std::lock_guard guard(lock_);
+      oldest_ms_ = std::min(oldest_ms_, n.tried_ms);
+      return;
+    }
+    const auto* i = std::get_if<instance>(row.get());
+    const auto owner = s->row<member>({}, {(i ? i->owner : one.owner).value}).value_or(member{});
+    const auto holders = i ? i->seeded : std::vector<member_id>{};
+    auto saver = owner.name;
+    auto out = ask(owner, one.key, holders.empty());
+    for (const auto id : holders) {
+      const auto holder = s->row<member>({}, {id.value});
+      if (out.error.empty() || !holder) continue;
+      if (!out.id.empty()) n.flawed.push_back(out.id);
+      saver = holder->name;
+      out = ask(*holder, one.key, true);
+    }
+    if (!out.error.empty() && !holders.empty() && ctx_.online().contains(owner.id())) {
+      if (!out.id.empty()) n.flawed.push_back(out.id);
+      saver = owner.name;
+      out = ask(owner, one.key, true);
+    }
+    if (out.error.empty() || ctx_.server().local_view()->get(one.key))
+      note(std::move(n), one.shown, owner.name, saver, out);
+  }
+
+  void note(vault_note n, const std::string& shown, const std::string& owner,
+            const std::string& saver, const saving_outcome& out) {
+    n.shown = shown;
+    n.owner = owner;
+    n.tried_ms = began_ms_;
+    n.error = out.error.empty() ? "" : saver + ": " + out.error;
+    if (out.error.empty()) {
+      n.saved_ms = out.time_ms;
+      n.bytes = out.bytes;
+      n.saved_by = saver;
+      tell_(shown + " is saved, by " + saver + ": " + std::to_string(out.bytes >> 10) +
+            " KiB are new");
+    } else {
+      if (!out.id.empty()) n.flawed.push_back(out.id);
+      complain(shown + " is not saved: " + n.error);
+    }
+    if (const auto noted = ctx_.submit(by_, note_vault{n}); !noted)
+      complain(shown + " is not noted: " + noted.error().detail);
+  }
+
+  void thin_out() {
+    auto notes = ctx_.server().local_view()->all<vault_note>(project_id{v_.head.id.value});
+    std::erase_if(notes, [](const vault_note& n) { return n.flawed.empty(); });
+    std::vector<std::string> flawed;
+    for (const auto& n : notes) flawed.insert(flawed.end(), n.flawed.begin(), n.flawed.end());
+    const auto now = vault_now(ctx_, v_.head.id);  // somebody may want to keep more by now
+    const auto done =
+        now ? repository(ctx_.server().data_dir(), *now).thin_out(flawed) : status(now.error());
+    if (!done) return complain("old backups are not removed: " + done.error().detail);
+    for (auto& n : notes) {
+      n.flawed.clear();
+      (void)ctx_.submit(by_, note_vault{n}).ok();
+    }
+  }
+
+  status end() {
+    auto n = note_in(*ctx_.server().local_view(), v_, run_note);
+    n.tried_ms = began_ms_;
+    n.error = complaints_.empty() ? "" : complaints_.front();
+    if (complaints_.size() > 1)
+      n.error +=
+          "; and " + std::to_string(complaints_.size() - 1) + " more: muster vault show " + v_.name;
+    if (n.error.empty()) n.saved_ms = oldest_ms_;
+    const auto noted = ctx_.submit(by_, note_vault{n});
+    warn_of_vault(ctx_, by_, v_, vault_failed, n.error);
+    if (!n.error.empty()) return fail(errc::refused, n.error);
+    return noted ? ok() : status(noted.error());
+  }
+
+  const context& ctx_;
+  const caller& by_;
+  const vault v_;
+  const vault_plan plan_;
+  const bool is_asked_;
+  const vault_teller& tell_;
+  const std::uint64_t began_ms_ = wall_ms();
+  std::mutex lock_;
+  std::uint64_t oldest_ms_ = began_ms_;
+  std::vector<std::string> complaints_;
+};
+
+/// Where it lives there is room for one like it.
+status have_checked(const context& ctx, const caller& by, const vault& v, const vault_note& n) {
+  const auto all = backups_in(ctx, v);
+  if (!all) return all.error();
+  const auto it = std::find_if(all->begin(), all->end(), [&](auto& b) { return b.of == n.name; });
+  if (it == all->end()) return fail(errc::not_found, "the vault has no backup of it");
+  const auto s = ctx.server().local_view();
+  auto who = s->by_name<member>({}, n.owner);
+  if (!who || !ctx.online().contains(who->id()))
+    who = s->row<member>({}, {ctx.server().self().value});
+  std::string pool = "default";
+  for (const auto& i : s->referring<instance>(by_uuid(n.name)))
+    if (const auto own = root_pool_of(expand(*s, i).devices); !own.empty()) pool = own;
+  const auto said =
+      ask_for_vault(ctx, by, who.value_or(member{}), v, {{"check", it->id}, {"pool", pool}});
+  return said ? ok() : status(said.error());
+}
+
+/// At most one of each at a time.
+void begin_vault_work(const context& ctx, const vault& v, bool is_check,
+                      const std::shared_ptr<std::atomic<bool>>& is_at) {
+  if (const std::unique_lock free(turn_of_vault(v.head.id), std::try_to_lock); !free) return;
+  if (is_at->exchange(true)) return;
+  auto o = ctx.new_operation((is_check ? "Checking vault " : "Saving to vault ") + v.name);
+  o.is_due = true;
+  const auto begun = ctx.begin(std::move(o), [&ctx, id = v.head.id, is_check, is_at](auto&) {
+    const auto by = the_cluster("vault");
+    const auto nobody_hears = [](const std::string&) {};
+    auto done = is_check ? check_vault(ctx, by, id, nobody_hears)
+                         : run_vault(ctx, by, id, false, nobody_hears);
+    *is_at = false;
+    return done;
+  });
+  if (!begun) *is_at = false;
+}
+
+}  // namespace
+
+status wake_vault(const context& ctx, const caller& by, object_id id) {
+  auto v = vault_now(ctx, id);
+  if (!v) return v.error();
+  const auto s = ctx.server().local_view();
+  if (!is_resting(*s, *v)) return ok();
+  v->epoch = s->only<cluster>().value_or(cluster{}).epoch_counter;
+  const auto done = ctx.submit(by, replace_object{*v, v->head.modified});
+  return done ? ok() : status(done.error());
+}
+
+/// The record comes first: no repository is made with a key that nobody has.
+status create_vault(const context& ctx, const caller& by, vault v) {
+  v.uuid = node::make_uuid({0});
+  v.secrets.try_emplace(vault_key, node::random_hex(24));
+  const auto made = ctx.submit(by, create_object{v});
+  if (!made) return made.error();
+  auto begun = repository(ctx.server().data_dir(), v).begin();
+  if (begun) return wake_vault(ctx, by, made->id);
+  (void)ctx.submit(by, erase_object{{table::vault, {}, made->id}, {}}).ok();
+  return begun;
+}
+
+status run_vault(const context& ctx, const caller& by, object_id id, bool is_asked,
+                 const vault_teller& tell) {
+  const std::unique_lock alone(turn_of_vault(id), vault_work_max);
+  if (!alone) return fail(errc::busy, "another run is under way: incus operation list");
+  if (auto awake = is_asked ? wake_vault(ctx, by, id) : ok(); !awake) return awake;
+  const auto v = vault_now(ctx, id);
+  const auto plan = v ? plan_of(*v) : v.error();
+  return plan ? vault_run(ctx, by, *v, *plan, is_asked, tell).run() : plan.error();
+}
+
+status check_vault(const context& ctx, const caller& by, object_id id, const vault_teller& tell) {
+  const std::unique_lock alone(turn_of_vault(id), vault_work_max);
+  if (!alone) return fail(errc::busy, "a run is under way: incus operation list");
+  const auto v = vault_now(ctx, id);
+  if (!v) return v.error();
+  const auto s = ctx.server().local_view();
+  auto notes = s->all<vault_note>(project_id{id.value});
+  std::erase_if(notes, [](const vault_note& n) { return n.name == run_note || n.saved_ms == 0; });
+  auto run = note_in(*s, *v, run_note);
+  run.checked_ms = wall_ms();
+  // One that has failed is next again, until it is whole.
+  const auto next = std::min_element(notes.begin(), notes.end(), [](const auto& a, const auto& b) {
+    return std::pair(a.check_error.empty(), a.restored_ms) <
+           std::pair(b.check_error.empty(), b.restored_ms);
+  });
+  if (next == notes.end()) {
+    (void)ctx.submit(by, note_vault{run}).ok();
+    return fail(errc::not_found, "nothing was saved yet: muster vault run " + v->name);
+  }
+  const auto whole = have_checked(ctx, by, *v, *next);
+  run.shown = next->shown;
+  for (auto* n : {&*next, &run}) {
+    n->checked_ms = run.checked_ms;
+    n->check_error = whole ? "" : next->shown + ": " + whole.error().detail;
+    if (whole) n->restored_ms = run.checked_ms;
+    if (const auto noted = ctx.submit(by, note_vault{*n}); !noted) return noted.error();
+  }
+  warn_of_vault(ctx, by, *v, vault_unrestorable, run.check_error);
+  if (!whole) return fail(errc::refused, run.check_error);
+  tell(next->shown + " was restored, compared and deleted");
+  return ok();
+}
+
+result<std::vector<saved_backup>> backups_in(const context& ctx, const vault& v) {
+  auto all = repository(ctx.server().data_dir(), v).list();
+  if (!all) return all;
+  for (const auto& n : ctx.server().local_view()->all<vault_note>(project_id{v.head.id.value}))
+    for (const auto& id : n.flawed)
+      std::erase_if(*all, [&](const saved_backup& b) { return b.id.starts_with(id); });
+  return all;
+}
+
+result<std::string> ask_for_vault(const context& ctx, const caller& by, const member& who,
+                                  const vault& v, const string_map& parameters) {
+  if (who.id() == ctx.server().self()) return work_for_vault(ctx, by, v.head.id, parameters);
+  json_writer w;
+  const auto target = "/internal/vaults/" + std::to_string(v.head.id.value) +
+                      "?work=" + text_rules::percent_encode(w.value(parameters).text());
+  return fetch_from_member(ctx, by, who, "POST", target, vault_work_max);
+}
+
+result<std::string> work_for_vault(const context& ctx, const caller& by, object_id id,
+                                   const string_map& parameters) {
+  const auto v = vault_now(ctx, id);
+  if (!v) return v.error();
+  const auto set = [&](const char* name) { return value_in(parameters, name); };
+  if (parameters.contains("restore"))
+    return restore_here(
+        ctx, by, *v, {set("restore"), set("as"), !set("shares").empty(), !set("starts").empty()});
+  if (parameters.contains("check")) {
+    const auto whole = check_here(ctx, *v, set("check"), set("pool"));
+    return whole ? result<std::string>(std::string{}) : whole.error();
+  }
+  const bool is_volume = parameters.contains("volume");
+  const row_key what{is_volume ? table::volume : table::instance,
+                     {units::number(set("home")).value_or(0)},
+                     {units::number(set(is_volume ? "volume" : "instance")).value_or(0)}};
+  const auto out = save_here(ctx, by, *v, what, !set("waits").empty());
+  json_writer w;
+  w.begin_object().field("id", out.id).field("bytes", out.bytes).field("time_ms", out.time_ms);
+  return w.field("error", out.error).end_object().take();
+}
+
+periodic_settings vault_keeper_of(const context& ctx, raft::stop_member stop) {
+  using flags = std::map<object_id, std::shared_ptr<std::atomic<bool>>>;
+  const auto look = [&ctx, at_work = flags{}, is_first = true]() mutable {
+    if (std::exchange(is_first, false)) drop_left_stages(ctx.server().data_dir());
+    const auto s = ctx.server().local_view();
+    for (const auto& v : leads(ctx) ? s->all<vault>() : std::vector<vault>{}) {
+      const auto plan = plan_of(v);
+      if (!plan || is_resting(*s, v)) continue;
+      auto& is_at = at_work[v.head.id];
+      if (!is_at) is_at = std::make_shared<std::atomic<bool>>(false);
+      const auto run = note_in(*s, v, run_note);
+      const bool is_run = is_run_due(*plan, run, wall_ms());
+      const bool is_check = is_check_due(*plan, run, wall_ms());
+      // In turns, if runs take longer than they have.
+      if (is_run || is_check)
+        begin_vault_work(ctx, v, is_check && (!is_run || run.checked_ms < run.tried_ms), is_at);
+    }
+    return std::chrono::milliseconds(2000);
+  };
+  return {"vaults", look, std::move(stop)};
+}
+
+}  // namespace muster::workflows

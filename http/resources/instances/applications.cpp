@@ -1,0 +1,59 @@
+#include "http/resources/instances/applications.hpp"
+
+#include "actors/state/commands/lifecycle.hpp"
+#include "actors/workflows/applications/application_keeper.hpp"
+#include "actors/workflows/images/image_updates.hpp"
+#include "actors/workflows/images/remote/registry.hpp"
+#include "actors/workflows/instances/creation.hpp"
+#include "http/resources/instances/places.hpp"
+#include "http/resources/instances/sources.hpp"
+#include "http/resources/resources.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/projects.hpp"
+
+namespace muster::http {
+
+std::optional<response> create_of_registry(api& a, const request& r, const state_view& s,
+                                           const json_object& body, wish_reader read) {
+  if (body.object("source").text("protocol") != "oci") return std::nullopt;
+  auto quest = quest_of(a, r, body.object("source"));
+  if (!quest) return error(quest.error());
+  quest->of_machine = quest->of_machine || body.text("type") == machine_type;
+  const auto where = api::project_of(s, r, "images");
+  const auto asked = place_asked(a, r);
+  if (!where || asked.only_look || workflows::kept_image(s, where, quest->from, quest->of_machine))
+    return std::nullopt;
+  if (auto there = passed_to_leader(a, r)) return there;
+  image unknown;  // what is wrong with the request is said before the wait
+  unknown.properties["type"] = "oci";
+  auto first = read(s, unknown);
+  if (!first) return error(first.error());
+  if (s.find(table::instance, first->head.project, first->name))
+    return error(409, "Instance \"" + first->name + "\" already exists");
+  auto o = a.new_operation("Creating instance", project_name(s, first->head.project));
+  o.resources["instances"] = {state::path_of(s, *first)};
+  return a.start_operation(
+      std::move(o),
+      [&a, by = a.for_whom(r), quest = *quest, where, asked, name = first->name,
+       read = std::move(read), start = body.flag("start")](auto& h) -> status {
+        const auto pulled = workflows::pull_for_instance(a.work(), by, quest, where, h);
+        const auto now = a.server().local_view();
+        auto i = pulled ? read(*now, *pulled) : pulled.error();
+        if (!i) return i.error();
+        i->name = name;
+        const auto to = workflows::choose_member(a.work(), by, *now, *i, asked);
+        return to ? workflows::create_on(a.work(), by, *std::move(i), *to, start) : to.error();
+      });
+}
+
+void add_application_routes(router& routes, api& a) {
+  routes.add("DELETE", "/internal/applications/{id}", [&a](const request& r, const captures& c) {
+    const row_key key{table::instance,
+                      {units::number(r.parameter("home")).value_or(0)},
+                      {units::number(c.at("id")).value_or(0)}};
+    const auto done = workflows::end_replica(a.work(), a.for_whom(r), key);
+    return done ? empty_sync() : error(done.error());
+  });
+}
+
+}  // namespace muster::http

@@ -1,0 +1,77 @@
+#include "http/resources/vaults/vault_json.hpp"
+
+#include "http/routing/api.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/vault_plan.hpp"
+
+namespace muster::http {
+
+namespace {
+
+void write_times(json_writer& w, const vault_note& n) {
+  w.field("saved_at", render::time_or_zero(n.saved_ms)).field("error", n.error);
+  w.field("restorable_at", render::time_or_zero(n.restored_ms));
+  w.field("check_error", n.check_error);
+}
+
+bool is_vault_late(const state_view& s, const vault& v) {
+  const auto plan = plan_of(v);
+  return plan && is_overdue(v, *plan, note_in(s, v, run_note), wall_ms());
+}
+
+}  // namespace
+
+void begin_vault(json_writer& w, const state_view& s, const vault& v) {
+  w.begin_object().field("name", v.name).field("description", v.description);
+  w.field("config", v.config).field("resting", is_resting(s, v));
+  write_times(w, note_in(s, v, run_note));
+}
+
+void write_vault_notes(json_writer& w, const state_view& s, const vault& v) {
+  w.key("contents").begin_array();
+  for (const auto& n : s.all<vault_note>(project_id{v.head.id.value})) {
+    if (n.name == run_note) continue;
+    w.begin_object().field("name", n.shown).field("location", n.owner);
+    w.field("saved_by", n.saved_by).field("bytes", n.bytes);
+    write_times(w, n);
+    w.end_object();
+  }
+  w.end_array();
+}
+
+std::vector<std::string> idle_vaults(const state_view& s) {
+  std::vector<std::string> all;
+  for (const auto& v : s.all<vault>()) {
+    if (is_resting(s, v) && v.epoch != 0)
+      all.push_back("vault " + v.name + " rests since the cluster was brought back; when all is " +
+                    "back: muster vault run " + v.name);
+    else if (is_vault_late(s, v))
+      all.push_back("vault " + v.name + " has had no whole run for more than two turns: " +
+                    "muster vault show " + v.name);
+  }
+  return all;
+}
+
+void write_vault_metrics(metric_page& page, const state_view& s) {
+  using fact = std::uint64_t (*)(const state_view&, const vault&, const vault_note&);
+  static const std::pair<metric_family, fact> facts[]{
+      {{"muster_vault_saved_timestamp_seconds", gauge,
+        "Since when a vault has all that goes there; 0: it has never had."},
+       [](auto&, auto&, auto& run) { return run.saved_ms / 1000; }},
+      {{"muster_vault_restorable_timestamp_seconds", gauge,
+        "When a backup was last restored from it and found whole."},
+       [](auto&, auto&, auto& run) { return run.restored_ms / 1000; }},
+      {{"muster_vault_failing", gauge, "1 if its last run has failed, is overdue, or it rests."},
+       [](auto& in, auto& v, auto& run) {
+         return std::uint64_t{!run.error.empty() || is_resting(in, v) || is_vault_late(in, v)};
+       }},
+      {{"muster_vault_unrestorable", gauge, "1 if its last check has failed."},
+       [](auto&, auto&, auto& run) { return std::uint64_t{!run.check_error.empty()}; }}};
+  const auto all = s.all<vault>();
+  for (const auto& [family, value] : facts) {
+    page.begin(family);
+    for (const auto& v : all) page.line({{"vault", v.name}}, value(s, v, note_in(s, v, run_note)));
+  }
+}
+
+}  // namespace muster::http

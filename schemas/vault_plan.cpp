@@ -1,0 +1,212 @@
+#include "schemas/vault_plan.hpp"
+
+#include "schemas/attached_volumes.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/projects.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace muster {
+
+namespace {
+
+constexpr std::uint64_t vault_hour_ms = 3'600'000;
+constexpr std::string_view volume_mark = "volume-";
+
+failure no_place(std::string_view to) {
+  return fail(errc::bad_request, in_quotes(std::string(to)) +
+                                     " is no place for a vault: say /FOLDER, "
+                                     "sftp://USER@HOST[:PORT]/FOLDER or s3:https://HOST/BUCKET");
+}
+
+/// Nothing of it is an option to ssh.
+bool is_login(std::string_view text) {
+  constexpr std::string_view letters =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@";
+  return !text.empty() && text.find_first_not_of(letters) == std::string_view::npos &&
+         !text.starts_with('-') && !text.starts_with('@') && !text.ends_with('@');
+}
+
+/// sftp://LOGIN[:PORT]/FOLDER, or LOGIN:FOLDER as restic and scp have it.
+result<vault_place> read_sftp(std::string_view to) {
+  auto rest = to.substr(to.find(':') + 1);
+  const bool is_url = rest.starts_with("//");
+  if (is_url) rest.remove_prefix(2);
+  const auto end = rest.find(is_url ? '/' : ':');
+  if (end == std::string_view::npos || end + 1 == rest.size()) return no_place(to);
+  const auto server = rest.substr(0, end);
+  const auto colon = std::min(server.find(':'), server.size());
+  vault_place at{vault_place::way::sftp, std::string(server.substr(0, colon)),
+                 std::string(server.substr(std::min(colon + 1, server.size()))),
+                 std::string(rest.substr(is_url ? end : end + 1))};
+  constexpr std::uint64_t port_max = 65'535;
+  if (!is_login(at.login) || (!at.port.empty() && !units::number(at.port, port_max)))
+    return no_place(to);
+  return at;
+}
+
+/// "7d,4w,12m": the last of each of 7 days, 4 weeks and 12 months; "5": the last five.
+result<std::vector<std::string>> read_keep(const std::string& text) {
+  constexpr std::pair<std::string_view, const char*> units_of_keep[]{
+      {"", "last"},    {"h", "hourly"},  {"d", "daily"},
+      {"w", "weekly"}, {"m", "monthly"}, {"y", "yearly"}};
+  constexpr std::uint64_t kept_max = 100'000;
+  std::vector<std::string> all;
+  std::set<std::string> seen;
+  for (const auto& word : units::words(text_rules::lower(text))) {
+    const auto digits = std::min(word.find_first_not_of("0123456789"), word.size());
+    const auto count = units::number(word.substr(0, digits), kept_max).value_or(0);
+    const auto* const unit =
+        std::find_if(std::begin(units_of_keep), std::end(units_of_keep),
+                     [&](const auto& one) { return one.first == word.substr(digits); });
+    if (count == 0 || unit == std::end(units_of_keep) || !seen.insert(unit->second).second)
+      return fail(errc::bad_request,
+                  "keep: " + in_quotes(word) +
+                      " is not understood: say how many hours, days, weeks, months and years "
+                      "keep their last backup, each once, as 24h,7d,4w,12m,3y");
+    all.push_back("--keep-" + std::string(unit->second) + "=" + std::to_string(count));
+  }
+  if (!seen.contains("last")) all.emplace_back("--keep-last=1");
+  return all;
+}
+
+result<std::uint64_t> read_period(const string_map& config, const std::string& key,
+                                  const char* otherwise) {
+  auto text = config.contains(key) ? config.at(key) : otherwise;
+  if (text_rules::lower(text) == "never") return std::uint64_t{0};
+  std::replace(text.begin(), text.end(), 'h', 'H');
+  std::replace(text.begin(), text.end(), 'D', 'd');
+  if (const auto ms = units::span_ms(text); ms.value_or(0) != 0) return *ms;
+  return fail(errc::bad_request,
+              key + ": " + in_quotes(text) + " is no span of time: say 30M, 6H, 1d, 1w or never");
+}
+
+bool is_listed(const std::vector<std::string>& all, const std::string& name) {
+  return std::find(all.begin(), all.end(), name) != all.end();
+}
+
+bool is_in_projects(const state_view& s, const vault_plan& plan, project_id in) {
+  return plan.projects.empty() || is_listed(plan.projects, project_name(s, in));
+}
+
+bool is_chosen(const state_view& s, const vault_plan& plan, const instance& i) {
+  if (!is_in_projects(s, plan, i.head.project)) return false;
+  return (plan.instances.empty() && plan.profiles.empty()) || is_listed(plan.instances, i.name) ||
+         std::any_of(i.profiles.begin(), i.profiles.end(),
+                     [&](const std::string& name) { return is_listed(plan.profiles, name); });
+}
+
+/// A time that is ahead of the clock says nothing.
+bool has_passed(std::uint64_t since_ms, std::uint64_t span_ms, std::uint64_t now_ms) {
+  return since_ms > now_ms + vault_hour_ms || since_ms + span_ms <= now_ms;
+}
+
+}  // namespace
+
+result<vault_place> read_vault_place(std::string_view to) {
+  if (!text_rules::is_line(to)) return no_place("…");
+  if (to.starts_with('/') && to.size() > 1) return vault_place{.path = std::string(to)};
+  if (to.starts_with("sftp:")) return read_sftp(to);
+  for (const std::string_view start : {"s3:https://", "s3:http://"})
+    if (const auto bucket = to.find('/', start.size());
+        to.starts_with(start) && bucket != std::string_view::npos && bucket + 1 < to.size())
+      return vault_place{.by = vault_place::way::s3, .path = std::string(to.substr(3))};
+  return no_place(to);
+}
+
+result<vault_plan> plan_of(const vault& v) {
+  const std::vector<std::string> keys{"to",       "every",    "keep",     "check",
+                                      "projects", "profiles", "instances"};
+  for (const auto& [key, value] : v.config)
+    if (!is_listed(keys, key))
+      return fail(errc::bad_request, "a vault has no key " + in_quotes(key) +
+                                         ": to, every, keep, check, projects, profiles, instances");
+  auto to = read_vault_place(value_in(v.config, "to"));
+  if (!to) return to.error();
+  const auto every = read_period(v.config, "every", "1d");
+  if (!every) return every.error();
+  const auto check = read_period(v.config, "check", "1w");
+  if (!check) return check.error();
+  auto keep = read_keep(v.config.contains("keep") ? v.config.at("keep") : "7d,4w,12m");
+  if (!keep) return keep.error();
+  if (to->by == vault_place::way::s3 &&
+      (value_in(v.secrets, s3_id).empty() || value_in(v.secrets, s3_secret).empty()))
+    return fail(errc::bad_request,
+                "S3 wants to know who asks: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  const auto names = [&](const char* key) { return units::words(value_in(v.config, key)); };
+  return vault_plan{
+      *std::move(to),    *every, *check, *std::move(keep), names("projects"), names("profiles"),
+      names("instances")};
+}
+
+std::vector<vault_subject> subjects_of(const state_view& s, const vault_plan& plan) {
+  std::vector<vault_subject> all;
+  std::set<object_id> taken;
+  for (const auto& i : s.all<instance>()) {
+    if (!is_chosen(s, plan, i)) continue;
+    all.push_back({key_of(i), i.uuid, project_name(s, i.head.project) + "/" + i.name, i.owner});
+    for (const auto& v : volumes_of(s, i)) taken.insert(v.row.head.id);
+  }
+  if (!plan.instances.empty() || !plan.profiles.empty()) return all;
+  for (const auto& v : s.all<volume>()) {
+    const auto pool = s.row<storage_pool>({}, v.pool);
+    if (taken.contains(v.head.id) || !pool || !is_in_projects(s, plan, v.head.project)) continue;
+    all.push_back({key_of(v),
+                   std::string(volume_mark) + std::to_string(v.head.id.value) + "-" +
+                       std::to_string(v.head.created_ms),
+                   project_name(s, v.head.project) + "/" + pool->name + "/" + v.name, v.owner});
+  }
+  return all;
+}
+
+std::vector<std::string> missing_names(const state_view& s, const vault_plan& plan) {
+  std::set<std::string> there;
+  for (const auto& p : s.all<project>()) there.insert("project " + p.name);
+  for (const auto& p : s.all<profile>()) there.insert("profile " + p.name);
+  for (const auto& i : s.all<instance>())
+    if (is_in_projects(s, plan, i.head.project)) there.insert("instance " + i.name);
+  std::vector<std::string> all;
+  for (const auto& [kind, names] : {std::pair{"project ", &plan.projects},
+                                    {"profile ", &plan.profiles},
+                                    {"instance ", &plan.instances}})
+    for (const auto& name : *names)
+      if (!there.contains(kind + name)) all.push_back(kind + name);
+  return all;
+}
+
+bool is_of_volume(std::string_view note_name) { return note_name.starts_with(volume_mark); }
+
+vault_note note_in(const state_view& s, const vault& v, const std::string& name) {
+  vault_note fresh;
+  fresh.head.project = {v.head.id.value};
+  fresh.name = name;
+  return s.by_name<vault_note>(fresh.head.project, name).value_or(fresh);
+}
+
+bool is_resting(const state_view& s, const vault& v) {
+  return s.only<cluster>().value_or(cluster{}).epoch_counter != v.epoch;
+}
+
+bool is_run_due(const vault_plan& plan, const vault_note& run, std::uint64_t now_ms) {
+  if (plan.every_ms == 0) return false;
+  return run.error.empty()
+             ? has_passed(run.saved_ms, plan.every_ms, now_ms)
+             : has_passed(run.tried_ms, std::min(plan.every_ms, vault_hour_ms), now_ms);
+}
+
+bool is_check_due(const vault_plan& plan, const vault_note& run, std::uint64_t now_ms) {
+  return plan.check_every_ms != 0 && run.tried_ms != 0 &&
+         has_passed(run.restored_ms, plan.check_every_ms, now_ms) &&
+         has_passed(run.checked_ms, std::min(plan.check_every_ms, 6 * vault_hour_ms), now_ms);
+}
+
+bool is_overdue(const vault& v, const vault_plan& plan, const vault_note& run,
+                std::uint64_t now_ms) {
+  const auto since_ms = std::max(run.saved_ms, v.head.created_ms);
+  return plan.every_ms != 0 && since_ms + 2 * plan.every_ms + vault_hour_ms < now_ms;
+}
+
+}  // namespace muster

@@ -1,0 +1,63 @@
+#pragma once
+#include "schemas/state_view.hpp"
+
+/// What the records say of a vault: where it is, what goes there, and how that stands.
+namespace muster {
+
+/// Notes that are of no instance or volume. The first is of a run as a whole.
+inline constexpr const char* run_note = "run";
+inline constexpr const char* records_note = "records";
+
+/// Its `secrets`.
+inline constexpr const char* vault_key = "key";
+inline constexpr const char* s3_id = "s3.id";
+inline constexpr const char* s3_secret = "s3.secret";
+inline constexpr const char* ssh_key = "ssh.key";
+inline constexpr const char* ssh_hosts = "ssh.known_hosts";
+
+/// What the key `to` says.
+struct vault_place {
+  enum class way : unsigned char { folder, sftp, s3 };
+  way by = way::folder;
+  std::string login{};  ///< sftp: [USER@]HOST
+  std::string port{};   ///< sftp; empty: the usual one
+  std::string path{};   ///< of the folder, also by sftp; the URL of the bucket
+};
+/// @errors errc::bad_request
+result<vault_place> read_vault_place(std::string_view to);
+
+struct vault_plan {
+  vault_place to;
+  std::uint64_t every_ms = 0;  ///< 0: only when somebody asks
+  std::uint64_t check_every_ms = 0;
+  std::vector<std::string> keep;  ///< as `restic forget` takes it
+  std::vector<std::string> projects;
+  std::vector<std::string> profiles;
+  std::vector<std::string> instances;
+};
+/// @errors errc::bad_request names the key
+result<vault_plan> plan_of(const vault& v);
+
+/// An instance with its volumes, or a volume that no instance has.
+struct vault_subject {
+  row_key key;
+  std::string name;  ///< as in its note
+  std::string shown;
+  member_id owner;
+};
+std::vector<vault_subject> subjects_of(const state_view& s, const vault_plan& plan);
+/// Projects, profiles and instances that it names, and that are not there.
+std::vector<std::string> missing_names(const state_view& s, const vault_plan& plan);
+bool is_of_volume(std::string_view note_name);
+
+/// An empty one if there is none yet.
+vault_note note_in(const state_view& s, const vault& v, const std::string& name);
+bool is_resting(const state_view& s, const vault& v);
+/// What has failed is tried again before its next turn.
+bool is_run_due(const vault_plan& plan, const vault_note& run, std::uint64_t now_ms);
+bool is_check_due(const vault_plan& plan, const vault_note& run, std::uint64_t now_ms);
+/// Its last whole run is more than two turns ago.
+bool is_overdue(const vault& v, const vault_plan& plan, const vault_note& run,
+                std::uint64_t now_ms);
+
+}  // namespace muster

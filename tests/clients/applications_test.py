@@ -1,0 +1,256 @@
+"""Application containers from a registry, with the stock client: images of many kinds, hostile ones, and replicas."""
+import contextlib
+import glob
+import json
+import os
+import secrets
+import subprocess
+import tarfile
+import tempfile
+import unittest
+
+from applications import Served, ask, asked
+from incus_test import Incus
+from loopback import Cluster, wait_for
+from registry import Registry, busybox, command, file, folder, link
+from replicas_test import end_of
+
+STAYS = "; exec sleep 9999"
+DOCKER = ("--format=v2s2",)
+
+
+class Applications(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.c = Served()
+        cls.addClassCleanup(cls.c.__exit__, None)
+        cls.incus, cls.registry = cls.c.incus, cls.c.registry
+        cls.registry.make("idle", [], *command("echo idle" + STAYS))
+
+    def launch(self, image: str, name: str, *more: str) -> None:
+        self.incus("launch", image if ":" in image else f"ours:{image}", name, *more, given="")
+        self.addCleanup(self.incus.run, "delete", "-f", name)
+
+    def wait_log(self, name: str, text: str) -> None:
+        try:
+            wait_for(lambda: text in self.c.log_of(name), 20, 0.05)
+        except AssertionError:
+            self.fail(f"{name} has said {self.c.log_of(name)!r}, not {text!r}")
+
+    def refused(self, *arguments: str) -> str:
+        done = self.incus.run(*arguments, given="")
+        self.assertNotEqual(done.returncode, 0, arguments)
+        return done.stderr
+
+    def test_images_of_many_kinds_run_as_they_say(self) -> None:
+        make = self.registry.make
+        with open("/bin/busybox", "rb") as f:
+            only = [[file("echo", f.read(), mode=0o755)]]
+        words = ("--config.entrypoint=sh", "--config.entrypoint=-c", '--config.entrypoint=printf "<%s>" "$@"\nsleep 9999', "--config.cmd=0")
+        kinds = {
+            "named-user": ("33 34 /home/www\n", [], "--config.user=www", *command("echo $(id -u) $(id -g) $HOME >/dev/stdout" + STAYS)),
+            "numbered-user": ("1234 99 bound\n", [], "--config.user=1234:99", *command("httpd -p 80 && echo $(id -u) $(id -g) bound" + STAYS)),
+            "entry-point": ("<a b><it's \"so\">", [], *words, "--config.cmd=a b", "--config.cmd=it's \"so\""),
+            "environment": ("a=b c $x|/opt:/bin\n", [], "--config.env=V=a=b c $x", "--config.env=PATH=/opt:/bin", *command('echo "$V|$PATH"' + STAYS)),
+            "folder": ("/not/there\n", [], "--config.workingdir=/not/there", *command("pwd" + STAYS)),
+            "volumes": ("first new\n", [[folder("data"), file("data/seed", "first")]], "--config.volume=/data", "--config.volume=/more",
+                        *command("echo new >/more/f; echo $(cat /data/seed) $(cat /more/f)" + STAYS)),
+            "whiteouts": ("kept again\n", [[folder("d"), file("d/gone"), file("d/kept"), folder("e"), file("e/old")],
+                                           [file("d/.wh.gone"), folder("e"), file("e/.wh..wh..opq"), file("e/again")]],
+                          *command("echo $(ls -A /d) $(ls -A /e)" + STAYS)),
+            "many-layers": ("40 39\n", [[folder("l"), file(f"l/{n}"), file("last", str(n))] for n in range(40)], *command("echo $(ls /l | wc -l) $(cat /last)" + STAYS)),
+            "links": ("2 4750 7 through\n", [[file("a", mode=0o4750, uid=7), link("b", "a", tarfile.LNKTYPE), link("etc/resolv.conf", "../run/none")],
+                                             [folder("real"), link("way", "real")], [file("way/f", "through")]], *command("echo $(stat -c '%h %a %u' /b) $(cat /real/f)" + STAYS)),
+            "own-init": ("1\n", [[file("init", "#!/bin/sh\necho $$" + STAYS, mode=0o755)]], "--config.entrypoint=/init"),
+        }
+        for name, (said, layers, *config) in kinds.items():
+            make(name, layers, *config)
+        make("scratch", only, "--config.entrypoint=/echo", "--config.cmd=nothing else", over="")
+        make("of-docker", [], *command("echo of docker" + STAYS), push=DOCKER)
+        self.registry.change_config("of-docker", Cmd=["sh", "-c", "echo of docker $#" + STAYS, "0", "", ""])
+        make("deep/er/name:v1.2", [], *command("echo tagged" + STAYS))
+        make("zstd", [[file("z", "squeezed\n")]], *command("cat /z" + STAYS), push=("--dest-compress-format=zstd",))
+        for architecture in ("arm64", "amd64"):
+            make(f"several:{architecture}", [], f"--architecture={architecture}", *command(f"echo {architecture}" + STAYS))
+        parts = [{**self.registry.described("several", one), "platform": {"os": system, "architecture": shown}}
+                 for one, system, shown in (("arm64", "linux", "arm64"), ("arm64", "unknown", "unknown"), ("amd64", "linux", "amd64"))]
+        self.registry.put_manifest("several", {"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": parts})
+        expected = {name: kind[0] for name, kind in kinds.items()} | {
+            "scratch": "nothing else\n", "of-docker": "of docker 2\n", "deep/er/name:v1.2": "tagged\n", "zstd": "squeezed\n", "several": "amd64\n",
+            f"idle:any@{self.registry.described('idle')['digest']}": "idle\n"}
+        base = json.load(self.registry.ask("GET", "idle/manifests/latest"))["layers"][0]["digest"]
+        for n, (image, said) in enumerate(expected.items()):
+            with self.subTest(image):
+                self.launch(f"ours:{image}", f"k{n}", "--target", "n2")
+                self.wait_log(f"k{n}", said)
+        self.assertIn("33 34 /home/www", self.incus("console", "k0", "--show-log"))
+        self.assertIn("CONTAINER (APP)", self.incus("list", "k0"))
+        self.assertEqual(self.registry.times_fetched(base), 1)
+        self.assertGreater(max(os.stat(f).st_nlink for f in glob.glob(f"{self.c[1].dir}/storage-pools/default/images/*/rootfs/bin/busybox")), 10)
+        self.assertRegex(self.refused("launch", "ours:several:arm64", "arm"), "aarch64|architecture")
+
+    def test_keys_come_before_the_image_and_outlast_a_rebuild(self) -> None:
+        for version in "12":
+            self.registry.make(f"app:{version}", [], f"--config.env=V={version}", "--config.env=W=image", "--config.stopsignal=SIGUSR1",
+                               *command(f"trap 'sleep 2; echo calmly; exit' USR1; echo {version} $V $W $(id -u); sleep 9999 & wait"))
+        self.launch("ours:app:1", "app", "-c", "environment.W=mine", "-c", "oci.uid=5")
+        self.wait_log("app", "1 1 mine 5\n")
+        self.incus("stop", "app")
+        self.wait_log("app", "calmly")
+        self.incus("publish", "app", "--alias", "published")
+        self.incus("rebuild", "ours:app:2", "app")
+        self.incus("start", "app")
+        self.wait_log("app", "2 2 mine 5\n")
+        self.launch("local:published", "again")
+        self.wait_log("again", "1 1 image 5\n")
+        for key in ("oci.entrypoint='open", "oci.dns.search=a\nnameserver 6.6.6.6", "oci.dns.nameservers=x", "oci.healthcheck=http:x", "application.replicas=2"):
+            self.assertIn(key.split("=")[0], self.refused("config", "set", "app", key))
+
+    def test_they_have_addresses_and_names_without_dhcp(self) -> None:
+        self.launch("idle", "near", "-n", "lan", "--target", "n2")
+        self.launch("idle", "far", "-n", "lan", "--target", "n3")
+        for name in ("far", "localhost"):
+            wait_for(lambda: self.incus.run("exec", "near", "--", "ping", "-c1", "-W1", name, given="").returncode == 0)
+        self.launch("idle", "stated", "-c", "oci.address=192.0.2.7/24", "-c", "oci.gateway=192.0.2.1", "-c", "oci.dns.nameservers=192.0.2.53")
+        self.incus("config", "device", "add", "stated", "eth0", "nic", "nictype=p2p")
+        self.assertRegex(self.c.inside("stated", "ip route; cat /etc/resolv.conf"), r"(?s)via 192.0.2.1 .*src 192.0.2.7.*nameserver 192.0.2.53")
+
+    def test_one_that_fails_is_started_again_after_growing_pauses(self) -> None:
+        self.launch("idle", "fails", "-c", "oci.entrypoint=sh -c 'echo try; exit 3'")
+        self.launch("idle", "done", "-c", "oci.entrypoint=echo once")
+        self.launch("idle", "gone", "-c", "oci.entrypoint=false", "--ephemeral")
+        wait_for(lambda: "code 3, and is started again in 4 s" in self.c.warnings(), 40)
+        self.assertEqual((self.c.log_of("fails"), self.c.log_of("done")), ("try\n" * 4, "once\n"))
+        self.assertEqual((self.c.shown("done")["status"], self.c.shown("gone")), ("Stopped", None))
+        self.incus("stop", "fails")
+        self.assertNotIn("volatile.last_state.power", self.c.shown("fails")["config"])
+
+    def test_one_that_is_unhealthy_by_the_check_of_its_image_is_started_again(self) -> None:
+        self.registry.make("checked", [], *command("touch /tmp/well; echo up" + STAYS), push=DOCKER)
+        self.registry.change_config("checked", Healthcheck={"Test": ["CMD-SHELL", "test -e /tmp/well"], "Interval": 10**9, "Retries": 2})
+        self.launch("checked", "checked")
+        wait_for(lambda: self.c.shown("checked")["config"].get("volatile.health") == "healthy")
+        self.c.inside("checked", "rm /tmp/well")
+        self.wait_log("checked", "up\nup\n")
+        wait_for(lambda: "unhealthy" not in self.c.warnings() and self.c.shown("checked")["config"]["volatile.health"] == "healthy")
+
+    def test_a_private_registry_wants_its_password_and_nobody_sees_that(self) -> None:
+        self.registry.make("private", [], *command("echo private" + STAYS))
+        self.incus("remote", "add", "locked", self.registry.private_url, "--protocol=oci")
+        self.assertIn("USER:PASSWORD", self.refused("launch", "locked:private", "p"))
+        source = {"type": "image", "protocol": "oci", "alias": "private", "server": self.registry.private_url.replace("//", "//me:o%20p%3Aen@")}
+        self.c[0].unix(60).done("POST", "/1.0/instances", {"name": "p", "source": source, "start": True})
+        self.wait_log("p", "private")
+        self.assertNotIn("o%20p", self.incus("query", "/1.0/images?recursion=1") + "".join(m.log_text() for m in self.c.members))
+        self.assertIn("unknown", self.refused("launch", "ours:nowhere", "q"))
+
+    def test_clients_with_bounds_reach_only_some_registries(self) -> None:
+        key, certificate = f"{self.c.folder}/tenant.key", f"{self.c.folder}/tenant.crt"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=t", "-keyout", key, "-out", certificate],
+                       check=True, capture_output=True)
+        self.incus("project", "create", "tenant", "-c", "restricted=true")
+        self.incus("config", "trust", "add-certificate", certificate, "--restricted", "--projects", "tenant")
+        tenant = self.c[1].tls(certificate, key, 60)
+        wish = {"name": "t", "start": True, "config": {"oci.uid": "7"}, "devices": {"root": {"type": "disk", "path": "/", "pool": "default"}},
+                "source": {"type": "image", "protocol": "oci", "alias": "base", "server": self.registry.url}}
+        with self.assertRaisesRegex(AssertionError, "images.registries"):
+            tenant.done("POST", "/1.0/instances?project=tenant", wish)
+        self.incus("config", "set", f"images.registries={self.registry.host}")
+        self.registry.make("tenants", [[file("t")]], *command("id" + STAYS), over="", push=())
+        tenant.done("POST", "/1.0/instances?project=tenant", {**wish, "start": False, "source": {**wish["source"], "alias": "tenants"}})
+
+    def test_hostile_images_touch_nothing_of_the_server(self) -> None:
+        bait = os.path.join(self.c.folder, "bait")
+        os.mkdir(bait)
+        with open(f"{bait}/secret", "w") as f:
+            f.write("secret:x:77:77::/:/bin/sh\n")
+        node = {"type": tarfile.BLKTYPE, "devmajor": 254, "mode": 0o666}
+        hostile = {
+            "dots": ([[file(f"../../../../../../../..{bait}/secret", "x"), file(f"{bait}/new", "x")]],),
+            "through-a-link": ([[link("out", bait)], [file("out/secret", "x"), file("out/new", "x")]],),
+            "whiteout-through-a-link": ([[link("out", bait)], [file("out/.wh.secret"), file("out/.wh..wh..opq")]],),
+            "hard-link-out": ([[link("mine", f"../../../../../../..{bait}/secret", tarfile.LNKTYPE)]],),
+            "root-is-a-link": ([[link(".", bait), file("new", "x")]],),
+            "etc-is-a-link": ([[file(".wh.etc")], [link("etc", bait)]],),
+            "own-files-are-links": ([[link(f"etc/{name}", f"{bait}/secret") for name in ("hosts", "hostname", "resolv.conf")]],),
+            "mount-points-are-links": ([[link(name, bait) for name in ("dev", "proc", "sys")]],),
+            "volume-through-a-link": ([[link("out", bait)]], "--config.volume=/out/new", "--config.workingdir=/out/../../../bait/newer"),
+            "users-of-the-server": ([[link("etc/passwd", f"{bait}/secret")]], "--config.user=secret"),
+            "users-on-a-disk": ([[("etc/passwd", node)]], "--config.user=www"),
+            "device": ([[("disk", node)]],),
+            "overlay-notes": ([[folder("d", pax_headers={"SCHILY.xattr.trusted.overlay.redirect": bait})]],),
+            "lines-in-environment": ([], f"--config.env=A=1\nlxc.hook.pre-start = touch {bait}/new"),
+            "lines-in-folder": ([], f"--config.workingdir=/\nlxc.hook.pre-start = touch {bait}/new"),
+            "lines-in-signal": ([], f"--config.stopsignal=15\nlxc.hook.pre-start = touch {bait}/new"),
+        }
+        pids = [m.process.pid for m in self.c.members]
+        for name, (layers, *config) in hostile.items():
+            with self.subTest(name):
+                self.registry.make(name, layers, *config, *command("cat /mine /etc/passwd /d/* 2>/dev/null; ls /disk; id -u; echo end" + STAYS))
+                done = self.incus.run("launch", f"ours:{name}", "hostile", "-n", "lan", given="")
+                if done.returncode == 0:
+                    self.wait_log("hostile", "end")
+                    self.assertNotRegex(self.c.log_of("hostile"), r"(?m)secret:x|^77$|^/disk")
+                else:
+                    self.assertRegex(done.stderr, "the image|Failed to start")
+                self.incus.run("delete", "-f", "hostile")
+                with open(f"{bait}/secret") as f:
+                    self.assertEqual((os.listdir(bait), f.read()[:8], os.stat(f.name).st_nlink), (["secret"], "secret:x", 1))
+        self.assertEqual([m.process.pid for m in self.c.members if m.is_running()], pids)
+        self.assertEqual(glob.glob(f"{self.c.folder}/n?/stages"), [])
+
+    def test_a_layer_that_is_not_what_its_digest_says_is_refused(self) -> None:
+        self.registry.make("forged", [[file("f", "as it was made")]])
+        digest = json.load(self.registry.ask("GET", "forged/manifests/latest"))["layers"][-1]["digest"][7:]
+        with open(f"{self.registry.place}/store/docker/registry/v2/blobs/sha256/{digest[:2]}/{digest}/data", "r+b") as f:
+            f.seek(4)
+            f.write(b"\1")
+        self.assertIn("igest", self.refused("launch", "ours:forged", "forged"))
+        self.assertNotIn("forged", self.incus("list") + self.incus("image", "list"))
+
+
+class OnABridge(unittest.TestCase):
+    def test_they_have_addresses_and_names_without_dhcp(self) -> None:
+        registry = Registry(tempfile.mktemp(prefix="registry."))
+        self.addCleanup(registry.close)
+        os.environ["SSL_CERT_FILE"] = registry.certificate
+        registry.serve()
+        registry.make("idle", [busybox()], *command("sleep 9999"), over="")
+        with Cluster(1) as c, contextlib.ExitStack() as afterwards:
+            incus, bridge = Incus(c.folder, c[0].dir), "mt" + secrets.token_hex(4)
+            incus("remote", "add", "ours", registry.url, "--protocol=oci")
+            incus("network", "create", bridge, "ipv4.address=10.214.96.1/24", "ipv6.address=none")
+            afterwards.callback(incus, "network", "delete", bridge)
+            for name in ("one", "two"):
+                incus("launch", "ours:idle", name, "-n", bridge, given="")
+                afterwards.callback(incus, "delete", "-f", name)
+            wait_for(lambda: incus.run("exec", "one", "--", "ping", "-c1", "-W1", "two", given="").returncode == 0)
+            self.assertIn("default via 10.214.96.1", incus("exec", "one", "--", "ip", "route", given=""))
+
+
+class Replicas(unittest.TestCase):
+    def test_a_new_version_goes_out_and_a_server_dies(self) -> None:
+        with Served() as c:
+            c.begin_shop()
+            self.assertEqual(sorted(i["location"] for i in c.replicas()), ["n1", "n2", "n3"])
+            with asked(10) as answers:
+                old = {i["name"] for i in c.replicas()}
+                c.renew("broken", "sleep 9999; ")
+                wait_for(lambda: "does not serve" in c.warnings(), 60)
+                self.assertEqual((len(c.replicas()), old <= {i["name"] for i in c.replicas()}), (4, True))
+                new = c.wait_replicas(3, c.renew("two"))
+            self.assertEqual({said for _, said in answers}, {"one", "two"})
+            self.assertEqual(sorted(i["location"] for i in new), ["n1", "n2", "n3"])
+
+            c.incus("config", "set", "cluster.offline_threshold=10")
+            end_of(c[2])
+            wait_for(lambda: all(ask(1) == "two" for _ in range(30)))
+            wait_for(lambda: sum(i["location"] != "n3" and i["config"].get("volatile.health") == "healthy" for i in c.replicas()) == 3, 60, 0.2)
+            c.restart(c[2])
+            self.assertEqual(len({i["location"] for i in c.wait_replicas(3)}), 3)
+            c.incus("profile", "set", "shop", "application.replicas=0")
+            wait_for(lambda: not c.replicas(), 60, 0.2)
+
+
+if __name__ == "__main__":
+    unittest.main()

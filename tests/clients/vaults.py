@@ -1,0 +1,87 @@
+"""A cluster with a vault, and what tests and trials ask of it. Needs root and restic."""
+import json
+import os
+import subprocess
+from typing import Any
+
+from incus_test import Incus
+from loopback import Cluster, Member, upload_image, wait_for
+
+FILL = """cd {0}; mkdir -p d/'a [b]*'; head -c 99999 /dev/urandom >d/noise; echo $RANDOM >d/'a [b]*'/odd; ln d/noise hard; ln -s /etc soft
+mkfifo pipe; chown 7:8 hard; chmod 4604 hard; chown 9 d"""
+# Of all files that stay: name, mode, owner, group, number of names, kind, time, content.
+FILES = """find / /v -xdev -mindepth 1 2>/dev/null | grep -Ev '^/(proc|sys|dev|run|tmp)(/|$)' | sort -u | while read -r f; do
+if [ -f "$f" ] && [ ! -L "$f" ]; then stat -c '%n %a %u %g %h %Y' "$f"; md5sum <"$f"; else stat -c '%N %a %u %g %F' "$f"; fi; done"""
+
+
+class Vaulted(Cluster):
+    def __init__(self, count: int = 3, env: dict[str, str] | None = None) -> None:
+        super().__init__(count, env)
+        self.wait_voters(count)
+        self.incus = Incus(self.folder, self[0].dir)
+        upload_image(self[0].unix(60), self.folder)
+
+    def vault(self, *arguments: str, on: Member | None = None, fails: bool = False) -> str:
+        done = (on or self[0]).muster("vault", *arguments, timeout=600)
+        assert (done.returncode != 0) == fails, (arguments, done.stdout, done.stderr)
+        return done.stdout + done.stderr
+
+    def create(self, name: str, *more: str, to: str = "") -> str:
+        """Gives its place. Nothing happens unless it is asked for."""
+        to = to or os.path.join(self.folder, name)
+        every = [] if "--every" in more else ["--every", "never", "--check", "never"]
+        key = self.vault("create", name, "--to", to, *every, *more).split()[5]
+        with open(self.key_file(name), "w") as f:
+            f.write(f"\ufeff{key}\r\n")
+        return to
+
+    def key_file(self, name: str) -> str:
+        return os.path.join(self.folder, name + ".key")
+
+    def restic(self, name: str, *arguments: str, to: str = "") -> str:
+        return subprocess.run(["restic", "--no-cache", "-r", to or os.path.join(self.folder, name), "-p", self.key_file(name), *arguments],
+                              check=True, capture_output=True, text=True).stdout
+
+    def shown(self, name: str) -> dict[str, Any]:
+        return self[0].unix().get(f"/1.0/vaults/{name}").metadata
+
+    def backups(self, name: str, of: str) -> list[dict[str, str]]:
+        return [b for b in self[0].unix(60).get(f"/1.0/vaults/{name}/backups").metadata if b["name"] == of]
+
+    def inside(self, name: str, script: str, *project: str) -> str:
+        return self.incus("exec", name, *project, "--", "sh", "-c", script, given="")
+
+    def fill(self, name: str, target: str, *more: str, pool: str = "default") -> str:
+        """A container that runs, with a volume. Gives the list of its files."""
+        project = more[more.index("--project"):][:2] if "--project" in more else ()
+        self.incus("init", "tiny", name, "--target", target, *more, given="")
+        self.incus("storage", "volume", "create", pool, f"{name}-data", "--target", target, *project)
+        self.incus("config", "device", "add", name, "v", "disk", f"pool={pool}", f"source={name}-data", "path=/v", *project)
+        self.incus("start", name, *project)
+        return self.inside(name, f"rm /bin/vi; {FILL.format('/root')}; {FILL.format('/v')}; {FILES}", *project)
+
+    def files(self, name: str, *project: str) -> str:
+        self.incus.run("start", name, *project)
+        return self.inside(name, FILES, *project)
+
+    def warnings(self) -> str:
+        return json.dumps([w for w in self[0].unix().get("/1.0/warnings?recursion=1").metadata if w["status"] == "new"])
+
+    def lose(self) -> None:
+        """All servers are gone, disks and all; empty ones run in their places."""
+        for m in self.members:
+            m.kill()
+        wait_for(lambda: subprocess.run(["pkill", "-KILL", "-f", f"lxc monitor.*{self.folder}/n"]).returncode != 0)
+        with open("/proc/self/mounts") as mounts:
+            for point in reversed([line.split()[1] for line in mounts if line.split()[1].startswith(self.folder + "/n")]):
+                subprocess.run(["umount", "-l", point])
+        subprocess.run(["rm", "-rf", *(m.dir for m in self.members)], check=True)
+        self.members = [Member(self.folder, m.name + "-new").start().wait_ready() for m in self.members]
+        self.incus = Incus(self.folder, self[0].dir)
+
+    def bring_back(self, name: str, to: str) -> str:
+        """One command a server."""
+        said = self.vault("restore", name, "--everything", "--to", to, "--key-file", self.key_file(name), "--name", "n1")
+        commands = [line.split()[2:] for line in said.splitlines() if line.startswith("  muster vault restore")]
+        assert len(commands) == len(self.members) - 1, said
+        return said + "".join(self.vault(*command, on=m) for m, command in zip(self.members[1:], commands))

@@ -1,0 +1,205 @@
+"""`muster vault`, with restic, real containers, and an sshd on loopback."""
+import glob
+import json
+import os
+import shutil
+import socket
+import subprocess
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from loopback import free_port, wait_for
+from replicas_test import end_of
+from vaults import Vaulted
+
+
+def restics_of(place: str) -> list[int]:
+    found = []
+    for path in glob.glob("/proc/[0-9]*/environ"):
+        try:
+            with open(path, "rb") as f, open(path.replace("environ", "cmdline"), "rb") as words:
+                found += [int(path.split("/")[2])] if f"local:{place}\0".encode() in f.read() and b"\0backup\0" in words.read() else []
+        except OSError:  # it has ended
+            continue
+    return found
+
+
+class Vaults(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.c = Vaulted(env={"MUSTER_TEST_VAULT_SILENCE_S": "20"})
+        cls.addClassCleanup(cls.c.__exit__, None)
+        cls.incus = cls.c.incus
+
+    def create(self, name: str, *more: str, to: str = "") -> str:
+        place = self.c.create(name, *more, to=to)
+        self.addCleanup(self.c.vault, "delete", name)
+        return place
+
+    def test_an_instance_comes_back_as_it_was(self) -> None:
+        c = self.c
+        files = c.fill("web", "n2", "-c", "user.note=a secret of ours")
+        place = self.create("nas", "--keep", "5", "web")
+        self.assertIn("default/web is saved, by n2", c.vault("run", "nas", on=c[2]))
+        self.assertEqual(subprocess.run(["grep", "-rq", "a secret of ours", place]).returncode, 1)
+        then = c.backups("nas", "default/web")[0]["created_at"]
+        later = c.inside("web", "echo more >>/root/d/noise; rm /v/soft; echo later >/v/d/new") or c.files("web")
+        c.vault("run", "nas")
+        self.assertEqual(c.vault("list", "nas", "web").count("default/web"), 2)
+
+        self.assertIn("--as", c.vault("restore", "nas", "web", fails=True))
+        self.assertIn("volume web-data-restored is back", c.vault("restore", "nas", "web", "--as", "then", "--at", then, "--target", "n2"))
+        self.assertEqual(c.files("then"), files)
+        self.assertEqual(c.files("web"), later)
+
+        self.assertIn("as /v/d.restored", c.vault("restore", "nas", "web", "--path", "/v/d/", "--at", then))
+        self.assertEqual(c.inside("web", "cd /v; stat -c '%a %u %g' d.restored/noise d.restored; cmp d/noise d.restored/noise; ls d.restored"),
+                         "4604 7 8\n755 9 0\na [b]*\nnoise\n")
+        c.inside("web", "rm -r /root/d/a*")
+        self.assertIn("as /root/d/a [b]*/odd", c.vault("restore", "nas", "web", "--path", "/root/d/a [b]*/odd"))
+        self.assertIn("has no /root/soft/passwd", c.vault("restore", "nas", "web", "--path", "/root/soft/passwd", fails=True))
+
+        self.incus("delete", "-f", "web")
+        self.incus("storage", "volume", "delete", "default", "web-data")
+        self.assertIn("default/web is back on n2", c.vault("restore", "nas", "web"))
+        self.assertEqual(c.files("web"), later)
+        self.assertEqual(self.incus("config", "get", "web", "user.note"), "a secret of ours\n")
+        self.assertEqual(glob.glob(f"{c.folder}/n?/stages"), [])
+
+        alone = os.path.join(c.folder, "alone")
+        c.restic("nas", "restore", "latest", "--tag", "name=default/web", "--target", alone)
+        with open(f"{alone}/record.json") as record, open(f"{alone}/volumes/default/web-data/d/new") as new:
+            self.assertEqual((json.load(record)["instance"]["name"], new.read()), ("web", "later\n"))
+        about = os.stat(f"{alone}/rootfs/root/hard")
+        self.assertEqual((about.st_uid, about.st_gid, about.st_nlink, os.stat(f"{alone}/rootfs/bin/busybox").st_uid), (7, 8, 2, 0))
+        self.assertFalse(os.path.lexists(f"{alone}/rootfs/bin/vi"))
+
+    def test_a_project_comes_back_by_sftp(self) -> None:
+        c, port, ssh = self.c, free_port(), os.path.join(self.c.folder, "ssh")
+        os.makedirs("/run/sshd", exist_ok=True)
+        os.mkdir(ssh)
+        for key in ("host", "client"):
+            subprocess.run(["ssh-keygen", "-qt", "ed25519", "-N", "", "-f", f"{ssh}/{key}"], check=True)
+        with open(f"{ssh}/host.pub") as public, open(f"{ssh}/known", "w") as known:
+            known.write(f"[127.0.0.1]:{port} {public.read()}")
+        options = (f"ListenAddress=127.0.0.1:{port}", f"HostKey={ssh}/host", f"AuthorizedKeysFile={ssh}/client.pub", "StrictModes=no",
+                   "PidFile=none", "Subsystem=sftp internal-sftp", "UsePAM=yes")
+        server = subprocess.Popen(["/usr/sbin/sshd", "-Df", "/dev/null", *(f"-o{one}" for one in options)])
+        self.addCleanup(lambda: (server.kill(), server.wait()))
+        wait_for(lambda: socket.socket().connect_ex(("127.0.0.1", port)) == 0)
+        shop = ("--project", "shop")
+        self.incus("project", "create", "shop", "-c", "features.images=false", "-c", "limits.instances=3")
+        self.incus("profile", "device", "add", "default", "root", "disk", "path=/", "pool=default", *shop)
+        self.incus("storage", "volume", "create", "default", "alone", "size=1GiB", "--target", "n1", *shop)
+        files = c.fill("db", "n3", *shop)
+        self.create("far", *shop, "--ssh-key", f"{ssh}/client", "--known-hosts", f"{ssh}/known", to=f"sftp://root@127.0.0.1:{port}{ssh}/vault")
+        c.vault("run", "far")
+        self.incus("project", "delete", "shop", "--force", given="yes\n")
+        self.assertIn("there is no project shop", c.vault("run", "far", fails=True))
+        c.vault("restore", "far", *shop)
+        self.assertEqual(c.files("db", *shop), files)
+        self.assertEqual(self.incus("project", "get", "shop", "limits.instances"), "3\n")
+        self.assertEqual(self.incus("storage", "volume", "get", "default", "alone", "size", *shop), "1GiB\n")
+        self.assertEqual(c.vault("restore", "far", *shop).count("is there, and stays"), 2)
+
+    def test_nothing_is_lost_when_the_target_fails_and_somebody_is_told(self) -> None:
+        c, disk = self.c, os.path.join(self.c.folder, "disk")
+        os.mkdir(disk)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=24M", "nas", disk], check=True)
+        files = c.fill("kept", "n1")
+        place = self.create("small", "--keep", "1", "kept", to=disk + "/vault")
+        c.vault("run", "small")
+        first = c.backups("small", "default/kept")
+
+        def fails(why: str) -> None:
+            self.assertIn(why, c.vault("run", "small", fails=True))
+            self.assertIn(why, c.warnings())
+        c.inside("kept", "head -c 30000000 /dev/urandom >/root/much")
+        fails("no room is left")
+        self.assertIn(b'muster_vault_failing{vault="small"} 1', c[1].unix().get("/1.0/metrics").body)
+        self.assertIn("Backup to a vault has failed", c[1].muster("status").stdout)
+        subprocess.run(["mount", "-o", "remount,size=200M", disk], check=True)
+
+        subprocess.run(["mount", "-t", "tmpfs", "away", disk], check=True)
+        fails("is it mounted")
+        self.assertEqual(os.listdir(disk), [])
+        subprocess.run(["umount", disk], check=True)
+
+        for signal, why in ((9, "restic was killed"), (19, "has not got on for 20 s")):
+            with ThreadPoolExecutor() as beside:
+                run = beside.submit(fails, why)
+                os.kill(wait_for(lambda: restics_of(place), 60, 0.01)[0], signal)
+                run.result()
+
+        wrong = os.path.join(c.folder, "wrong")
+        with open(wrong, "w") as f:
+            f.write("another key")
+        self.assertIn("the key does not open", c.vault("set", "small", "--key-file", wrong, fails=True))
+        self.assertIn("the key does not open", c.vault("create", "second", "--to", place, fails=True))
+        self.assertNotIn("second", c.vault("list"))
+
+        self.assertEqual(c.backups("small", "default/kept"), first)
+        c.vault("restore", "small", "kept", "--as", "kept2")
+        self.assertEqual(c.files("kept2"), files)
+        c.vault("run", "small")
+        self.assertEqual([b["id"] == first[0]["id"] for b in c.backups("small", "default/kept")], [False])
+        self.assertNotIn("Backup to a vault", c.warnings())
+
+    def test_it_runs_and_checks_by_itself_and_finds_damage(self) -> None:
+        c = self.c
+        c.fill("daily", "n2")
+        place = self.create("auto", "--every", "1d", "daily")
+        wait_for(lambda: not c.shown("auto")["restorable_at"].startswith("0001"), 120, 0.2)
+        self.assertRegex(c[2].muster("status").stdout, r"vault    auto: saved 2\S+ \S+, restorable 2")
+        self.assertRegex(c[2].unix().get("/1.0/metrics").body.decode(), r'muster_vault_restorable_timestamp_seconds\{vault="auto"\} \d{10}')
+        self.assertNotIn(c.vault("show", "auto", "--key").strip(), json.dumps(c.shown("auto")) + c.vault("show", "auto"))
+        for pack in glob.glob(f"{place}/data/*/*"):
+            with open(pack, "r+b") as f:
+                f.write(b"rot")
+        c.vault("check", "auto", fails=True)
+        self.assertIn("could not be restored", c.warnings())
+        self.assertIn(b'muster_vault_unrestorable{vault="auto"} 1', c[1].unix().get("/1.0/metrics").body)
+        c.vault("restore", "auto", "daily", "--as", "half", fails=True)
+        self.assertNotIn("half", self.incus("list") + self.incus("storage", "volume", "list", "default"))
+
+    def test_what_is_not_understood_is_refused_by_name(self) -> None:
+        for words, why in ((("--to", "nas"), "is no place"), (("--to", "sftp:-oProxyCommand=x:/y"), "is no place"),
+                           (("--to", "/x", "--keep", "7x"), "keep: "), (("--to", "/x", "--every", "daily"), "every: "),
+                           (("--to", "s3:https://127.0.0.1:1/bucket"), "AWS_ACCESS_KEY_ID")):
+            self.assertIn(why, self.c.vault("create", "odd", *words, fails=True))
+        self.assertIn("letters, digits", self.c.vault("create", "a,b", "--to", "/x", fails=True))
+        self.assertIn("is no time", self.c.vault("restore", "odd", "web", "--at", "noon", fails=True))
+
+
+class Losses(unittest.TestCase):
+    def test_a_holder_saves_for_a_lost_owner_and_a_lost_cluster_comes_back(self) -> None:
+        with Vaulted() as c:
+            for target in [*(["--target", m.name, "size=400MiB"] for m in c.members), []]:
+                c.incus("storage", "create", "fast", "btrfs", *target)
+            files = {"c1": c.fill("c1", "n1"), "c2": c.fill("c2", "n2", "-c", "security.privileged=true"), "c3": c.fill("c3", "n3", "-s", "fast", pool="fast")}
+            c.incus("stop", "-f", "c2")
+            c.incus("storage", "volume", "create", "default", "alone", "--target", "n2")
+            c.incus("config", "set", "c3", "cluster.replicas=1")
+            wait_for(lambda: any(r["age_ms"] is not None for r in c[0].unix().get("/1.0/cluster/overview").metadata["replicas"]), 60, 0.2)
+            place = c.create("nas")
+            end_of(c[2])
+            c.leader()
+            self.assertRegex(c.vault("run", "nas"), "default/c3 is saved, by n[12]")
+            c.restart(c[2])
+
+            c.lose()
+            shutil.move(place, place + "-moved")
+            self.assertIn("has no member", c.vault("restore", "nas", "--everything", "--to", place + "-moved", "--key-file", c.key_file("nas"), fails=True))
+            began = time.time()
+            said = c.bring_back("nas", place + "-moved")
+            self.assertIn("vault nas goes on", said)
+            self.assertEqual(c.incus.rows("list", "-c", "nsL"), [["c1", "RUNNING", "n1"], ["c2", "STOPPED", "n2"], ["c3", "RUNNING", "n3"]])
+            self.assertEqual({name: c.files(name) for name in files}, files)
+            self.assertIn("location: n2", c.incus("storage", "volume", "show", "default", "alone"))
+            self.assertLess(max(os.path.getmtime(f) for f in glob.glob(f"{place}-moved/snapshots/*")), began)
+            c.wait_voters(3)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,82 @@
+#include "schemas/applications.hpp"
+
+#include "actors/instances/instances_core.hpp"
+#include "actors/workflows/applications/renewal_core.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <algorithm>
+#include <random>
+
+using namespace muster;
+using namespace muster::workflows;
+
+namespace {
+
+using words = std::vector<std::string>;
+
+std::size_t serving(const std::vector<application_replica>& all) {
+  return static_cast<std::size_t>(std::count_if(
+      all.begin(), all.end(), [](const application_replica& r) { return r.serves && !r.is_away; }));
+}
+
+/// Until nothing is to be done. @param is_good new ones serve
+void renew(std::size_t wanted, std::vector<application_replica>& all, bool is_good) {
+  for (std::uint64_t n = 0; n < 100; ++n) {
+    const auto step = next_renewal_step(wanted, all);
+    if (!step.adds && !step.retires) return;
+    const auto before = serving(all);
+    if (step.adds)
+      all.push_back({{all.empty() ? 1 : all.back().id.value + 1}, {n % 3 + 1}, true, is_good});
+    std::erase_if(all, [&](const application_replica& r) { return r.id == step.retires; });
+    BOOST_REQUIRE_GE(serving(all), std::min(before, wanted));
+  }
+  BOOST_FAIL("it never ends");
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(commands_are_taken_apart_as_shells_do) {
+  BOOST_CHECK(split_command(R"(  sh -c 'a "b"'x "c \"d\" \e" f\ g '')") ==
+              (words{"sh", "-c", "a \"b\"x", "c \"d\" \\e", "f g", ""}));
+  BOOST_CHECK(!split_command("echo 'open"));
+  const words odd{"", "a b", "it's", "two\nlines\t\\n", "$'", "\\", "\"", "plain"};
+  BOOST_CHECK(split_command(join_command(odd)) == odd);
+  BOOST_CHECK_EQUAL(join_command(odd).find('\n'), std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(pauses_grow_to_a_minute_and_begin_anew) {
+  instances::memory known;
+  std::uint64_t now_ms = 1;
+  for (const std::uint64_t pause_s : {0, 1, 2, 4, 8, 16, 32, 60, 60}) {
+    BOOST_CHECK_EQUAL(instances::note_pause(known, now_ms), 1000 * pause_s);
+    now_ms += 1000 * pause_s + 500;
+  }
+  BOOST_CHECK_EQUAL(instances::note_pause(known, now_ms + 60'000), 0U);
+}
+
+BOOST_AUTO_TEST_CASE(no_renewal_takes_away_one_that_is_needed) {
+  for (unsigned seed = 0; seed < 2000; ++seed) {
+    std::mt19937 dice(seed);
+    const std::size_t wanted = dice() % 5;
+    std::vector<application_replica> all;
+    for (std::uint64_t n = 1, count = dice() % 7; n <= count; ++n) {
+      const bool is_broken = dice() % 6 == 0;
+      all.push_back({{n},
+                     {dice() % 3 + 1},
+                     false,
+                     !is_broken && dice() % 4 != 0,
+                     dice() % 6 == 0,
+                     is_broken});
+    }
+    for (int bad_versions = 0; bad_versions < 3; ++bad_versions) {
+      renew(wanted, all, false);
+      for (auto& r : all) r.is_current = false;
+    }
+    renew(wanted, all, true);
+    std::erase_if(all, [](const application_replica& r) { return r.is_away; });
+    BOOST_REQUIRE_EQUAL(all.size(), wanted);
+    BOOST_REQUIRE(
+        std::all_of(all.begin(), all.end(), [](auto& r) { return r.is_current && r.serves; }));
+  }
+}

@@ -1,0 +1,55 @@
+#include "schemas/vault_plan.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+using namespace muster;
+
+namespace {
+
+constexpr std::uint64_t hour_ms = 3'600'000;
+
+result<vault_plan> plan_with(string_map config) {
+  vault v;
+  v.config = std::move(config);
+  v.config.try_emplace("to", "/mnt/nas");
+  return plan_of(v);
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(places_are_read_in_both_forms) {
+  const auto url = read_vault_place("sftp://me@nas.example:2222/srv/a b");
+  BOOST_REQUIRE(url.ok());
+  BOOST_CHECK_EQUAL(url->login + "|" + url->port + "|" + url->path, "me@nas.example|2222|/srv/a b");
+  BOOST_CHECK_EQUAL(read_vault_place("sftp:nas:backups")->path, "backups");
+  for (const char* bad : {"", "/", "nas", "sftp://-oX@h/a", "sftp://a b/c", "sftp://h:x/c",
+                          "sftp://h", "s3:https://host", "rclone:x:y", "/a\nb"})
+    BOOST_CHECK_MESSAGE(!read_vault_place(bad).ok(), bad);
+}
+
+BOOST_AUTO_TEST_CASE(the_newest_is_always_kept) {
+  const auto plan = plan_with({{"keep", " 7D, 4w ,12m"}, {"every", "6h"}});
+  BOOST_REQUIRE(plan.ok());
+  const std::vector<std::string> keep{"--keep-daily=7", "--keep-weekly=4", "--keep-monthly=12",
+                                      "--keep-last=1"};
+  BOOST_CHECK(plan->keep == keep);
+  BOOST_CHECK_EQUAL(plan->every_ms, 6 * hour_ms);
+  for (const char* bad : {"0d", "7d,3d", "d", "-1", "7 d"})
+    BOOST_CHECK_MESSAGE(!plan_with({{"keep", bad}}).ok(), bad);
+}
+
+BOOST_AUTO_TEST_CASE(runs_are_due_by_their_turn_after_failures_and_when_the_clock_was_ahead) {
+  const auto plan = *plan_with({});
+  vault_note run;
+  run.tried_ms = run.saved_ms = 1000 * hour_ms;
+  BOOST_CHECK(!is_run_due(plan, run, 1023 * hour_ms));
+  BOOST_CHECK(is_run_due(plan, run, 1024 * hour_ms));
+  BOOST_CHECK(is_run_due(plan, run, 900 * hour_ms));
+  run.error = "away";
+  run.tried_ms = 1024 * hour_ms;
+  BOOST_CHECK(!is_run_due(plan, run, 1025 * hour_ms - 1));
+  BOOST_CHECK(is_run_due(plan, run, 1025 * hour_ms));
+  run.saved_ms = run.tried_ms - 1;  // somebody has asked for one more, and that has failed
+  BOOST_CHECK(is_run_due(plan, run, 1025 * hour_ms));
+  BOOST_CHECK(!is_run_due(*plan_with({{"every", "never"}}), run, 5000 * hour_ms));
+}

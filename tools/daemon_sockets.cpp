@@ -1,0 +1,90 @@
+#include "http/resources/guest/guest_api.hpp"
+#include "http/server/listen.hpp"
+#include "schemas/basic/units.hpp"
+#include "tools/daemon.hpp"
+#include "tools/log.hpp"
+#include "tools/service/own_address.hpp"
+
+#include <cstring>
+#include <filesystem>
+#include <grp.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/// Where the daemon listens.
+namespace muster::tools {
+
+void daemon::make_listeners() {
+  http::listeners_settings l;
+  l.file = with_.data_dir + "/addresses";
+  l.open = [this](const std::string& address, bool only_metrics) -> status {
+    auto port = front_->listen_tls(address, node_->contexts(), {only_metrics, !is_ready_});
+    return port ? ok() : status(port.error());
+  };
+  l.close = [this](const std::string& address) { front_->stop_listening(address); };
+  l.told = [this](const std::string& address) { node_->set_address(address); };
+  addresses_ = std::make_unique<http::listeners>(std::move(l));
+}
+
+void daemon::follow_address() {
+  constexpr auto between_looks = std::chrono::seconds(5);
+  address_watch watch(with_.address_as_given);
+  do watch.look(node_->address(), [this](const std::string& now) { return move_to(now); });
+  while (!rows_.wait_until(node::clock::now() + between_looks,
+                           [this] { return is_stopping_.load(); }));
+}
+
+/// A name that stays may mean another place, which is opened anew.
+status daemon::move_to(const std::string& address) {
+  if (is_stopping_) return fail(errc::unavailable, "this server ends");
+  if (address != node_->address()) return addresses_->set({address, address});
+  const auto heard = http::listeners_of(addresses_->now());
+  if (std::find(heard.begin(), heard.end(), address) == heard.end()) return ok();
+  front_->stop_listening(address);
+  const auto port = front_->listen_tls(address, node_->contexts());
+  return port ? ok() : status(port.error());
+}
+
+status daemon::give_to_group(const std::string& path) const {
+  if (with_.group.empty()) return ok();
+  const auto* group = ::getgrnam(with_.group.c_str());
+  if (!group) return fail(errc::bad_request, "there is no group " + with_.group);
+  if (::chown(path.c_str(), static_cast<uid_t>(-1), group->gr_gid) != 0)
+    return fail(errc::refused, "cannot give " + path + " to the group: " + std::strerror(errno));
+  return ok();
+}
+
+/// At a socket of their own, in a folder that every instance is shown: nothing else answers there.
+status daemon::serve_guests() {
+  const auto folder = with_.data_dir + "/guestapi";
+  std::error_code failed;
+  std::filesystem::create_directories(folder, failed);
+  ::chmod(folder.c_str(), 0755);
+  http::front_settings f;
+  f.handle = [this](http::request& r) { return http::answer_guest(*work_, r); };
+  f.is_quick = [](http::request&) { return true; };
+  f.is_upload = [](const http::request&) { return false; };
+  f.admit = http::admit_guest;
+  f.is_stranger = [](const http::peer_info&) { return true; };
+  f.on_upgrade = [](const std::string&, http::request&) {
+    http::upgrade_answer no;
+    no.refusal = http::error(501, "not implemented");
+    return no;
+  };
+  guests_ = std::make_unique<http::front>(std::move(f));
+  if (auto heard = guests_->listen_unix(folder + "/sock"); !heard) return heard;
+  constexpr mode_t for_all = 0666;
+  return ::chmod((folder + "/sock").c_str(), for_all) == 0
+             ? ok()
+             : status(fail(errc::unavailable, "nobody but root may ask at " + folder));
+}
+
+void daemon::settle_syslog() {
+  const std::lock_guard guard(syslog_lock_);
+  if (!syslog_) return;
+  const auto own = node_->local_view()->row<member>({}, {node_->self().value}).value_or(member{});
+  const bool is_wanted = units::is_true(value_in(own.own_config, "core.syslog_socket"));
+  if (auto served = syslog_->serve(is_wanted); !served) log_error(served.error().detail);
+}
+
+}  // namespace muster::tools

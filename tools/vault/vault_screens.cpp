@@ -1,0 +1,88 @@
+#include "tools/vault/vault_screens.hpp"
+
+#include "actors/node/join_token.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "tools/status/screen.hpp"
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+
+namespace muster::tools {
+
+namespace {
+
+std::string local_time(const json_object& of, const char* field) {
+  const auto seconds =
+      static_cast<std::time_t>(node::ms_of_rfc3339(of.text(field)).value_or(0) / 1000);
+  std::tm at{};
+  std::array<char, 32> text{};
+  if (seconds == 0 || !::localtime_r(&seconds, &at)) return "never";
+  return {text.data(), std::strftime(text.data(), text.size(), "%F %T", &at)};
+}
+
+std::string trouble_of(const json_object& one) {
+  if (one.flag("resting")) return "it rests: muster vault run " + one.text("name");
+  return one_line(one.text("error").empty() ? one.text("check_error") : one.text("error"));
+}
+
+}  // namespace
+
+std::string vault_sentence(const json_object& vault) {
+  return vault.text("name") + ": saved " + local_time(vault, "saved_at") + ", restorable " +
+         local_time(vault, "restorable_at");
+}
+
+std::string vault_screen(const json_object& vault) {
+  auto text = vault_sentence(vault) + "\n";
+  if (const auto trouble = trouble_of(vault); !trouble.empty()) text += "  " + trouble + "\n";
+  for (const auto& [key, value] : vault.map("config").value_or(string_map{}))
+    text.append("  ").append(key).append("=").append(value).append("\n");
+  std::vector<std::vector<std::string>> rows{
+      {"NAME", "ON", "SAVED", "BY", "NEW", "RESTORABLE", "TROUBLE"}};
+  for (const auto& one : vault.objects("contents").value_or(std::vector<json_object>{}))
+    rows.push_back({one_line(one.text("name")), one_line(one.text("location")),
+                    local_time(one, "saved_at"), one_line(one.text("saved_by")),
+                    std::to_string(one.number("bytes") >> 10) + "KiB",
+                    local_time(one, "restorable_at"), trouble_of(one)});
+  return text + (rows.size() == 1 ? "" : "\n" + table_of(rows));
+}
+
+std::string vaults_screen(const std::vector<json_object>& all) {
+  std::vector<std::vector<std::string>> rows{{"NAME", "TO", "SAVED", "RESTORABLE", "TROUBLE"}};
+  for (const auto& v : all)
+    rows.push_back({v.text("name"), v.object("config").text("to"), local_time(v, "saved_at"),
+                    local_time(v, "restorable_at"), trouble_of(v)});
+  return all.empty() ? "there is no vault: muster vault create NAME --to PLACE\n" : table_of(rows);
+}
+
+std::string backups_screen(const std::vector<json_object>& all, const std::string& only) {
+  std::vector<std::vector<std::string>> rows{{"NAME", "TIME", "WAS ON", "ID"}};
+  for (const auto& b : all)
+    if (only.empty() || ("/" + b.text("name")).ends_with("/" + only))
+      rows.push_back({one_line(b.text("name")), local_time(b, "created_at"),
+                      one_line(b.text("location")), b.text("id").substr(0, 8)});
+  std::sort(rows.begin() + 1, rows.end());
+  return rows.size() == 1 ? "it has no such backups\n" : table_of(rows);
+}
+
+result<std::string> time_meant(const std::string& text) {
+  if (text.empty() || node::ms_of_rfc3339(text)) return text;
+  if (const auto ago_ms = units::span_ms(text); ago_ms && *ago_ms < wall_ms())
+    return node::rfc3339(wall_ms() - *ago_ms);
+  for (const char* form : {"%F", "%F %R", "%F %T", "%FT%R", "%FT%T"}) {
+    std::tm at{};
+    at.tm_hour = 23;
+    at.tm_min = at.tm_sec = 59;
+    at.tm_isdst = -1;
+    const char* rest = ::strptime(text.c_str(), form, &at);
+    if (const auto seconds = rest && *rest == '\0' ? std::mktime(&at) : -1; seconds > 0)
+      return node::rfc3339(static_cast<std::uint64_t>(seconds) * 1000 + 999);
+  }
+  return fail(errc::bad_request,
+              "--at: \"" + text +
+                  "\" is no time: say 2026-03-01, \"2026-03-01 14:30\", or 3d for three days ago");
+}
+
+}  // namespace muster::tools

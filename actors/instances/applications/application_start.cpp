@@ -86,8 +86,8 @@ lxc_lines application_lines(const container& c, const id_range& ids) {
       {"lxc.init.cwd", set("oci.cwd", "/")},
       {"lxc.init.uid", set("oci.uid", "0")},
       {"lxc.init.gid", set("oci.gid", "0")},
-      {"lxc.console.buffer.size", "0"},  // it would replace what earlier runs have said
-      {"lxc.log.level", "INFO"},         // there it says how the program has ended
+      {"lxc.console.buffer.size", ""},  // it would replace what earlier runs have said
+      {"lxc.log.level", "INFO"},        // there it says how the program has ended
       {"lxc.mount.entry",
        std::string(tini_here) + " " + tini_inside + " none bind,ro,create=file,optional 0 0"},
       {"lxc.mount.entry", "shm dev/shm tmpfs rw,nosuid,nodev,mode=1777,create=dir,optional 0 0"},

@@ -62,6 +62,8 @@ public:
     for (const auto& v : record.volumes)
       shown.options["show:" + v.folder()] =
           *to + "/" + std::to_string(v.row.head.id.value) + "/files";
+    if (round->layout == "overlay")
+      if (auto there = ctx_.driver().bring_unpacked(c, c.id); !there) return there;
     show_root(c, *to + "/0/files", round->layout == "overlay");
     return ok();
   }

@@ -169,6 +169,11 @@ status sftp_client::make_folder(const std::string& path, const sftp::attributes&
   return order(packet.text(path).about(first));
 }
 
+status sftp_client::change(const std::string& path, const sftp::attributes& to) {
+  auto packet = about(sftp::kind::setstat);
+  return order(packet.text(path).about(to));
+}
+
 status sftp_client::make_link(const std::string& path, const std::string& to) {
   auto packet = about(sftp::kind::symlink);
   return order(packet.text(to).text(path));

@@ -23,6 +23,7 @@ public:
   result<std::string> clean(const std::string& path);
   result<std::vector<std::string>> list(const std::string& path);
   status make_folder(const std::string& path, const sftp::attributes& first);
+  status change(const std::string& path, const sftp::attributes& to);
   status make_link(const std::string& path, const std::string& to);
   /// A file, a link or an empty folder.
   status remove(const std::string& path);

@@ -47,7 +47,10 @@ status send_content(sftp_client& to, const fs::path& from, const std::string& pa
   for (std::uint64_t at = 0;;) {
     const auto got = ::read(content.fd, part.data(), part.size());
     if (got < 0) return fail(errc::refused, "it cannot be read");
-    if (got == 0) return to.close(*file);
+    if (got == 0) {
+      const auto closed = to.close(*file);
+      return closed ? to.change(path, first) : closed;  // writing has changed time and mode
+    }
     const std::string_view read(part.data(), static_cast<std::size_t>(got));
     if (auto written = to.write(*file, at, read); !written) return written;
     at += read.size();
@@ -58,7 +61,10 @@ status send_content(sftp_client& to, const fs::path& from, const std::string& pa
 status send_entry(sftp_client& to, const fs::path& from, const std::string& path) {
   struct stat about {};
   if (::lstat(from.c_str(), &about) != 0) return fail(errc::refused, path + " cannot be read");
-  const sftp::attributes first{{}, {{about.st_uid, about.st_gid}}, about.st_mode & ALLPERMS, {}};
+  const sftp::attributes first{{},
+                               {{about.st_uid, about.st_gid}},
+                               about.st_mode & ALLPERMS,
+                               {{about.st_atime, about.st_mtime}}};
   std::error_code failed;
   const auto sent = S_ISDIR(about.st_mode)   ? to.make_folder(path, first)
                     : S_ISLNK(about.st_mode) ? to.make_link(path, fs::read_symlink(from, failed))

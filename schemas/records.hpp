@@ -584,8 +584,7 @@ struct leftover {
   R(vault, Vault, fifth)                         \
   R(vault_note, VaultNote, fifth)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
-/// A row that many share; null: there is none.
-using row_ptr = std::shared_ptr<const object>;
+using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none
 
 /// The name an object is found by inside its project; empty if it is found by id only.
 std::string_view name_of(const object& row);

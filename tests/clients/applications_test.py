@@ -58,9 +58,11 @@ class Applications(unittest.TestCase):
             "whiteouts": ("kept again\n", [[folder("d"), file("d/gone"), file("d/kept"), folder("e"), file("e/old")],
                                            [file("d/.wh.gone"), folder("e"), file("e/.wh..wh..opq"), file("e/again")]],
                           *command("echo $(ls -A /d) $(ls -A /e)" + STAYS)),
-            "many-layers": ("40 39\n", [[folder("l"), file(f"l/{n}"), file("last", str(n))] for n in range(40)], *command("echo $(ls /l | wc -l) $(cat /last)" + STAYS)),
+            "many-layers": ("40 39\n", [[folder("l"), file(f"l/{n}"), file("last", str(n))] for n in range(40)],
+                            *command("echo $(ls /l | wc -l) $(cat /last)" + STAYS)),
             "links": ("2 4750 7 through\n", [[file("a", mode=0o4750, uid=7), link("b", "a", tarfile.LNKTYPE), link("etc/resolv.conf", "../run/none")],
-                                             [folder("real"), link("way", "real")], [file("way/f", "through")]], *command("echo $(stat -c '%h %a %u' /b) $(cat /real/f)" + STAYS)),
+                                             [folder("real"), link("way", "real")], [file("way/f", "through")]],
+                      *command("echo $(stat -c '%h %a %u' /b) $(cat /real/f)" + STAYS)),
             "own-init": ("1\n", [[file("init", "#!/bin/sh\necho $$" + STAYS, mode=0o755)]], "--config.entrypoint=/init"),
         }
         for name, (said, layers, *config) in kinds.items():
@@ -103,7 +105,8 @@ class Applications(unittest.TestCase):
         self.wait_log("app", "2 2 mine 5\n")
         self.launch("local:published", "again")
         self.wait_log("again", "1 1 image 5\n")
-        for key in ("oci.entrypoint='open", "oci.dns.search=a\nnameserver 6.6.6.6", "oci.dns.nameservers=x", "oci.healthcheck=http:x", "application.replicas=2"):
+        for key in ("oci.entrypoint='open", "oci.dns.search=a\nnameserver 6.6.6.6", "oci.dns.nameservers=x", "oci.healthcheck=http:x",
+                    "application.replicas=2"):
             self.assertIn(key.split("=")[0], self.refused("config", "set", "app", key))
 
     def test_they_have_addresses_and_names_without_dhcp(self) -> None:
@@ -146,8 +149,8 @@ class Applications(unittest.TestCase):
 
     def test_clients_with_bounds_reach_only_some_registries(self) -> None:
         key, certificate = f"{self.c.folder}/tenant.key", f"{self.c.folder}/tenant.crt"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=t", "-keyout", key, "-out", certificate],
-                       check=True, capture_output=True)
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=t",
+                        "-keyout", key, "-out", certificate], check=True, capture_output=True)
         self.incus("project", "create", "tenant", "-c", "restricted=true")
         self.incus("config", "trust", "add-certificate", certificate, "--restricted", "--projects", "tenant")
         tenant = self.c[1].tls(certificate, key, 60)

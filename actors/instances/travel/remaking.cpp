@@ -92,7 +92,11 @@ status remake(const subject& of, const remake_wish& wish) {
   if (!me) return fail(errc::unavailable, "this server does not act as a member now");
   const auto shut = driver.shut_files(of.row.head.id);  // what came later would be lost
   auto next = container_of(*me->view, std::get<instance>(wish.what.value), of.with.data_dir);
-  if (wish.how != files_from::in_another_pool) next.pool = pool_of(of.with.data_dir, next.id);
+  std::error_code none;  // one whose files are lost comes to lie where its record says
+  if (wish.how != files_from::in_another_pool &&
+      std::filesystem::exists(
+          std::filesystem::symlink_status(container_directory(of.with.data_dir, next.id), none)))
+    next.pool = pool_of(of.with.data_dir, next.id);
   if (auto ready = prepare(of, wish, next, *me->view); !ready) {
     give_up(of, wish, next);
     return ready;

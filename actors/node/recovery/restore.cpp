@@ -121,7 +121,7 @@ result<std::string> pair_to_keep(const std::string& data_dir) {
 }
 
 result<std::uint64_t> restore(const std::string& data_dir, const storage::backup_file& from,
-                              const std::string& name) {
+                              const std::string& name, const std::string& address) {
   auto found = find_identity(data_dir);
   if (!found) return found.error();
   if (*found)
@@ -131,8 +131,9 @@ result<std::uint64_t> restore(const std::string& data_dir, const storage::backup
   auto store = put_state(data_dir, from);
   if (!store) return store.error();
   const auto state = (*store)->view();
-  const auto old = member_named(*state, name);
+  auto old = member_named(*state, name);
   if (!old) return old.error();
+  if (!address.empty()) old->address = address;
   const auto info = state->only<cluster>();
   const auto own = tls::load_or_make(data_dir, "server", name);
   if (!own) return own.error();
@@ -162,9 +163,10 @@ status node::go_on_from(const std::string& backup_file, const std::string& membe
   if (auto good = check_reachable(); !good) return good;
   const auto from = storage::backup_file::open(backup_file);
   if (!from) return from.error();
+  const auto own = address();
   end_runtime();
   auto done = put_aside(with_.data_dir, aside::membership);
-  if (const auto epoch = done ? restore(with_.data_dir, *from, member_name) : done.error();
+  if (const auto epoch = done ? restore(with_.data_dir, *from, member_name, own) : done.error();
       !epoch) {
     done = epoch.error();
     (void)put_aside(with_.data_dir, aside::membership).ok();

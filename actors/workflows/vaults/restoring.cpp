@@ -125,7 +125,8 @@ private:
   }
 
   void rename_volume(const saved_volume& v, const std::string& name) {
-    for (auto [device_name, device] : expand(*now(), next_).devices) {
+    const auto all = expand(*now(), next_);
+    for (auto [device_name, device] : all.devices) {
       auto& source = device["source"];
       if (value_in(device, "pool") != v.pool || source.substr(0, source.find('/')) != v.row.name)
         continue;

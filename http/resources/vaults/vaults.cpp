@@ -37,7 +37,8 @@ response begin_told(api& a, const std::string& description, vault_work work) {
 status take_vault_fields(const json_object& body, vault& v) {
   v.description = body.text("description", v.description);
   for (const auto& [field, into] : {std::pair{"config", &v.config}, {"secrets", &v.secrets}}) {
-    for (const auto& [key, value] : body.map(field).value_or(string_map{})) (*into)[key] = value;
+    const auto given = body.map(field).value_or(string_map{});
+    for (const auto& [key, value] : given) into->insert_or_assign(key, value);
     std::erase_if(*into, [](const auto& item) { return item.second.empty(); });
   }
   if (auto good = body.good(); !good) return good;

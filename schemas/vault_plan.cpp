@@ -69,6 +69,7 @@ result<std::vector<std::string>> read_keep(const std::string& text) {
                       "keep their last backup, each once, as 24h,7d,4w,12m,3y");
     all.push_back("--keep-" + std::string(unit->second) + "=" + std::to_string(count));
   }
+  if (all.empty()) return fail(errc::bad_request, "keep: say what is kept, as 7d,4w,12m");
   if (!seen.contains("last")) all.emplace_back("--keep-last=1");
   return all;
 }
@@ -77,6 +78,8 @@ result<std::uint64_t> read_period(const string_map& config, const std::string& k
                                   const char* otherwise) {
   auto text = config.contains(key) ? config.at(key) : otherwise;
   if (text_rules::lower(text) == "never") return std::uint64_t{0};
+  if (text.find('m') != std::string::npos)
+    return fail(errc::bad_request, key + ": m may be minutes or months: say 30M, or 30d");
   std::replace(text.begin(), text.end(), 'h', 'H');
   std::replace(text.begin(), text.end(), 'D', 'd');
   if (const auto ms = units::span_ms(text); ms.value_or(0) != 0) return *ms;

@@ -215,6 +215,12 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
       d.host_path = source;
       if (is_bound) d.below = *below;
     }
+    if (d.host_path == "tmpfs:") {
+      auto first = device;
+      first.try_emplace("initial.mode", "1777");
+      d.options = first_owner_of(first) +
+                  std::to_string(units::bytes(value_in(device, "size")).value_or(0));
+    }
     if (const auto v = state::find_volume(state, home, pool, row.owner, source))
       d.directory = volumes::place{data_dir, pool, v->uuid}.directory();
     if (const auto part = source.find('/'); !d.directory.empty() && part != source.npos) {

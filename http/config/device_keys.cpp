@@ -171,13 +171,15 @@ status check_device(const std::string& name, const string_map& device) {
   if (!value_in(device, "raw.mount.options").empty() &&
       !(is_of_host && source.starts_with("/dev/")))
     return bad("\"raw.mount.options\" are for file systems on block devices of the server");
-  const bool is_made = path.empty() && (source == "cloud-init:config" || source == "agent:config");
+  const bool is_memory = value_in(device, "pool").empty() && source == "tmpfs:";
+  const bool is_made =
+      path.empty() ? source == "cloud-init:config" || source == "agent:config" : is_memory;
   if (type == "disk" &&
       ((path + source).empty() || (value_in(device, "pool").empty() && !is_of_host && !is_made)))
     return bad("Root disk entry must have a \"pool\" and \"path\" set to \"/\"");
   if (type == "disk" && place_of(path) == "/dev")
     return bad("the instance's own devices are at /dev");
-  if (type == "disk" && path != "/" && !value_in(device, "size").empty())
+  if (type == "disk" && path != "/" && !is_memory && !value_in(device, "size").empty())
     return bad("Only the root disk may have a size quota");
   if (type == "disk" && (path == "/") != source.empty())
     return bad(
@@ -293,11 +295,12 @@ std::vector<config_key> disk_keys() {
       {"shift", values::flag, acts,
        "Whether files have the same owners in the instance as on the server", "false"},
       {"size", values::size, acts,
-       "Limit of its size, for the root disk; virtual machines have 10GiB unless it is set"},
+       "Limit of its size, for the root disk and a tmpfs; virtual machines have 10GiB unless it is "
+       "set"},
       {"size.state", values::size, none, "Size of the volume for the state of a virtual machine"},
       {"source", values::any, acts,
        "Name of a custom volume of the pool, or VOLUME/FOLDER for a part of it; without a pool a "
-       "path on the server"}};
+       "path on the server, or tmpfs: for memory"}};
 }
 
 /// Of devices that are files of the server.

@@ -330,7 +330,7 @@ constexpr std::array of_members{
     endpoint{"GET", "/internal/sql", open_to::members},
     endpoint{"POST", "/internal/sql", open_to::members},
     endpoint{"GET", "/internal/status", open_to::members},
-    endpoint{"DELETE", "/internal/applications/{id}", open_to::members},
+    endpoint{"POST", "/internal/applications/{id}", open_to::members},
     endpoint{"POST", "/internal/vaults/{id}", open_to::members},
     endpoint{"GET", "/internal/what-if", open_to::members}};
 

@@ -49,9 +49,9 @@ class Served(Apart):
     def warnings(self) -> str:
         return "\n".join(f"{w['type']}: {w['last_message']}" for w in self[0].unix().get("/1.0/warnings?recursion=1").metadata if w["status"] == "new")
 
-    def publish(self, version: str, start: str = "sleep 1; ") -> None:
+    def publish(self, version: str) -> None:
         """A web server that needs a moment, and says its version."""
-        self.registry.make("shop:stable", [[folder("www"), file("www/index.html", version)]], *command(start + "exec httpd -f -h /www -p 8080"))
+        self.registry.make("shop:stable", [[folder("www"), file("www/index.html", version)]], *command("sleep 1; exec httpd -f -h /www -p 8080"))
 
     def replicas(self) -> list[dict[str, Any]]:
         return [i for i in self[0].unix().get("/1.0/instances?recursion=1").metadata if "shop" in i["profiles"]]
@@ -76,9 +76,9 @@ class Served(Apart):
         self.wait_replicas(3)
         wait_for(lambda: all(ask(1) == "one" for _ in range(20)), 30)
 
-    def renew(self, version: str, *start: str) -> str:
+    def renew(self, version: str) -> str:
         """Gives the fingerprint."""
-        self.publish(version, *start)
+        self.publish(version)
         self.incus("image", "refresh", "shop")
         return self[0].unix().get("/1.0/images/aliases/shop").metadata["target"]
 

@@ -8,11 +8,12 @@ import subprocess
 import tarfile
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from applications import Served, ask, asked
-from incus_test import Incus
+from incus_test import INCUS, Incus
 from loopback import Cluster, wait_for
-from registry import Registry, busybox, command, file, folder, link
+from registry import Registry, busybox, command, file, folder, link, sh
 from replicas_test import end_of
 
 STAYS = "; exec sleep 9999"
@@ -180,17 +181,23 @@ class Applications(unittest.TestCase):
             "volume-through-a-link": ([[link("out", bait)]], "--config.volume=/out/new", "--config.workingdir=/out/../../../bait/newer"),
             "users-of-the-server": ([[link("etc/passwd", f"{bait}/secret")]], "--config.user=secret"),
             "users-on-a-disk": ([[("etc/passwd", node)]], "--config.user=www"),
+            "devices-are-links": ([[folder("dev"), *(link(f"dev/{name}", f"{bait}/secret") for name in ("null", "console", ".init", "shm"))]],),
             "device": ([[("disk", node)]],),
             "overlay-notes": ([[folder("d", pax_headers={"SCHILY.xattr.trusted.overlay.redirect": bait})]],),
             "lines-in-environment": ([], f"--config.env=A=1\nlxc.hook.pre-start = touch {bait}/new"),
             "lines-in-folder": ([], f"--config.workingdir=/\nlxc.hook.pre-start = touch {bait}/new"),
             "lines-in-signal": ([], f"--config.stopsignal=15\nlxc.hook.pre-start = touch {bait}/new"),
         }
+        privileged = {"etc-is-a-link", "own-files-are-links", "devices-are-links", "volume-through-a-link"}
+        refused = {"hard-link-out", "root-is-a-link", "mount-points-are-links", "users-of-the-server", "users-on-a-disk", "lines-in-environment",
+                   "lines-in-folder", "volume-through-a-link"}
         pids = [m.process.pid for m in self.c.members]
         for name, (layers, *config) in hostile.items():
             with self.subTest(name):
                 self.registry.make(name, layers, *config, *command("cat /mine /etc/passwd /d/* 2>/dev/null; ls /disk; id -u; echo end" + STAYS))
-                done = self.incus.run("launch", f"ours:{name}", "hostile", "-n", "lan", given="")
+                self.incus.run("delete", "-f", "hostile")
+                done = self.incus.run("launch", f"ours:{name}", "hostile", "-n", "lan", "-c", f"security.privileged={name in privileged}", given="")
+                self.assertEqual(done.returncode != 0, name in refused, done.stderr)
                 if done.returncode == 0:
                     self.wait_log("hostile", "end")
                     self.assertNotRegex(self.c.log_of("hostile"), r"(?m)secret:x|^77$|^/disk")
@@ -201,6 +208,54 @@ class Applications(unittest.TestCase):
                     self.assertEqual((os.listdir(bait), f.read()[:8], os.stat(f.name).st_nlink), (["secret"], "secret:x", 1))
         self.assertEqual([m.process.pid for m in self.c.members if m.is_running()], pids)
         self.assertEqual(glob.glob(f"{self.c.folder}/n?/stages"), [])
+
+    def test_hostile_manifests_are_refused(self) -> None:
+        self.registry.make("honest", [[file("honest", os.urandom(100_000))]], *command("true"))
+        honest = json.load(self.registry.ask("GET", "honest/manifests/latest")) | {"mediaType": "application/vnd.oci.image.manifest.v1+json"}
+        elsewhere = {**honest["config"], "urls": [f"{self.registry.url}/elsewhere"]}
+        cut = self.registry.ask("GET", f"honest/blobs/{honest['layers'][1]['digest']}").read()[:50_000]
+        for why, change in (("outside its registry", {"config": elsewhere}),
+                            ("cannot be unpacked", {"layers": [honest["layers"][0], honest["layers"][1] | self.registry.put_blob("honest", cut)]}),
+                            ("", {"config": honest["config"] | self.registry.put_blob("honest", b"[" * 100_000)}),
+                            ("", {"config": honest["config"] | self.registry.put_blob("honest", b'{"config": {"Cmd": 7}}')})):
+            self.registry.put_manifest("honest", honest | change)
+            self.assertIn(why, self.refused("launch", "ours:honest", "honest"))
+        self.assertNotIn("honest", self.incus("image", "list"))
+        with open(f"{self.registry.place}/log") as log:
+            self.assertNotIn("/elsewhere", log.read())
+
+    def test_a_layer_that_grows_beyond_bounds_is_refused(self) -> None:
+        with open(f"{self.c.folder}/holes", "wb") as f:
+            f.truncate(100 << 30)
+        sh("tar", "--sparse", "--format=posix", "-C", self.c.folder, "-cf", f"{self.c.folder}/bomb.tar", "holes")
+        self.registry.make("bomb", [f"{self.c.folder}/bomb.tar"], *command("true"))
+        self.assertIn("cannot be unpacked", self.refused("launch", "ours:bomb", "bomb"))
+        self.assertEqual(glob.glob(f"{self.c.folder}/n?/stages"), [])
+
+    def test_an_image_steers_no_hook(self) -> None:
+        self.registry.make("steers", [], f"--config.env=BASH_ENV=$(touch {self.c.folder}/steered)", *command("echo runs" + STAYS))
+        self.incus("init", "ours:steers", "steers", "-c", "raw.lxc=lxc.hook.mount=/bin/true", given="")
+        self.addCleanup(self.incus.run, "delete", "-f", "steers")
+        self.assertIn("environment.BASH_ENV", self.refused("start", "steers"))
+        self.incus("config", "unset", "steers", "environment.BASH_ENV")
+        self.incus("start", "steers")
+
+    def test_each_tag_follows_its_own_and_a_new_check_is_a_new_version(self) -> None:
+        self.registry.make("tagged:moves", [], *command("true"), push=DOCKER)
+        self.registry.make("tagged:stays", [], over="tagged-moves", push=DOCKER)
+        self.registry.make("tagged", [], over="tagged-moves", push=DOCKER)
+        for tag in ("latest", "stays"):
+            self.incus("image", "copy", f"ours:tagged:{tag}", "local:", "--alias", tag, "--auto-update")
+        self.registry.change_config("tagged", Healthcheck={"Test": ["CMD", "true"]})
+        self.incus("image", "refresh", "latest")
+        self.assertEqual(["oci.healthcheck" in self.incus("image", "show", tag) for tag in ("latest", "stays")], [True, False])
+
+    def test_a_disk_in_memory(self) -> None:
+        self.launch("idle", "memory")
+        self.incus("config", "device", "add", "memory", "t", "disk", "source=tmpfs:", "path=/t", "size=1MiB", "initial.uid=33")
+        for _ in range(2):
+            self.assertEqual(self.c.inside("memory", "ls /t; head -c 2000000 /dev/zero >/t/f; stat -c '%a %u' /t; wc -c </t/f"), "1777 33\n1048576")
+            self.incus("restart", "-f", "memory")
 
     def test_a_layer_that_is_not_what_its_digest_says_is_refused(self) -> None:
         self.registry.make("forged", [[file("f", "as it was made")]])
@@ -213,12 +268,13 @@ class Applications(unittest.TestCase):
 
 
 class OnABridge(unittest.TestCase):
-    def test_they_have_addresses_and_names_without_dhcp(self) -> None:
+    def test_they_reach_each_other_and_one_says_hello(self) -> None:
         registry = Registry(tempfile.mktemp(prefix="registry."))
         self.addCleanup(registry.close)
         os.environ["SSL_CERT_FILE"] = registry.certificate
         registry.serve()
         registry.make("idle", [busybox()], *command("sleep 9999"), over="")
+        registry.make("hello", [], *command("echo Hello, all"), over="idle")
         with Cluster(1) as c, contextlib.ExitStack() as afterwards:
             incus, bridge = Incus(c.folder, c[0].dir), "mt" + secrets.token_hex(4)
             incus("remote", "add", "ours", registry.url, "--protocol=oci")
@@ -229,19 +285,32 @@ class OnABridge(unittest.TestCase):
                 afterwards.callback(incus, "delete", "-f", name)
             wait_for(lambda: incus.run("exec", "one", "--", "ping", "-c1", "-W1", "two", given="").returncode == 0)
             self.assertIn("default via 10.214.96.1", incus("exec", "one", "--", "ip", "route", given=""))
+            keys, terminal = os.openpty()
+            said = subprocess.run([INCUS, "launch", "ours:hello", "--console", "--ephemeral", "-n", bridge], env=incus.env, stdin=terminal,
+                                  capture_output=True, text=True, timeout=60)
+            os.close(keys), os.close(terminal)
+            self.assertEqual((said.returncode, "Hello, all" in said.stdout), (0, True), said)
+            wait_for(lambda: len(incus.rows("list")) == 2)
 
 
 class Replicas(unittest.TestCase):
     def test_a_new_version_goes_out_and_a_server_dies(self) -> None:
         with Served() as c:
-            c.begin_shop()
+            c.incus("profile", "device", "add", "default", "late", "disk", f"source={c.folder}/late", "path=/late")
+            with ThreadPoolExecutor() as beside:
+                begun = beside.submit(c.begin_shop)
+                wait_for(lambda: "Missing source path" in c.warnings(), 60)
+                os.mkdir(f"{c.folder}/late")
+                begun.result()
             self.assertEqual(sorted(i["location"] for i in c.replicas()), ["n1", "n2", "n3"])
             with asked(10) as answers:
                 old = {i["name"] for i in c.replicas()}
-                c.renew("broken", "sleep 9999; ")
+                c.incus("profile", "set", "shop", "oci.healthcheck=http:8080/typo")
                 wait_for(lambda: "does not serve" in c.warnings(), 60)
                 self.assertEqual((len(c.replicas()), old <= {i["name"] for i in c.replicas()}), (4, True))
-                new = c.wait_replicas(3, c.renew("two"))
+                fingerprint = c.renew("two")
+                c.incus("profile", "set", "shop", "oci.healthcheck=http:8080/")
+                new = c.wait_replicas(3, fingerprint)
             self.assertEqual({said for _, said in answers}, {"one", "two"})
             self.assertEqual(sorted(i["location"] for i in new), ["n1", "n2", "n3"])
 

@@ -77,14 +77,17 @@ class Registry:
             server.wait()
         shutil.rmtree(self.place, ignore_errors=True)
 
-    def make(self, name: str, layers: list[list[Entry]], *config: str, over: str = "base", push: tuple[str, ...] | None = ()) -> None:
-        """@param config options of `umoci config`. @param push those of `skopeo copy`; None: it stays here"""
+    def make(self, name: str, layers: list[Any], *config: str, over: str = "base", push: tuple[str, ...] | None = ()) -> None:
+        """@param layers each a list of entries, or an archive. @param config options of `umoci config`. @param push those of `skopeo copy`; None: it stays here"""
         image = f"{self.layout}:{name.replace(':', '-').replace('/', '-')}"
         if over:
             sh("umoci", "tag", "--image", f"{self.layout}:{over}", image.split(":")[1])
         else:
             sh("umoci", "new", "--image", image)
         for entries in layers:
+            if isinstance(entries, str):
+                sh("umoci", "raw", "add-layer", "--image", image, entries)
+                continue
             with tarfile.open(f"{self.place}/layer.tar", "w") as tar:
                 for path, facts in entries:
                     entry, content = tarfile.TarInfo(path), facts.get("content", b"")

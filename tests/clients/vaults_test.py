@@ -94,10 +94,13 @@ class Vaults(unittest.TestCase):
         self.incus("storage", "volume", "create", "default", "alone", "size=1GiB", "--target", "n1", *shop)
         files = c.fill("db", "n3", *shop)
         self.create("far", *shop, "--ssh-key", f"{ssh}/client", "--known-hosts", f"{ssh}/known", to=f"sftp://root@127.0.0.1:{port}{ssh}/vault")
+        self.incus("init", "tiny", "gone", *shop, given="")
+        c.vault("run", "far")
+        self.incus("delete", "gone", *shop)
         c.vault("run", "far")
         self.incus("project", "delete", "shop", "--force", given="yes\n")
         self.assertIn("there is no project shop", c.vault("run", "far", fails=True))
-        c.vault("restore", "far", *shop)
+        self.assertIn("shop/gone had gone before", c.vault("restore", "far", *shop))
         self.assertEqual(c.files("db", *shop), files)
         self.assertEqual(self.incus("project", "get", "shop", "limits.instances"), "3\n")
         self.assertEqual(self.incus("storage", "volume", "get", "default", "alone", "size", *shop), "1GiB\n")
@@ -132,6 +135,17 @@ class Vaults(unittest.TestCase):
                 os.kill(wait_for(lambda: restics_of(place), 60, 0.01)[0], signal)
                 run.result()
 
+        self.incus("init", "tiny", "holes", "--target", "n1", given="")
+        self.incus("start", "holes")
+        c.inside("holes", "truncate -s 1000G /root/holes")
+        c.vault("set", "small", "instances=holes")
+        with ThreadPoolExecutor() as beside:
+            run = beside.submit(fails, "taken out of the vault")
+            wait_for(lambda: restics_of(place), 60, 0.01)
+            c.vault("set", "small", "instances=kept")
+            run.result()
+        self.incus("delete", "-f", "holes")
+
         wrong = os.path.join(c.folder, "wrong")
         with open(wrong, "w") as f:
             f.write("another key")
@@ -156,6 +170,7 @@ class Vaults(unittest.TestCase):
         self.assertNotIn(c.vault("show", "auto", "--key").strip(), json.dumps(c.shown("auto")) + c.vault("show", "auto"))
         for pack in glob.glob(f"{place}/data/*/*"):
             with open(pack, "r+b") as f:
+                f.seek(os.path.getsize(pack) // 2)
                 f.write(b"rot")
         c.vault("check", "auto", fails=True)
         self.assertIn("could not be restored", c.warnings())
@@ -166,6 +181,7 @@ class Vaults(unittest.TestCase):
     def test_what_is_not_understood_is_refused_by_name(self) -> None:
         for words, why in ((("--to", "nas"), "is no place"), (("--to", "sftp:-oProxyCommand=x:/y"), "is no place"),
                            (("--to", "/x", "--keep", "7x"), "keep: "), (("--to", "/x", "--every", "daily"), "every: "),
+                           (("--to", "/x", "--keep", ","), "keep: "), (("--to", "/x", "--every", "30m"), "minutes or months"),
                            (("--to", "s3:https://127.0.0.1:1/bucket"), "AWS_ACCESS_KEY_ID")):
             self.assertIn(why, self.c.vault("create", "odd", *words, fails=True))
         self.assertIn("letters, digits", self.c.vault("create", "a,b", "--to", "/x", fails=True))
@@ -186,6 +202,7 @@ class Losses(unittest.TestCase):
             end_of(c[2])
             c.leader()
             self.assertRegex(c.vault("run", "nas"), "default/c3 is saved, by n[12]")
+            self.assertIn("its replica has nothing new", c.vault("run", "nas", fails=True))
             c.restart(c[2])
 
             c.lose()

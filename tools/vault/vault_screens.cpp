@@ -69,6 +69,8 @@ std::string backups_screen(const std::vector<json_object>& all, const std::strin
 
 result<std::string> time_meant(const std::string& text) {
   if (text.empty() || node::ms_of_rfc3339(text)) return text;
+  if (text.ends_with('m'))
+    return fail(errc::bad_request, "--at: m may be minutes or months: say 30M, or 30d");
   if (const auto ago_ms = units::span_ms(text); ago_ms && *ago_ms < wall_ms())
     return node::rfc3339(wall_ms() - *ago_ms);
   for (const char* form : {"%F", "%F %R", "%F %T", "%FT%R", "%FT%T"}) {

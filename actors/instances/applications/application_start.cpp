@@ -40,6 +40,40 @@ std::string resolver_text(const string_map& config) {
   return text + (domains.empty() ? "" : "\n");
 }
 
+/// liblxc gives its hooks the container's environment, and they run among the server's files.
+bool steers_hooks(const std::string& name, std::string value) {
+  if (name == "PATH" || name == "LD_LIBRARY_PATH") {
+    std::replace(value.begin(), value.end(), ':', ',');
+    const auto folders = units::list(value);
+    return (value + ",").find(",,") != std::string::npos || value.starts_with(',') ||
+           std::any_of(folders.begin(), folders.end(), [](const std::string& one) {
+             constexpr std::array usual{"/usr/local/", "/usr/bin", "/usr/sbin",
+                                        "/bin",        "/sbin",    "/opt/"};
+             return one.find_first_of(";$ ") != std::string::npos ||
+                    one.find("..") != std::string::npos ||
+                    std::none_of(usual.begin(), usual.end(),
+                                 [&](auto at) { return one.starts_with(at); });
+           });
+  }
+  constexpr std::array starts{"LD_",    "BASH",    "SHELLOPTS", "PS4", "GCONV_",
+                              "GLIBC_", "LOCPATH", "LXC_",      "NVC_"};
+  return name == "ENV" ||
+         std::any_of(starts.begin(), starts.end(), [&](auto s) { return name.starts_with(s); });
+}
+
+status check_environment(const string_map& config) {
+  constexpr std::string_view start = "environment.";
+  if (!units::is_true(value_in(config, "nvidia.runtime")) &&
+      value_in(config, "raw.lxc").find("lxc.hook.") == std::string::npos)
+    return ok();
+  for (const auto& [key, value] : config)
+    if (key.starts_with(start) && steers_hooks(key.substr(start.size()), value))
+      return fail(
+          errc::refused,
+          key + " would steer the hooks of nvidia.runtime or raw.lxc on the server: unset it");
+  return ok();
+}
+
 /// Whatever has its name goes. What cannot be written is missed by the program, if at all.
 void replace_inside(const char* path, const std::string& text) {
   if (text.empty()) return;
@@ -54,6 +88,7 @@ result<std::vector<std::string>> prepare_application(const container& c, layout 
   auto words = split_command(value_in(c.config, "oci.entrypoint"));
   if (!words || words->empty())
     return fail(errc::refused, "it names no program to run: set oci.entrypoint");
+  if (auto harmless = check_environment(c.config); !harmless) return harmless.error();
   if (!is_init_system(words->front())) {
     if (::access(tini_here, X_OK) != 0)
       return fail(errc::refused, "application containers need the Debian package tini: install it");

@@ -100,7 +100,8 @@ status run_outside(outside_program what) {
 }
 
 result<std::string> ask_outside(const std::string& verb, const helper_wish& w,
-                                std::chrono::milliseconds silence, std::string* said) {
+                                std::chrono::milliseconds silence,
+                                const std::function<status()>& goes_on, std::string* said) {
   constexpr std::size_t output_bytes_max = 256U << 20;
   const auto end = std::chrono::steady_clock::now() + std::chrono::hours(48);
   std::string output;
@@ -113,7 +114,7 @@ result<std::string> ask_outside(const std::string& verb, const helper_wish& w,
     }
     output += part;
     if (output.size() > output_bytes_max) return fail(errc::too_large, verb + " says too much");
-    if (std::chrono::steady_clock::now() < end) return ok();
+    if (std::chrono::steady_clock::now() < end) return goes_on ? goes_on() : ok();
     return fail(errc::unavailable, verb + " has worked for two days, and was ended");
   };
   auto done = ended_well(run_box_into({verb, helper_message_word}, silence, encode(w), take));

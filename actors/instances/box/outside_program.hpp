@@ -2,6 +2,7 @@
 #include "actors/instances/container.hpp"
 
 #include <chrono>
+#include <functional>
 
 /// Programs of the system that may work for hours, run by a helper process. On descriptor 1 the
 /// helper writes a dot whenever the program has got on; at its end a line break, and what the
@@ -23,8 +24,11 @@ struct outside_program {
 status run_outside(outside_program what);
 
 /// The other side: has a helper run one, and gives what that has written. Blocks.
+/// @param goes_on is asked whenever it has got on: an error ends it
 /// @param said gets that also if it fails. @errors errc::refused with its complaints
 result<std::string> ask_outside(const std::string& verb, const helper_wish& w,
-                                std::chrono::milliseconds silence, std::string* said = nullptr);
+                                std::chrono::milliseconds silence,
+                                const std::function<status()>& goes_on,
+                                std::string* said = nullptr);
 
 }  // namespace muster::instances

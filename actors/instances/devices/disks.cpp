@@ -63,6 +63,28 @@ result<std::string> mount_device(const container& c, const disk& d) {
   return mounted ? result<std::string>(place) : mounted.error();
 }
 
+/// @param d its options: owner, group, mode, bytes
+result<std::string> mount_memory(const container& c, const disk& d, const id_range& ids) {
+  std::istringstream fields(d.options);
+  unsigned uid = 0;
+  unsigned gid = 0;
+  std::string mode;
+  std::uint64_t bytes = 0;
+  fields >> uid >> gid >> mode >> bytes;
+  const auto place = mounted_in(c) + "/" + d.device;
+  std::error_code failed;
+  std::filesystem::create_directories(place, failed);
+  const auto inside = [&](unsigned id) {
+    return std::to_string(ids.base + (ids.count == 0 || id < ids.count ? id : 0));
+  };
+  const auto options = "uid=" + inside(uid) + ",gid=" + inside(gid) + ",mode=" + mode +
+                       (bytes == 0 ? "" : ",size=" + std::to_string(bytes));
+  if (::mount("tmpfs", place.c_str(), "tmpfs", MS_NODEV | MS_NOSUID, options.c_str()) == 0)
+    return place;
+  return fail(errc::refused,
+              "Failed to start device \"" + d.device + "\": " + std::strerror(errno));
+}
+
 /// Seen from inside; what is there stays.
 void make_place(const std::string& path, bool as_folder) {
   for (auto end = path.find('/', 1); end != std::string::npos; end = path.find('/', end + 1))
@@ -230,6 +252,7 @@ result<std::string> leave_out_mounts(const container& c, const disk& d, const st
 /// Empty: it is not there, and need not be.
 result<std::string> find_source(const container& c, const disk& d, const id_range& ids) {
   if (!d.directory.empty()) storage::close_container(d.directory, ids.base);
+  if (d.host_path == "tmpfs:") return mount_memory(c, d, ids);
   if (!d.below.empty()) return hold_beneath(c, d);
   if (!d.node.empty()) return make_node(c, d, ids);
   const auto source = d.host_path.empty() ? d.directory + "/files" : d.host_path;

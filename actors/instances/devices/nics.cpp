@@ -7,6 +7,7 @@
 #include "actors/instances/devices/nic_scripts.hpp"
 #include "actors/instances/devices/vlans.hpp"
 #include "schemas/applications.hpp"
+#include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
@@ -142,7 +143,8 @@ result<lxc_lines> nic_lines(const container& c) {
     if (n.type == "macvlan") add("macvlan.mode", "bridge");
     if (n.type == "veth") add("veth.pair", first_name(c.uuid, n));
     add("hwaddr", n.hwaddr);
-    add("ipv4.address", n.own);
+    if (const auto net = ip_text::parse(n.own))  // liblxc 5.0 miscounts the broadcast address
+      add("ipv4.address", n.own + " " + ip_text::text_of({4, net->last, net->last}));
     add("ipv4.gateway", n.gateway);
     lend(c, n);
     ++i;

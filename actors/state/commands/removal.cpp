@@ -41,7 +41,9 @@ void erase_dependents(transaction& tx, const object& row) {
   if (std::holds_alternative<network_zone>(row)) tx.each(table::zone_record, within, collect);
   if (std::holds_alternative<volume>(row)) tx.each(table::volume_snapshot, within, collect);
   if (std::holds_alternative<vault>(row)) tx.each(table::vault_note, within, collect);
-  if (std::holds_alternative<vault>(row) || std::holds_alternative<profile>(row))
+  const auto* one = std::get_if<instance>(&row);
+  if (std::holds_alternative<vault>(row) || std::holds_alternative<profile>(row) ||
+      (one && one->config.contains("image.oci.entrypoint")))
     forget_warnings(tx, std::nullopt, key_of(row));
   for (const auto& key : keys) tx.erase(key);
 }

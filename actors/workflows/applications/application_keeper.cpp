@@ -56,6 +56,11 @@ instance replica_for(const state_view& s, const profile& p, const image& of) {
   for (const auto& [key, value] : of.properties) i.config["image." + key] = value;
   take_from_image(s, i);
   note_due_templates(s, i, "create");
+  // It keeps those of its version when the profile gets others.
+  for (const auto& [key, value] : config)
+    if (key.starts_with("environment.") || key.starts_with("oci.")) i.config[key] = value;
+  if (is_application(i.config)) i.config.try_emplace("oci.healthcheck", "none");
+  i.config[health_key] = "new";  // until it has run
   i.config[replica_of_key] = std::to_string(p.head.id.value);
   i.config[replica_version_key] = sha256_hex(version).substr(0, 12);
   if (!config.contains("user.placement.group"))
@@ -72,6 +77,19 @@ status add_replica(const context& ctx, const caller& by, const profile& p, insta
   return to ? create_on(ctx, by, std::move(i), *to, true) : to.error();
 }
 
+/// Its first start has failed.
+bool has_never_run(const instance& i) {
+  return i.status == instance_status::stopped && value_in(i.config, health_key) == "new";
+}
+
+status have_settled(const context& ctx, const caller& by, const instance& i) {
+  if (i.owner == ctx.server().self()) return settle_replica(ctx, by, key_of(i));
+  const auto owner = ctx.server().local_view()->row<member>({}, {i.owner.value});
+  return ask_member(ctx, by, owner.value_or(member{}), "POST",
+                    "/internal/applications/" + std::to_string(i.head.id.value) +
+                        "?home=" + std::to_string(i.head.project.value));
+}
+
 /// No load balancer names it any more when it is told to end.
 status retire_replica(const context& ctx, const caller& by, const instance& i) {
   const auto s = ctx.server().local_view();
@@ -80,10 +98,7 @@ status retire_replica(const context& ctx, const caller& by, const instance& i) {
     return noted;
   (void)ctx.networks_follow();
   if (i.status == instance_status::running) std::this_thread::sleep_for(for_requests_under_way);
-  if (i.owner == ctx.server().self()) return end_replica(ctx, by, key_of(i));
-  return ask_member(ctx, by, s->row<member>({}, {i.owner.value}).value_or(member{}), "DELETE",
-                    "/internal/applications/" + std::to_string(i.head.id.value) +
-                        "?home=" + std::to_string(i.head.project.value));
+  return have_settled(ctx, by, i);
 }
 
 /// One application: a step at a time, on a thread of its own.
@@ -103,17 +118,20 @@ public:
     const auto rows = replicas_of(*s, p);
     const auto all = standings(*s, rows, next);
     const auto step = next_renewal_step(wanted, all);
-    if (!step.adds && !step.retires) failure_.clear();
+    std::function<status(const caller&)> work;
+    for (std::size_t n = 0; n < rows.size(); ++n)
+      if (const auto& i = rows[n]; step.retires == i.head.id)
+        work = [&ctx, i](const caller& by) { return retire_replica(ctx, by, i); };
+      else if (!step.retires && all[n].is_current && !all[n].is_away && has_never_run(i))
+        work = [&ctx, i](const caller& by) { return have_settled(ctx, by, i); };
+    if (step.adds)
+      work = [&ctx, p, next](const caller& by) { return add_replica(ctx, by, p, next); };
+    if (!work) failure_.clear();
     tell(ctx, p, failure_.empty() ? what_lacks(rows, all, wanted) : failure_);
-    if ((!step.adds && !step.retires) || clock::now() < not_before_) return;
-    const auto old = std::find_if(rows.begin(), rows.end(),
-                                  [&](const instance& i) { return step.retires == i.head.id; });
-    std::packaged_task<status()> work([&ctx, p, adds = step.adds, i = step.adds ? next : *old] {
-      const auto by = the_cluster("application");
-      return adds ? add_replica(ctx, by, p, i) : retire_replica(ctx, by, i);
-    });
-    step_ = work.get_future();
-    std::thread(std::move(work)).detach();
+    if (!work || clock::now() < not_before_) return;
+    std::packaged_task<status()> task([work] { return work(the_cluster("application")); });
+    step_ = task.get_future();
+    std::thread(std::move(task)).detach();
   }
 
   void tell(const context& ctx, const profile& p, const std::string& text) {
@@ -174,11 +192,13 @@ private:
 
 }  // namespace
 
-status end_replica(const context& ctx, const caller& by, const row_key& key) {
+status settle_replica(const context& ctx, const caller& by, const row_key& key) {
   const auto now = ctx.server().read(node::freshness::strict);
   if (!now) return now.error();
   const auto i = now->state->row<instance>(key.project, key.id);
-  if (!i || !i->config.contains(replica_leaves_key)) return ok();
+  if (!i || !i->config.contains(replica_of_key)) return ok();
+  if (!i->config.contains(replica_leaves_key))
+    return has_never_run(*i) ? make_run(ctx, by, *i) : ok();
   const auto patience_s = instances::shutdown_patience_s(expand(*now->state, *i).config);
   (void)ctx.order(by, key, instances::orders::stop{false, patience_s}).ok();  // else by force
   return end_instance(ctx, by, key);

@@ -9,7 +9,8 @@ inline constexpr const char* application_lacks = "Application is not as its prof
 /// While this member leads, profiles with `application.replicas` have so many instances of their
 /// `application.image`.
 periodic_settings application_keeper_of(const context& ctx, raft::stop_member stop);
-/// A replica of this member that leaves is shut down and deleted. Blocks.
-status end_replica(const context& ctx, const caller& by, const row_key& key);
+/// A replica of this member that leaves is shut down and deleted; one that has never run is
+/// started. Blocks.
+status settle_replica(const context& ctx, const caller& by, const row_key& key);
 
 }  // namespace muster::workflows

@@ -52,9 +52,14 @@ private:
   void list_checked(const acting_member& me) {
     checked_.clear();
     for (auto& row : me.view->referring<instance>(by_id(table::member, me.self)))
-      if (is_application(row.config) && row.wanted == power::running)
-        if (auto how = health_check_of(expand(*me.view, row).config))
+      if ((is_application(row.config) || row.config.contains(health_key)) &&
+          row.wanted == power::running) {
+        if (auto how = health_check_of(expand(*me.view, row).config);
+            how && is_application(row.config))
           checked_.emplace_back(std::move(row), *std::move(how));
+        else if (row.config.contains(health_key) && row.status == instance_status::running)
+          tell(me, row, {.found = ""}, "");
+      }
   }
 
   void follow(const acting_member& me, const instance& row, const health_check& how,
@@ -88,7 +93,7 @@ private:
     const auto by = the_cluster("health");
     if (value_in(row.config, health_key) != run.found && ctx_.server().wait_readable()) {
       (void)edit_config(ctx_, by, key_of(row), {{health_key, run.found}}).ok();  // else next time
-      if (run.found == "healthy" &&
+      if ((run.found == "healthy" || run.found.empty()) &&
           state::is_raised(*me.view, application_unhealthy, me.self, key_of(row)))
         (void)ctx_.submit(by, settle_warning{application_unhealthy, me.self, key_of(row)}).ok();
     }

@@ -114,7 +114,7 @@ result<std::string> repository::run(restic_words words, instances::helper_wish w
   }
   words.insert(words.end(), {"--quiet", "--cleanup-cache"});
   w.command = std::move(words);
-  auto output = instances::ask_outside("restic", w, restic_silence_max(), said);
+  auto output = instances::ask_outside("restic", w, restic_silence_max(), goes_on_, said);
   return output ? std::move(output) : in_plain_words(of_, output.error());
 }
 
@@ -183,10 +183,16 @@ result<std::string> repository::read(const std::string& id, const std::string& f
 
 status repository::restore(const std::string& id, instances::helper_wish into,
                            const restic_words& only) const {
-  restic_words words{"restore", id, "--no-lock", "--target=" + into.option("written", ".")};
+  restic_words words{"restore", id, "--target=" + into.option("written", ".")};
   if (keeps_holes()) words.emplace_back("--sparse");
   for (const auto& path : only) words.push_back("--include=" + as_pattern(path));
-  const auto done = run(std::move(words), std::move(into));
+  auto done = run(words, into);
+  // It may lie on a disk that is read-only, or have the lock of a server that was lost.
+  if (!done && (done.error().detail.find(" lock") != std::string::npos ||
+                done.error().detail.starts_with("no room"))) {
+    words.emplace_back("--no-lock");
+    done = run(std::move(words), std::move(into));
+  }
   return done ? ok() : status(done.error());
 }
 

@@ -2,6 +2,8 @@
 #include "actors/instances/container.hpp"
 #include "schemas/vault_plan.hpp"
 
+#include <functional>
+
 /// The repository of a vault, by restic. All of it blocks.
 namespace muster::workflows {
 
@@ -25,7 +27,9 @@ struct saving_outcome {
 
 class repository {
 public:
-  repository(std::string data_dir, vault of) : data_dir_(std::move(data_dir)), of_(std::move(of)) {}
+  /// @param goes_on an error of it ends what is under way
+  repository(std::string data_dir, vault of, std::function<status()> goes_on = {})
+      : data_dir_(std::move(data_dir)), of_(std::move(of)), goes_on_(std::move(goes_on)) {}
 
   /// Opens the one that is there, or makes one.
   [[nodiscard]] status begin() const;
@@ -51,6 +55,7 @@ private:
 
   std::string data_dir_;
   vault of_;
+  std::function<status()> goes_on_;
 };
 
 }  // namespace muster::workflows

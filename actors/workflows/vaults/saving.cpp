@@ -43,7 +43,7 @@ public:
     return ok();
   }
 
-  status take_replica(const instance& i) {
+  status take_replica(const instance& i, std::uint64_t after_ms) {
     const auto& data_dir = ctx_.server().data_dir();
     const auto c = instances::container_of(*ctx_.server().local_view(), i, data_dir);
     const auto to = stage_in(c.pool);
@@ -58,6 +58,8 @@ public:
     if (!round) return round.error();
     if (round->instance != i.uuid || round->of != instances::file_line{i.generation, i.tree})
       return fail(errc::unavailable, "its replica is of files that it has no more");
+    if (round->came_ms <= after_ms)
+      return fail(errc::unavailable, "its owner cannot save it, and its replica has nothing new");
     time_ms = round->came_ms;
     for (const auto& v : record.volumes)
       shown.options["show:" + v.folder()] =
@@ -148,8 +150,19 @@ ino_t number_of_folder(const std::string& path) {
   return ::stat(path.c_str(), &about) == 0 ? about.st_ino : 0;
 }
 
+status check_wanted(const context& ctx, const vault& v, const row_key& what) {
+  const auto s = ctx.server().local_view();
+  const auto now = s->row<vault>({}, v.head.id);
+  if (!now || !s->get(what)) return fail(errc::not_found, "it or its vault was deleted meanwhile");
+  if (now->config == v.config) return ok();
+  const auto plan = plan_of(*now);
+  for (const auto& one : plan ? subjects_of(*s, *plan) : std::vector<vault_subject>{})
+    if (one.key == what) return ok();
+  return fail(errc::changed, "it was taken out of the vault meanwhile");
+}
+
 result<saving_outcome> save_subject(const context& ctx, const caller& by, const vault& v,
-                                    const row_key& what) {
+                                    const row_key& what, std::uint64_t after_ms) {
   const auto now = ctx.server().read(node::freshness::strict);
   if (!now) return now.error();
   const auto& s = *now->state;
@@ -165,16 +178,20 @@ result<saving_outcome> save_subject(const context& ctx, const caller& by, const 
     return fail(errc::busy, "it is being created or moved");
   if (!i && it->owner != ctx.server().self()) return fail(errc::changed, "it has moved meanwhile");
   kept_files files(ctx, *std::move(record));
-  const auto kept =
-      it->owner == ctx.server().self() ? files.take_own(by, what) : files.take_replica(*i);
+  const auto kept = it->owner == ctx.server().self() ? files.take_own(by, what)
+                                                     : files.take_replica(*i, after_ms);
   if (!kept) return kept.error();
   fault_point("vault.before_restic");
   files.shown.options[std::string("text:") + saved_record_name] = text_of(files.record);
+  auto& beside = files.shown.options[std::string("text:") + project_file_name];
+  for (const auto& one : all)
+    if (one.key.project == what.project) beside += one.name + "\n";
   const auto below = number_of_folder(files.shown.option("below"));
   const auto owner = s.row<member>({}, {it->owner.value}).value_or(member{}).name;
   auto out =
-      repository(ctx.server().data_dir(), v)
-          .save(files.shown, {{}, files.time_ms, it->name, it->shown, owner, cluster_of(s), {}});
+      repository(ctx.server().data_dir(), v, [&] {
+        return check_wanted(ctx, v, what);
+      }).save(files.shown, {{}, files.time_ms, it->name, it->shown, owner, cluster_of(s), {}});
   if (out.error.empty() && below != number_of_folder(files.shown.option("below")))
     out.error = "its image was removed while it was read";
   return out;
@@ -190,11 +207,11 @@ status write_records(const context& ctx, const std::string& file) {
 }  // namespace
 
 saving_outcome save_here(const context& ctx, const caller& by, const vault& v, const row_key& what,
-                         bool waits) {
+                         bool waits, std::uint64_t after_ms) {
   static std::timed_mutex one_at_a_time;
   const std::unique_lock alone(one_at_a_time, std::chrono::hours(waits ? 12 : 0));
   if (!alone) return {.error = "it is busy with another backup"};
-  auto saved = save_subject(ctx, by, v, what);
+  auto saved = save_subject(ctx, by, v, what, after_ms);
   return saved ? *std::move(saved) : saving_outcome{.error = saved.error().detail};
 }
 

@@ -81,8 +81,12 @@ public:
     });
     if (!leads(ctx_))
       return fail(errc::unknown_outcome, "another member leads now, and goes on when that is due");
-    if (ctx_.server().is_clustered())
-      note(note_in(*s, v_, records_note), records_note, ctx_.server().name(), ctx_.server().name(),
+    if (const auto records = note_in(*s, v_, records_note); !ctx_.server().is_clustered())
+      tell_(
+          "pools, networks and trust are not saved: that takes a cluster, if only of one (muster "
+          "init --address)");
+    else if (has_saved_ || is_due(records))
+      note(records, records_note, ctx_.server().name(), ctx_.server().name(),
            save_records(ctx_, v_));
     thin_out();
     return end();
@@ -95,6 +99,12 @@ private:
     complaints_.push_back(text);
   }
 
+  /// What is tried again pushes out no backups of the rest.
+  [[nodiscard]] bool is_due(const vault_note& n) const {
+    return is_asked_ || !n.error.empty() || n.tried_ms > began_ms_ ||
+           n.tried_ms + plan_.every_ms <= began_ms_;
+  }
+
   /// Their backups stay.
   void forget_all_but(const state_view& s, const std::vector<vault_subject>& all) const {
     std::set<std::string> names{run_note, records_note};
@@ -104,13 +114,15 @@ private:
         (void)ctx_.submit(by_, erase_object{key_of(n), {}}).ok();
   }
 
-  [[nodiscard]] saving_outcome ask(const member& who, const row_key& what, bool waits) const {
+  [[nodiscard]] saving_outcome ask(const member& who, const row_key& what, bool waits,
+                                   std::uint64_t after_ms = 0) const {
     if (who.id() != ctx_.server().self() && !ctx_.online().contains(who.id()))
       return {.error = "it is offline"};
     const auto said = ask_for_vault(
         ctx_, by_, who, v_,
         {{what.where == table::volume ? "volume" : "instance", std::to_string(what.id.value)},
          {"home", std::to_string(what.project.value)},
+         {"after", std::to_string(after_ms)},
          {"waits", waits ? "true" : ""}});
     const auto told = said ? json_object::parse(*said) : said.error();
     if (!told) return {.error = told.error().detail};
@@ -124,8 +136,7 @@ private:
     auto n = note_in(*s, v_, one.name);
     const auto row = s->get(one.key);
     if (!row) return;
-    if (!is_asked_ && n.error.empty() && n.tried_ms <= began_ms_ &&
-        n.tried_ms + plan_.every_ms > began_ms_) {
+    if (!is_due(n)) {
       const std::lock_guard guard(lock_);
       oldest_ms_ = std::min(oldest_ms_, n.tried_ms);
       return;
@@ -135,14 +146,16 @@ private:
     const auto holders = i ? i->seeded : std::vector<member_id>{};
     auto saver = owner.name;
     auto out = ask(owner, one.key, holders.empty());
+    const bool is_online = ctx_.online().contains(owner.id());
+    const auto fresh_ms = is_online ? began_ms_ - std::min(plan_.every_ms, began_ms_) : 0;
     for (const auto id : holders) {
       const auto holder = s->row<member>({}, {id.value});
       if (out.error.empty() || !holder) continue;
       if (!out.id.empty()) n.flawed.push_back(out.id);
       saver = holder->name;
-      out = ask(*holder, one.key, true);
+      out = ask(*holder, one.key, true, std::max(n.saved_ms, fresh_ms));
     }
-    if (!out.error.empty() && !holders.empty() && ctx_.online().contains(owner.id())) {
+    if (!out.error.empty() && !holders.empty() && is_online) {
       if (!out.id.empty()) n.flawed.push_back(out.id);
       saver = owner.name;
       out = ask(owner, one.key, true);
@@ -158,6 +171,7 @@ private:
     n.tried_ms = began_ms_;
     n.error = out.error.empty() ? "" : saver + ": " + out.error;
     if (out.error.empty()) {
+      has_saved_ = true;
       n.saved_ms = out.time_ms;
       n.bytes = out.bytes;
       n.saved_by = saver;
@@ -207,6 +221,7 @@ private:
   const bool is_asked_;
   const vault_teller& tell_;
   const std::uint64_t began_ms_ = wall_ms();
+  std::atomic<bool> has_saved_ = false;
   std::mutex lock_;
   std::uint64_t oldest_ms_ = began_ms_;
   std::vector<std::string> complaints_;
@@ -349,7 +364,8 @@ result<std::string> work_for_vault(const context& ctx, const caller& by, object_
   const row_key what{is_volume ? table::volume : table::instance,
                      {units::number(set("home")).value_or(0)},
                      {units::number(set(is_volume ? "volume" : "instance")).value_or(0)}};
-  const auto out = save_here(ctx, by, *v, what, !set("waits").empty());
+  const auto out =
+      save_here(ctx, by, *v, what, !set("waits").empty(), units::number(set("after")).value_or(0));
   json_writer w;
   w.begin_object().field("id", out.id).field("bytes", out.bytes).field("time_ms", out.time_ms);
   return w.field("error", out.error).end_object().take();

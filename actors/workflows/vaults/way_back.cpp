@@ -116,17 +116,14 @@ status restore_from(const context& ctx, const caller& by, const vault& v, const 
   if (all->empty())
     return fail(errc::not_found, "the vault has nothing of project " + in_quotes(wish.project) +
                                      " of that time: muster vault list " + v.name);
-  constexpr std::uint64_t day_ms = 86'400'000;
-  const auto plan = plan_of(v);
-  const auto turn_ms = plan && plan->every_ms != 0 ? plan->every_ms : day_ms;
+  const auto had = repository(ctx.server().data_dir(), v).read(all->front().id, project_file_name);
+  if (!had) return had.error();
   failures failed{tell};
-  std::set<std::string> names;
   for (const auto& b : *all) {
     if (is_there(*ctx.server().local_view(), b.of, b.shown, b.owner))
       tell(b.shown + " is there, and stays as it is");
-    else if (b.time_ms + turn_ms * 3 / 2 < all->front().time_ms ||
-             (!names.insert(b.shown).second && !is_of_volume(b.of)))
-      tell(b.shown + " of " + minute_of(b.time_ms) + " is left out: name it, if it is wanted");
+    else if (had->find(b.of + "\n") == std::string::npos)
+      tell(b.shown + " had gone before the last run: name it, if it is wanted");
     else
       failed.take(b.shown, bring_one_back(ctx, by, v, b, wish, tell));
   }

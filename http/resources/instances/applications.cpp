@@ -47,11 +47,11 @@ std::optional<response> create_of_registry(api& a, const request& r, const state
 }
 
 void add_application_routes(router& routes, api& a) {
-  routes.add("DELETE", "/internal/applications/{id}", [&a](const request& r, const captures& c) {
+  routes.add("POST", "/internal/applications/{id}", [&a](const request& r, const captures& c) {
     const row_key key{table::instance,
                       {units::number(r.parameter("home")).value_or(0)},
                       {units::number(c.at("id")).value_or(0)}};
-    const auto done = workflows::end_replica(a.work(), a.for_whom(r), key);
+    const auto done = workflows::settle_replica(a.work(), a.for_whom(r), key);
     return done ? empty_sync() : error(done.error());
   });
 }

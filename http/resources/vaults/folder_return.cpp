@@ -18,7 +18,9 @@ namespace {
 namespace fs = std::filesystem;
 
 /// Where a path of the instance lies in its backup: in the volume that is mounted nearest to it.
-std::string place_in_backup(const workflows::saved_record& saved, const std::string& path) {
+/// @param left_out gets a word on volumes that are mounted below it
+std::string place_in_backup(const workflows::saved_record& saved, const std::string& path,
+                            std::string& left_out) {
   device_map devices;
   for (const auto& p : saved.profiles)
     for (const auto& [name, device] : p.devices) devices[name] = device;
@@ -29,6 +31,8 @@ std::string place_in_backup(const workflows::saved_record& saved, const std::str
     const auto at = (fs::path("/") / value_in(device, "path") / "").lexically_normal().string();
     const auto pool = value_in(device, "pool");
     const auto source = value_in(device, "source");
+    if (!pool.empty() && at.starts_with(path + "/") && at != path + "/")
+      left_out += "; not the volume at " + at + ": say --path " + at;
     if (pool.empty() || source.empty() || !(path + "/").starts_with(at) || at.size() <= nearest)
       continue;
     nearest = at.size();
@@ -110,7 +114,8 @@ status return_folder(api& a, const request& r, const vault& v, const workflows::
   if (!saved) return saved.error();
   if (!saved->it || is_machine(*saved->it))
     return fail(errc::bad_request, "--path is for containers: restore all of it with --as NAME");
-  const auto inside = place_in_backup(*saved, clean);
+  std::string left_out;
+  const auto inside = place_in_backup(*saved, clean, left_out);
   if (inside.starts_with("/volumes/") && i->wanted == power::stopped)
     return fail(errc::bad_request,
                 clean + " lies in a volume, which " + name + " has only while it runs: start it");
@@ -132,7 +137,7 @@ status return_folder(api& a, const request& r, const vault& v, const workflows::
     to = clean + ".restored" + (n == 1 ? "" : std::to_string(n));
   if (const auto sent = send_tree(**files, from, to); !sent)
     return fail(sent.error().code, to + " in " + name + " is not whole: " + sent.error().detail);
-  tell(clean + " is back in " + name + ", as " + to);
+  tell(clean + " is back in " + name + ", as " + to + left_out);
   return ok();
 }
 

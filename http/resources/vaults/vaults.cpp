@@ -83,6 +83,11 @@ response change_vault(const asked_vault& q) {
             !there)
           return there;
         const auto done = a.work().submit(by, replace_object{next, old.head.modified});
+        if (done && next.config.at("to") != old.config.at("to"))  // it may have none of them
+          for (auto n : a.server().local_view()->all<vault_note>(project_id{old.head.id.value})) {
+            n.tried_ms = n.saved_ms = n.restored_ms = 0;
+            (void)a.work().submit(by, note_vault{n}).ok();
+          }
         return done ? ok() : status(done.error());
       });
 }

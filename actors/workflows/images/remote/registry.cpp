@@ -30,9 +30,25 @@ constexpr std::pair<std::string_view, const char*> architectures_of_oci[]{
     {"armv7l", "arm"},      {"s390x", "s390x"},        {"ppc64le", "ppc64le"},
     {"riscv64", "riscv64"}, {"loongarch64", "loong64"}};
 
-std::timed_mutex& one_pull_at_a_time() {
-  static std::timed_mutex one;
-  return one;
+std::timed_mutex& turn_to_pull(project_id where) {
+  static std::mutex lock;
+  static std::map<project_id, std::timed_mutex> all;
+  const std::lock_guard guard(lock);
+  return all[where];
+}
+
+/// Whether a manifest has that field anywhere, in any of the spellings that skopeo takes.
+bool may_have_field(const std::string& manifest, const std::string& name) {
+  auto text = text_rules::lower(manifest);
+  for (const char* letter : {"\\u004", "\\u005", "\\u006", "\\u007", "\\u017f", "\u017f"})
+    if (text.find(letter) != std::string::npos) return true;
+  return text.find('"' + name + '"') != std::string::npos;
+}
+
+std::string our_architecture(const std::string& name) {
+  for (const auto& [ours, theirs] : architectures_of_oci)
+    if (name == theirs) return std::string(ours);
+  return name;
 }
 
 /// Each project has its own: who knows the digest of a layer has not got it by that.
@@ -104,8 +120,13 @@ failure told_by_tool(const failure& why) {
 class registry_pull {
 public:
   registry_pull(const context& ctx, const image_quest& quest, registry_name name, project_id where,
-                std::shared_ptr<stage> place)
-      : ctx_(ctx),
+                std::shared_ptr<stage> place, node::operations::handle& h)
+      : goes_on_([&h] {
+          return h.uuid().empty() || !h.is_cancelled() ? ok()
+                                                       : fail(errc::refused, "it was cancelled");
+        }),
+        asked_as_(name.repository + (name.version.empty() ? ":latest" : name.version)),
+        ctx_(ctx),
         quest_(quest),
         name_(std::move(name)),
         place_(std::move(place)),
@@ -126,12 +147,14 @@ public:
     const auto manifest = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
     if (!manifest) return manifest.error();
     if (!name_.version.starts_with('@')) name_.version = "@sha256:" + sha256_hex(*manifest);
-    return name_.version.substr(1) + " " + architecture_;
+    manifest_ = *manifest;
+    return asked_as_ + " " + name_.version.substr(1) + " " + architecture_;
   }
 
   status make(storage::image_upload& into, image_wish& w) {
     ::mkdir(layers_folder(ctx_.server().data_dir()).c_str(), 0700);
     ::mkdir(blobs_.c_str(), 0700);
+    if (auto chosen = choose_manifest(); !chosen) return chosen;
     const auto config = skopeo({"inspect", "--config", "--raw", source()}, "--cert-dir=");
     if (!config) return config.error();
     const auto copied =
@@ -140,7 +163,6 @@ public:
                 "--dest-shared-blob-dir=" + blobs_, source(), "oci:" + in("oci") + ":it"},
                "--src-cert-dir=");
     if (!copied) return copied.error();
-    w.properties.merge(health_check_in(*config));
     const auto bytes = note_layers(w.properties);
     if (!bytes) return bytes.error();
     const auto runtime = unpack(*bytes);
@@ -165,15 +187,39 @@ private:
   result<std::string> skopeo(registry_words words, const char* certificates) const {
     words.push_back("--authfile=" + in("auth.json"));
     if (!quest_.from.certificate.empty()) words.push_back(certificates + place_->folder());
-    for (const auto& [ours, theirs] : architectures_of_oci)
-      if (ours == architecture_)
-        words.insert(words.begin(), std::string("--override-arch=") + theirs);
     words.insert(words.begin(), "--tmpdir=" + place_->folder());
     instances::helper_wish w{{}, {{"written", place_->folder()}}, {}, std::move(words)};
     if (!quest_.by.url.empty())
       w.environment = {{"HTTPS_PROXY", quest_.by.url}, {"NO_PROXY", quest_.by.ignored}};
-    auto said = instances::ask_outside("skopeo", w, registry_silence_max);
+    auto said = instances::ask_outside("skopeo", w, registry_silence_max, goes_on_);
     return said ? std::move(said) : told_by_tool(said.error());
+  }
+
+  /// The one of its architecture. skopeo would fetch any URL that it names.
+  status choose_manifest() {
+    const auto index = json_object::parse(manifest_);
+    if (const auto several = index ? index->objects("manifests") : std::nullopt;
+        several && !several->empty()) {
+      const auto it = std::find_if(several->rbegin(), several->rend(), [&](const json_object& one) {
+        const auto platform = one.object("platform");
+        return (!one.has("platform") && several->size() == 1) ||
+               (platform.text("os") == "linux" &&
+                our_architecture(platform.text("architecture")) == architecture_);
+      });
+      if (it == several->rend())
+        return fail(errc::not_found,
+                    "the image is not there for the architecture " + architecture_);
+      const auto digest = it->text("digest");
+      if (!digest.starts_with("sha256:") || !storage::is_fingerprint(digest.substr(7)))
+        return fail(errc::bad_request, "the image names a manifest by what is no digest");
+      name_.version = "@" + digest;
+      auto one = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
+      if (!one) return one.error();
+      manifest_ = *std::move(one);
+    }
+    if (!may_have_field(manifest_, "urls") && !may_have_field(manifest_, "manifests")) return ok();
+    return fail(errc::bad_request,
+                "the image has parts that lie outside its registry, or lists within lists");
   }
 
   /// Gives how large they are.
@@ -216,8 +262,8 @@ private:
          {registry_words{"raw", "unpack", "--image=/files/oci:it", "/files/rootfs"},
           registry_words{"raw", "runtime-config", "--image=/files/oci:it", "--rootfs=/files/rootfs",
                          "/files/config.json"}})
-      if (const auto done =
-              instances::ask_outside("umoci", {{}, options, {}, words}, registry_silence_max);
+      if (const auto done = instances::ask_outside("umoci", {{}, options, {}, words},
+                                                   registry_silence_max, goes_on_);
           !done)
         return fail(errc::bad_request,
                     "the image cannot be unpacked: " + told_by_tool(done.error()).detail);
@@ -225,15 +271,19 @@ private:
   }
 
   [[nodiscard]] std::string metadata_of(const std::string& config) const {
-    auto architecture = json_at(config, "architecture").value_or("");
-    for (const auto& [ours, theirs] : architectures_of_oci)
-      if (architecture == theirs) architecture = ours;
+    const auto architecture = our_architecture(json_at(config, "architecture").value_or(""));
+    auto properties = health_check_in(config);
+    properties["oci.name"] = asked_as_;  // two tags are two images: each follows its own
     json_writer w;
     w.begin_object().field("architecture", architecture.empty() ? architecture_ : architecture);
+    w.field("properties", properties);
     const auto made_ms = node::ms_of_rfc3339(json_at(config, "created").value_or(""));
     return w.field("creation_date", made_ms.value_or(0) / 1000).end_object().take();
   }
 
+  std::function<status()> goes_on_;
+  std::string asked_as_;
+  std::string manifest_;
   const context& ctx_;
   const image_quest& quest_;
   registry_name name_;
@@ -273,7 +323,7 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   if (auto may = check_registry(*ctx.server().local_view(), quest, *name); !may) return may.error();
   const auto place = stage::begin(ctx.server().data_dir());
   if (!place) return place.error();
-  registry_pull pull(ctx, quest, *name, w.project, *place);
+  registry_pull pull(ctx, quest, *name, w.project, *place, h);
   const auto digest = pull.look_up();
   if (!digest) return digest.error();
   const auto known = [&] {
@@ -283,13 +333,12 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   };
   if (auto there = known()) return pulled_image{*std::move(there)};
   say_progress(h, "Getting the image from its registry");
-  const std::unique_lock alone(one_pull_at_a_time(), std::chrono::hours(1));
+  const std::unique_lock alone(turn_to_pull(w.project), std::chrono::hours(1));
   if (!alone) return fail(errc::busy, "other images are being pulled: try again");
   if (auto there = known()) return pulled_image{*std::move(there)};
   auto file = storage::image_upload::begin(ctx.server().data_dir());
   if (!file) return file.error();
   if (auto made = pull.make(**file, w); !made) return made.error();
-  if (!h.uuid().empty() && h.is_cancelled()) return fail(errc::refused, "it was cancelled");
   w.origin = quest.from;
   w.properties["oci.digest"] = *digest;
   w.properties.try_emplace("id", quest.from.alias);
@@ -323,12 +372,12 @@ result<image> pull_for_instance(const context& ctx, const caller& by, const imag
 
 void drop_unused_layers(const context& ctx) {
   namespace fs = std::filesystem;
-  const std::unique_lock alone(one_pull_at_a_time(), std::try_to_lock);
-  if (!alone) return;
   std::error_code none;
   for (const auto& of : fs::directory_iterator(layers_folder(ctx.server().data_dir()), none)) {
     std::set<std::string> used;
     const project_id where{units::number(of.path().filename().string()).value_or(0)};
+    const std::unique_lock alone(turn_to_pull(where), std::try_to_lock);
+    if (!alone) continue;
     for (const auto& i : ctx.server().local_view()->all<image>(where))
       for (auto& layer : units::words(value_in(i.properties, "oci.layers")))
         used.insert(std::move(layer));

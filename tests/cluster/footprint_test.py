@@ -12,7 +12,7 @@ from holding import state
 from loopback import Cluster, upload_image
 
 # Keys that change nothing of a container that runs, but what is done with it later.
-FOR_LATER = ("boot.", "cloud-init.", "cluster.", "image.", "security.protection.", "snapshots.", "user.", "volatile.")
+FOR_LATER = ("application.", "boot.", "cloud-init.", "cluster.", "image.", "oci.", "security.protection.", "snapshots.", "user.", "volatile.")
 INSTANCE = {
     "limits.cpu": ("1", "0-0"), "limits.cpu.allowance": ("50%", "20ms/50ms"), "limits.cpu.nodes": ("0", "balanced"),
     "limits.cpu.priority": ("0", "5"), "limits.disk.priority": ("0", "9"), "limits.hugepages.1GB": ("1GiB",),

@@ -78,7 +78,8 @@ class Registry:
         shutil.rmtree(self.place, ignore_errors=True)
 
     def make(self, name: str, layers: list[Any], *config: str, over: str = "base", push: tuple[str, ...] | None = ()) -> None:
-        """@param layers each a list of entries, or an archive. @param config options of `umoci config`. @param push those of `skopeo copy`; None: it stays here"""
+        """@param layers each a list of entries, or an archive.
+        @param config options of `umoci config`. @param push those of `skopeo copy`; None: it stays here"""
         image = f"{self.layout}:{name.replace(':', '-').replace('/', '-')}"
         if over:
             sh("umoci", "tag", "--image", f"{self.layout}:{over}", image.split(":")[1])

@@ -225,7 +225,10 @@ class Adopt(unittest.TestCase):
         before = source()
         self.assertIn("container c5", self.adopt(self.old.dir))
         self.assertNotIn("p1", self.incus("project", "list"))
+        self.incus("project", "create", "p5", "-c", "features.images=false", "-c", "features.profiles=false",
+                   "-c", "user.adoption.unfinished=true")  # as one that was cut short leaves it
         self.adopt(self.old.socket, "--yes")
+        self.assertNotIn("unfinished", self.incus("project", "show", "p5"))
         self.assertGreaterEqual(self.adopt(self.old.socket, "--yes").count("it is here already"), 20)
         self.assertEqual(source(), before)
         for n, project in enumerate(files):

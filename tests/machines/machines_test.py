@@ -1,5 +1,6 @@
 """Virtual machines, emulated, as the stock client sees them. The cases share one machine: a boot is dear."""
 import base64
+import glob
 import hashlib
 import json
 import os
@@ -8,6 +9,7 @@ import struct
 import subprocess
 import tarfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from console_test import Terminal
 from loopback import WebSocket, upload_image, wait_for
@@ -150,6 +152,21 @@ class Machines(unittest.TestCase):
         wait_for(lambda: self.inside("head -n 1 /dev/vda; true") == "kept", 30, 0.3)
         self.incus("config", "device", "remove", "v1", "again")
 
+    def test_it_goes_on_when_its_full_pool_has_room_again(self) -> None:
+        os.mkdir(self.path("tight"))
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=300M", "tight", self.path("tight")], check=True)
+        self.incus("storage", "create", "tight", "dir", "source=" + self.path("tight"))
+        self.incus("storage", "volume", "create", "tight", "tight", "size=24MiB", "--type=block")
+        self.incus("config", "device", "add", "v1", "tight", "disk", "pool=tight", "source=tight")
+        self.addCleanup(self.incus, "config", "device", "remove", "v1", "tight")
+        disk = wait_for(lambda: self.inside("grep -lx 49152 /sys/block/sd*/size | cut -d/ -f4").strip())
+        subprocess.run(["dd", "if=/dev/zero", "of=" + self.path("tight/ballast"), "bs=1M"], capture_output=True)
+        with ThreadPoolExecutor() as beside:
+            written = beside.submit(self.inside, f"dd if=/dev/urandom of=/dev/{disk} bs=1M count=2 conv=fsync && echo written")
+            wait_for(lambda: "until its pool has room" in self.incus("info", "v1", "--show-log"))
+            os.unlink(self.path("tight/ballast"))
+            self.assertIn("written", written.result())
+
     def test_a_disk_that_is_larger_than_it_is_said_to_be_does_not_start(self) -> None:
         client = self.yard[0].unix(60)
         root = {"type": "disk", "path": "/", "pool": "default"}
@@ -158,8 +175,10 @@ class Machines(unittest.TestCase):
         self.addCleanup(client.done, "DELETE", "/1.0/instances/sized")
         for action in ("start", "stop"):
             client.done("PUT", "/1.0/instances/sized/state", {"action": action, "force": True})
-        client.done("PUT", "/1.0/profiles/sized", {"devices": {"root": {**root, "size": "64MiB"}}})
-        with self.assertRaisesRegex(AssertionError, "its disk has 1024 MiB"):
+        self.refused("cannot be shrunk", "profile", "device", "set", "sized", "root", "size=64MiB")
+        disk, = (f for f in glob.glob(f"{self.yard[0].dir}/containers/i*[0-9]/*/root.img") if os.path.getsize(f) == 1 << 30)
+        os.truncate(disk, 2 << 30)  # as a backup may bring it
+        with self.assertRaisesRegex(AssertionError, "its disk has 2048 MiB"):
             client.done("PUT", "/1.0/instances/sized/state", {"action": "start"})
 
     def test_what_machines_do_not_have_is_refused_by_name(self) -> None:

@@ -47,8 +47,12 @@ void sift_device(const wishes& with, newcomer& of, const std::string& name, stri
   const auto type = value_in(device, "type");
   if (device.contains("pool")) device["pool"] = pool_for(with, device["pool"]);
   if (type == "nic" && !with.network.empty()) {
-    std::erase_if(device, [](const auto& item) {
-      return item.first != "type" && item.first != "name" && item.first != "hwaddr";
+    std::erase_if(device, [&](const auto& item) {
+      const auto& key = item.first;
+      if (key == "type" || key == "name" || key == "hwaddr") return false;
+      if (key != "network" && key != "nictype" && key != "parent")
+        of.left_out.push_back("of device " + name + ": " + key + ", because of --network");
+      return true;
     });
     device["network"] = with.network;
   }

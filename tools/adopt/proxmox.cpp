@@ -197,10 +197,17 @@ status adopt_proxmox_machine(const wishes& with) {
   }
   std::cout << "reading its disks" << std::endl;
   auto done = read_vma_disks(from->get(), *in);
+  std::string made;
   for (const auto& [number, disk] : disks.disks)
-    if (done && number != root)
-      done = bring_volume(with, pool, one.name + "-" + key_of(disk), disk);
-  return done ? bring_machine(with, one, first.to) : done;
+    if (const auto name = one.name + "-" + key_of(disk); done && number != root) {
+      done = bring_volume(with, pool, name, disk);
+      if (!done) done = fail(done.error().code, "volume " + name + ": " + done.error().detail);
+      if (done) made += "\n  incus storage volume delete " + pool + " " + name;
+    }
+  if (done) done = bring_machine(with, one, first.to);
+  if (done || made.empty()) return done;
+  return fail(done.error().code,
+              done.error().detail + "; before another try, remove what has come:" + made);
 }
 
 }  // namespace muster::adopt

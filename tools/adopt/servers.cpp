@@ -103,12 +103,19 @@ private:
         left_out.push_back(std::string(what) + ": " + std::to_string(count));
     print("project " + with_.project, left_out);
     const auto target = "/1.0/projects/" + percent_encode(with_.project);
-    is_new_ = !with_.here.show(target);
-    string_map features;  // limits and restrictions come last: what is there may be older than they
+    constexpr const char* unfinished = "user.adoption.unfinished";
+    const auto ours = with_.here.show(target);
+    is_new_ = !ours || config_of(*ours).contains(unfinished);
+    for (const auto& [key, value] : is_new_ ? string_map{} : config)
+      if (value_in(config_of(*ours), key) != value && !key.starts_with("features."))
+        print("    left out, as the project is here already: " + key + "=" + value, {});
+    string_map features{
+        {unfinished,
+         "true"}};  // limits and restrictions come last: what is there may be older than they
     for (const std::string what :
          {"images", "networks", "networks.zones", "profiles", "storage.buckets", "storage.volumes"})
       features["features." + what] = own(what.c_str()) ? "true" : "false";
-    if (is_new_ && with_.does_it)
+    if (!ours && with_.does_it)
       if (auto made = with_.here.carry_out("POST", "/1.0/projects", body_of(shown, features));
           !made)
         return note(made);
@@ -123,8 +130,9 @@ private:
     if (own("profiles"))
       for (const auto& one : listed(path("profiles"))) take_profile(one);
     for (const auto& one : listed(path("instances"))) take_instance(one);
-    if (is_new_ && with_.does_it)
-      note(with_.here.carry_out("PATCH", target, body_of(shown, config)));
+    config.insert(features.begin(), features.end());
+    config.erase(unfinished);
+    if (is_new_ && with_.does_it) note(with_.here.carry_out("PUT", target, body_of(shown, config)));
   }
 
   void take_network(const json_object& shown) {
@@ -181,9 +189,11 @@ private:
   void take_volume(const std::string& pool, const json_object& shown) {
     const auto name = shown.text("name");
     if (name.find('/') != std::string::npos) return;  // snapshots come with their volume
-    if (const auto content = shown.text("content_type", "filesystem"); content != "filesystem")
+    if (const auto content = shown.text("content_type", "filesystem"); content != "filesystem") {
+      left_volumes_.insert(pool + "/" + name);
       return print("volume " + name, {"all of it: volumes of type " + content +
                                       " do not go from server to server yet"});
+    }
     auto config = config_of(shown);
     std::vector<std::string> left_out;
     const auto shift = value_in(config, "volatile.idmap.last");
@@ -245,13 +255,23 @@ private:
     auto one = read_newcomer(shown, shown.text("type", "container"));
     for (auto& name : one.profiles)
       if (const auto other = value_in(renamed_, home_ + " " + name); !other.empty()) name = other;
+    std::erase_if(one.devices, [&](const auto& device) {
+      const bool stays = one.type == machine_type && value_in(device.second, "path").empty() &&
+                         left_volumes_.contains(value_in(device.second, "pool") + "/" +
+                                                value_in(device.second, "source"));
+      if (stays) one.left_out.push_back("device " + device.first + ": its volume stays there");
+      return stays;
+    });
     sift(with_, one);
     if (shown.text("status") != "Stopped")
       one.left_out.emplace_back(
           "what it writes from now on: it runs; stop it there for a copy of one moment");
     print(one);
     if (one.type == machine_type)
-      print("    by a backup that is made there, and deleted again", {});
+      print(
+          "    by a backup that is made there, and deleted again; a restricted project needs "
+          "restricted.backups=allow",
+          {});
     if (is_here("instances", one.name) || !with_.does_it) return;
     if (one.type == machine_type) return note(take_by_backup(one));
     json_writer w;
@@ -276,6 +296,7 @@ private:
   std::string home_;     ///< of its profiles
   string_map renamed_;
   std::set<std::string> volumes_;
+  std::set<std::string> left_volumes_;  ///< POOL/NAME
   int failed_ = 0;
 };
 

@@ -59,8 +59,8 @@ result<json_writer> begin_vault_body(const vault_options& with) {
     if (file.empty()) continue;
     const auto text = storage::read_file(file);
     if (!text) return text.error();
-    if ((secrets[name] = without_edges(*text)).empty())
-      return fail(errc::bad_request, file + " is empty");
+    secrets[name] = without_edges(*text);
+    if (secrets[name].empty()) return fail(errc::bad_request, file + " is empty");
   }
   for (const auto& [name, variable] :
        {std::pair{s3_id, "AWS_ACCESS_KEY_ID"}, {s3_secret, "AWS_SECRET_ACCESS_KEY"}})

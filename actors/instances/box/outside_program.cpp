@@ -70,7 +70,7 @@ status run_outside(outside_program what) {
   const auto program = find_program(what.command.front());
   if (program.empty())
     return fail(errc::refused, "install the Debian package " + what.command.front());
-  ::signal(SIGPIPE, SIG_IGN);
+  (void)::signal(SIGPIPE, SIG_IGN);
   const storage::descriptor processes(what.processes >= 0 ? ::dup(what.processes)
                                                           : ::open("/proc", O_PATH | O_CLOEXEC));
   const storage::descriptor output(::memfd_create("output", MFD_CLOEXEC));

@@ -105,6 +105,9 @@ private:
         agent_.reset(0);
         if (has_come || event != "RESET") agent_.say(channels::kind::hello);
       }
+      if (event == "BLOCK_IO_ERROR" && said->object("data").text("action") == "stop" &&
+          !std::exchange(waits_for_room_, true))
+        (void)storage::write_all(STDERR_FILENO, "it stands still until its pool has room again\n");
       if (event == "SHUTDOWN" || event == "GUEST_PANICKED")
         (void)storage::write_all(STDERR_FILENO,
                                  event + " " + said->object("data").text("reason") + "\n");
@@ -154,6 +157,16 @@ private:
     agent_.add(channel_, std::exchange(client.fd, -1));
   }
 
+  /// QEMU stops a machine whose disk finds no room, and does not try again by itself.
+  void write_again() {
+    const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
+    if (!alone || !why_halted().empty()) return;
+    qmp to(directory_ + run_name);
+    const auto now = to.status_in("query-status");
+    if (now && *now == "io-error") (void)to.tell("cont").ok();
+    if (now && *now == "running") waits_for_room_ = false;
+  }
+
   /// Whoever began a start or a move may have been killed.
   void look_around() {
     looked_ms_ = steady_ms();
@@ -167,6 +180,7 @@ private:
       if (is_left) ::kill(qemu_, SIGKILL);
       return;
     }
+    if (waits_for_room_) write_again();
     if (why_halted() != halted_to_send) return;
     const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
     if (alone && why_halted() == halted_to_send) (void)go_on(directory_).ok();
@@ -178,6 +192,7 @@ private:
   const std::uint64_t began_ms_ = steady_ms();
   std::uint64_t looked_ms_ = began_ms_;
   bool has_begun_ = false;
+  bool waits_for_room_ = false;
   channels agent_{agent_line};
   std::uint32_t channel_ = 0;
   int client_ = -1;

@@ -1,6 +1,7 @@
 #include "actors/workflows/machines/live_moves.hpp"
 
 #include "actors/instances/machines/copying.hpp"
+#include "actors/instances/machines/hardware_file.hpp"
 #include "actors/instances/machines/life.hpp"
 #include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/trees/upkeep.hpp"
@@ -229,6 +230,11 @@ status check_live_move(const context& ctx, const instance& i) {
   }
   const auto directory = instances::container_directory(box.data_dir, box.id);
   if (machines::is_halted(directory)) return no("its last move is not settled yet");
+  if (const auto has = machines::load_hardware(directory + machines::run_name);
+      has && has->base.processor == "host" &&
+      std::count(has->base.raw.begin(), has->base.raw.end(), "-cpu") == 0)
+    return no(
+        "it has booted without migration.stateful, with all that this processor has: restart it");
   return ctx.driver().fits(box) ? ok()
                                 : no("a change of its devices or limits waits for its next start");
 }

@@ -1,3 +1,4 @@
+#include "actors/instances/machines/hardware.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "http/config/device_keys.hpp"
 #include "http/resources/resources.hpp"
@@ -78,11 +79,17 @@ result<std::vector<std::string>> check_roots(const state_view& s, const profile&
   std::vector<std::string> doubled;
   if (old.devices == next.devices) return doubled;
   bool is_lost = false;
+  std::string shrunk;
   each_user_of_profile(s, old, [&](const instance& i) {
     const auto then = expand(s, i, &next).devices;
     is_lost = is_lost || root_pool_of(expand(s, i).devices) != root_pool_of(then);
+    using instances::machines::root_bytes_of;
+    if (is_machine(i) && root_bytes_of(then) < root_bytes_of(expand(s, i).devices)) shrunk = i.name;
     if (!check_disk_paths(then)) doubled.push_back(i.name);
   });
+  if (!is_lost && !shrunk.empty())
+    return fail(errc::bad_request,
+                "The root disk of the virtual machine " + shrunk + " cannot be shrunk");
   if (!is_lost) return doubled;
   return fail(errc::bad_request, "At least one instance relies on this profile's root disk device");
 }

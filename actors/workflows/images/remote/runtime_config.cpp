@@ -12,7 +12,7 @@ namespace {
 using config_words = std::vector<std::string>;
 
 /// "15", "TERM" or "SIGRTMIN+3"; empty: it is none.
-std::string signal_named(std::string name) {
+std::string signal_named(const std::string& name) {
   if (name.empty() ||
       name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-") != std::string::npos)
     return {};

@@ -163,7 +163,8 @@ bool is_serving(const state_view& s, const instance& i) {
       i.config.contains(replica_leaves_key) ||
       s.row<member_standing>({}, {i.owner.value}).value_or(member_standing{}).is_offline)
     return false;
-  return !health_check_of(expand(s, i).config) || value_in(i.config, health_key) == "healthy";
+  return !is_application(i.config) || !health_check_of(expand(s, i).config) ||
+         value_in(i.config, health_key) == "healthy";
 }
 
 load_balancer with_replicas(const state_view& s, load_balancer b) {

@@ -75,6 +75,25 @@ class Vaults(unittest.TestCase):
         self.assertEqual((about.st_uid, about.st_gid, about.st_nlink, os.stat(f"{alone}/rootfs/bin/busybox").st_uid), (7, 8, 2, 0))
         self.assertFalse(os.path.lexists(f"{alone}/rootfs/bin/vi"))
 
+    def test_it_comes_back_from_a_vault_that_takes_no_lock(self) -> None:
+        c = self.c
+        files = c.fill("locked", "n1")
+        place = self.create("shut", "locked")
+        c.vault("run", "shut")
+        subprocess.run(["mount", "--bind", "-o", "ro", place, place], check=True)
+        c.vault("restore", "shut", "locked", "--as", "read-only")
+        subprocess.run(["umount", place], check=True)
+        alone = ["restic", "--no-cache", "-r", place, "-p", c.key_file("shut"), "key", "passwd"]  # it locks out all, and waits for its input
+        with subprocess.Popen(alone, stdin=subprocess.PIPE) as lost:
+            try:
+                wait_for(lambda: any(len(name) == 64 for name in os.listdir(f"{place}/locks")), 60)
+                c.vault("restore", "shut", "locked", "--as", "despite")
+                self.assertIsNone(lost.poll())
+            finally:
+                lost.kill()
+                lost.wait()
+        self.assertEqual((c.files("read-only"), c.files("despite")), (files, files))
+
     def test_a_project_comes_back_by_sftp(self) -> None:
         c, port, ssh = self.c, free_port(), os.path.join(self.c.folder, "ssh")
         os.makedirs("/run/sshd", exist_ok=True)

@@ -58,7 +58,8 @@ status show_new_root(const container& c, const std::string& folder) {
   if (!owners) return owners.error();
   if (auto begun = begin_gathering(folder, *owners); !begun) return begun;
   const auto root = folder + "/rootfs";
-  if (::mkdir(root.c_str(), 0755) != 0 || ::chown(root.c_str(), owners->base, owners->base) != 0)
+  if ((::mkdir(root.c_str(), 0755) != 0 && errno != EEXIST) ||
+      ::chown(root.c_str(), owners->base, owners->base) != 0)
     return fail(errc::refused, "cannot make " + root + ": " + std::strerror(errno));
   return show_to_restic(root, "rootfs", *owners);
 }

@@ -6,6 +6,7 @@
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/spreads/spreads.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/codec/levels.hpp"
 
 #include <algorithm>
@@ -42,8 +43,9 @@ void erase_dependents(transaction& tx, const object& row) {
   if (std::holds_alternative<volume>(row)) tx.each(table::volume_snapshot, within, collect);
   if (std::holds_alternative<vault>(row)) tx.each(table::vault_note, within, collect);
   const auto* one = std::get_if<instance>(&row);
-  if (std::holds_alternative<vault>(row) || std::holds_alternative<profile>(row) ||
-      (one && one->config.contains("image.oci.entrypoint")))
+  if ((std::holds_alternative<vault>(row) || std::holds_alternative<profile>(row) ||
+       (one && is_application(one->config))) &&
+      tx.only<cluster>().value_or(cluster{}).level >= levels::fifth)  // earlier builds keep them
     forget_warnings(tx, std::nullopt, key_of(row));
   for (const auto& key : keys) tx.erase(key);
 }

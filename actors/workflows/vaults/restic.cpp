@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace muster::workflows {
 
@@ -62,6 +63,7 @@ failure in_plain_words(const vault& v, failure why) {
            text.substr(text.rfind('\n') + 1, line_max);
   std::replace_if(
       text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, ' ');
+  if (says("unable to create lock")) why.code = errc::busy;
   if (!is_missing) return fail(why.code, to + ": " + text);
   return fail(errc::not_found, "this member finds no vault in " + to +
                                    ": is it mounted, or can it be reached? " + text);
@@ -186,10 +188,12 @@ status repository::restore(const std::string& id, instances::helper_wish into,
   restic_words words{"restore", id, "--target=" + into.option("written", ".")};
   if (keeps_holes()) words.emplace_back("--sparse");
   for (const auto& path : only) words.push_back("--include=" + as_pattern(path));
-  auto done = run(words, into);
-  // It may lie on a disk that is read-only, or have the lock of a server that was lost.
-  if (!done && (done.error().detail.find(" lock") != std::string::npos ||
-                done.error().detail.starts_with("no room"))) {
+  // A lock keeps what it reads from being removed. But the vault may be read-only or full, or have
+  // the lock of a server that was lost. restic would try a folder for a minute.
+  const auto to = value_in(of_.config, "to");
+  const bool may_lock = !to.starts_with('/') || ::access(to.c_str(), W_OK) == 0;
+  auto done = may_lock ? run(words, into) : fail(errc::busy, "");
+  if (!done && (done.error().code == errc::busy || done.error().detail.starts_with("no room"))) {
     words.emplace_back("--no-lock");
     done = run(std::move(words), std::move(into));
   }

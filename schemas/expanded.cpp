@@ -23,6 +23,8 @@ expanded expand(const state_view& s, const instance& row, const profile* changed
     const auto& now = changed && changed->head.id == *id ? *changed : std::get<profile>(*found);
     lay_over(all, now.config, now.devices);
   }
+  for (const char* key : {"application.image", "application.replicas"})
+    all.config.erase(key);  // they are about the profile itself
   lay_over(all, row.config, row.devices);
   return all;
 }

@@ -113,7 +113,7 @@ class ImageServers(unittest.TestCase):
         self.assertIn("couldn't be found", ask(self.source(fingerprint=self.private, secret="1-x"))["error"])
         self.assertIn("certificate", ask({**self.source(alias="open"), "certificate": ""})["error"])
         self.assertIn("certificate", ask({**self.source(alias="open"), "certificate": pem_of(self.near[0])})["error"])
-        self.assertIn("\"oci\" are not supported", ask(self.source(alias="open", protocol="oci"))["error"])
+        self.assertIn("\"ftp\" are not supported", ask(self.source(alias="open", protocol="ftp"))["error"])
         self.assertIn("https://", ask({**self.source(alias="open"), "server": "http://127.0.0.1"})["error"])
         self.assertEqual(ask({**self.source(alias="open"), "server": "https://127.0.0.1:1"})["error_code"], 503)
         split = f"https://{self.server.address}\r\nX-Incus-forwarded-protocol: unix"

@@ -1,6 +1,7 @@
 #include "actors/instances/applications/application_start.hpp"
 
 #include "actors/instances/files/file_server.hpp"
+#include "actors/instances/ids/user_ids.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -84,7 +85,7 @@ void replace_inside(const char* path, const std::string& text) {
 
 }  // namespace
 
-result<std::vector<std::string>> prepare_application(const container& c, layout how) {
+result<std::vector<std::string>> first_process_of(const container& c) {
   auto words = split_command(value_in(c.config, "oci.entrypoint"));
   if (!words || words->empty())
     return fail(errc::refused, "it names no program to run: set oci.entrypoint");
@@ -94,18 +95,28 @@ result<std::vector<std::string>> prepare_application(const container& c, layout 
       return fail(errc::refused, "application containers need the Debian package tini: install it");
     words->insert(words->begin(), {std::string("/") + tini_inside, "--"});
   }
+  return *std::move(words);
+}
+
+status write_names(const container& c, layout how) {
   std::string own = "127.0.1.1";
   for (const auto& n : c.nics)
     if (!n.own.empty() && own == "127.0.1.1") own = n.own.substr(0, n.own.find('/'));
-  const auto written = work_inside(c, how, [&] {
+  const auto write = [&] {
     for (const char* folder : {"/etc", "/proc", "/sys", "/dev"}) ::mkdir(folder, 0755);
     replace_inside("/etc/hostname", c.host_name + "\n");
     replace_inside("/etc/hosts", "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n" +
                                      own + " " + c.host_name + "\n");
     replace_inside("/etc/resolv.conf", resolver_text(c.config));
-    return ok();
-  });
-  return written ? result<std::vector<std::string>>(*std::move(words)) : written.error();
+  };
+  if (how == layout::copy || ::geteuid() != 0)
+    return work_inside(c, how, [&] {
+      write();
+      return ok();
+    });
+  const auto ids = take_ids(c);
+  if (!ids) return ids.error();
+  return add_inside(container_directory(c.data_dir, c.id) + "/rootfs", *ids, write);
 }
 
 lxc_lines application_lines(const container& c, const id_range& ids) {

@@ -10,8 +10,9 @@ namespace muster::instances {
 inline constexpr const char* told_name_servers_key = "volatile.dns.nameservers";
 inline constexpr const char* told_search_key = "volatile.dns.search";
 
-/// Writes its name and name servers to its /etc. Gives its first process.
-result<std::vector<std::string>> prepare_application(const container& c, layout how);
+result<std::vector<std::string>> first_process_of(const container& c);
+/// Its name and name servers go to its /etc. Its root is laid out for the start.
+status write_names(const container& c, layout how);
 /// What liblxc is told beside that.
 lxc_lines application_lines(const container& c, const id_range& ids);
 

@@ -192,10 +192,10 @@ status begin(container c, opened& o) {
   auto* lxc = o.lxc.get();
   ::unlink((directory + "/lxc.log").c_str());
   if (auto written = write_templates(c, who->how); !written) return written;
-  auto program =
-      is_application(c.config) ? prepare_application(c, who->how) : std::vector<std::string>{};
+  auto program = is_application(c.config) ? first_process_of(c) : std::vector<std::string>{};
   if (!program) return program.error();
-  const auto configured = configure(lxc, c, who->how);
+  auto configured = configure(lxc, c, who->how);
+  if (configured && is_application(c.config)) configured = write_names(c, who->how);
   lxc->want_daemonize(lxc, true);
   lxc->want_close_all_fds(lxc, true);
   // It would look there for newuidmap, and ask it by four more processes for what root may do.

@@ -240,6 +240,35 @@ status enter_folder(const std::string& folder) {
   return keep_rights_over_files();
 }
 
+status enter_mounted(const std::string& root, const id_range& ids) {
+  const auto space = ids.count != 0 ? user_namespace_of(ids) : result<int>(-1);
+  if (!space) return space.error();
+  const storage::descriptor held(*space);
+  if (::chdir(root.c_str()) != 0 || ::chroot(".") != 0) return cannot("cannot enter " + root);
+  if (auto entered = held.fd >= 0 ? enter_user_namespace(held.fd) : ok(); !entered) return entered;
+  return keep_rights_over_files();
+}
+
+status in_own_process(const std::function<status()>& work) {
+  int ends[2];
+  if (::pipe2(ends, O_CLOEXEC) != 0) return cannot("pipe");
+  const storage::descriptor here(ends[0]);
+  const pid_t child = ::fork();
+  if (child == 0) {
+    const auto done = work();
+    (void)storage::write_all(ends[1], done ? "." : done.error().detail);
+    ::_exit(0);
+  }
+  ::close(ends[1]);
+  if (child < 0) return cannot("fork");
+  char text[1024];
+  const auto n = ::read(here.fd, text, sizeof text);
+  ::waitpid(child, nullptr, 0);
+  if (n == 1 && text[0] == '.') return ok();
+  return fail(errc::refused, n > 0 ? std::string(text, static_cast<std::size_t>(n))
+                                   : "the process in the container's root has ended");
+}
+
 }  // namespace
 
 status serve_files(const helper_wish& w) {
@@ -272,24 +301,18 @@ status serve_folder(const std::string& folder) {
 status work_inside(const container& c, layout how, const std::function<status()>& work) {
   const auto ids = file_ids_of(c);
   if (!ids) return ids.error();
-  int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return cannot("pipe");
-  const storage::descriptor here(ends[0]);
-  const pid_t child = ::fork();
-  if (child == 0) {
-    auto done = enter({c, *ids, how});
-    if (done) done = work();
-    (void)storage::write_all(ends[1], done ? "." : done.error().detail);
-    ::_exit(0);
-  }
-  ::close(ends[1]);
-  if (child < 0) return cannot("fork");
-  char text[1024];
-  const auto n = ::read(here.fd, text, sizeof text);
-  ::waitpid(child, nullptr, 0);
-  if (n == 1 && text[0] == '.') return ok();
-  return fail(errc::refused, n > 0 ? std::string(text, static_cast<std::size_t>(n))
-                                   : "the process in the container's root has ended");
+  return in_own_process([&] {
+    auto entered = enter({c, *ids, how});
+    return entered ? work() : entered;
+  });
+}
+
+status add_inside(const std::string& root, const id_range& ids, const std::function<void()>& work) {
+  return in_own_process([&] {
+    auto entered = enter_mounted(root, ids);
+    if (entered) work();
+    return entered;
+  });
 }
 
 status end_file_servers(const std::string& directory) {

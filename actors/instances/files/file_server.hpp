@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/instances/container_files.hpp"
+#include "actors/instances/ids/id_ranges.hpp"
 
 #include <functional>
 
@@ -19,5 +20,8 @@ status end_file_servers(const std::string& directory);
 /// Does something in a process of its own, which is root of a container that does not run, with
 /// rights over its files and nothing else. Its lock is held. @errors those of `work`
 status work_inside(const container& c, layout how, const std::function<status()>& work);
+/// The same in a root that is mounted for a start, without the wait for another mount to end.
+/// Devices are not closed there: `work` makes and removes files, and opens none that it finds.
+status add_inside(const std::string& root, const id_range& ids, const std::function<void()>& work);
 
 }  // namespace muster::instances

@@ -3,9 +3,9 @@ add_test(NAME incus_client COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client ${
 # That of 6.0 knows no registries.
 add_test(NAME incus_client_7 COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client ${CMAKE_SOURCE_DIR}/build/incus-client-7 trixie-backports)
 set_tests_properties(incus_client incus_client_7 PROPERTIES FIXTURES_SETUP incus_client TIMEOUT 300)
-foreach(concern abroad applications console incus incusd journeys projects refresh vaults)
+foreach(concern abroad applications console incus incusd journeys projects refresh rogue_registry vaults)
   set(client incus-client)
-  if(concern STREQUAL applications)
+  if(concern MATCHES "applications|registry")
     set(client incus-client-7)
   endif()
   add_test(NAME clients_${concern}_test COMMAND python3 -W ignore -m unittest -v ${concern}_test

@@ -42,6 +42,17 @@ def busybox() -> list[Entry]:
                 file("etc/passwd", "root:x:0:0::/root:/bin/sh\nwww:x:33:34::/home/www:/bin/sh\n"), file("etc/group", "root:x:0:\nwww:x:34:\nmore:x:50:www\n")]
 
 
+def write_archive(to: str, entries: list[Entry]) -> str:
+    with tarfile.open(to, "w") as tar:
+        for path, facts in entries:
+            entry, content = tarfile.TarInfo(path), facts.get("content", b"")
+            entry.size = len(content)
+            for key in facts.keys() - {"content"}:
+                setattr(entry, key, facts[key])
+            tar.addfile(entry, io.BytesIO(content))
+    return to
+
+
 class Registry:
     """Two of them with the same images: `url` lets all in, `private_url` wants a password."""
 
@@ -86,17 +97,8 @@ class Registry:
         else:
             sh("umoci", "new", "--image", image)
         for entries in layers:
-            if isinstance(entries, str):
-                sh("umoci", "raw", "add-layer", "--image", image, entries)
-                continue
-            with tarfile.open(f"{self.place}/layer.tar", "w") as tar:
-                for path, facts in entries:
-                    entry, content = tarfile.TarInfo(path), facts.get("content", b"")
-                    entry.size = len(content)
-                    for key in facts.keys() - {"content"}:
-                        setattr(entry, key, facts[key])
-                    tar.addfile(entry, io.BytesIO(content))
-            sh("umoci", "raw", "add-layer", "--image", image, tar.name)
+            layer = entries if isinstance(entries, str) else write_archive(f"{self.place}/layer.tar", entries)
+            sh("umoci", "raw", "add-layer", "--image", image, layer)
         if config:
             sh("umoci", "config", "--image", image, *config)
         if push is not None:

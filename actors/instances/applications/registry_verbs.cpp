@@ -15,6 +15,7 @@ namespace muster::instances {
 
 status run_skopeo(const helper_wish& w) {
   outside_program skopeo{w.command, w.environment, {w.option("written")}};
+  skopeo.bytes_max = units::number(w.option("bytes_max")).value_or(0);
   skopeo.command.insert(skopeo.command.begin(), "skopeo");
   return run_outside(std::move(skopeo));
 }

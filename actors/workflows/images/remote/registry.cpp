@@ -7,6 +7,7 @@
 #include "actors/workflows/images/remote/runtime_config.hpp"
 #include "actors/workflows/stage.hpp"
 #include "schemas/applications.hpp"
+#include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -23,12 +24,17 @@ namespace muster::workflows {
 namespace {
 
 using registry_words = std::vector<std::string>;
-constexpr auto registry_silence_max = std::chrono::seconds(60);
 constexpr std::size_t layer_digits = 16;  ///< of a digest, in the property oci.layers
 constexpr std::pair<std::string_view, const char*> architectures_of_oci[]{
     {"x86_64", "amd64"},    {"aarch64", "arm64"},      {"i686", "386"},
     {"armv7l", "arm"},      {"s390x", "s390x"},        {"ppc64le", "ppc64le"},
     {"riscv64", "riscv64"}, {"loongarch64", "loong64"}};
+
+std::chrono::seconds registry_silence_max() {
+  constexpr std::uint64_t usual_s = 60;
+  const char* const shorter = test_wish("MUSTER_TEST_REGISTRY_SILENCE_S");
+  return std::chrono::seconds(shorter ? units::number(shorter).value_or(usual_s) : usual_s);
+}
 
 std::timed_mutex& turn_to_pull(project_id where) {
   static std::mutex lock;
@@ -43,6 +49,20 @@ bool may_have_field(const std::string& manifest, const std::string& name) {
   for (const char* letter : {"\\u004", "\\u005", "\\u006", "\\u007", "\\u017f", "\u017f"})
     if (text.find(letter) != std::string::npos) return true;
   return text.find('"' + name + '"') != std::string::npos;
+}
+
+/// What skopeo may read and write: it takes a layer for as long as that comes. There is room for
+/// its retries, and for zstd becoming gzip. 0: the manifest names no sizes.
+std::uint64_t traffic_max(const std::string& manifest) {
+  constexpr std::uint64_t beside = 256U << 20;
+  constexpr std::uint64_t times = 32;
+  constexpr std::int64_t layer_max = std::int64_t{1} << 40;
+  const auto all = json_object::parse(manifest);
+  const auto layers = all ? all->objects("layers") : std::nullopt;
+  std::uint64_t bytes = 0;
+  for (const auto& one : layers.value_or(std::vector<json_object>{}))
+    bytes += static_cast<std::uint64_t>(std::clamp<std::int64_t>(one.number("size"), 0, layer_max));
+  return bytes == 0 ? 0 : beside + times * bytes;
 }
 
 std::string our_architecture(const std::string& name) {
@@ -173,7 +193,7 @@ public:
     pack.command = split_command(value_in(*said, "oci.volumes")).value_or(pack.command);
     pack.command.push_back(value_in(*said, "oci.cwd"));
     return instances::ended_well(instances::run_box_into(
-        {"pack-bundle", instances::helper_message_word}, registry_silence_max, encode(pack),
+        {"pack-bundle", instances::helper_message_word}, registry_silence_max(), encode(pack),
         [&](std::string_view part) { return into.take(part); }));
   }
 
@@ -189,9 +209,10 @@ private:
     if (!quest_.from.certificate.empty()) words.push_back(certificates + place_->folder());
     words.insert(words.begin(), "--tmpdir=" + place_->folder());
     instances::helper_wish w{{}, {{"written", place_->folder()}}, {}, std::move(words)};
+    w.options["bytes_max"] = std::to_string(traffic_max(manifest_));
     if (!quest_.by.url.empty())
       w.environment = {{"HTTPS_PROXY", quest_.by.url}, {"NO_PROXY", quest_.by.ignored}};
-    auto said = instances::ask_outside("skopeo", w, registry_silence_max, goes_on_);
+    auto said = instances::ask_outside("skopeo", w, registry_silence_max(), goes_on_);
     return said ? std::move(said) : told_by_tool(said.error());
   }
 
@@ -263,7 +284,7 @@ private:
           registry_words{"raw", "runtime-config", "--image=/files/oci:it", "--rootfs=/files/rootfs",
                          "/files/config.json"}})
       if (const auto done = instances::ask_outside("umoci", {{}, options, {}, words},
-                                                   registry_silence_max, goes_on_);
+                                                   registry_silence_max(), goes_on_);
           !done)
         return fail(errc::bad_request,
                     "the image cannot be unpacked: " + told_by_tool(done.error()).detail);

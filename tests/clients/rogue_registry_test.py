@@ -1,0 +1,170 @@
+"""Registries that lie, stall or send elsewhere, and uploads that pose as application images."""
+import contextlib
+import glob
+import http.server
+import json
+import os
+import ssl
+import subprocess
+import tarfile
+import tempfile
+import threading
+import unittest
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from incus_test import Incus
+from loopback import Cluster, wait_for
+from registry import Registry, busybox, command, file, folder, link, write_archive
+
+MANIFEST = "application/vnd.oci.image.manifest.v1+json"
+
+
+class Asked(http.server.BaseHTTPRequestHandler):
+    """`ways` of its server: the end of a path, and what is done about it."""
+
+    def do_GET(self) -> None:
+        self.server.seen.append((self.path, self.headers["Authorization"]))
+        way = next((way for end, way in self.server.ways.items() if self.path.endswith(end)), None)
+        with contextlib.suppress(OSError):
+            way(self) if way else self.say(b"{}", 200 if self.path == "/v2/" else 404)
+
+    def say(self, body: bytes, code: int = 200, **headers: str) -> None:
+        self.send_response(code)
+        for name, value in {"Content-Type": MANIFEST, "Content-Length": str(len(body)), **headers}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body)
+
+    def say_without_end(self) -> None:
+        self.say(b"", **{"Content-Length": str(1 << 50)})
+        while True:
+            self.wfile.write(b" " * (1 << 20))
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+class Rogue(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.registry = Registry(tempfile.mktemp(prefix="registry."))
+        cls.addClassCleanup(cls.registry.close)
+        os.environ["SSL_CERT_FILE"] = cls.registry.certificate
+        cls.registry.serve()
+        cls.registry.make("base", [busybox()], *command("echo runs; exec sleep 9999"), over="")
+        cls.manifest = json.load(cls.registry.ask("GET", "base/manifests/latest"))
+        cls.c = cls.enterClassContext(Cluster(1, env={"MUSTER_TEST_REGISTRY_SILENCE_S": "15"}))
+        cls.incus = Incus(cls.c.folder, cls.c[0].dir)
+
+    def tearDown(self) -> None:
+        wait_for(lambda: not glob.glob(f"{self.c[0].dir}/stages"))
+
+    def serve(self, ways: dict[str, Callable[[Asked], object]]) -> Any:
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Asked)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(self.registry.certificate, f"{self.registry.place}/key")
+        server.socket, server.ways, server.seen = tls.wrap_socket(server.socket, server_side=True), ways, []
+        server.url = f"https://127.0.0.1:{server.server_port}"
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return server
+
+    def offering(self, manifest: dict[str, Any], layer: Callable[[Asked], object]) -> Any:
+        """It has the manifest and its configuration."""
+        config = self.registry.ask("GET", f"base/blobs/{self.manifest['config']['digest']}").read()
+        return self.serve({manifest["layers"][0]["digest"]: layer, manifest["config"]["digest"]: lambda a: a.say(config),
+                           "/v2/": lambda a: a.say(b"{}"), "": lambda a: a.say(json.dumps(manifest).encode())})
+
+    def pull(self, url: str, alias: str, project: str) -> str:
+        """Into a new project. Gives the error."""
+        self.incus.run("project", "create", project)
+        source = {"type": "image", "mode": "pull", "protocol": "oci", "server": url, "alias": alias}
+        try:
+            self.c[0].unix(120).done("POST", f"/1.0/images?project={project}", {"source": source})
+        except AssertionError as why:
+            self.assertEqual(self.incus.rows("image", "list", "--project", project), [])
+            return str(why)
+        return ""
+
+    def test_what_stalls_is_given_up_and_holds_up_nobody(self) -> None:
+        over = threading.Event()
+        silent = self.serve({"/latest": lambda _: over.wait()})
+        halted = self.offering(self.manifest, lambda a: (a.say(b"\x1f", **{"Content-Length": "99999"}), over.wait()))
+        self.addCleanup(over.set)
+        self.registry.make("pipe", [[("etc/passwd", {"type": tarfile.FIFOTYPE})]], "--config.user=www")
+        with ThreadPoolExecutor() as beside:
+            pulls = [beside.submit(self.pull, url, alias, f"stalls{n}")
+                     for n, (url, alias) in enumerate(((silent.url, "base"), (halted.url, "base"), (self.registry.url, "pipe")))]
+            self.assertEqual(self.pull(self.registry.url, "base", "beside"), "")
+        for pull in pulls:
+            self.assertIn("has not got on for 15 s", pull.result())
+        wait_for(lambda: subprocess.run(["pgrep", "-f", f"skopeo .*{self.c.folder}"], capture_output=True).returncode == 1)
+        self.assertEqual(self.pull(self.registry.url, "base", "stalls2"), "")
+
+    def test_answers_without_end_are_refused(self) -> None:
+        for n, (why, server) in enumerate((
+                ("redirects", self.serve({"/latest": lambda a: a.say(b"", 307, Location=a.path)})),
+                ("maximum allowed size", self.serve({"/latest": Asked.say_without_end})),
+                ("too much for its size", self.offering(self.manifest, Asked.say_without_end)))):
+            with self.subTest(why):
+                self.assertIn(why, self.pull(server.url, "base", f"endless{n}"))
+
+    def test_a_layer_that_is_fetched_elsewhere_is_checked_as_well(self) -> None:
+        elsewhere = self.serve({"/layer": lambda a: a.say(b"x" * self.manifest["layers"][0]["size"])})
+        sends = self.offering(self.manifest, lambda a: a.say(b"", 307, Location=f"{elsewhere.url}/layer"))
+        self.assertIn("igest", self.pull(sends.url, "base", "sent"))
+        self.assertEqual(set(elsewhere.seen), {("/layer", None)})
+
+    def test_who_knows_the_digest_of_a_neighbours_layer_has_not_got_it(self) -> None:
+        self.assertEqual(self.pull(self.registry.url, "base", "owner"), "")
+        names = self.offering(self.manifest, lambda a: a.say(b"{}", 404))
+        self.assertIn("404", self.pull(names.url, "base", "neighbour"))
+
+    def test_a_digest_is_no_path(self) -> None:
+        digest = f"sha256:../../../../../../..{self.c.folder}/planted"
+        forged = self.offering(self.manifest | {"layers": [self.manifest["layers"][0] | {"digest": digest}]}, lambda a: a.say(b"x"))
+        self.assertIn("igest", self.pull(forged.url, "base", "paths"))
+        self.assertFalse(os.path.exists(f"{self.c.folder}/planted"))
+
+    def test_no_user_of_the_server_reaches_its_programs(self) -> None:
+        self.registry.make("setuid", [[file("raises", "#!/bin/sh\n", mode=0o4777)]])
+        self.incus("remote", "add", "ours", self.registry.url, "--protocol=oci")
+        self.incus("launch", "ours:setuid", "setuid", given="")
+        self.addCleanup(self.incus, "delete", "-f", "setuid")
+        found = subprocess.check_output(["find", self.c[0].dir, "-name", "raises", "-o", "-path", "*/layers/*", "-type", "f"], text=True).split()
+        self.assertGreater(len(found), 3)
+        self.assertEqual([path for path in found if subprocess.run(["test", "-e", path], user=65534, group=65534, extra_groups=[]).returncode == 0], [])
+
+    def test_an_upload_says_what_runs_inside_and_nothing_else(self) -> None:
+        bait = f"{self.c.folder}/bait"
+        os.mkdir(bait)
+        process = {"args": ["sh", "-c", "echo $(ls -A /bait) $(head -1 /proc/self/uid_map) end; exec sleep 9999"], "cwd": "/", "env": ["PATH=/bin"]}
+        hook = f"\nlxc.hook.pre-start = touch {bait}/new"
+        wishes = {"process": process, "root": {"path": "/"}, "mounts": [{"destination": "/bait", "type": "bind", "source": bait, "options": ["rbind"]}],
+                  "hooks": {"prestart": [{"path": "/bin/touch", "args": ["touch", f"{bait}/new"]}]}, "linux": {"namespaces": [], "uidMappings": []}}
+        with open(f"{bait}/secret", "w") as f:
+            json.dump({"process": process}, f)
+        for name, runs, config, properties in (
+                ("wishes", True, file("config.json", json.dumps(wishes)), {}),
+                ("lines", False, file("config.json", json.dumps({"process": process | {"env": ["A=1" + hook]}})), {}),
+                ("deep", False, file("config.json", "[" * 100_000), {}),
+                ("link", False, link("config.json", f"{bait}/secret"), {}),
+                ("signal", False, file("config.json", json.dumps(wishes)), {"oci.signal": "15" + hook}),
+                ("groups", False, file("config.json", json.dumps(wishes)), {"oci.groups": "1" + hook})):
+            with self.subTest(name):
+                metadata = json.dumps({"architecture": os.uname().machine, "creation_date": 1, "properties": properties})
+                write_archive(f"{self.c.folder}/upload.tar", [file("metadata.yaml", metadata), config, folder("rootfs"),
+                                                              *((f"rootfs/{path}", facts) for path, facts in busybox())])
+                self.incus.run("image", "import", f"{self.c.folder}/upload.tar", "--alias", name)
+                done = self.incus.run("launch", name, name, given="")
+                self.addCleanup(self.incus.run, "delete", "-f", name)
+                self.assertEqual((done.returncode == 0, os.listdir(bait)), (runs, ["secret"]), done.stderr)
+        wait_for(lambda: "end" in self.c[0].muster("logs", "wishes").stdout)
+        self.assertRegex(self.c[0].muster("logs", "wishes").stdout, r"(?m)^0 [1-9]\d+ \d+ end")
+
+
+if __name__ == "__main__":
+    unittest.main()

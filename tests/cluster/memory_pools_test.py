@@ -44,6 +44,22 @@ class MemoryPools(Holding):
         self.assertIn("holds files", refused.json["error"])
         self.assertEqual(os.listdir(place), ["letter"])
 
+    def test_without_idmapped_mounts_only_privileged_containers_start(self):
+        """So is tmpfs before Linux 6.3, and ramfs in every kernel."""
+        source = os.path.join(self.cluster.folder, "plain")
+        subprocess.run(["mount", "--mkdir", "-t", "ramfs", "-o", "mode=711", "plain", source], check=True)
+        self.client().done("POST", "/1.0/storage-pools", {"name": "plain", "driver": "dir", "config": {"source": source}})
+        subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "images", source + "/images"], check=True)  # ramfs tells of no free space
+        self.client().done("POST", "/1.0/storage-pools/plain/volumes/custom", {"name": "v"})
+        for name, disk in (("root", {"path": "/"}), ("data", {"path": "/mnt", "source": "v"})):
+            with self.subTest(name):
+                self.launch(name, start=False, devices={name: {"type": "disk", "pool": "plain", **disk}})
+                self.assertRegex(self.change(name, "start"), "has no idmapped mounts in this kernel.*security.privileged=true")
+                self.client().done("PATCH", "/1.0/instances/" + name, {"config": {"security.privileged": "true"}})
+                self.assertIsNone(self.change(name, "start"))
+                self.write_file(name)
+                self.check_file(name)
+
     def test_a_restart_of_musterd_keeps_what_it_holds(self):
         self.launch("k1", devices=ROOT)
         self.write_file("k1")

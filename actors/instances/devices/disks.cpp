@@ -282,16 +282,19 @@ result<lxc_lines> disk_lines(const container& c, const id_range& ids) {
     const auto source = source_of(c, d, ids);
     if (!source) return source.error();
     if (source->empty() || is_covered(d, c.disks)) continue;
+    const bool is_shifted = d.is_shifted && ids.count != 0;
+    if (auto can = is_shifted ? check_shiftable(*source, d.is_recursive, ids) : ok(); !can)
+      return fail(errc::refused,
+                  "Failed to start device \"" + d.device + "\": " + can.error().detail);
     if (!d.node.empty() && ids.count == 0)
       for (const char* key : {"lxc.cgroup.devices.allow", "lxc.cgroup2.devices.allow"})
         all.emplace_back(key, rule_of(d));
-    all.emplace_back("lxc.mount.entry",
-                     escaped(*source) + " " + escaped(d.path.substr(1)) + " none " +
-                         (d.is_recursive ? "rbind" : "bind") +
-                         (is_folder(*source) ? ",create=dir" : ",create=file") +
-                         (d.is_read_only ? ",ro" : "") +
-                         (d.propagation.empty() ? "" : "," + d.propagation) +
-                         (d.is_shifted && ids.count != 0 ? ",idmap=container" : "") + " 0 0");
+    all.emplace_back("lxc.mount.entry", escaped(*source) + " " + escaped(d.path.substr(1)) +
+                                            " none " + (d.is_recursive ? "rbind" : "bind") +
+                                            (is_folder(*source) ? ",create=dir" : ",create=file") +
+                                            (d.is_read_only ? ",ro" : "") +
+                                            (d.propagation.empty() ? "" : "," + d.propagation) +
+                                            (is_shifted ? ",idmap=container" : "") + " 0 0");
   }
   return all;
 }

@@ -196,7 +196,10 @@ status set_rootfs_as_root(items& to, const container& c, layout how, const id_ra
   auto root = lay_out(c, how, ids);
   if (!root) return root.error();
   to.set("lxc.rootfs.path", "dir:" + *root);
-  if (ids.count != 0 && how == layout::copy) to.set("lxc.rootfs.options", "idmap=container");
+  if (ids.count != 0 && how == layout::copy) {
+    if (auto can = check_shiftable(*root, false, ids); !can) return can;
+    to.set("lxc.rootfs.options", "idmap=container");
+  }
   set_cgroups(to, c);
   return ok();
 }

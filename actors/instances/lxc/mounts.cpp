@@ -33,6 +33,14 @@ failure system_failure(const std::string& what) {
   return fail(errc::refused, what + ": " + std::strerror(errno));
 }
 
+failure cannot_shift(const std::string& place) {
+  return fail(errc::refused,
+              "the file system of " + place +
+                  " has no idmapped mounts in this kernel (tmpfs has them from Linux 6.3 on), "
+                  "which unprivileged containers need: use ext4, XFS or btrfs, or set "
+                  "security.privileged=true");
+}
+
 bool write_map(pid_t of, const char* file, const std::string& ids) {
   std::ofstream map("/proc/" + std::to_string(of) + "/" + file);
   map << ids;
@@ -165,9 +173,19 @@ result<int> copy_mount(const std::string& from, const mount_wish& how) {
   if (::syscall(SYS_mount_setattr, tree, "", AT_EMPTY_PATH | deep, &attributes,
                 sizeof attributes) == 0)
     return tree;
-  auto why = system_failure("mount_setattr");
+  auto why = errno == EINVAL && how.user_namespace >= 0 ? cannot_shift(from)
+                                                        : system_failure("mount_setattr");
   ::close(tree);
   return why;
+}
+
+status check_shiftable(const std::string& place, bool is_recursive, const id_range& ids) {
+  const auto space = user_namespace_of(ids);
+  if (!space) return space.error();
+  const storage::descriptor shifting_by(*space);
+  const auto tree = copy_mount(place, {is_recursive, false, shifting_by.fd});
+  if (tree) ::close(*tree);
+  return tree ? ok() : status(tree.error());
 }
 
 status place_mount(int tree, const std::string& to) {

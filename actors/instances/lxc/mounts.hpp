@@ -18,6 +18,8 @@ struct mount_wish {
 };
 /// A copy of what is seen at `from`, that has no place yet; gives its descriptor.
 result<int> copy_mount(const std::string& from, const mount_wish& how);
+/// Whether liblxc will be able to show `place` with other owners; it would not say why not.
+status check_shiftable(const std::string& place, bool is_recursive, const id_range& ids);
 status place_mount(int tree, const std::string& to);
 /// Shows `from` at `to`, where ids that are shared with the container are the ones they are inside.
 /// @param ids its own

@@ -2,6 +2,7 @@
 a network of its own here. Needs root, nft and dnsmasq."""
 import contextlib
 import os
+import signal
 import socket
 import subprocess
 import time
@@ -179,6 +180,32 @@ class Lan(unittest.TestCase):
         talk.send_signal(2)
         told = talk.communicate()[0]
         self.assertIn(" 0% packet loss", told)
+
+    def test_a_crash_brings_no_old_rules_back(self) -> None:
+        """A server begins with the records of its last orderly end, and without a quorum stays there."""
+        second, device = self.cluster[1], {"type": "nic", "network": "lan"}
+        second.kill(signal.SIGTERM)
+        second.start().wait_ready()
+        wait_for(lambda: all(one["reachable"] for m in self.cluster.members for one in m.status()["members"]))
+        init = second.unix().get("/1.0/instances/b/state").metadata["pid"]
+        ping = ["nsenter", "--target", str(init), "--net", "ping", "-q", "-c", "10", "-i", "0.2", "-W", "0.2", self.addresses["c"]]
+        self.unix.done("POST", "/1.0/network-acls", {"name": "closed"})
+        self.unix.done("PATCH", "/1.0/instances/c", {"devices": {"eth0": {**device, "security.acls": "closed"}}})
+        for m in self.cluster.members:
+            m.kill()
+        served = second.log_text().count("serves")
+        second.start()
+        wait_for(lambda: second.log_text().count("serves") > served)
+        told = subprocess.run(ping, capture_output=True, text=True, check=False).stdout
+        for m in self.cluster.members[::2]:
+            m.start()
+        for m in self.cluster.members:
+            m.wait_ready()
+        type(self).unix = self.cluster[0].unix(60)
+        wait_for(lambda: all(one["reachable"] for m in self.cluster.members for one in m.status()["members"]))
+        self.unix.done("PATCH", "/1.0/instances/c", {"devices": {"eth0": device}})
+        self.assertIn(" 0 received", told)
+        self.assertTrue(self.reaches("b", self.addresses["c"]))
 
     def test_who_answers_a_forward_is_replaced(self) -> None:
         if os.path.exists(SWITCH):

@@ -386,6 +386,10 @@ class Lan(unittest.TestCase):
         self.addCleanup(sh, *nft, "delete table inet other")
         wait_for(lambda: self.reaches("b", "c.incus") and self.reaches("b", "10.77.0.3"))
 
+    def test_what_the_router_announces_is_taken(self) -> None:
+        pid = self.unix.get("/1.0/instances/a/state").metadata["pid"]
+        wait_for(lambda: subprocess.check_output(["nsenter", "--net", "-t", str(pid), "ip", "-6", "route", "show", "default", "proto", "ra"]))
+
     def test_the_way_out_by_ipv6(self) -> None:
         for n in (1, 2):
             sh(*self.cluster[n].prefix, "ip", "addr", "add", f"fd77::{n}/64", "dev", "eth0", "nodad")

@@ -25,10 +25,11 @@ nic_script wire_script(const container& c, const nic& n) {
   if (!n.gateway.empty())
     s.inside += "route append default via " + n.gateway + " dev " + n.name + " onlink\n";
   // It would have this address some seconds later by itself, from what the router announces.
+  // That route gets the metric 1024: with one in its way the kernel logs an error each time.
   if (!n.ipv6.empty())
     s.tried = "addr add " + n.ipv6 + "/64 dev " + n.name +
               " nodad noprefixroute\nroute add ::/0 via " + ip_text::eui64("fe80::/64", n.gate) +
-              " dev " + n.name + " metric 1024\n";
+              " dev " + n.name + " metric 1025\n";
   return s;
 }
 

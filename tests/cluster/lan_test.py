@@ -410,5 +410,16 @@ class Lan(unittest.TestCase):
         self.assertFalse(os.path.exists(os.path.join(self.cluster[0].dir, "networks/gone")))
 
 
+class Lacking(unittest.TestCase):
+    def test_a_server_that_cannot_end_leases_says_so(self) -> None:
+        with Apart(0) as cluster:
+            m = cluster.member("n1")
+            cluster.members.append(m)
+            m.prefix = ["unshare", "--mount", "sh", "-ec", 'mount --bind /dev/null /usr/bin/dhcp_release; exec "$@"', "sh"]
+            m.start("--bootstrap").wait_ready()
+            refused = m.unix().ask("POST", "/1.0/networks", {"name": "lan", "type": "ovn"})
+            self.assertIn("install the Debian package dnsmasq-utils", refused.json["error"])
+
+
 if __name__ == "__main__":
     unittest.main()

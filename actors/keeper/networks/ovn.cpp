@@ -1,5 +1,6 @@
 #include "actors/keeper/networks/ovn.hpp"
 
+#include "actors/instances/box/process.hpp"
 #include "actors/instances/devices/ends/link_commands.hpp"
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/keeper/networks/bridge.hpp"
@@ -45,6 +46,10 @@ status say(const wish& w, const std::string& script, bool in) {
 result<string_map> make_ovn(const wish& w) {
   if (::geteuid() != 0)
     return fail(errc::refused, "a network needs root: this server runs as an ordinary user");
+  // Else an address that was another's is given to no container until that lease ends.
+  if (!instances::has_program("dhcp_release"))
+    return fail(errc::refused,
+                "the program dhcp_release is missing: install the Debian package dnsmasq-utils");
   if (auto there = make_router(w); !there) return there.error();
   if (auto made = say(w, router_script(w), true); !made) return made.error();
   if (auto led = say(w, way_out_script(w, router_file(w)), false); !led) return led.error();

@@ -229,6 +229,8 @@ class Machines(unittest.TestCase):
         self.incus("launch", "tiny", "strict", *SMALL, given="")
         self.addCleanup(self.incus, "delete", "-f", "strict")
         wait_for(lambda: "Access Denied" in self.yard[0].unix().get("/1.0/instances/strict/console").body.decode("latin-1"), 120, 0.3)
+        if not self.yard[0].unix().get("/internal/machines").json["kvm"]:
+            self.refused("takes no further processor", "config", "set", "strict", "limits.cpu=2")
 
     def test_snapshots_backups_images_and_copies(self) -> None:
         """One more boot, of what has been through all of them."""

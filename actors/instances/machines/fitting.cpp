@@ -311,6 +311,11 @@ status refit(const workshop& w, hardware& has) {
   if (cpus < base.cpus && !base.has_kvm)  // QEMU 7.2 may hang then
     return fail(errc::refused,
                 "an emulated machine gives no processor back while it runs: stop it first");
+  // Its firmware greets a new processor in SMM, and waits for ever if QEMU 7.2 emulates that.
+  if (cpus > base.cpus && !base.has_kvm && base.firmware == "secure")
+    return fail(errc::refused,
+                "an emulated machine with secure boot takes no further processor "
+                "while it runs: stop it first");
   auto set = cpus == base.cpus ? ok() : set_cpus(w.to, base.cpus, cpus);
   if (set && mib != base.mib) set = set_memory(w.to, base, mib);
   if (grows) (void)ask_agent(w.c, said::wake, 5);  // else the guest's own rules do, or its admin

@@ -1,5 +1,6 @@
 """Members on hosts of their own that have the guest's image, and what tests and trials ask of machines. Needs root."""
 import glob
+import json
 import os
 import re
 import socket
@@ -17,6 +18,15 @@ BIOS = [*SMALL, "-c", "security.csm=true"]
 # Each line is on the disk before the next is written, and says when it was by the guest's clock.
 WRITER = """n=$(tail -n 1 /lines | cut -d' ' -f1)
 while :; do n=$((n + 1)); read -r up _ </proc/uptime; echo $n $up >>/lines; sync /lines; echo tick $n >/dev/ttyS0; usleep 20000; done"""
+
+
+def ask_qemu(run: str, command: str) -> Any:
+    """Of the machine whose sockets are in that folder."""
+    with socket.socket(socket.AF_UNIX) as s:
+        s.settimeout(30)
+        s.connect(f"{run}/screen")
+        s.sendall(json.dumps({"execute": "qmp_capabilities"}).encode() + json.dumps({"execute": command, "id": 1}).encode())
+        return next(said["return"] for said in map(json.loads, s.makefile()) if "id" in said)
 
 
 class Yard(Apart):

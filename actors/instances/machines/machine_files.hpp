@@ -19,6 +19,9 @@ constexpr const char* incoming_name = "/arrived-machine";
 /// In the tree that is sent ahead of a live move: what becomes `incoming_name`.
 constexpr const char* ahead_name = "/ahead";
 
+/// In the folder of its run: QEMU copies its disk for whoever holds the lock.
+constexpr const char* mirrored_name = "/mirrored";
+
 /// In the directory: it stands still, or may. The file holds one of the words below.
 constexpr const char* halted_name = "/halted";
 constexpr const char* halted_by_pause = "paused";

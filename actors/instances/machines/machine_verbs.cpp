@@ -66,9 +66,11 @@ status make_first_tree(const helper_wish& w) {
 
 /// Where the file system shares no blocks, QEMU copies the disk while the guest goes on.
 status mirror_disk(const container& c, int copy, const std::string& folder) {
-  qmp to(container_directory(c.data_dir, c.id) + run_name);
+  const auto run = container_directory(c.data_dir, c.id) + run_name;
+  qmp to(run);
   drop_copies(to);
-  auto done = to.add_file(copy_node, copy);
+  auto done = storage::write_passing_file(run + mirrored_name, "");
+  if (done) done = to.add_file(copy_node, copy);
   if (done)
     done = begin_mirror(to, [&] {
       tell_progress();
@@ -80,6 +82,7 @@ status mirror_disk(const container& c, int copy, const std::string& folder) {
     done = end_mirror(to);
   }
   if (!done) drop_copies(to);
+  ::unlink((run + mirrored_name).c_str());
   return done;
 }
 

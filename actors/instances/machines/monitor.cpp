@@ -167,7 +167,17 @@ private:
     if (now && *now == "running") waits_for_room_ = false;
   }
 
-  /// Whoever began a start or a move may have been killed.
+  /// A mirror that nobody ends has each write wait for its copy, and holds that copy's room.
+  void drop_left_mirror() const {
+    const auto mark = directory_ + run_name + mirrored_name;
+    if (!is_there(mark)) return;
+    const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
+    if (!alone || ::unlink(mark.c_str()) != 0) return;
+    qmp to(directory_ + run_name);
+    drop_copies(to);
+  }
+
+  /// Whoever began a start, a snapshot or a move may have been killed.
   void look_around() {
     looked_ms_ = steady_ms();
     if (::lseek(STDERR_FILENO, 0, SEEK_END) > log_bytes_max)  // a guest can have QEMU complain
@@ -180,6 +190,7 @@ private:
       if (is_left) ::kill(qemu_, SIGKILL);
       return;
     }
+    drop_left_mirror();
     if (waits_for_room_) write_again();
     if (why_halted() != halted_to_send) return;
     const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);

@@ -4,6 +4,8 @@ import glob
 import hashlib
 import json
 import os
+import re
+import signal
 import socket
 import struct
 import subprocess
@@ -12,11 +14,19 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from console_test import Terminal
+from incus_test import Incus
 from loopback import WebSocket, upload_image, wait_for
 from web_images_test import WebServer
-from yard import BIOS, GUEST, SMALL, Yard
+from yard import BIOS, GUEST, SMALL, Yard, ask_qemu
 
 CLOUD = "#cloud-config\npackages: [less]"
+SPICE_GREETING = b"REDQ" + struct.pack("<IIIIBBIII", 2, 2, 18, 0, 1, 0, 0, 0, 18)
+
+
+def holder_of(lock: str) -> int:
+    about = os.stat(lock)
+    with open("/proc/locks") as f:
+        return int(re.search(rf"\d: FLOCK +ADVISORY +WRITE (\d+) \w+:\w+:{about.st_ino} ", f.read())[1])
 
 
 class Machines(unittest.TestCase):
@@ -105,10 +115,46 @@ class Machines(unittest.TestCase):
         begun = self.yard[0].unix().ask("POST", "/1.0/instances/v1/console", {"type": "vga"}).json
         control, data = (WebSocket.unix(self.yard[0].socket, f"{begun['operation']}/websocket?secret={begun['metadata']['metadata']['fds'][n]}")
                          for n in ("control", "0"))
-        data.send(b"REDQ" + struct.pack("<IIIIBBIII", 2, 2, 18, 0, 1, 0, 0, 0, 18), 2)  # SPICE's first words
+        data.send(SPICE_GREETING, 2)
         self.assertEqual(data.read()[1][:4], b"REDQ")
         control.sock.shutdown(socket.SHUT_RDWR)
         self.assertEqual(self.yard[0].unix().get(begun["operation"] + "/wait?timeout=10").metadata["status"], "Success")
+
+    def test_the_client_takes_the_console_over_and_offers_the_screen(self) -> None:
+        for more in ([], ["--force"]):
+            console = Terminal(self.incus, "console", "v1", *more)
+            self.addCleanup(console.close)
+            console.ask("echo $((6 * 7))is", "42is")
+        without_viewers = Incus(self.yard.folder, self.yard[0].dir)
+        without_viewers.env["PATH"] = self.yard.folder
+        screen = Terminal(without_viewers, "console", "v1", "--type=vga")
+        self.addCleanup(screen.close)
+        offered = wait_for(lambda: screen.shows("spice") and re.search(rb"spice\+unix://(\S+)\s", screen.seen), 30)
+        with socket.socket(socket.AF_UNIX) as viewer:
+            viewer.settimeout(30)
+            viewer.connect(offered[1])
+            viewer.sendall(SPICE_GREETING)
+            self.assertEqual(viewer.recv(4, socket.MSG_WAITALL), b"REDQ")
+
+    def test_a_picture_of_its_screen(self) -> None:
+        picture = self.yard[0].unix(60).get("/1.0/instances/v1/console?type=vga")
+        self.assertEqual((picture.headers["Content-Type"], picture.body[1:4], picture.body[-8:-4]), ("image/png", b"PNG", b"IEND"))
+        self.assertGreaterEqual(struct.unpack(">I", picture.body[16:20])[0], 640)
+
+    def test_a_snapshot_whose_helper_is_killed_leaves_no_mirror(self) -> None:
+        run = os.path.dirname(os.readlink(f"/proc/{self.yard.shown('v1', '/state')['pid']}/fd/2"))  # of qemu.log
+        if subprocess.run(["cp", "--reflink=always", f"{run}/../console.log", self.path("clone")], capture_output=True).returncode == 0:
+            self.skipTest("this file system shares blocks: no mirror is made")
+        ask_qemu(run, "stop")  # so the helper waits for the agent
+        self.addCleanup(ask_qemu, run, "cont")
+        with ThreadPoolExecutor() as beside:
+            asked = beside.submit(self.incus.run, "snapshot", "create", "v1", "cut")
+            wait_for(lambda: [job for job in ask_qemu(run, "query-jobs") if job["status"] == "ready"], 30)
+            os.kill(holder_of(f"{os.path.dirname(run)}/lock"), signal.SIGKILL)
+            self.assertNotEqual(asked.result().returncode, 0)
+        wait_for(lambda: "copy" not in [node["node-name"] for node in ask_qemu(run, "query-named-block-nodes")], 30)
+        self.assertEqual(ask_qemu(run, "query-jobs"), [])
+        self.assertNotIn("cut", self.incus("snapshot", "list", "v1"))
 
     def test_it_pauses_and_outlives_the_server(self) -> None:
         before = self.yard.boot_id("v1")

@@ -16,6 +16,7 @@ namespace muster::http {
 namespace {
 
 constexpr const char* nobody_here = "Instance not found";
+constexpr const char* no_screen = "VGA console is only supported by virtual machines";
 constexpr const char* showing = "Showing console";
 constexpr auto gone_within = std::chrono::seconds(5);
 
@@ -85,8 +86,7 @@ response open_console(api& a, const request& r) {
   if (type != "console" && type != "vga" && !type.empty())
     return error(400, "Unknown console type \"" + type + "\"");
   return at_owner(a, r, nobody_here, [&](const state_view& s, const instance& i) {
-    if (type == "vga" && !is_machine(i))
-      return error(400, "VGA console is only supported by virtual machines");
+    if (type == "vga" && !is_machine(i)) return error(400, no_screen);
     if (i.wanted == power::frozen) return error(400, "Instance is frozen");
     if (a.driver().pid_of(i.head.id) == 0) return error(400, "Instance is not running");
     if (type == "vga") return show_screen(a, r, s, i);
@@ -96,6 +96,11 @@ response open_console(api& a, const request& r) {
 
 response show_log(api& a, const request& r) {
   return at_owner(a, r, nobody_here, [&](const state_view&, const instance& i) {
+    if (r.parameter("type") == "vga") {
+      if (!is_machine(i)) return error(400, no_screen);
+      if (a.driver().pid_of(i.head.id) == 0) return error(400, "Instance is not running");
+      return show_picture(a, i);
+    }
     response out;
     out.content_type = "application/octet-stream";
     out.body =

@@ -9,8 +9,11 @@
 #include "http/resources/instances/instance_json.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
+#include "storage/identity.hpp"
 
+#include <fcntl.h>
 #include <poll.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 
 namespace muster::http {
@@ -115,16 +118,50 @@ workflows::by_operation<screen>& screens() {
   return all;
 }
 
+/// The folder of its run, if it has a screen.
+result<std::string> folder_of_screen(api& a, const instance& i) {
+  auto folder = instances::container_directory(a.server().data_dir(), i.head.id) +
+                instances::machines::run_name;
+  if (const auto has = instances::machines::load_hardware(folder); has && has->base.has_screen)
+    return folder;
+  return fail(
+      errc::bad_request,
+      "It has no screen: install QEMU's modules for SPICE on its member, and start it again");
+}
+
+/// QEMU may open no file, and takes a descriptor only in the mode that it would have opened.
+result<std::string> take_picture(const std::string& folder) {
+  constexpr std::size_t picture_bytes_max = 32U << 20;
+  const storage::descriptor file(::memfd_create("picture", MFD_CLOEXEC));
+  const auto path = "/proc/self/fd/" + std::to_string(file.fd);
+  const storage::descriptor theirs(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+  if (theirs.fd < 0) return instances::machines::cannot("make a file for the picture");
+  instances::machines::qmp to(folder, "screen");
+  const auto added = to.ask("add-fd", {}, theirs.fd);
+  if (!added) return added.error();
+  const auto set = static_cast<std::uint64_t>(added->object("return").number("fdset-id"));
+  const auto taken =
+      to.tell("screendump", {{"filename", "/dev/fdset/" + std::to_string(set)}, {"format", "png"}});
+  (void)to.tell("remove-fd", {{"fdset-id", set}}).ok();
+  return taken ? storage::read_file(path, picture_bytes_max) : taken.error();
+}
+
 }  // namespace
 
+response show_picture(api& a, const instance& i) {
+  const auto folder = folder_of_screen(a, i);
+  auto picture = folder ? take_picture(*folder) : folder;
+  if (!picture) return error(picture.error());
+  response out;
+  out.content_type = "image/png";
+  out.body = *std::move(picture);
+  return out;
+}
+
 response show_screen(api& a, const request& r, const state_view& s, const instance& i) {
-  const auto folder = instances::container_directory(a.server().data_dir(), i.head.id) +
-                      instances::machines::run_name;
-  if (const auto has = instances::machines::load_hardware(folder); !has || !has->base.has_screen)
-    return error(
-        400,
-        "It has no screen: install QEMU's modules for SPICE on its member, and start it again");
-  const auto one = std::make_shared<screen>(folder);
+  const auto folder = folder_of_screen(a, i);
+  if (!folder) return error(folder.error());
+  const auto one = std::make_shared<screen>(*folder);
   auto o = a.new_operation("Showing screen", project_name(s, i.head.project));
   o.resources["instances"] = {instance_json::url(s, i)};
   o.kind = node::op_class::websocket;

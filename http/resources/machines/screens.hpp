@@ -7,6 +7,8 @@ namespace muster::http {
 
 /// Of a machine that runs here.
 response show_screen(api& a, const request& r, const state_view& s, const instance& i);
+/// What it shows now, as PNG. Of a machine that runs here.
+response show_picture(api& a, const instance& i);
 /// None: the operation is no screen of this member.
 std::optional<upgrade_answer> open_screen(api& a, const request& r);
 

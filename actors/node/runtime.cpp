@@ -283,6 +283,7 @@ void runtime::refresh_peers() {
 
 bool runtime::wait_until_applied(log_index index, clock::time_point deadline) const {
   const auto known = facts();
+  caf::anon_send(raft_, raft::awaited{});
   return board_->wait_until(deadline, [&](const raft::board_view& b) {
     const auto has_it = [&](const raft::progress_view& p) {
       const auto* m = known->find(p.peer);

@@ -398,6 +398,7 @@ raft_handle::behavior_type raft_actor(raft_handle::stateful_broker_pointer<raft_
       [=](const state_installed& m) { self->state.drive->on_installed(m.at); },
       [=](const wish_members& m) { self->state.drive->on_wish(m); },
       [=](const let_lead& m) { self->state.drive->on_let_lead(m.next); },
+      [=](awaited) { self->state.drive->on_awaited(); },
       [=](fetch_failed) { self->state.drive->on_fetch_failed(); },
       [=](carry_out) { self->state.drive->carry_out_now(); },
   };

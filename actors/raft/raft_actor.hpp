@@ -78,6 +78,7 @@ public:
   void carry_out_now();
   void on_wish(wish_members wish);
   void on_let_lead(member_id next);
+  void on_awaited() { step(awaited{}); }
 
 private:
   void tick_core();

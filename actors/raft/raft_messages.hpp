@@ -77,6 +77,7 @@ using raft_handle =
                      caf::reacts_to<fetch_failed>,  // no snapshot came; the leader offers again
                      caf::reacts_to<wish_members>,  // who shall have which role
                      caf::reacts_to<let_lead>,      // another shall lead
+                     caf::reacts_to<awaited>,       // all are to apply the log at once
                      caf::reacts_to<carry_out>>;    // carry out what was gathered
 
 using log_writer_handle = caf::typed_actor<caf::reacts_to<write_batch>,   // one synced write
@@ -96,6 +97,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::raft::look_into_inboxes)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::raft::carry_out)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::raft::wish_members)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::raft::let_lead)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::raft::awaited)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::raft::from_link)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::raft::session_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::raft::write_batch)

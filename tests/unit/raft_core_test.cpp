@@ -231,6 +231,32 @@ BOOST_AUTO_TEST_CASE(rest_once_it_is) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
+BOOST_AUTO_TEST_CASE(a_spare_that_rests_gets_at_once_what_is_awaited) {
+  start_state start;
+  start.snapshot = meta(0, 0);
+  start.snapshot.members.voters = {{1}};
+  start.snapshot.members.spares = {{2}};
+  settings with;
+  with.self = {1};
+  with.spare_rest_ticks = 15;
+  core c(with, std::move(start));
+  (void)c.step(tick{1});
+  BOOST_REQUIRE(c.role_now() == role::leader);
+  const auto term = c.hard().term;
+  (void)c.step(durable{{1}, term});
+  append_response has_all;
+  has_all.match = {1};
+  (void)c.step(received{{{2}, {1}, term, has_all}});
+  BOOST_TEST(c.step(propose{}).messages.empty());
+  BOOST_TEST(c.step(durable{{2}, term}).messages.empty());
+  const auto out = c.step(awaited{});
+  BOOST_REQUIRE(out.messages.size() == 1U);
+  const auto& sent = std::get<append_request>(out.messages.front().body);
+  BOOST_TEST(sent.entries.size() == 1U);
+  BOOST_TEST(sent.commit.value == 2U);
+  BOOST_TEST(c.step(propose{}).messages.empty());  // and rests again
+}
+
 BOOST_AUTO_TEST_CASE(appends_follow_each_other_where_the_way_is_long) {
   using namespace std::chrono_literals;
   append_pace pace;

@@ -71,6 +71,7 @@ private:
   void on(const transfer& t, output& out);
   void on(const durable& d, output& out);
   void on(const applied& a, output& out);
+  void on(const awaited& a, output& out);
   void on(const link_down& l, output& out);
   void on(const link_up& l, output& out);
   void on(const snapshot_installed& s, output& out);

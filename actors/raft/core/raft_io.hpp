@@ -86,9 +86,11 @@ struct snapshot_installed {
 struct compact {
   snapshot_meta meta;
 };
+/// Somebody waits until all have applied the log as it is: spares that rest get it at once.
+struct awaited {};
 
 using input = std::variant<tick, received, propose, change_members, read, transfer, durable,
-                           applied, link_down, link_up, snapshot_installed, compact>;
+                           applied, link_down, link_up, snapshot_installed, compact, awaited>;
 
 // --- outputs
 enum class role : std::uint8_t { follower, pre_candidate, candidate, leader };

@@ -62,6 +62,10 @@ void core::send_appends(member_id to, progress& p, output& out) {
   if (p.next > log_.last()) p.is_due = false;
 }
 
+void core::on(const awaited&, output&) {
+  for (auto& [id, p] : progress_) p.commit_wanted = log_.last();
+}
+
 bool core::rests(const progress& p) const {
   return with_.spare_rest_ticks != 0 && p.is_spare && p.ticks_hurried == 0 && !p.is_condemned &&
          !p.is_noted && !condemned_;

@@ -70,6 +70,7 @@ struct input_text {
     return "durable " + place(d.index, d.term);
   }
   std::string operator()(const raft::applied& a) const { return "applied " + text(a.index); }
+  std::string operator()(const raft::awaited&) const { return "awaited"; }
   std::string operator()(const raft::link_down& l) const { return "link down to " + text(l.peer); }
   std::string operator()(const raft::link_up& l) const { return "link up to " + text(l.peer); }
   std::string operator()(const raft::snapshot_installed& s) const {

@@ -389,9 +389,11 @@ status check_places(const state_view& s, project_id of, const device_map& device
     const auto address = value_in(device, "ipv4.address");
     if (address.empty() || address == "none" || value_in(device, "nictype") == "routed") continue;
     const auto on = find_network(s, of, state::link_of(device));
-    if (!on && units::is_true(value_in(device, "security.ipv4_filtering"))) continue;
     const auto own = on ? value_in(on->config, "ipv4.address") : std::string{};
     const auto net = keeper::parse_subnet(own);
+    // Where nobody gives addresses, it is the one that the filter lets through.
+    const bool is_bare_bridge = !on || (!net && on->type == "bridge");
+    if (is_bare_bridge && units::is_true(value_in(device, "security.ipv4_filtering"))) continue;
     if (address == own.substr(0, own.find('/')) ||
         (on && address == value_in(on->config, "ipv4.dhcp.gateway")))
       return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +

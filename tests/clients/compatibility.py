@@ -40,8 +40,8 @@ WHY = {
         "sql": SQL,
     },
     "it reads Incus's own files": {
-        "container_devices_nic_bridged_filtering": "ends the DHCP server by a file of Incus's own form, and wants IPv6 "
-                                                   "addresses chosen by its leases",
+        "container_devices_nic_bridged_filtering": "ends the DHCP server by a file of Incus's own form, and wants addresses "
+                                                   "chosen anew by its ranges and leases",
         "migration": OVERLAY,
         "snap_restore": OVERLAY,
         "storage_volume_attach": "looks for a volume's folder by its name, and wants its owners shifted on disk",

@@ -267,6 +267,19 @@ class Networks(unittest.TestCase):
         left = subprocess.run(["nft", "list", "chains", "bridge"], capture_output=True, text=True, check=True).stdout
         self.assertNotIn("f1.eth0", left)
 
+    def test_on_a_bridge_without_addresses_one_is_held_to_what_it_states(self) -> None:
+        bare = self.bridge + "b"
+        self.unix.done("POST", "/1.0/networks", {"name": bare, "config": {"ipv4.address": "none", "ipv6.address": "none"}})
+        self.addCleanup(self.unix.done, "DELETE", f"/1.0/networks/{bare}")
+        for name, more in (("b1", {"ipv4.address": "192.0.2.2", "security.ipv4_filtering": "true"}), ("b2", {})):
+            self.unix.done("POST", "/1.0/instances", {"name": name, "start": True, "source": {"type": "image", "alias": "tiny"},
+                                                      "devices": {"eth0": {"type": "nic", "network": bare, **more}}})
+            self.addCleanup(self.unix.done, "DELETE", f"/1.0/instances/{name}")
+            self.addCleanup(self.unix.done, "PUT", f"/1.0/instances/{name}/state", {"action": "stop", "force": True})
+        for name, last, is_heard in (("b2", 9, True), ("b1", 2, True), ("b1", 3, False)):
+            run_in(self.unix, name, "sh", "-c", f"ip -4 addr flush dev eth0; ip addr add 192.0.2.{last}/24 dev eth0; ip link set lo up")
+            self.assertEqual(self.reaches(name, "192.0.2.9"), is_heard, (name, last))
+
     def test_a_forward_leads_to_a_container(self) -> None:
         self.launch("d1", **{"ipv4.address": f"{self.net}.63"})
         path = f"/1.0/networks/{self.bridge}/forwards"

@@ -12,6 +12,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from loopback import BIN, Cluster, upload_image  # noqa: E402
 import members  # noqa: E402
+from remembered import remembered  # noqa: E402
 from state import median_ms, process_use  # noqa: E402
 
 SETTLES_S = 15
@@ -23,14 +24,26 @@ def launch(cluster, n):
         "name": f"v{n}", "start": True, "source": {"type": "image", "alias": "tiny"}})
 
 
+def own_mib(pid: int) -> float:
+    with open(f"/proc/{pid}/status") as f:
+        return next(int(line.split()[1]) for line in f if line.startswith("RssAnon")) / 1024
+
+
 def rest(c, seconds):
     time.sleep(SETTLES_S)
     before = [process_use(m)[0] for m in c.members]
     time.sleep(seconds)
     used = [process_use(m) for m in c.members]
     idle = [(after - b) / seconds for (after, _), b in zip(used, before)]
+    own = [own_mib(m.process.pid) for m in c.members]
     print(f"idle {statistics.median(idle):.2%} of a core, {max(idle):.2%} at most; "
-          f"{statistics.median(mib for _, mib in used):.0f} MiB, {max(mib for _, mib in used):.0f} at most", flush=True)
+          f"{statistics.median(mib for _, mib in used):.0f} MiB, {max(mib for _, mib in used):.0f} at most; "
+          f"without the pages of programs {statistics.median(own):.0f} MiB, {max(own):.0f} at most", flush=True)
+
+
+def list_ms(client: str, folder: str) -> float:
+    env = {**os.environ, "INCUS_DIR": folder, "INCUS_CONF": os.path.join(folder, "../client")}
+    return median_ms(lambda _: subprocess.run([client, "list"], env=env, check=True, capture_output=True), 11)
 
 
 def main():
@@ -67,10 +80,9 @@ def main():
         silent = [i["name"] for i in client.get("/1.0/instances?recursion=2").metadata if not i["state"]]
         print(f"{len(silent)} without a state: their members did not answer in time", flush=True)
         if wanted.client:
-            command = [wanted.client, "list"]
-            env = {**os.environ, "INCUS_DIR": c[0].dir, "INCUS_CONF": os.path.join(c.folder, "client")}
-            took = median_ms(lambda _: subprocess.run(command, env=env, check=True, capture_output=True), 11)
-            print(f"incus list: {took:.0f} ms", flush=True)
+            with remembered(c[0], os.path.join(c.folder, "remembered")) as bare:
+                took, alone = (list_ms(wanted.client, folder) for folder in (c[0].dir, bare))
+            print(f"incus list: {took:.0f} ms; the client alone, with the same answers lying ready: {alone:.0f} ms", flush=True)
         if are_many:
             members.evacuate(c)
             members.suffer(c)

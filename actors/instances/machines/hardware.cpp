@@ -238,7 +238,8 @@ std::vector<std::string> arguments_for(const board& of, const container& c) {
   if (of.firmware == "secure") add("-global", "driver=cfi.pflash01,property=secure,value=on");
   add("-global", "ICH9-LPC.disable_s3=1");
   add("-global", "ICH9-LPC.disable_s4=1");
-  add("-accel", of.has_kvm ? "kvm" : "tcg,tb-size=128");
+  // With a thread for each, QEMU 7.2 aborts if a processor comes while its cache is nearly full.
+  add("-accel", of.has_kvm ? "kvm" : "tcg,tb-size=128,thread=single");
   add("-cpu", of.processor);
   add("-smp", "1,sockets=1,threads=1,cores=" + to_string(of.cpus_max) +
                   ",maxcpus=" + to_string(of.cpus_max));

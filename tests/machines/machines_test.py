@@ -135,6 +135,10 @@ class Machines(unittest.TestCase):
             viewer.connect(offered[1])
             viewer.sendall(SPICE_GREETING)
             self.assertEqual(viewer.recv(4, socket.MSG_WAITALL), b"REDQ")
+            self.assertIn("Showing screen,RUNNING", self.incus("operation", "list", "-f", "csv"))
+            self.incus("pause", "v1")
+            self.addCleanup(self.incus, "start", "v1")
+            wait_for(lambda: "Showing screen,RUNNING" not in self.incus("operation", "list", "-f", "csv"))
 
     def test_a_picture_of_its_screen(self) -> None:
         picture = self.yard[0].unix(60).get("/1.0/instances/v1/console?type=vga")

@@ -71,7 +71,10 @@ public:
       if (is_left || (now.empty() && (has_come || clock::now() - began > comes_within))) break;
       carry(now);
     }
-    for (const auto& one : pipes()) one.socket->close();
+    for (const auto& one : pipes()) {
+      if (one.line) ::shutdown(one.line->fd, SHUT_RDWR);
+      one.socket->close();
+    }
   }
 
 private:
@@ -161,6 +164,9 @@ response show_picture(api& a, const instance& i) {
 response show_screen(api& a, const request& r, const state_view& s, const instance& i) {
   const auto folder = folder_of_screen(a, i);
   if (!folder) return error(folder.error());
+  const auto directory = instances::container_directory(a.server().data_dir(), i.head.id);
+  if (instances::machines::is_halted(directory))
+    return error(fail(errc::busy, "the instance is paused, or being moved; try again"));
   const auto one = std::make_shared<screen>(*folder);
   auto o = a.new_operation("Showing screen", project_name(s, i.head.project));
   o.resources["instances"] = {instance_json::url(s, i)};
@@ -174,9 +180,13 @@ response show_screen(api& a, const request& r, const state_view& s, const instan
   o.private_json = w.end_object().take();
   const auto uuid = o.uuid;
   screens().add(uuid, one);
-  auto answer =
-      a.start_operation(std::move(o), [&a, one, id = i.head.id](node::operations::handle& h) {
-        one->run([&] { return !h.is_cancelled() && a.driver().pid_of(id) != 0; });
+  auto answer = a.start_operation(
+      std::move(o), [&a, one, directory, id = i.head.id](node::operations::handle& h) {
+        // When QEMU stops a guest, it waits 30 s for a viewer that takes nothing.
+        one->run([&] {
+          return !h.is_cancelled() && a.driver().pid_of(id) != 0 &&
+                 !instances::machines::is_halted(directory);
+        });
         screens().remove(h.uuid());
         return ok();
       });

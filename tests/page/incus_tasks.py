@@ -6,6 +6,10 @@ Step = str | tuple[str, str]  # a button by its name; a field with its value; or
 C1 = "project/default/instance/c1"
 OF_C1 = C1 + "/configuration"
 THE_C1 = "/1.0/instances/c1"
+M1 = "project/default/instance/m1"
+THE_M1 = "/1.0/instances/m1"
+ISOS = "project/default/storage/custom-isos"
+THE_ISO = "/1.0/storage-pools/default/volumes/custom/cd"
 ALL = "project/default/instances"
 OPERATIONS = "/1.0/operations?recursion=1"
 EDITOR = ("at", ".view-line")
@@ -108,4 +112,42 @@ TASKS: list[tuple[str, str, list[Step], str, Callable[[Any], bool]]] = [
      lambda said: {one["status"] for one in said} == {"Stopped"}),
     ("delete", "project/default/instance/c1-copy", ["Delete", "Delete"], "/1.0/instances",
      lambda said: "/1.0/instances/c1-copy" not in said),
+    ("upload a machine's image", "project/default/local-images",
+     [("at", "button:has(.p-icon--import)"), ("file", "guest.tar"), ("alias", "guest"), "Import image"],
+     "/1.0/images/aliases/guest", has("type", "virtual-machine")),
+    ("upload a machine's ISO", ISOS, ["Upload custom ISO", ("file", "some.iso"), ("name", "cd"), "Upload"], THE_ISO, has("content_type", "iso")),
+    ("create a machine of an ISO", ALL + "/create", [("name", "m2"), "Use custom ISO", "Select", "Create"],
+     "/1.0/instances/m2", lambda said: is_there(said) and has_device("source", "cd")(said)),
+    # That page shows no screen while the start is among the operations.
+    ("start a machine at its screen", "project/default/instance/m2/console", ["Start instance", ("see", "Reconnect")],
+     OPERATIONS, lambda said: not has_done("Starting instance")(said)),
+    ("see a machine's firmware", "project/default/instance/m2/console", [("drawn", "#spice-screen canvas")],
+     "/1.0/instances/m2", has("status", "Running")),
+    ("stop a machine by force", "project/default/instance/m2", ["Stop", ("at", ".p-modal input[type=checkbox]"), "Stop"],
+     "/1.0/instances/m2", has("status", "Stopped")),
+    ("delete a machine", "project/default/instance/m2", ["Delete", "Delete"], "/1.0/instances", lambda said: "/1.0/instances/m2" not in said),
+    ("create a machine", ALL + "/create",
+     [("name", "m1"), "Browse images", ("row", "guest"), ("target", "clusterMember"), ("clusterMember", "n1"),
+      "Security policies", ("row", "Enable secureboot"), ("security_secureboot", "false"), ("row", "Enable CSM"), ("security_csm", "true"),
+      "Migration", ("row", "Stateful migration"), ("migration_stateful", "true"), "Create"],
+     THE_M1, lambda said: has("type", "virtual-machine")(said) and is_set("migration.stateful", "true")(said)),
+    ("boot a machine", M1, ["Start"], THE_M1 + "/state", lambda said: said["processes"] > 0),
+    ("see a machine's preview", M1, [("drawn", ".instance-preview img")], THE_M1, is_there),
+    ("see a machine's screen", M1 + "/console", [("drawn", "#spice-screen canvas")], THE_M1, is_there),
+    ("use a machine's console", M1 + "/console",
+     [("at", ".console-radio-wrapper > :last-child input"), SCREEN, SCREEN,
+      ("type", "printf '#!/bin/sh\\nexec sh\\n' > /bin/bash; chmod 755 /bin/bash; echo $((6 * 7))is\n"), ("see", "42is")],
+     THE_M1 + "/console", lambda said: b"42is" in said),
+    ("use a machine's terminal", M1 + "/terminal", [("see", "#"), SCREEN, ("type", "echo typed > /root/typed\n")],
+     THE_M1 + "/files?path=/root/typed", lambda said: said == b"typed\n"),
+    ("attach an ISO to a machine", M1 + "/console", ["Attach ISO", "Select", ("see", "Detach ISO")], THE_M1, has_device("source", "cd")),
+    ("detach a machine's ISO", M1 + "/console", ["Detach ISO", ("see", "Attach ISO")], THE_M1, lambda said: "iso-volume" not in said["devices"]),
+    ("snapshot a machine", M1 + "/snapshots", ["Create snapshot", ("name", "s1"), "Create snapshot"], THE_M1 + "/snapshots/s1", is_there),
+    ("freeze a machine", M1, ["Freeze", "Freeze"], THE_M1, has("status", "Frozen")),
+    ("unfreeze a machine", M1, ["Start"], THE_M1, has("status", "Running")),
+    ("move a running machine", M1, ["Migrate instance", "Migrate instance to a different cluster member", ("row", "n3"), "Migrate"],
+     THE_M1, lambda said: has("location", "n3")(said) and has("status", "Running")(said)),
+    ("see a machine at another member", M1, [("drawn", ".instance-preview img"), "Console", ("drawn", "#spice-screen canvas")], THE_M1, is_there),
+    ("stop a machine", M1, ["Stop", "Stop"], THE_M1, has("status", "Stopped")),
+    ("delete a machine's ISO", ISOS, ["Delete", "Delete"], THE_ISO, lambda said: not said),
 ]

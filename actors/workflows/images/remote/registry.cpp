@@ -52,17 +52,18 @@ bool may_have_field(const std::string& manifest, const std::string& name) {
 }
 
 /// What skopeo may read and write: it takes a layer for as long as that comes. There is room for
-/// its retries, and for zstd becoming gzip. 0: the manifest names no sizes.
+/// its retries, and for zstd becoming gzip. Manifests of the first kind name no sizes.
 std::uint64_t traffic_max(const std::string& manifest) {
   constexpr std::uint64_t beside = 256U << 20;
   constexpr std::uint64_t times = 32;
+  constexpr std::uint64_t without_sizes = std::uint64_t{32} << 30;
   constexpr std::int64_t layer_max = std::int64_t{1} << 40;
   const auto all = json_object::parse(manifest);
   const auto layers = all ? all->objects("layers") : std::nullopt;
   std::uint64_t bytes = 0;
   for (const auto& one : layers.value_or(std::vector<json_object>{}))
     bytes += static_cast<std::uint64_t>(std::clamp<std::int64_t>(one.number("size"), 0, layer_max));
-  return bytes == 0 ? 0 : beside + times * bytes;
+  return layers ? beside + times * bytes : without_sizes;
 }
 
 std::string our_architecture(const std::string& name) {

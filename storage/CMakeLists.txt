@@ -1,7 +1,7 @@
 muster_library(muster_map_view SOURCES rows/map_view.cpp LINKS muster_records)
 # Files, and what the disk has room for.
 muster_library(muster_files
-  SOURCES disk/sha256.cpp disk/disk_room.cpp disk/steady_file.cpp disk/log_pace.cpp written_disk.cpp disk/folder_modes.cpp identity.cpp condemned.cpp owners/set_back.cpp owners/pool_mark.cpp owners/settled_clock.cpp owners/running_clock.cpp
+  SOURCES disk/sha256.cpp disk/disk_room.cpp disk/steady_file.cpp disk/log_pace.cpp written_disk.cpp applied_mark.cpp disk/folder_modes.cpp identity.cpp condemned.cpp owners/set_back.cpp owners/pool_mark.cpp owners/settled_clock.cpp owners/running_clock.cpp
           sizes/counted_folder.cpp sizes/subvolumes.cpp sizes/projects.cpp moments/kept_moment.cpp
   LINKS muster_records OpenSSL::Crypto)
 # What differs between two trees of files.

@@ -214,7 +214,6 @@ void daemon::spawn_networks() {
   networks::networks_settings n;
   n.data_dir = with_.data_dir;
   n.acting = [this] { return node_->acting(); };
-  n.readable = [this] { return node_->wait_readable(); };
   n.write = [this](command_body body) {
     return node_->write(std::move(body), {}, "networks",
                         node::clock::now() + limits::write_deadline);

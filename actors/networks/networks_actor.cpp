@@ -99,8 +99,6 @@ std::map<problem, std::string> follow_records(networks_state& state, const actin
 /// warnings name all that is not in force.
 bool look(network_self self, bool is_whole) {
   auto& state = self->state;
-  // After a crash the records are older than what is in force, which must not be undone.
-  if (!state.is_ready && !(state.with->acting() && state.with->readable())) return false;
   const auto me = state.with->acting();
   if (!me) return false;  // a join is not complete
   auto wrong =

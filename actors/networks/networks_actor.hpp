@@ -21,8 +21,6 @@ namespace muster::networks {
 struct networks_settings {
   std::string data_dir;
   std::function<std::optional<acting_member>()> acting;
-  /// Waits until the records here have all that is committed.
-  std::function<status()> readable;
   std::function<result<outcome>(command_body)> write;
   /// Rules are in force as far as they can be: containers may start.
   std::function<void()> told_ready;

@@ -167,7 +167,11 @@ status node::run_member() {
   if (!started) return started.error();
   {
     const std::unique_lock guard(lock_);
-    runtime_ = *std::move(started);
+    runtime_ = *started;
+  }
+  if ((*started)->replay()) {  // it may have begun before anybody here could follow it
+    when_members_changed();
+    follow_certificate();
   }
   if (address().empty())
     if (const auto m = local_view()->row<member>({}, {who->member.value})) set_address(m->address);

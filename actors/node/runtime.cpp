@@ -55,6 +55,10 @@ status runtime::open_stores() {
   start_ = std::move(plan->start);
   start_.condemned = storage::is_condemned(with_.data_dir);
   if (start_.condemned) with_.show_standing(true);
+  mark_ = std::make_shared<const storage::applied_mark>(with_.data_dir, with_.who);
+  const auto last = mark_->read();
+  start_.committed = raft::committed_by(start_, last.index, last.term);
+  if (!start_.condemned && start_.committed > start_.applied) replays_to_ = start_.committed;
   began_new_ = start_.snapshot.index == log_index{} && start_.entries.size() == 1 &&
                start_.entries[0].kind == raft::entry_kind::configuration;
   return plan->log_begins_anew ? log_->write(std::nullopt, start_.snapshot, {}) : ok();
@@ -154,6 +158,7 @@ void runtime::spawn_applier(caf::actor_system& system) {
   apply.started = with_.who.started;
   apply.data_dir = with_.data_dir;
   apply.holder = holder_;
+  apply.mark = mark_;
   apply.waiters = waiters_;
   apply.reports = applied_;
   apply.show_events = with_.show_events;
@@ -279,6 +284,16 @@ void runtime::refresh_peers() {
     for (const auto& p : with_.first_peers) known.named_first.push_back(p.id);
   mesh_->set_records(std::move(known));
   links_->set_peers(peers);
+}
+
+bool runtime::replay() const {
+  constexpr auto replay_max = std::chrono::seconds(60);
+  if (!replays_to_) return false;
+  caf::anon_send(raft_, raft::awaited{});
+  board_->wait_until(clock::now() + replay_max, [&](const raft::board_view& b) {
+    return b.applied >= replays_to_ || b.raft.condemned || is_blocked();
+  });
+  return true;
 }
 
 bool runtime::wait_until_applied(log_index index, clock::time_point deadline) const {

@@ -90,6 +90,8 @@ public:
   /// Hands leadership and role over to others; waits, at most limits::hand_over_deadline.
   void hand_over();
   [[nodiscard]] link::links& peers() { return *links_; }
+  /// After a crash: waits until all is applied again that was before. False: nothing was missing.
+  [[nodiscard]] bool replay() const;
   /// Leader: waits until roles rest with the state as of `index` or later; false at the deadline.
   bool wait_for_roles(log_index index, clock::time_point deadline) const {
     return board_->wait_until(deadline, [&](const raft::board_view& b) {
@@ -165,6 +167,8 @@ private:
   raft::log_writer_handle writer_;
   raft::applier_handle applier_;
   caf::actor health_;
+  std::shared_ptr<const storage::applied_mark> mark_;
+  log_index replays_to_;
   roles::balancer_handle roles_;  ///< before whoever tells it something
   [[nodiscard]] raft::raft_handle raft_actor() const;
 

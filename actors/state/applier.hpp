@@ -3,6 +3,7 @@
 #include "actors/raft/raft_messages.hpp"
 #include "actors/raft/write_waiters.hpp"
 #include "actors/state/state_holder.hpp"
+#include "storage/applied_mark.hpp"
 
 #include <functional>
 #include <string>
@@ -14,6 +15,7 @@ struct applier_settings {
   incarnation started;
   std::string data_dir;
   std::shared_ptr<state_holder> holder;
+  std::shared_ptr<const storage::applied_mark> mark;
   std::shared_ptr<raft::write_waiters> waiters;
   std::shared_ptr<raft::applied_reports> reports;
   /// Called on the applier's thread after a group is in the store; must not block.

@@ -182,7 +182,7 @@ class Lan(unittest.TestCase):
         self.assertIn(" 0% packet loss", told)
 
     def test_a_crash_brings_no_old_rules_back(self) -> None:
-        """A server begins with the records of its last orderly end, and without a quorum stays there."""
+        """The state on a server's disk is that of its last orderly end, and no quorum tells it more."""
         second, device = self.cluster[1], {"type": "nic", "network": "lan"}
         second.kill(signal.SIGTERM)
         second.start().wait_ready()

@@ -231,6 +231,24 @@ BOOST_AUTO_TEST_CASE(rest_once_it_is) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
+BOOST_AUTO_TEST_CASE(what_was_applied_before_a_crash_is_given_out_without_a_leader) {
+  start_state start;
+  start.hard.term = {3};
+  start.snapshot = meta(0, 0);
+  start.entries = {at(1, 1), at(2, 2), at(3, 2), at(4, 2)};
+  start.applied = {1};
+  BOOST_TEST(committed_by(start, {9}, {2}).value == 4U);  // the log's end had not reached the disk
+  BOOST_TEST(committed_by(start, {3}, {3}).value == 1U);  // nor had what replaced these
+  BOOST_TEST(committed_by(start, {}, {}).value == 1U);
+  start.committed = committed_by(start, {3}, {2});
+  settings with;
+  with.self = {2};
+  core c(with, std::move(start));
+  const auto out = c.step(tick{1});
+  BOOST_REQUIRE(out.committed.size() == 2U);
+  BOOST_TEST(out.committed.back().index.value == 3U);
+}
+
 BOOST_AUTO_TEST_CASE(a_spare_that_rests_gets_at_once_what_is_awaited) {
   start_state start;
   start.snapshot = meta(0, 0);

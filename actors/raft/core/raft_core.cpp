@@ -13,7 +13,8 @@ core::core(settings with, start_state start)
   MUSTER_ENSURE(with_.self, "a member has an id");
   MUSTER_ENSURE(start.applied >= log_.start().index && start.applied <= log_.last(),
                 "what is applied lies inside the log");
-  commit_ = applied_ = given_ = start.applied;
+  applied_ = given_ = start.applied;
+  commit_ = std::clamp(start.committed, start.applied, log_.last());
   durable_ = log_.last();
   digests_.begin({start.applied, start.digest});
   use_members();

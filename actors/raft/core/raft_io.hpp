@@ -32,6 +32,7 @@ struct start_state {
   log_index applied;           ///< ≥ snapshot.index; entries up to here are not given out again
   std::uint64_t digest = 0;    ///< of the chain after `applied`
   bool condemned = false;      ///< the state is known to be wrong
+  log_index committed{};       ///< in the log, and known to be: given out before anybody is heard
 };
 
 /// Who asks gives the numbers, and gets them back with the answer.

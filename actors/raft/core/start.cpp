@@ -26,4 +26,11 @@ result<start_plan> plan_start(hard_state hard, snapshot_meta log_start, std::vec
   return plan;
 }
 
+log_index committed_by(const start_state& start, log_index index, raft_term term) {
+  auto known = start.applied;
+  for (const auto& e : start.entries)
+    if (e.term == term && e.index <= index && e.index > known) known = e.index;
+  return known;
+}
+
 }  // namespace muster::raft

@@ -13,4 +13,8 @@ struct start_plan {
 result<start_plan> plan_start(hard_state hard, snapshot_meta log_start, std::vector<entry> entries,
                               const snapshot_meta& state);
 
+/// How far the log is committed, given that this entry was. Entries of its term up to it are those
+/// of its leader; of others nothing is known.
+log_index committed_by(const start_state& start, log_index index, raft_term term);
+
 }  // namespace muster::raft

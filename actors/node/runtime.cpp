@@ -25,7 +25,8 @@ result<std::shared_ptr<runtime>> runtime::start(caf::actor_system& system, runti
   r->system_ = &system;
   if (auto opened = r->open_stores(); !opened) return opened.error();
   r->spawn_actors(system);
-  r->refresh_members();
+  // Who is knocked at dials back at once, and this member listens only after its replay.
+  if (!r->replays_to_) r->refresh_members();
   return r;
 }
 
@@ -286,13 +287,14 @@ void runtime::refresh_peers() {
   links_->set_peers(peers);
 }
 
-bool runtime::replay() const {
+bool runtime::replay() {
   constexpr auto replay_max = std::chrono::seconds(60);
   if (!replays_to_) return false;
   caf::anon_send(raft_, raft::awaited{});
   board_->wait_until(clock::now() + replay_max, [&](const raft::board_view& b) {
     return b.applied >= replays_to_ || b.raft.condemned || is_blocked();
   });
+  refresh_members();
   return true;
 }
 

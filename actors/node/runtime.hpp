@@ -90,8 +90,9 @@ public:
   /// Hands leadership and role over to others; waits, at most limits::hand_over_deadline.
   void hand_over();
   [[nodiscard]] link::links& peers() { return *links_; }
-  /// After a crash: waits until all is applied again that was before. False: nothing was missing.
-  [[nodiscard]] bool replay() const;
+  /// After a crash: waits until all is applied again that was before, then turns to the others.
+  /// False: nothing was missing.
+  [[nodiscard]] bool replay();
   /// Leader: waits until roles rest with the state as of `index` or later; false at the deadline.
   bool wait_for_roles(log_index index, clock::time_point deadline) const {
     return board_->wait_until(deadline, [&](const raft::board_view& b) {

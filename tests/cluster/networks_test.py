@@ -271,12 +271,12 @@ class Networks(unittest.TestCase):
         bare = self.bridge + "b"
         self.unix.done("POST", "/1.0/networks", {"name": bare, "config": {"ipv4.address": "none", "ipv6.address": "none"}})
         self.addCleanup(self.unix.done, "DELETE", f"/1.0/networks/{bare}")
-        for name, more in (("b1", {"ipv4.address": "192.0.2.2", "security.ipv4_filtering": "true"}), ("b2", {})):
+        for name, more in (("k1", {"ipv4.address": "192.0.2.2", "security.ipv4_filtering": "true"}), ("k2", {})):
             self.unix.done("POST", "/1.0/instances", {"name": name, "start": True, "source": {"type": "image", "alias": "tiny"},
                                                       "devices": {"eth0": {"type": "nic", "network": bare, **more}}})
             self.addCleanup(self.unix.done, "DELETE", f"/1.0/instances/{name}")
             self.addCleanup(self.unix.done, "PUT", f"/1.0/instances/{name}/state", {"action": "stop", "force": True})
-        for name, last, is_heard in (("b2", 9, True), ("b1", 2, True), ("b1", 3, False)):
+        for name, last, is_heard in (("k2", 9, True), ("k1", 2, True), ("k1", 3, False)):
             run_in(self.unix, name, "sh", "-c", f"ip -4 addr flush dev eth0; ip addr add 192.0.2.{last}/24 dev eth0; ip link set lo up")
             self.assertEqual(self.reaches(name, "192.0.2.9"), is_heard, (name, last))
 

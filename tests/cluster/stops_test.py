@@ -67,7 +67,7 @@ class Stops(Holding):
         self.client().ask("POST", "/1.0/instances/a1/backups", {"name": "b", "compression_algorithm": "bzip2"})
         start, stop = self.begin("a1", "start"), self.begin("a1", force=True)
         for operation in (start, stop):
-            wait_for(lambda at=operation: self.client().get(at).metadata["status"] == "Success", 60)
+            self.assertEqual(self.end_of(operation, 60), "Success")
         self.assertEqual(self.status("a1"), "Stopped")
 
     def test_a_member_that_starts_anew_has_ended_its_operations(self) -> None:

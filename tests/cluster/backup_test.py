@@ -109,8 +109,9 @@ class Backup(unittest.TestCase):
             self.assertEqual(found["DependencyErrors"], [])
             self.assertEqual(sorted((v["name"], v["type"], v["project"], v["pool"], v["snapshotCount"]) for v in found["UnknownVolumes"]),
                              [(name, kind, "default", "there", 1) for kind, names in (("container", ("c1", "c2")), ("custom", ("v1", "v2"))) for name in names])
-            wait_for(lambda: client.get("/1.0/storage-pools/there?target=n1").metadata["status"] == "Created")
-            client.done("POST", "/1.0/instances", {"name": "c3", "source": {"type": "none"}, "devices": ROOT})  # in nobody's way
+            third = {"name": "c3", "source": {"type": "none"}, "devices": ROOT}  # in nobody's way
+            begun = wait_for(lambda: client.ask("POST", "/1.0/instances", third).json["operation"])  # once it has found its pool
+            self.assertEqual(client.get(f"{begun}/wait?timeout=60").metadata["status"], "Success")
             client.done("POST", "/internal/recover/import", pools)
             self.assertEqual(client.ask("POST", "/internal/recover/validate", pools).metadata["UnknownVolumes"], [])
             now = client.get("/1.0/instances/c2?recursion=1").metadata

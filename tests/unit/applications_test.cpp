@@ -80,3 +80,11 @@ BOOST_AUTO_TEST_CASE(no_renewal_takes_away_one_that_is_needed) {
         std::all_of(all.begin(), all.end(), [](auto& r) { return r.is_current && r.serves; }));
   }
 }
+
+BOOST_AUTO_TEST_CASE(replicas_are_spread_again_when_a_member_is_back) {
+  std::vector<application_replica> all{
+      {{1}, {1}, true, true}, {{2}, {2}, true, true}, {{3}, {3}, true}, {{4}, {1}, true, true}};
+  BOOST_CHECK(next_renewal_step(3, all) == renewal_step{});
+  all[2].serves = true;
+  BOOST_CHECK(next_renewal_step(3, all).retires == object_id{4});
+}

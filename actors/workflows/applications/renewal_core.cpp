@@ -22,11 +22,13 @@ renewal_step next_renewal_step(std::size_t wanted, std::vector<application_repli
     proven += r.is_current && r.serves ? 1 : 0;
   }
   if (whole < wanted) return {.adds = true};
+  const bool is_crowded = crowds.size() < whole;
   const auto may_go = [&](const application_replica& r) {
     if (r.leaves || (r.serves && serving > wanted)) return true;
     if (r.serves) return false;
     if (r.is_broken) return serving >= wanted;
-    if (r.is_current) return current > wanted;
+    // One whose member is back is waited for: then one of two on a member can go.
+    if (r.is_current) return current > wanted && !(is_crowded && crowds[r.on] == 1);
     return serving >= wanted || proven != 0 || whole > wanted + 1;
   };
   std::erase_if(all, [&](const application_replica& r) { return !may_go(r); });

@@ -288,6 +288,20 @@ class Lan(unittest.TestCase):
             self.unix.done("DELETE", f"/1.0/projects/{project}?force=1")
         self.assertEqual([name for name in os.listdir(os.path.join(self.cluster[1].dir, "networks")) if "own" in name], [])
 
+    def test_what_is_stopped_answers_no_more(self) -> None:
+        """The kernel keeps a container's network for a while, and for as long as somebody holds it."""
+        address = self.launch("ends", "n2")
+        self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/ends")
+        for _ in range(2):  # the second start finds the end of the first
+            init = self.unix.get("/1.0/instances/ends/state").metadata["pid"]
+            self.addCleanup(os.close, os.open(f"/proc/{init}/ns/net", os.O_RDONLY))
+            self.assertEqual([self.reaches(asker, address) for asker in "ab"], [True, True])
+            self.unix.done("PUT", "/1.0/instances/ends/state", {"action": "stop", "force": True})
+            self.assertEqual([self.reaches(asker, address) for asker in "ab"], [False, False])
+            self.unix.done("PUT", "/1.0/instances/ends/state", {"action": "start"})
+            self.assertEqual(self.ask("ends"), address)
+        self.unix.done("PUT", "/1.0/instances/ends/state", {"action": "stop", "force": True})
+
     def test_a_backend_that_ends_is_left_out(self) -> None:
         webs = []
         for name in "ab":

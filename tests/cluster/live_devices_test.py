@@ -143,6 +143,22 @@ class LiveDevices(Holding):
         self.assertEqual(sorted(self.links("a1")), ["eth1", "lo"])
         self.assertEqual(output("ip", "link", "show", "dev", host), "")
 
+    def test_interfaces_end_with_it_though_its_network_is_held(self) -> None:
+        self.launch("a1")
+        host = "mt" + os.urandom(4).hex()
+        self.assertEqual(self.change_devices("a1", {
+            "a": {"type": "nic", "nictype": "p2p", "host_name": host},
+            "b": {"type": "nic", "nictype": "routed", "ipv4.address": "192.0.2.77"}}).status, 200)
+        init = self.client().get("/1.0/instances/a1/state").metadata["pid"]
+        self.addCleanup(os.close, os.open(f"/proc/{init}/ns/net", os.O_RDONLY))
+
+        def there() -> list[bool]:
+            return [bool(output("ip", "link", "show", "dev", host)), bool(output("ip", "route", "show", "192.0.2.77"))]
+
+        self.assertEqual(there(), [True, True])
+        self.client().done("PUT", "/1.0/instances/a1/state", {"action": "stop", "force": True})
+        self.assertEqual(there(), [False, False])
+
     def test_they_come_again_after_a_restart_from_inside(self):
         """Also those that were made for the start: a device of the server, which stays or has gone meanwhile."""
         null = {"type": "unix-char", "source": "/dev/null"}

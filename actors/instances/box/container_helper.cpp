@@ -140,6 +140,7 @@ status tidy_up(const container& c, const standing& s) {
   const auto directory = container_directory(c.data_dir, c.id);
   if (auto ended = end_processes(c, s); !ended) return ended;
   if (auto ended = end_file_servers(directory); !ended) return ended;
+  if (s.run) cut_off(c);
   end_forwards(directory);
   end_filters(directory);
   unmount_rootfs(directory);

@@ -133,4 +133,13 @@ status fit(const container& c, pid_t init, const id_range& ids) {
   return by.result();
 }
 
+void cut_off(const container& c) {
+  std::vector<nic> had;
+  for (const auto* name : {now_name, start_name})  // it may have started itself anew
+    if (const auto there = noted(c, name))
+      for (const auto& n : there->what.nics)
+        if (std::ranges::find(had, n.host_name, &nic::host_name) == had.end()) had.push_back(n);
+  for (const auto& n : had) cut_off(c, n);
+}
+
 }  // namespace muster::instances

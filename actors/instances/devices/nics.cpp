@@ -175,6 +175,17 @@ status unplug(const container& c, const nic& n, pid_t init) {
   return take_back(c, n, init);
 }
 
+void cut_off(const container& c, const nic& n) {
+  if (is_named_by_address(n.host_name)) return;  // another instance may have both by now
+  const command_words down{"ip", "link", "set", "dev", n.host_name, "down"};  // quicker than to go
+  if (n.type == wire_type)
+    (void)run_in(router_of(c.data_dir, n.link), down).ok();
+  else if (n.type == routed_type && is_link(n.host_name))
+    (void)run(down).ok();
+  else if (n.type == "veth" && is_link(n.host_name))  // liblxc takes only those that it has made
+    (void)unplug(c, n, 0).ok();
+}
+
 nic as_begun(const container& c, nic n) {
   if (n.type == "veth") n.host_name = first_name(c.uuid, n);
   n.queue = n.ingress = n.egress = {};  // filters are there from the beginning

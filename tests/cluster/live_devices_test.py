@@ -159,6 +159,18 @@ class LiveDevices(Holding):
         self.client().done("PUT", "/1.0/instances/a1/state", {"action": "stop", "force": True})
         self.assertEqual(there(), [False, False])
 
+    def test_an_interface_that_has_the_name_of_its_last_end_stays(self) -> None:
+        bridge, host = ("mt" + os.urandom(4).hex() for _ in range(2))
+        subprocess.run(["ip", "link", "add", bridge, "type", "bridge"], check=True)
+        self.addCleanup(output, "ip", "link", "del", bridge)
+        self.launch("a1", devices={"a": {"type": "nic", "nictype": "bridged", "parent": bridge, "host_name": host}})
+        self.client().done("PUT", "/1.0/instances/a1/state", {"action": "stop", "force": True})
+        subprocess.run(["ip", "link", "add", host, "master", bridge, "type", "veth", "peer", "name", host + "b"], check=True)
+        self.addCleanup(output, "ip", "link", "del", host)
+        with self.assertRaisesRegex(AssertionError, f"has an interface {host} already"):
+            self.client().done("PUT", "/1.0/instances/a1/state", {"action": "start"})
+        self.assertIn(host, output("ip", "link", "show", "master", bridge))
+
     def test_they_come_again_after_a_restart_from_inside(self):
         """Also those that were made for the start: a device of the server, which stays or has gone meanwhile."""
         null = {"type": "unix-char", "source": "/dev/null"}

@@ -8,6 +8,7 @@
 #include "storage/identity.hpp"
 
 #include <algorithm>
+#include <unistd.h>
 
 namespace muster::instances {
 
@@ -140,6 +141,8 @@ void cut_off(const container& c) {
       for (const auto& n : there->what.nics)
         if (std::ranges::find(had, n.host_name, &nic::host_name) == had.end()) had.push_back(n);
   for (const auto& n : had) cut_off(c, n);
+  for (const auto* name : {now_name, start_name})  // their names may soon be those of others
+    ::unlink((container_directory(c.data_dir, c.id) + name).c_str());
 }
 
 }  // namespace muster::instances

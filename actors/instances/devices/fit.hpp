@@ -19,7 +19,7 @@ std::optional<container> devices_of(const container& c, pid_t init);
 bool has_devices(const container& c, pid_t init);
 /// Gives it those of `c`. @errors errc::refused names the devices that stay as they were, and why
 status fit(const container& c, pid_t init, const id_range& ids);
-/// After its end: nothing answers any more by the interfaces that it had.
+/// After its end: its interfaces are cut off, and what it had is forgotten.
 void cut_off(const container& c);
 
 }  // namespace muster::instances

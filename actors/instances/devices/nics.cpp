@@ -176,14 +176,13 @@ status unplug(const container& c, const nic& n, pid_t init) {
 }
 
 void cut_off(const container& c, const nic& n) {
-  if (is_named_by_address(n.host_name)) return;  // another instance may have both by now
   const command_words down{"ip", "link", "set", "dev", n.host_name, "down"};  // quicker than to go
   if (n.type == wire_type)
     (void)run_in(router_of(c.data_dir, n.link), down).ok();
   else if (n.type == routed_type && is_link(n.host_name))
     (void)run(down).ok();
-  else if (n.type == "veth" && is_link(n.host_name))  // liblxc takes only those that it has made
-    (void)unplug(c, n, 0).ok();
+  else if (n.type == "veth" && is_link(n.host_name) && is_surely_own_end(c.uuid, n))
+    (void)unplug(c, n, 0).ok();  // liblxc takes only those that it has made
 }
 
 nic as_begun(const container& c, nic n) {

@@ -45,10 +45,6 @@ bool is_named_here(const std::string& host_name) {
          host_name.find_first_not_of(digits, at) == std::string::npos;
 }
 
-bool is_named_by_address(const std::string& host_name) {
-  return is_named_here(host_name) && host_name.starts_with("inc");
-}
-
 std::string first_name(const std::string& uuid, const nic& n) {
   return is_named_here(n.host_name) ? n.host_name
                                     : "veth" + sha256_hex(end_mark(uuid, n)).substr(0, 8);
@@ -63,6 +59,10 @@ bool is_own_end(const std::string& uuid, const nic& n) {
   const auto above =
       std::filesystem::read_symlink("/sys/class/net/" + n.host_name + "/master", none);
   return !none && above.filename() == n.link;
+}
+
+bool is_surely_own_end(const std::string& uuid, const nic& n) {
+  return is_named_here(n.host_name) || about(n.host_name, "ifalias") == end_mark(uuid, n);
 }
 
 status check_name_is_free(const std::string& uuid, const nic& n) {

@@ -88,3 +88,13 @@ BOOST_AUTO_TEST_CASE(replicas_are_spread_again_when_a_member_is_back) {
   all[2].serves = true;
   BOOST_CHECK(next_renewal_step(3, all).retires == object_id{4});
 }
+
+BOOST_AUTO_TEST_CASE(several_replicas_of_a_member_that_is_back_are_waited_for_but_not_for_ever) {
+  std::vector<application_replica> all;
+  for (std::uint64_t n = 0; n < 6; ++n) all.push_back({{n + 1}, {n % 2 + 1}, true, true});
+  all.push_back({{7}, {3}, true});
+  all.push_back({{8}, {3}, true});
+  BOOST_CHECK(next_renewal_step(6, all) == renewal_step{});
+  all[6].is_overdue = true;
+  BOOST_CHECK(next_renewal_step(6, all).retires == object_id{7});
+}

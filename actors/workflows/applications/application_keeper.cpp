@@ -25,7 +25,7 @@ namespace {
 using namespace std::chrono_literals;
 constexpr auto for_requests_under_way = 2s;
 constexpr auto after_a_failed_step = 10s;
-constexpr auto short_of_replicas_told_after = 2min;
+constexpr auto time_to_serve = 2min;
 
 result<image> image_of_application(const state_view& s, const profile& p) {
   const auto where = home_of(s, p.head.project, "images");
@@ -152,6 +152,7 @@ private:
                                              const instance& next) {
     std::vector<application_replica> all;
     decltype(serving_since_) still;
+    decltype(awaited_since_) awaited;
     for (const auto& i : rows) {
       auto& r = all.emplace_back(application_replica{i.head.id, i.owner});
       r.is_current = value_in(i.config, replica_version_key) == next.config.at(replica_version_key);
@@ -159,12 +160,18 @@ private:
           s.row<member_standing>({}, {i.owner.value}).value_or(member_standing{}).is_offline;
       r.is_broken = i.status == instance_status::error;
       r.leaves = i.config.contains(replica_leaves_key);
-      if (!is_serving(s, i)) continue;
+      if (r.is_away) continue;
+      if (!is_serving(s, i)) {
+        awaited[r.id] = awaited_since_.try_emplace(r.id, clock::now()).first->second;
+        r.is_overdue = clock::now() - awaited[r.id] > time_to_serve;
+        continue;
+      }
       const std::pair run{i.head.id, i.last_used_ms};
       const auto since = still[run] = serving_since_.try_emplace(run, clock::now()).first->second;
       r.serves = !r.is_current || clock::now() - since > (i.config.contains(health_key) ? 1s : 5s);
     }
     serving_since_ = std::move(still);
+    awaited_since_ = std::move(awaited);
     return all;
   }
 
@@ -176,7 +183,7 @@ private:
     if (lacks == all.end() || wanted == 0) return lacks_since_.reset(), "";
     const auto& i = rows[static_cast<std::size_t>(lacks - all.begin())];
     if (!lacks_since_ || lacks_since_->first != i.head.id) lacks_since_ = {i.head.id, clock::now()};
-    if (clock::now() - lacks_since_->second > short_of_replicas_told_after ||
+    if (clock::now() - lacks_since_->second > time_to_serve ||
         value_in(i.config, health_key) == "unhealthy" || told_.starts_with(i.name + " "))
       return i.name + " does not serve, and no further one is renewed: muster logs " + i.name;
     return {};
@@ -187,6 +194,7 @@ private:
   std::string failure_;
   std::string told_;
   std::map<std::pair<object_id, std::uint64_t>, clock::time_point> serving_since_;
+  std::map<object_id, clock::time_point> awaited_since_;
   std::optional<std::pair<object_id, clock::time_point>> lacks_since_;
 };
 

@@ -22,13 +22,14 @@ renewal_step next_renewal_step(std::size_t wanted, std::vector<application_repli
     proven += r.is_current && r.serves ? 1 : 0;
   }
   if (whole < wanted) return {.adds = true};
-  const bool is_crowded = crowds.size() < whole;
+  std::size_t largest = 0;
+  for (const auto& [on, crowd] : crowds) largest = std::max(largest, crowd);
   const auto may_go = [&](const application_replica& r) {
     if (r.leaves || (r.serves && serving > wanted)) return true;
     if (r.serves) return false;
     if (r.is_broken) return serving >= wanted;
-    // One whose member is back is waited for: then one of two on a member can go.
-    if (r.is_current) return current > wanted && !(is_crowded && crowds[r.on] == 1);
+    // One whose member is back is waited for: then one of a member with more can go.
+    if (r.is_current) return current > wanted && (r.is_overdue || crowds[r.on] == largest);
     return serving >= wanted || proven != 0 || whole > wanted + 1;
   };
   std::erase_if(all, [&](const application_replica& r) { return !may_go(r); });

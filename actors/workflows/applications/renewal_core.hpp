@@ -15,6 +15,7 @@ struct application_replica {
   bool is_away = false;    ///< its member is offline: it does not count, and nothing is done to it
   bool is_broken = false;  ///< its files are lost
   bool leaves = false;
+  bool is_overdue = false;  ///< it has had its time to serve, and is not waited for
 };
 
 struct renewal_step {

@@ -213,26 +213,41 @@ void daemon::spawn_keeper() {
 void daemon::spawn_networks() {
   networks::networks_settings n;
   n.data_dir = with_.data_dir;
-  n.acting = [this] { return node_->acting(); };
+  n.acting = [this] {  // what is in force is not undone by older records
+    const auto r = node_->now();
+    return r && !(*r)->may_have_gone_back() ? node_->acting() : std::nullopt;
+  };
   n.write = [this](command_body body) {
     return node_->write(std::move(body), {}, "networks",
                         node::clock::now() + limits::write_deadline);
-  };
-  n.told_ready = [this] {
-    has_rules_ = true;
-    rows_.ring();
   };
   n.log = log_of(log_part::keeper);
   n.is_online = [this](member_id id) { return node_->online().contains(id); };
   networks_ = system_.spawn<caf::detached>(networks::networks_actor, std::move(n));
 }
 
-/// Waits until what the records say now is in force here, or has a warning.
-bool daemon::follow_networks() {
+/// Waits until what the records say now is in force here. False: a warning about what is not could
+/// not be written. None: it has not looked in time.
+std::optional<bool> daemon::follow_networks() {
   const auto done = std::make_shared<std::promise<bool>>();
   caf::anon_send(networks_, networks::follow{done});
   auto followed = done->get_future();
-  return followed.wait_for(limits::parts_deadline) == std::future_status::ready && followed.get();
+  if (followed.wait_for(limits::parts_deadline) != std::future_status::ready) return std::nullopt;
+  return followed.get();
+}
+
+/// Instances are worked on by current records, and under the rules that those have for networks.
+status daemon::wait_ready_for_instances() {
+  const auto not_yet =
+      fail(errc::unavailable,
+           "the storage pools and networks of this member are not in their places yet");
+  if (!rows_.wait_until(node::clock::now() + std::chrono::seconds(1),
+                        [this] { return is_in_place_.load(); }))
+    return not_yet;
+  if (auto current = node_->wait_readable(); !current || has_rules_) return current;
+  if (!follow_networks()) return not_yet;
+  has_rules_ = true;
+  return ok();
 }
 
 /// The actors that keep what lies on this server's disk as the records want it.
@@ -267,13 +282,7 @@ void daemon::spawn_keepers() {
   k.data_dir = with_.data_dir;
   k.driver = driver_;
   k.acting = [this] { return node_->acting(); };
-  k.readable = [this]() -> status {
-    if (!rows_.wait_until(node::clock::now() + std::chrono::seconds(1),
-                          [this] { return is_in_place_ && has_rules_; }))
-      return fail(errc::unavailable,
-                  "the storage pools and networks of this member are not in their places yet");
-    return node_->wait_readable();
-  };
+  k.readable = [this] { return wait_ready_for_instances(); };
   k.write = [this](command_body body, const requestor& who, const std::string& trace) {
     return node_->write(std::move(body), who, trace, node::clock::now() + limits::write_deadline);
   };
@@ -313,7 +322,7 @@ void daemon::spawn_workflows() {
                           [this](const state_view& s, const workflows::placement_request& about) {
                             return api_->scripts().choose(s, about);
                           },
-                          [this] { return follow_networks(); }});
+                          [this] { return follow_networks().value_or(false); }});
   refresher_ = system_.spawn<caf::detached>(workflows::image_refresher,
                                             workflows::refresher_of(*work_, stop_member));
 }

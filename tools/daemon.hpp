@@ -74,7 +74,8 @@ private:
       const std::vector<std::pair<member_id, std::string>>& targets) const;
   void spawn_keeper();
   void spawn_networks();
-  bool follow_networks();
+  std::optional<bool> follow_networks();
+  status wait_ready_for_instances();
   void settle_folders();
   void settle_syslog();
   status serve_guests();

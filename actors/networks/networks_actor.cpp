@@ -100,7 +100,7 @@ std::map<problem, std::string> follow_records(networks_state& state, const actin
 bool look(network_self self, bool is_whole) {
   auto& state = self->state;
   const auto me = state.with->acting();
-  if (!me) return false;  // a join is not complete
+  if (!me) return false;  // a join or a replay is not complete
   auto wrong =
       ::geteuid() == 0 ? follow_records(state, *me, is_whole) : std::map<problem, std::string>{};
   for (const auto& [id, why] : state.meshes->ways())  // one that is off is told by others
@@ -112,7 +112,7 @@ bool look(network_self self, bool is_whole) {
   const bool is_told = std::all_of(wrong.begin(), wrong.end(), [&](const auto& one) {
     return tell(state, *me, one.first, one.second);
   });
-  if (!std::exchange(state.is_ready, true)) state.with->told_ready();
+  state.is_ready = true;
   return is_told;
 }
 

@@ -22,8 +22,6 @@ struct networks_settings {
   std::string data_dir;
   std::function<std::optional<acting_member>()> acting;
   std::function<result<outcome>(command_body)> write;
-  /// Rules are in force as far as they can be: containers may start.
-  std::function<void()> told_ready;
   std::function<void(const std::string&)> log;
   std::function<bool(member_id)> is_online;
 };

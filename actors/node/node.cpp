@@ -317,8 +317,10 @@ result<node::reading> node::read(freshness wanted) const {
 }
 
 status node::wait_readable() const {
-  auto how = read(freshness::strict);
-  return how ? ok() : status(how.error());
+  const auto r = now();
+  if (auto how = read(freshness::strict); !how) return how.error();
+  if (r) (*r)->note_current();
+  return ok();
 }
 
 member_id node::self() const {

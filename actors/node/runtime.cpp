@@ -60,6 +60,8 @@ status runtime::open_stores() {
   const auto last = mark_->read();
   start_.committed = raft::committed_by(start_, last.index, last.term);
   if (!start_.condemned && start_.committed > start_.applied) replays_to_ = start_.committed;
+  const bool is_marked = last.index && last.index >= start_.applied;
+  acted_on_ = is_marked || start_.entries.empty() ? last.index : start_.entries.back().index;
   began_new_ = start_.snapshot.index == log_index{} && start_.entries.size() == 1 &&
                start_.entries[0].kind == raft::entry_kind::configuration;
   return plan->log_begins_anew ? log_->write(std::nullopt, start_.snapshot, {}) : ok();

@@ -93,6 +93,12 @@ public:
   /// After a crash: waits until all is applied again that was before, then turns to the others.
   /// False: nothing was missing.
   [[nodiscard]] bool replay();
+  /// The records here may be older than those that this member has acted on before its start.
+  [[nodiscard]] bool may_have_gone_back() const {
+    return !is_current_ && view()->applied() < acted_on_;
+  }
+  /// A quorum has said that the records here lack nothing.
+  void note_current() { is_current_ = true; }
   /// Leader: waits until roles rest with the state as of `index` or later; false at the deadline.
   bool wait_for_roles(log_index index, clock::time_point deadline) const {
     return board_->wait_until(deadline, [&](const raft::board_view& b) {
@@ -170,6 +176,8 @@ private:
   caf::actor health_;
   std::shared_ptr<const storage::applied_mark> mark_;
   log_index replays_to_;
+  log_index acted_on_;  ///< at most, before this start
+  std::atomic<bool> is_current_{false};
   roles::balancer_handle roles_;  ///< before whoever tells it something
   [[nodiscard]] raft::raft_handle raft_actor() const;
 

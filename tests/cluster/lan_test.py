@@ -183,20 +183,32 @@ class Lan(unittest.TestCase):
 
     def test_a_crash_brings_no_old_rules_back(self) -> None:
         """The state on a server's disk is that of its last orderly end, and no quorum tells it more."""
+        self.unix.done("POST", "/1.0/network-acls", {"name": "closed"})
+        self.crash_behind_a_rule(writes=4000, has_mark=True)  # the replay takes a while
+        self.crash_behind_a_rule(writes=0, has_mark=False)  # as an earlier release leaves it
+
+    def crash_behind_a_rule(self, writes: int, has_mark: bool) -> None:
         second, device = self.cluster[1], {"type": "nic", "network": "lan"}
         second.kill(signal.SIGTERM)
         second.start().wait_ready()
         wait_for(lambda: all(one["reachable"] for m in self.cluster.members for one in m.status()["members"]))
         init = second.unix().get("/1.0/instances/b/state").metadata["pid"]
-        ping = ["nsenter", "--target", str(init), "--net", "ping", "-q", "-c", "10", "-i", "0.2", "-W", "0.2", self.addresses["c"]]
-        self.unix.done("POST", "/1.0/network-acls", {"name": "closed"})
+        ping = ["nsenter", "--target", str(init), "--net", "ping", "-q", "-i", "0.01", "-W", "0.2", self.addresses["c"]]
+        for n in range(writes):
+            self.unix.done("PATCH", "/1.0/profiles/default", {"description": str(n)})
         self.unix.done("PATCH", "/1.0/instances/c", {"devices": {"eth0": {**device, "security.acls": "closed"}}})
         for m in self.cluster.members:
             m.kill()
+        if not has_mark:
+            os.unlink(os.path.join(second.dir, "applied"))
         served = second.log_text().count("serves")
+        meanwhile = subprocess.Popen(ping, stdout=subprocess.PIPE, text=True)
+        self.addCleanup(meanwhile.kill)
         second.start()
         wait_for(lambda: second.log_text().count("serves") > served)
-        told = subprocess.run(ping, capture_output=True, text=True, check=False).stdout
+        told = subprocess.run([*ping, "-w", "1"], capture_output=True, text=True, check=False).stdout
+        meanwhile.send_signal(signal.SIGINT)
+        early = meanwhile.communicate(timeout=10)[0]
         for m in self.cluster.members[::2]:
             m.start()
         for m in self.cluster.members:
@@ -204,6 +216,7 @@ class Lan(unittest.TestCase):
         type(self).unix = self.cluster[0].unix(60)
         wait_for(lambda: all(one["reachable"] for m in self.cluster.members for one in m.status()["members"]))
         self.unix.done("PATCH", "/1.0/instances/c", {"devices": {"eth0": device}})
+        self.assertIn(" 0 received", early)
         self.assertIn(" 0 received", told)
         self.assertTrue(self.reaches("b", self.addresses["c"]))
 

@@ -3,6 +3,7 @@
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <fcntl.h>
@@ -15,6 +16,7 @@
 #include <signal.h>
 #include <sstream>
 #include <sys/mount.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -48,28 +50,24 @@ bool write_map(pid_t of, const char* file, const std::string& ids) {
   return map.good();
 }
 
-/// A user namespace with these mappings, held by its descriptor.
+/// A user namespace with these mappings, held by its descriptor. The process that it is made for
+/// shares this one's memory: a copy of that would be most of the cost.
 result<int> make_user_namespace(const std::string& users, const std::string& groups) {
-  int ready[2];
-  if (::pipe2(ready, O_CLOEXEC) != 0) return system_failure("pipe");
-  const pid_t child = ::fork();
-  if (child == 0) {
-    const char done = ::unshare(CLONE_NEWUSER) == 0 ? 1 : 0;
-    (void)!::write(ready[1], &done, 1);
-    ::pause();
-    ::_exit(0);
-  }
-  char done = 0;
-  (void)!::read(ready[0], &done, 1);
+  alignas(16) std::array<char, 16U << 10U> stack{};
+  const auto wait = [](void*) {
+    ::syscall(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL);
+    return static_cast<int>(::syscall(SYS_ppoll, nullptr, 0, nullptr, nullptr));
+  };
+  const pid_t child =
+      ::clone(wait, stack.data() + stack.size(), CLONE_VM | CLONE_NEWUSER | SIGCHLD, nullptr);
+  if (child < 0) return system_failure("no user namespace could be made");
   int fd = -1;
-  if (done && write_map(child, "uid_map", users) && write_map(child, "gid_map", groups))
+  if (write_map(child, "uid_map", users) && write_map(child, "gid_map", groups))
     fd = ::open(("/proc/" + std::to_string(child) + "/ns/user").c_str(), O_RDONLY | O_CLOEXEC);
+  const auto made = fd < 0 ? result<int>(system_failure("no user namespace could be made")) : fd;
   ::kill(child, SIGKILL);
-  ::waitpid(child, nullptr, 0);
-  ::close(ready[0]);
-  ::close(ready[1]);
-  if (fd < 0) return system_failure("no user namespace could be made");
-  return fd;
+  while (::waitpid(child, nullptr, 0) < 0 && errno == EINTR) continue;  // its stack is here
+  return made;
 }
 result<int> make_user_namespace(const std::string& ids) { return make_user_namespace(ids, ids); }
 

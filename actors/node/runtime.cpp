@@ -122,7 +122,13 @@ void runtime::spawn_actors(caf::actor_system& system) {
     return links_->send(to, std::move(body));
   };
   drive.is_full = [this](member_id to) { return links_->is_full(to); };
-  drive.clock_offset_ms = [this] { return health::common_offset_ms(links_->health()); };
+  drive.clock_offset_ms = [this, offset = std::int64_t{}, until = clock::time_point{}]() mutable {
+    if (const auto now = clock::now(); now >= until) {  // clocks are told with beats
+      offset = health::common_offset_ms(links_->health());
+      until = now + std::chrono::milliseconds(limits::link_beat_period) / 4;
+    }
+    return offset;
+  };
   drive.fetch_snapshot = [this](member_id leader, const raft::snapshot_meta& offered) {
     fetch(leader, offered);
   };
@@ -298,6 +304,14 @@ bool runtime::replay() {
   });
   refresh_members();
   return true;
+}
+
+bool runtime::wait_for_roles(log_index index, clock::time_point deadline) const {
+  if (board_->wait_until(deadline, [&](const raft::board_view& b) { return b.applied >= index; }))
+    caf::anon_send(roles_, roles::look_at_roles{});  // by itself it looks only now and then
+  return board_->wait_until(deadline, [&](const raft::board_view& b) {
+    return b.roles_rest_at && b.roles_rest_at >= index;
+  });
 }
 
 bool runtime::wait_until_applied(log_index index, clock::time_point deadline) const {

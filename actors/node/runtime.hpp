@@ -100,11 +100,7 @@ public:
   /// A quorum has said that the records here lack nothing.
   void note_current() { is_current_ = true; }
   /// Leader: waits until roles rest with the state as of `index` or later; false at the deadline.
-  bool wait_for_roles(log_index index, clock::time_point deadline) const {
-    return board_->wait_until(deadline, [&](const raft::board_view& b) {
-      return b.roles_rest_at && b.roles_rest_at >= index;
-    });
-  }
+  bool wait_for_roles(log_index index, clock::time_point deadline) const;
   /// Leader: waits until this member and all that have a session have applied the entry; false at
   /// the deadline.
   bool wait_until_applied(log_index index, clock::time_point deadline) const;

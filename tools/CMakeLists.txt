@@ -3,7 +3,7 @@ pkg_check_modules(SPDLOG REQUIRED IMPORTED_TARGET spdlog)
 
 muster_library(muster_daemon
   SOURCES daemon.cpp daemon_sockets.cpp data_dir.cpp log.cpp service/options.cpp service/host_shutdown.cpp service/invitation.cpp service/notify.cpp
-  service/sudden_end.cpp service/syslog_socket.cpp
+  service/free_memory.cpp service/sudden_end.cpp service/syslog_socket.cpp
   LINKS muster_http muster_node PkgConfig::SPDLOG PkgConfig::SYSTEMD PkgConfig::YAML)
 
 muster_library(muster_offline

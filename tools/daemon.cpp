@@ -34,9 +34,6 @@
 #include <thread>
 #include <unistd.h>
 
-/// Of tcmalloc, where it is linked: what a crowd has needed goes back to the system.
-extern "C" __attribute__((weak)) void MallocExtension_ReleaseFreeMemory(void);
-
 namespace muster::tools {
 
 namespace {
@@ -490,7 +487,6 @@ void daemon::tell_of_links() {
 }
 
 void daemon::keep_house() {
-  if (MallocExtension_ReleaseFreeMemory) MallocExtension_ReleaseFreeMemory();
   node_->keep_house();
   if (events_.heard->all() != 0) node_->hear_others();
   api_->keep_house();

@@ -7,6 +7,7 @@
 #include "tools/init.hpp"
 #include "tools/log.hpp"
 #include "tools/offline/offline.hpp"
+#include "tools/service/free_memory.hpp"
 #include "tools/service/invitation.hpp"
 #include "tools/service/notify.hpp"
 #include "tools/service/options.hpp"
@@ -75,7 +76,9 @@ void serve(muster::tools::daemon& d, const sigset_t& ends) {
   muster::tools::watchdog watched;
   auto kept = clock::now();
   constexpr std::chrono::milliseconds turn(250);  // the page shows a lost member within a second
-  while (!is_told_to_end(ends, turn)) {
+  constexpr unsigned turns_between_returns = 40;
+  for (unsigned n = 1; !is_told_to_end(ends, turn); ++n) {
+    if (n % turns_between_returns == 0) muster::tools::give_free_memory_back();
     watched.feed(d.has_member());
     d.tell_of_links();
     if (clock::now() - kept < std::chrono::minutes(1) && !d.has_new_settings()) continue;
@@ -92,6 +95,7 @@ int run(muster::tools::daemon_settings with, const muster::tools::invitation& by
   with.level = MUSTER_LEVEL;
   std::signal(SIGPIPE, SIG_IGN);
   raise_descriptor_limit();
+  tools::bound_free_memory();
   ::umask(077);  // what others may pass through says so
   sigset_t ends;
   sigemptyset(&ends);

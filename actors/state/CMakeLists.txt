@@ -5,5 +5,5 @@ muster_core(muster_state_core
           cluster/recovery.cpp cluster/outdated.cpp cluster/kept_events.cpp spreads/spreads.cpp spreads/warnings.cpp
   LINKS muster_roles_core)
 
-muster_library(muster_state SOURCES applier.cpp
+muster_library(muster_state SOURCES applier.cpp flusher.cpp
   LINKS muster_state_core muster_raft muster_storage CAF::core)

@@ -2,6 +2,7 @@
 
 #include "actors/raft/guarded.hpp"
 #include "actors/state/apply.hpp"
+#include "actors/state/flusher.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "storage/condemned.hpp"
@@ -67,9 +68,21 @@ bool only_adds_spares(const raft::configuration& before, const raft::configurati
                        before.spares.end());
 }
 
+/// A spare turns to those with a role, and hears of newcomers from them again after a power cut.
+bool is_told_of_newcomers_only(const transaction& tx, member_id self,
+                               const raft::snapshot_meta& before) {
+  const auto& spares = before.members.spares;
+  return std::binary_search(spares.begin(), spares.end(), self) &&
+         std::ranges::all_of(tx.changes().rows, [&](const auto& change) {
+           const auto& [key, row] = change;
+           return key.where != table::member || (row && head_of(*row).created > before.index);
+         });
+}
+
 group apply_entries(transaction& tx, const applier_settings& with, raft::snapshot_meta at,
                     const std::vector<entry>& entries) {
   group g;
+  const auto before = at;
   for (const auto& e : entries) {
     if (e.index <= at.index) continue;  // committed before the snapshot that is here came
     MUSTER_ENSURE(e.index == at.index + 1, "committed entries come in order");
@@ -91,7 +104,9 @@ group apply_entries(transaction& tx, const applier_settings& with, raft::snapsho
   }
   if (!g.digests.empty()) at.digest = g.digests.back();
   g.at = std::move(at);
-  if (touches(tx.changes(), table::member)) g.members_changed = g.links_changed = true;
+  if (!touches(tx.changes(), table::member)) return g;
+  g.members_changed = true;
+  g.links_changed = g.links_changed || !is_told_of_newcomers_only(tx, with.self, before);
   return g;
 }
 
@@ -160,25 +175,14 @@ std::optional<raft::snapshot_meta> install(applier_state& state, log_index offer
   return store->meta();
 }
 
-/// Puts the state on disk while the applier goes on.
-caf::behavior flusher(caf::event_based_actor* self, std::shared_ptr<state_holder> holder,
-                      raft::stop_member stop) {
-  ::pthread_setname_np(::pthread_self(), "flusher");
-  raft::stop_on_exception(self, "flusher", stop);
-  return {[=](const flush_for& m) {
-    auto flushed = holder->get()->flush();
-    if (!flushed) return stop(flushed.error());
-    caf::anon_send(m.whom, raft::state_flushed{*std::move(flushed)});
-  }};
-}
-
 }  // namespace
 
 raft::applier_handle::behavior_type applier(
     raft::applier_handle::stateful_pointer<applier_state> self, applier_settings with) {
   ::pthread_setname_np(::pthread_self(), "applier");
   raft::stop_on_exception(self, "applier", with.stop);
-  const auto flushes = self->spawn<caf::detached + caf::linked>(flusher, with.holder, with.stop);
+  const auto flushes =
+      self->spawn<caf::detached + caf::linked>(flusher, with.holder, with.data_dir, with.stop);
   self->state.with = std::move(with);
   const auto raft_actor = [self] {
     return caf::actor_cast<raft::raft_handle>(self->current_sender());

@@ -36,10 +36,6 @@ struct applier_settings {
   raft::stop_member stop;
 };
 
-struct flush_for {
-  raft::raft_handle whom;  ///< is told when the state is on disk
-};
-
 struct applier_state {
   applier_settings with;
   static inline const char* name = "applier";
@@ -51,5 +47,3 @@ raft::applier_handle::behavior_type applier(
     raft::applier_handle::stateful_pointer<applier_state> self, applier_settings with);
 
 }  // namespace muster::state
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::state::flush_for)

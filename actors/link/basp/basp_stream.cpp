@@ -15,6 +15,8 @@ namespace {
 
 namespace net = caf::io::network;
 
+constexpr std::size_t kept_bytes_max = 16U << 10U;  ///< room for the next message, of each link
+
 /// What scribe and policy share. Touched by the multiplexer's thread only.
 struct channel {
   std::shared_ptr<tls::stream> stream;
@@ -78,6 +80,7 @@ public:
   void flush() override {
     auto& bytes = stream_.wr_buf();
     if (!c_->is_writing) bytes.erase(bytes.begin(), bytes.begin() + write_at_once(bytes));
+    if (bytes.empty() && bytes.capacity() > kept_bytes_max) bytes.shrink_to_fit();
     if (bytes.empty()) return;
     c_->is_writing = true;
     stream_.flush(this);

@@ -1,0 +1,23 @@
+#pragma once
+#include "actors/raft/guarded.hpp"
+#include "actors/raft/raft_messages.hpp"
+#include "actors/state/state_holder.hpp"
+
+#include <caf/event_based_actor.hpp>
+
+namespace muster::state {
+
+struct flush_for {
+  raft::raft_handle whom;  ///< is told when the state is on disk
+};
+struct flush_if_calm {};
+
+/// Puts the state on disk while the applier goes on: when it is told to, and when a rush of writes
+/// is over, since rows take memory until then. Runs detached.
+caf::behavior flusher(caf::event_based_actor* self, std::shared_ptr<state_holder> holder,
+                      const std::string& data_dir, raft::stop_member stop);
+
+}  // namespace muster::state
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::state::flush_for)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::state::flush_if_calm)

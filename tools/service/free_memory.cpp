@@ -1,0 +1,22 @@
+#include "tools/service/free_memory.hpp"
+
+#include <cstddef>
+
+extern "C" {
+__attribute__((weak)) void MallocExtension_ReleaseFreeMemory();
+__attribute__((weak)) int MallocExtension_SetNumericProperty(const char* name, std::size_t value);
+}
+
+namespace muster::tools {
+
+void bound_free_memory() {
+  constexpr std::size_t at_hand_max = 4U << 20U;
+  if (MallocExtension_SetNumericProperty != nullptr)
+    MallocExtension_SetNumericProperty("tcmalloc.max_total_thread_cache_bytes", at_hand_max);
+}
+
+void give_free_memory_back() {
+  if (MallocExtension_ReleaseFreeMemory != nullptr) MallocExtension_ReleaseFreeMemory();
+}
+
+}  // namespace muster::tools

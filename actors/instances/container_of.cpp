@@ -95,7 +95,7 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
     if (n.type == wire_type) n.host_name = "c" + sha256_hex(seed + "/" + name).substr(0, 12);
     n.mtu = value_in(device, "mtu");
     n.queue = value_in(device, "queue.tx.length");
-    const auto rate = [&](const char* key) {
+    const auto rate = [&device = device](const char* key) {
       const auto own = bit_rate(value_in(device, key));
       const auto bits = own ? own : bit_rate(value_in(device, "limits.max"));
       return bits ? std::to_string(*bits) : std::string{};
@@ -200,7 +200,9 @@ std::vector<disk> disks_of(const state_view& state, const device_map& devices, c
     const auto source = value_in(device, "source");
     if (value_in(device, "type") != "disk" || source.empty()) continue;
     if (value_in(device, "path").empty() && !is_machine(row)) continue;
-    const auto is_set = [&](const char* key) { return units::is_true(value_in(device, key)); };
+    const auto is_set = [&device = device](const char* key) {
+      return units::is_true(value_in(device, key));
+    };
     const auto pool = value_in(device, "pool");
     auto path = value_in(device, "path");
     if (!path.starts_with('/')) path.insert(0, 1, '/');
@@ -253,7 +255,7 @@ std::vector<proxy> proxies_of(const device_map& devices) {
   std::vector<proxy> all;
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "proxy") continue;
-    const auto set = [&](const char* key) { return value_in(device, key); };
+    const auto set = [&device = device](const char* key) { return value_in(device, key); };
     all.push_back({name, set("listen"), connect_of(devices, device), set("bind"), set("uid"),
                    set("gid"), set("mode"), set("security.uid"), set("security.gid"),
                    units::is_true(set("proxy_protocol")) ? "true" : "",
@@ -290,7 +292,7 @@ std::vector<disk_bound> bounds_of(const device_map& devices, const container& c)
   std::vector<disk_bound> all;
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "disk") continue;
-    const auto rate = [&](const char* key) {
+    const auto rate = [&device = device](const char* key) {
       const auto own = value_in(device, key);
       return own.empty() ? value_in(device, "limits.max") : own;
     };

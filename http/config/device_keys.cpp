@@ -373,7 +373,7 @@ status check_filtered(const state_view& s, project_id of, const std::string& nam
 
 status check_places(const state_view& s, project_id of, const device_map& devices) {
   for (const auto& [name, device] : devices) {
-    const auto missing = [&](const char* what, const std::string& which) {
+    const auto missing = [&name = name](const char* what, const std::string& which) {
       return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
                                          "\": Failed loading " + what + " \"" + which +
                                          "\": " + (what[0] == 'n' ? "Network" : "Storage pool") +

@@ -92,7 +92,8 @@ void write_config(json_writer& w, const char* name, const instance& row, const s
   w.key(name).begin_object();
   for (const auto& [key, value] : config)
     if (!key.starts_with("volatile.") ||
-        std::none_of(std::begin(noted), std::end(noted), [&](auto& n) { return n.first == key; }))
+        std::none_of(std::begin(noted), std::end(noted),
+                     [&key = key](auto& n) { return n.first == key; }))
       w.field(key, value);
   for (const auto& [key, value] : noted)
     if (!value.empty()) w.field(key, value);

@@ -1,5 +1,6 @@
 """Three members on loopback and what happens when their leader is killed: see `tools/dev demo`."""
 import argparse
+import atexit
 import os
 import shutil
 import signal
@@ -90,6 +91,7 @@ def get_client():
 def open_door(member):
     """For one browser, until Ctrl-C. Gives where."""
     door = subprocess.Popen(member.muster_command("page"), stdout=subprocess.PIPE, text=True)
+    atexit.register(door.kill)
     door.stdout.readline()
     return door.stdout.readline().strip()
 

@@ -46,6 +46,17 @@ def one_by_one(client, rounds):
     return statistics.median(launches[1:]), statistics.median(starts[1:])
 
 
+def copies(client: Client, rounds: int) -> float:
+    """Median ms to copy one that runs."""
+    launch(client, "b0")
+    took = []
+    for _ in range(rounds):
+        took.append(timed(client, "POST", "/1.0/instances", {"name": "b1", "source": {"type": "copy", "source": "b0", "live": False}}))
+        client.done("DELETE", "/1.0/instances/b1")
+    remove(client, "b0")
+    return float(statistics.median(took))
+
+
 def many(connects, count, clients):
     """Launches a second, by so many clients, each at a member of its own as far as there are; they run on."""
     own = threading.local()
@@ -100,9 +111,10 @@ def monitors_kib(members):
 
 def show(name, client, rounds):
     launched, started = one_by_one(client, rounds)
+    copied = copies(client, rounds)
     alone, _ = bare(rounds)
     _, most = bare(rounds, os.cpu_count())
-    print(f"{name}: launch {launched:.1f} ms, start {started:.1f} ms; liblxc alone {alone:.1f} ms, start x{started / alone:.1f}; "
+    print(f"{name}: launch {launched:.1f} ms, start {started:.1f} ms, copy {copied:.1f} ms; liblxc alone {alone:.1f} ms, start x{started / alone:.1f}; "
           f"it alone on all cores {most:.0f}/s", flush=True)
 
 

@@ -171,6 +171,16 @@ class LiveDevices(Holding):
             self.client().done("PUT", "/1.0/instances/a1/state", {"action": "start"})
         self.assertIn(host, output("ip", "link", "show", "master", bridge))
 
+    def test_its_end_leaves_the_interface_of_who_has_its_address_now(self) -> None:
+        self.client().done("PATCH", "/1.0", {"config": {"instances.nic.host_name": "mac"}})
+        self.addCleanup(self.client().done, "PATCH", "/1.0", {"config": {"instances.nic.host_name": ""}})
+        devices = {"a": {"type": "nic", "nictype": "routed", "hwaddr": "10:66:6a:00:00:09", "ipv4.address": "192.0.2.78"}}
+        self.launch("a1", devices=devices)
+        self.set_devices("a1", {})
+        self.launch("a2", devices=devices)
+        self.client().done("PUT", "/1.0/instances/a1/state", {"action": "stop", "force": True})
+        self.assertIn("inc666a000009", output("ip", "route", "show", "192.0.2.78"))
+
     def test_they_come_again_after_a_restart_from_inside(self):
         """Also those that were made for the start: a device of the server, which stays or has gone meanwhile."""
         null = {"type": "unix-char", "source": "/dev/null"}

@@ -219,9 +219,12 @@ status begin(container c, opened& o) {
 }
 
 /// It runs, and whoever started it was killed before it could say so.
-void adopt(const container& c, const opened& o) {
+void adopt(container c, const opened& o) {
   if (o.is.run && o.is.run->init.pid != 0) return;
-  (void)store_run_mark(container_directory(c.data_dir, c.id), o.lxc->init_pid(o.lxc.get())).ok();
+  const auto init = o.lxc->init_pid(o.lxc.get());
+  name_nics(c.nics);
+  if (o.is.run && init > 0 && !devices_of(c, init)) note_start(c, init);
+  (void)store_run_mark(container_directory(c.data_dir, c.id), init).ok();
 }
 
 /// Its devices become those of the wish. One that has ended gets them at its next start.

@@ -176,6 +176,7 @@ status unplug(const container& c, const nic& n, pid_t init) {
 }
 
 void cut_off(const container& c, const nic& n) {
+  if (is_named_by_address(n.host_name)) return;  // another instance may have both by now
   const command_words down{"ip", "link", "set", "dev", n.host_name, "down"};  // quicker than to go
   if (n.type == wire_type)
     (void)run_in(router_of(c.data_dir, n.link), down).ok();

@@ -14,7 +14,8 @@ result<lxc_lines> nic_lines(const container& c);
 status plug(const container& c, const nic& n, pid_t init);
 status unplug(const container& c, const nic& n, pid_t init);
 /// Of a container that has ended. Its network answers for as long as the kernel keeps it: for a
-/// moment, or until somebody lets go of it. A macvlan has no end here to take away.
+/// moment, or until somebody lets go of it. Only an end that is surely its own is touched: a
+/// macvlan has none, and one that is named by its address may be another's.
 void cut_off(const container& c, const nic& n);
 /// Its sizes, its rates and its name on the server, after a start or a change. @param was what it
 /// is now. @errors errc::refused: the kernel has no such bound, or the name is taken

@@ -54,12 +54,14 @@ bool write_map(pid_t of, const char* file, const std::string& ids) {
 /// shares this one's memory: a copy of that would be most of the cost.
 result<int> make_user_namespace(const std::string& users, const std::string& groups) {
   alignas(16) std::array<char, 16U << 10U> stack{};
-  const auto wait = [](void*) {
+  pid_t self = ::getpid();
+  const auto wait = [](void* parent) {
     ::syscall(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL);
+    if (::getppid() != *static_cast<const pid_t*>(parent)) return 0;
     return static_cast<int>(::syscall(SYS_ppoll, nullptr, 0, nullptr, nullptr));
   };
   const pid_t child =
-      ::clone(wait, stack.data() + stack.size(), CLONE_VM | CLONE_NEWUSER | SIGCHLD, nullptr);
+      ::clone(wait, stack.data() + stack.size(), CLONE_VM | CLONE_NEWUSER | SIGCHLD, &self);
   if (child < 0) return system_failure("no user namespace could be made");
   int fd = -1;
   if (write_map(child, "uid_map", users) && write_map(child, "gid_map", groups))

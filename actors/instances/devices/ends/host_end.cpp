@@ -45,6 +45,10 @@ bool is_named_here(const std::string& host_name) {
          host_name.find_first_not_of(digits, at) == std::string::npos;
 }
 
+bool is_named_by_address(const std::string& host_name) {
+  return is_named_here(host_name) && host_name.starts_with("inc");
+}
+
 std::string first_name(const std::string& uuid, const nic& n) {
   return is_named_here(n.host_name) ? n.host_name
                                     : "veth" + sha256_hex(end_mark(uuid, n)).substr(0, 8);

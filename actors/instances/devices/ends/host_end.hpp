@@ -9,6 +9,8 @@ namespace muster::instances {
 /// Whether the server has made up the name: `veth` and 8 digits, or `inc` and 10. Nobody else has
 /// it.
 bool is_named_here(const std::string& host_name);
+/// Of those, one that is made of the interface's address, not of the instance.
+bool is_named_by_address(const std::string& host_name);
 /// What it is called until it gets the name that was chosen. liblxc knows no other: when a
 /// container starts itself anew, it deletes whatever has the name.
 std::string first_name(const std::string& uuid, const nic& n);

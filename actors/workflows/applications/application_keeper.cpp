@@ -160,15 +160,15 @@ private:
           s.row<member_standing>({}, {i.owner.value}).value_or(member_standing{}).is_offline;
       r.is_broken = i.status == instance_status::error;
       r.leaves = i.config.contains(replica_leaves_key);
-      if (r.is_away) continue;
-      if (!is_serving(s, i)) {
-        awaited[r.id] = awaited_since_.try_emplace(r.id, clock::now()).first->second;
-        r.is_overdue = clock::now() - awaited[r.id] > time_to_serve;
-        continue;
+      if (is_serving(s, i)) {
+        const std::pair run{i.head.id, i.last_used_ms};
+        const auto since = still[run] = serving_since_.try_emplace(run, clock::now()).first->second;
+        r.serves =
+            !r.is_current || clock::now() - since > (i.config.contains(health_key) ? 1s : 5s);
       }
-      const std::pair run{i.head.id, i.last_used_ms};
-      const auto since = still[run] = serving_since_.try_emplace(run, clock::now()).first->second;
-      r.serves = !r.is_current || clock::now() - since > (i.config.contains(health_key) ? 1s : 5s);
+      if (r.serves || r.is_away) continue;
+      awaited[r.id] = awaited_since_.try_emplace(r.id, clock::now()).first->second;
+      r.is_overdue = clock::now() - awaited[r.id] > time_to_serve;
     }
     serving_since_ = std::move(still);
     awaited_since_ = std::move(awaited);

@@ -233,16 +233,12 @@ std::optional<bool> daemon::follow_networks() {
   return followed.get();
 }
 
-/// Instances are worked on by current records, and under the rules that those have for networks.
-status daemon::wait_ready_for_instances() {
-  const auto not_yet =
-      fail(errc::unavailable,
-           "the storage pools and networks of this member are not in their places yet");
-  if (!rows_.wait_until(node::clock::now() + std::chrono::seconds(1),
-                        [this] { return is_in_place_.load(); }))
-    return not_yet;
-  if (auto current = node_->wait_readable(); !current || has_rules_) return current;
-  if (!follow_networks()) return not_yet;
+/// No instance starts before the networks here have followed current records once.
+status daemon::wait_for_rules() {
+  if (has_rules_) return ok();
+  if (auto current = node_->wait_readable(); !current) return current;
+  if (!follow_networks() || !node_->acting())
+    return fail(errc::unavailable, "the networks of this member are not in their places yet");
   has_rules_ = true;
   return ok();
 }
@@ -279,7 +275,14 @@ void daemon::spawn_keepers() {
   k.data_dir = with_.data_dir;
   k.driver = driver_;
   k.acting = [this] { return node_->acting(); };
-  k.readable = [this] { return wait_ready_for_instances(); };
+  k.readable = [this]() -> status {
+    if (!rows_.wait_until(node::clock::now() + std::chrono::seconds(1),
+                          [this] { return is_in_place_.load(); }))
+      return fail(errc::unavailable,
+                  "the storage pools and networks of this member are not in their places yet");
+    auto ruled = wait_for_rules();
+    return ruled ? node_->wait_readable() : ruled;
+  };
   k.write = [this](command_body body, const requestor& who, const std::string& trace) {
     return node_->write(std::move(body), who, trace, node::clock::now() + limits::write_deadline);
   };
@@ -287,7 +290,8 @@ void daemon::spawn_keepers() {
     return fetcher_->fetch(where, image);
   };
   k.log = log_of(log_part::instances);
-  k.admit = [fence = fence_](const state_view& s, const instance& row) {
+  k.admit = [this, fence = fence_](const state_view& s, const instance& row) {
+    if (auto ruled = wait_for_rules(); !ruled) return ruled;
     const bool has_cgroup_v1 = ::access("/sys/fs/cgroup/systemd", F_OK) == 0;
     auto fits = images::check_requirements(row.config, expand(s, row).config, has_cgroup_v1);
     return fits ? fence->admit(s, row) : fits;

@@ -75,7 +75,7 @@ private:
   void spawn_keeper();
   void spawn_networks();
   std::optional<bool> follow_networks();
-  status wait_ready_for_instances();
+  status wait_for_rules();
   void settle_folders();
   void settle_syslog();
   status serve_guests();

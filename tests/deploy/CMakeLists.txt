@@ -7,6 +7,8 @@ set_tests_properties(promtool PROPERTIES FIXTURES_SETUP promtool TIMEOUT 300)
 add_test(NAME compose_test COMMAND python3 -m unittest -v compose_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(compose_test PROPERTIES FIXTURES_REQUIRED promtool
   ENVIRONMENT "PROMTOOL=${CMAKE_SOURCE_DIR}/build/promtool/promtool;PYTHONDONTWRITEBYTECODE=1")
-add_test(NAME demo_test COMMAND python3 -m unittest -v demo_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(demo_test PROPERTIES TIMEOUT 1200 RUN_SERIAL TRUE
-  ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tools;PYTHONDONTWRITEBYTECODE=1")
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")  # the demo is built without, and cannot load their libraries
+  add_test(NAME demo_test COMMAND python3 -m unittest -v demo_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(demo_test PROPERTIES TIMEOUT 1200 RUN_SERIAL TRUE
+    ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/tools;PYTHONDONTWRITEBYTECODE=1")
+endif()

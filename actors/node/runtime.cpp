@@ -122,13 +122,7 @@ void runtime::spawn_actors(caf::actor_system& system) {
     return links_->send(to, std::move(body));
   };
   drive.is_full = [this](member_id to) { return links_->is_full(to); };
-  drive.clock_offset_ms = [this, offset = std::int64_t{}, until = clock::time_point{}]() mutable {
-    if (const auto now = clock::now(); now >= until) {  // clocks are told with beats
-      offset = health::common_offset_ms(links_->health());
-      until = now + std::chrono::milliseconds(limits::link_beat_period) / 4;
-    }
-    return offset;
-  };
+  drive.clock_offset_ms = [this] { return health::common_offset_ms(links_->health()); };
   drive.fetch_snapshot = [this](member_id leader, const raft::snapshot_meta& offered) {
     fetch(leader, offered);
   };

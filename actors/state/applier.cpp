@@ -68,21 +68,9 @@ bool only_adds_spares(const raft::configuration& before, const raft::configurati
                        before.spares.end());
 }
 
-/// A spare turns to those with a role, and hears of newcomers from them again after a power cut.
-bool is_told_of_newcomers_only(const transaction& tx, member_id self,
-                               const raft::snapshot_meta& before) {
-  const auto& spares = before.members.spares;
-  return std::binary_search(spares.begin(), spares.end(), self) &&
-         std::ranges::all_of(tx.changes().rows, [&](const auto& change) {
-           const auto& [key, row] = change;
-           return key.where != table::member || (row && head_of(*row).created > before.index);
-         });
-}
-
 group apply_entries(transaction& tx, const applier_settings& with, raft::snapshot_meta at,
                     const std::vector<entry>& entries) {
   group g;
-  const auto before = at;
   for (const auto& e : entries) {
     if (e.index <= at.index) continue;  // committed before the snapshot that is here came
     MUSTER_ENSURE(e.index == at.index + 1, "committed entries come in order");
@@ -104,9 +92,7 @@ group apply_entries(transaction& tx, const applier_settings& with, raft::snapsho
   }
   if (!g.digests.empty()) at.digest = g.digests.back();
   g.at = std::move(at);
-  if (!touches(tx.changes(), table::member)) return g;
-  g.members_changed = true;
-  g.links_changed = g.links_changed || !is_told_of_newcomers_only(tx, with.self, before);
+  if (touches(tx.changes(), table::member)) g.members_changed = g.links_changed = true;
   return g;
 }
 

@@ -12,8 +12,8 @@ struct flush_for {
 };
 struct flush_if_calm {};
 
-/// Puts the state on disk while the applier goes on: when it is told to, and when a rush of writes
-/// is over, since rows take memory until then. Runs detached.
+/// Puts the state on disk while the applier goes on: when it is told to, and when few writes come
+/// and many wait, since rows take memory until then. Runs detached.
 caf::behavior flusher(caf::event_based_actor* self, std::shared_ptr<state_holder> holder,
                       const std::string& data_dir, raft::stop_member stop);
 

@@ -17,8 +17,8 @@ constexpr std::uint64_t entries_worth_a_flush = 500;
 
 }  // namespace
 
-caf::behavior flusher(caf::event_based_actor* self, std::shared_ptr<state_holder> holder,
-                      const std::string& data_dir, raft::stop_member stop) {
+caf::behavior flusher(caf::event_based_actor* self, const std::shared_ptr<state_holder>& holder,
+                      const std::string& data_dir, const raft::stop_member& stop) {
   ::pthread_setname_np(::pthread_self(), "flusher");
   raft::stop_on_exception(self, "flusher", stop);
   struct places {

@@ -14,8 +14,8 @@ struct flush_if_calm {};
 
 /// Puts the state on disk while the applier goes on: when it is told to, and when few writes come
 /// and many wait, since rows take memory until then. Runs detached.
-caf::behavior flusher(caf::event_based_actor* self, std::shared_ptr<state_holder> holder,
-                      const std::string& data_dir, raft::stop_member stop);
+caf::behavior flusher(caf::event_based_actor* self, const std::shared_ptr<state_holder>& holder,
+                      const std::string& data_dir, const raft::stop_member& stop);
 
 }  // namespace muster::state
 

@@ -175,16 +175,16 @@ private:
     return all;
   }
 
-  std::string what_lacks(const std::vector<instance>& rows,
-                         const std::vector<application_replica>& all, std::size_t wanted) {
+  [[nodiscard]] std::string what_lacks(const std::vector<instance>& rows,
+                                       const std::vector<application_replica>& all,
+                                       std::size_t wanted) const {
     const auto lacks = std::find_if(all.begin(), all.end(), [](const application_replica& r) {
       return r.is_current && !r.serves && !r.is_away && !r.leaves;
     });
-    if (lacks == all.end() || wanted == 0) return lacks_since_.reset(), "";
+    if (lacks == all.end() || wanted == 0) return {};
     const auto& i = rows[static_cast<std::size_t>(lacks - all.begin())];
-    if (!lacks_since_ || lacks_since_->first != i.head.id) lacks_since_ = {i.head.id, clock::now()};
-    if (clock::now() - lacks_since_->second > time_to_serve ||
-        value_in(i.config, health_key) == "unhealthy" || told_.starts_with(i.name + " "))
+    if (lacks->is_overdue || value_in(i.config, health_key) == "unhealthy" ||
+        told_.starts_with(i.name + " "))
       return i.name + " does not serve, and no further one is renewed: muster logs " + i.name;
     return {};
   }
@@ -195,7 +195,6 @@ private:
   std::string told_;
   std::map<std::pair<object_id, std::uint64_t>, clock::time_point> serving_since_;
   std::map<object_id, clock::time_point> awaited_since_;
-  std::optional<std::pair<object_id, clock::time_point>> lacks_since_;
 };
 
 }  // namespace

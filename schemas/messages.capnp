@@ -78,6 +78,7 @@ struct Presence {
   isNeedless @0 :Bool;        # the sender can do without this session
   isDeaf @1 :Bool;            # nobody there listens to operations of other members
   hears @2 :List(UInt64);     # members that the sender has a session with; empty: others tell that
+  isPatient @3 :Bool;         # the sender can do with rare beats
 }
 
 # Everything a session carries after its hello. In order, at most once.

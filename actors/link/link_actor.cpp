@@ -40,22 +40,24 @@ using namespace std::chrono_literals;
 
 constexpr auto tick_every = 200ms;      // while there is no session
 constexpr auto look_every = 500ms;      // while there is one
-constexpr auto held_up_after = 1500ms;  // a look that comes so late says that this process stood
+constexpr auto held_up_after = 1000ms;  // a look that comes so late says that this process stood
 constexpr auto knock_after = 2000ms;
 constexpr auto knock_after_max = 30s;
 constexpr auto clock_period = 5000ms;  // a beat that tells the time, whatever else was sent
 
 /// All links of a member look at the same moments: threads wake once for them, not for each.
-std::chrono::milliseconds until_next(std::chrono::milliseconds period) {
-  const auto now =
-      std::chrono::duration_cast<std::chrono::milliseconds>(steady::now().time_since_epoch());
-  const auto left = period - now % period;
-  return left < period / 2 ? left + period : left;
+steady::time_point next_moment(std::chrono::milliseconds period) {
+  const auto now = steady::now();
+  return now + period - now.time_since_epoch() % period;
 }
 
 std::uint64_t random_number() {
   static thread_local std::mt19937_64 engine{std::random_device{}()};
   return engine() | 1;
+}
+
+steady::time_point last_heard(const link_board& board) {
+  return steady::time_point{steady::duration{board.last_heard.load()}};
 }
 
 /// Whether it is that message of the log.
@@ -86,12 +88,18 @@ void link_driver::note_answer(const codec::link_body& body) {
   with_.board->round_trip = (steady::now() - std::exchange(asked_, {})).count();
 }
 
-/// What came while this process was held up waits in its sockets: that is nobody's silence. So long
-/// as somebody is heard between, this is so each time.
-bool link_driver::is_silent(steady::time_point now) {
-  const steady::time_point heard{steady::duration{with_.board->last_heard.load()}};
-  if (now - std::exchange(looked_, now) > held_up_after && held_up_ < heard) held_up_ = now;
-  return now - std::max(heard, held_up_) > limits::link_silence_max;
+bool link_driver::is_silent(steady::time_point now) const {
+  return now - std::max(last_heard(*with_.board), held_up_) >
+         (is_patient_ ? limits::rare_silence_max : limits::link_silence_max);
+}
+
+/// The leader has heard it until now: its silence counts from the end of the patience, and that is
+/// had only with one that was heard since the last.
+void link_driver::set_patient(bool is_patient) {
+  if (is_patient == is_patient_ || (is_patient && with_.board->is_rarely_heard.exchange(true)))
+    return;
+  is_patient_ = is_patient;
+  if (!is_patient) with_.board->last_heard = steady::now().time_since_epoch().count();
 }
 
 /// The lower id dials: two members that dial each other at once would close both connections.
@@ -101,22 +109,35 @@ bool link_driver::is_wanted() const {
   return with_.board->is_wanted || steady::now() < asked_for_until_;
 }
 
+std::chrono::milliseconds link_driver::tick_period() const {
+  if (!session_) return tick_every;
+  const bool rests =
+      is_patient_ && is_patient_there_ && with_.circle->is_in_reserve(with_.remote.id);
+  return rests ? limits::rare_beat_period : look_every;
+}
+
 /// CAF 0.17.6 does not close the mailbox of a broker that has ended: a message in it must not name
 /// the broker as its sender, or both stay for ever.
 void link_driver::keep_ticking() {
-  if (is_ticking_ || !(is_wanted() || stream_ || dialling_)) return;
-  is_ticking_ = true;
-  caf::delayed_anon_send(caf::actor_cast<caf::actor>(self_),
-                         until_next(session_ ? look_every : tick_every), link_tick{});
+  if (!(is_wanted() || stream_ || dialling_)) return;
+  const auto due = next_moment(tick_period());
+  if (next_tick_ && *next_tick_ <= due) return;
+  next_tick_ = due;
+  caf::delayed_anon_send(caf::actor_cast<caf::actor>(self_), due - steady::now(), link_tick{due});
 }
 
-void link_driver::on_tick() {
-  is_ticking_ = false;
+/// What came while this process was held up waits in its sockets: that is nobody's silence. So long
+/// as somebody is heard between, this is so each time.
+void link_driver::on_tick(steady::time_point due) {
+  if (due != next_tick_) return;  // an earlier one has taken its place
+  next_tick_.reset();
   const auto now = steady::now();
+  if (now - due > held_up_after && held_up_ < last_heard(*with_.board)) held_up_ = now;
   while (!lost_at_.empty() && now - lost_at_.front() > losses_told_for) lost_at_.pop_front();
   with_.board->times_lost = static_cast<std::uint32_t>(lost_at_.size());
   if (session_) {
     if (is_silent(now)) return close_session("silent");
+    set_patient(with_.circle->is_in_reserve(with_.remote.id));
     if (now >= next_beat_ || now >= next_clock_) {
       next_clock_ = now + clock_period;
       on_send(codec::link_body{codec::beat{wall_ms()}});
@@ -133,9 +154,11 @@ void link_driver::on_tick() {
 void link_driver::reach_out() {
   if (stream_ || dialling_ || !is_wanted()) return;
   const auto now = steady::now();
+  const auto pause = with_.circle->pause_after_loss(with_.remote.id);
   if (dials()) {
-    if (now >= next_dial_) dial();
-  } else if (now >= next_knock_) {
+    if (now >= next_dial_ && now >= lost_ + pause.least + pause.spread * turn_percent_ / 100)
+      dial();
+  } else if (now >= next_knock_ && now >= lost_ + pause.knock) {
     knock();
   }
 }
@@ -155,6 +178,7 @@ void link_driver::on_mesh(std::chrono::milliseconds crowd) {
 void link_driver::tell_presence() {
   if (!session_ || with_.board->level < levels::fifth) return;
   auto now = with_.circle->presence_for(with_.remote.id);
+  now.is_patient = is_patient_;
   if (now.is_needless && is_needless_there_) return close_session("not needed");
   if (now == said_) return;
   const auto sequence = session_->next_sequence();
@@ -310,13 +334,12 @@ void link_driver::open_session(const caf::actor& remote, std::uint64_t session,
   retries_.succeeded();
   told_.clear();
   knock_pause_ = knock_after;
-  looked_ = steady::now();
   next_beat_ = steady::now() + limits::link_beat_period;
   with_.board->last_heard = steady::now().time_since_epoch().count();
   with_.board->is_up.store(true, std::memory_order_release);
   counts().sessions_opened.fetch_add(1, std::memory_order_relaxed);
   said_ = {};
-  is_needless_there_ = false;
+  is_needless_there_ = is_patient_there_ = false;
   with_.circle->session_changed(with_.remote.id);
   with_.with->on_session(with_.remote.id, true);
   tell_presence();
@@ -332,6 +355,8 @@ void link_driver::close_session(const char* why) {
   const bool is_loss = with_.board->is_wanted;
   if (is_loss) tell(std::string("the session has ended: ") + why);
   session_.reset();
+  set_patient(false);
+  with_.board->is_rarely_heard = false;
   asked_ = {};
   with_.board->round_trip = 0;
   show_window();
@@ -345,14 +370,13 @@ void link_driver::close_session(const char* why) {
   with_.board->is_up.store(false, std::memory_order_release);
   counts().sessions_closed.fetch_add(1, std::memory_order_relaxed);
   close_stream();
-  const auto behind_others = with_.circle->pause_after_loss(with_.remote.id);
-  next_dial_ += behind_others;
-  next_knock_ = steady::now() + knock_after + 3 * behind_others;
+  next_knock_ = steady::now() + knock_after;
   with_.circle->session_changed(with_.remote.id);
   with_.with->on_session(with_.remote.id, false);
-  if (is_loss)
-    caf::delayed_anon_send(caf::actor_cast<caf::actor>(self_),
-                           behind_others + retries_.pause(random_number()), dial_at_once{});
+  if (!is_loss) return;
+  lost_ = steady::now();
+  turn_percent_ = static_cast<int>(random_number() % 100);
+  caf::delayed_anon_send(caf::actor_cast<caf::actor>(self_), next_dial_ - lost_, look_at_mesh{});
 }
 
 void link_driver::close_stream() {
@@ -381,6 +405,7 @@ void link_driver::on_message(const flat& message) {
   if (m->session != session_->number()) return;
   if (!session_->take(*m, message.words.size_bytes())) return close_session("out of order");
   with_.board->last_heard = steady::now().time_since_epoch().count();
+  with_.board->is_rarely_heard = is_patient_;
   take(std::move(m->body));
   show_window();
   if (session_ && session_->owes_acknowledgement()) on_send(codec::link_body{codec::beat{}});
@@ -390,6 +415,10 @@ void link_driver::take(codec::link_body body) {
   if (const auto* beat = std::get_if<codec::beat>(&body)) return note_clock(*beat);
   if (auto* theirs = std::get_if<codec::presence>(&body)) {
     is_needless_there_ = theirs->is_needless;
+    if (std::exchange(is_patient_there_, theirs->is_patient) && !is_patient_there_) {
+      next_beat_ = {};
+      keep_ticking();
+    }
     return with_.circle->hear(with_.remote.id, std::move(*theirs));
   }
   if (auto* event = std::get_if<codec::event_for_all>(&body)) {
@@ -417,7 +446,8 @@ void link_driver::on_send(const codec::link_body& body) {
   show_window();
   session_->acknowledged_now();
   const auto now = steady::now();
-  next_beat_ = now + limits::link_beat_period;
+  next_beat_ =
+      now + (is_patient_there_ ? limits::rare_beat_period - look_every : limits::link_beat_period);
   if (asked_ == steady::time_point{} && is<raft::heartbeat>(body)) asked_ = now;
   self_->send(remote_, std::move(words));
 }
@@ -438,8 +468,8 @@ caf::behavior link_actor(caf::io::stateful_broker<link_state>* self, link_settin
   });
   caf::anon_send(caf::actor_cast<caf::actor>(self), look_at_mesh{});
   return {
-      [=](link_tick) {
-        drive->on_tick();
+      [=](link_tick m) {
+        drive->on_tick(m.due);
         drive->keep_ticking();
       },
       [=](const look_at_mesh& m) {

@@ -17,6 +17,8 @@ struct link_board {
   std::atomic<bool> is_up{false};
   std::atomic<bool> is_wanted{true};  ///< by this side
   std::atomic<bool> is_other{false};  ///< whoever answers there is not that member
+  /// It was told that rare beats will do, and has not been heard since that was taken back.
+  std::atomic<bool> is_rarely_heard{false};
   std::atomic<std::chrono::steady_clock::rep> last_heard{0};
   std::atomic<std::chrono::steady_clock::rep> closed{0};  ///< the last session
   std::atomic<std::uint32_t> times_lost{0};               ///< within `losses_told_for`
@@ -27,6 +29,13 @@ struct link_board {
   std::atomic<std::chrono::steady_clock::rep> round_trip{0};  ///< of the last heartbeat
 };
 
+/// Many links are lost together: those among hubs and those of the leader are made again first.
+struct after_loss {
+  std::chrono::milliseconds least{};   ///< until it is dialled
+  std::chrono::milliseconds spread{};  ///< and any part of this
+  std::chrono::milliseconds knock{};   ///< until the side that does not dial asks for it
+};
+
 /// All links of a member, as one of them sees them. Thread-safe.
 class link_circle {
 public:
@@ -35,10 +44,11 @@ public:
   virtual void hear(member_id of, codec::presence theirs) = 0;
   virtual void session_changed(member_id with) = 0;
   virtual void pass_on(member_id from, const std::string& event_json) = 0;
+  /// The session is only kept for a change of the leader, who hears that member now.
+  [[nodiscard]] virtual bool is_in_reserve(member_id other) const = 0;
   /// Hubs of a large cluster are few, and dialled before all others.
   [[nodiscard]] virtual bool comes_first(member_id other) const = 0;
-  /// Many links are lost together: those among hubs and those of the leader are made again first.
-  [[nodiscard]] virtual std::chrono::milliseconds pause_after_loss(member_id other) const = 0;
+  [[nodiscard]] virtual after_loss pause_after_loss(member_id other) const = 0;
 };
 
 struct link_settings {
@@ -68,7 +78,9 @@ struct body_to_send {
   std::size_t queued_bytes = 0;  ///< counted in the board
 };
 struct dial_at_once {};
-struct link_tick {};
+struct link_tick {
+  std::chrono::steady_clock::time_point due;
+};
 struct place_is_free {};
 /// What is wanted of the link, or to be told over it, may be another.
 struct look_at_mesh {
@@ -82,7 +94,7 @@ class link_driver {
 public:
   link_driver(caf::io::broker* self, link_settings with);
   ~link_driver();
-  void on_tick();
+  void on_tick(std::chrono::steady_clock::time_point due);
   void on_accepted(const std::shared_ptr<tls::stream>& stream);
   void on_dialled(const stream_dialled& m);
   void on_closed(std::uint64_t number);
@@ -95,7 +107,7 @@ public:
   void on_dial_at_once();
   void on_place();
   void on_mesh(std::chrono::milliseconds crowd);
-  /// Orders the next tick, unless one is on its way, or there is nothing to look at.
+  /// Orders the next tick, unless one comes as soon, or there is nothing to look at.
   void keep_ticking();
 
 private:
@@ -104,11 +116,13 @@ private:
   void knock();
   [[nodiscard]] std::optional<dial_places::time> take_place();
   void tell_presence();
+  void set_patient(bool is_patient);
   void take(codec::link_body body);
   [[nodiscard]] bool is_wanted() const;
   void on_failed(bool was_reached);
   void give_place_back();
-  [[nodiscard]] bool is_silent(std::chrono::steady_clock::time_point now);
+  [[nodiscard]] bool is_silent(std::chrono::steady_clock::time_point now) const;
+  [[nodiscard]] std::chrono::milliseconds tick_period() const;
   std::function<void()> adopt(const std::shared_ptr<tls::stream>& stream);
   void say_hello(const caf::actor& remote, std::uint64_t session);
   void open_session(const caf::actor& remote, std::uint64_t session, const codec::hello& theirs);
@@ -130,10 +144,11 @@ private:
   std::uint64_t offered_session_ = 0;  ///< dialler: number in our hello
   incarnation seen_;
   bool dialling_ = false;
-  bool is_ticking_ = false;
   bool is_in_line_ = false;  ///< for a place to dial
   codec::presence said_;     ///< in this session
   bool is_needless_there_ = false;
+  bool is_patient_ = false;
+  bool is_patient_there_ = false;
   std::chrono::steady_clock::time_point asked_for_until_;  ///< by a knock of the other side
   std::chrono::steady_clock::time_point next_dial_;
   std::chrono::steady_clock::time_point stream_since_;
@@ -141,7 +156,10 @@ private:
   std::chrono::steady_clock::time_point next_clock_;
   std::chrono::steady_clock::time_point asked_;  ///< the oldest heartbeat without an answer
   std::chrono::steady_clock::time_point next_knock_;
-  std::chrono::steady_clock::time_point looked_;   ///< at the session
+  std::optional<std::chrono::steady_clock::time_point> next_tick_;
+  /// The last session; the clock may begin with the machine.
+  std::chrono::steady_clock::time_point lost_ = std::chrono::steady_clock::time_point::min();
+  int turn_percent_ = 0;  ///< of the time in which lost links are made again: then this one is
   std::chrono::steady_clock::time_point held_up_;  ///< until then, at least, was this process
   std::optional<dial_places::time> place_;         ///< of the dial under way
   dial_retries retries_;

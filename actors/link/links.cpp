@@ -20,8 +20,10 @@ namespace {
 using moment = std::chrono::steady_clock::time_point;
 
 constexpr auto listens_for = std::chrono::seconds(150);
-/// Sessions that begin or end within this time are told of together.
+/// Sessions that begin or end within this time are told of together. While that goes on, all are
+/// told no more often than each `telling_each` for a member.
 constexpr auto changes_together = std::chrono::milliseconds(50);
+constexpr auto telling_each = std::chrono::milliseconds(5);
 /// What a new hub is given for the handshake with each member.
 constexpr auto time_for_each = std::chrono::milliseconds(10);
 
@@ -77,15 +79,21 @@ struct links::impl final : link_circle {
   void hear(member_id of, codec::presence theirs) override;
   void session_changed(member_id with_whom) override;
   void pass_on(member_id from, const std::string& event_json) override;
+  bool is_in_reserve(member_id other) const override;
   bool comes_first(member_id other) const override;
-  std::chrono::milliseconds pause_after_loss(member_id other) const override;
+  after_loss pause_after_loss(member_id other) const override;
 
   // With the lock held.
   void set_peers(const std::vector<peer>& peers);
   void follow_sessions();
   void follow_witnesses();
+  void wake_unheard() const;
+  [[nodiscard]] bool is_hub_with_spare(member_id other) const {
+    return plan.is_large && plan.is_hub(self) != plan.is_hub(other);
+  }
   void send_to_listeners(member_id but, const std::string& event_json) const;
   [[nodiscard]] const one* hub_for_events() const;
+  [[nodiscard]] std::optional<bool> leader_hears(member_id other) const;
 };
 
 codec::presence links::impl::presence_for(member_id other) const {
@@ -99,12 +107,21 @@ void links::impl::hear(member_id of, codec::presence theirs) {
   const std::lock_guard guard(lock);
   if (const auto at = all.find(of); at != all.end()) at->second.said = std::move(theirs);
   follow_witnesses();
+  if (of == plan.leader) wake_unheard();
 }
 
 void links::impl::session_changed(member_id with_whom) {
   const std::lock_guard guard(lock);
   if (const auto at = all.find(with_whom); at != all.end()) at->second.said = {};
   follow_sessions();
+  if (with_whom == plan.leader) wake_unheard();
+}
+
+/// Links that rest look seldom by themselves.
+void links::impl::wake_unheard() const {
+  for (const auto& [id, link] : all)
+    if (link.board->is_rarely_heard && leader_hears(id) != true)
+      caf::anon_send(link.actor, look_at_mesh{});
 }
 
 void links::impl::pass_on(member_id from, const std::string& event_json) {
@@ -112,16 +129,31 @@ void links::impl::pass_on(member_id from, const std::string& event_json) {
   send_to_listeners(from, event_json);
 }
 
+/// None: no other member that leads has told whom it hears, or it is asked of itself.
+std::optional<bool> links::impl::leader_hears(member_id other) const {
+  const auto leader = all.find(plan.leader);
+  if (leader == all.end() || other == plan.leader || leader->second.said.hears.empty())
+    return std::nullopt;
+  const auto& heard = leader->second.said.hears;
+  return std::binary_search(heard.begin(), heard.end(), other);
+}
+
+bool links::impl::is_in_reserve(member_id other) const {
+  const std::lock_guard guard(lock);
+  return is_hub_with_spare(other) && leader_hears(other) == true;
+}
+
 bool links::impl::comes_first(member_id other) const {
   const std::lock_guard guard(lock);
   return plan.is_large && plan.is_hub(other);
 }
 
-std::chrono::milliseconds links::impl::pause_after_loss(member_id other) const {
+after_loss links::impl::pause_after_loss(member_id other) const {
   const std::lock_guard guard(lock);
-  const bool is_urgent = !plan.is_large || self == last_leader || other == last_leader ||
-                         (plan.is_hub(self) && plan.is_hub(other));
-  return time_for_each * (is_urgent ? 0 : static_cast<int>(all.size()));
+  if (!plan.is_large || self == last_leader || (plan.is_hub(self) && plan.is_hub(other))) return {};
+  const auto for_all = time_for_each * static_cast<int>(all.size());
+  if (other == last_leader) return {.knock = 4 * for_all};
+  return {.least = 2 * for_all, .spread = 10 * for_all, .knock = 16 * for_all};
 }
 
 void links::impl::follow_sessions() {
@@ -131,9 +163,9 @@ void links::impl::follow_sessions() {
   follow_witnesses();
   const auto now = std::chrono::steady_clock::now();
   if (!plan.is_witness(self) || now < told_at) return;
-  told_at = now + changes_together;
+  told_at = std::max(now + changes_together, told_at + telling_each * static_cast<int>(all.size()));
   for (const auto id : linked)
-    caf::delayed_anon_send(all.at(id).actor, changes_together, look_at_mesh{});
+    caf::delayed_anon_send(all.at(id).actor, told_at - now, look_at_mesh{});
 }
 
 /// The leader's word counts; without one, that of all who tell.
@@ -287,7 +319,10 @@ std::set<member_id> links::reachable() const {
   for (const auto& [id, link] : impl_->all) {
     // While a link that has just come to be wanted is dialled, the member is no less there.
     const bool is_told = is_witnessed && (!link.board->is_wanted || link.board->level == 0);
-    if (link.is_up() || (is_told && std::binary_search(told.begin(), told.end(), id)))
+    const auto is_heard = impl_->is_hub_with_spare(id) ? impl_->leader_hears(id) : std::nullopt;
+    const bool is_doubted = link.board->is_rarely_heard && is_heard == false;
+    if ((link.is_up() && !is_doubted) || is_heard == true ||
+        (is_told && std::binary_search(told.begin(), told.end(), id)))
       found.insert(found.end(), id);
   }
   return found;

@@ -77,9 +77,11 @@ struct presence {
   bool is_needless = false;
   bool is_deaf = false;            ///< nobody there listens to operations of other members
   std::vector<member_id> hears{};  ///< it has a session with them; empty: others tell that
+  bool is_patient = false;         ///< it can do with a beat each `limits::rare_beat_period`
   bool operator==(const presence&) const = default;
 };
-#define FIELDS_presence(F) F(is_needless, IsNeedless), F(is_deaf, IsDeaf), F(hears, Hears)
+#define FIELDS_presence(F) \
+  F(is_needless, IsNeedless), F(is_deaf, IsDeaf), F(hears, Hears), F(is_patient, IsPatient)
 /// An `operation_event` that the receiver passes on to all who listen.
 struct event_for_all {
   std::string json;

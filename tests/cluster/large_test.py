@@ -14,9 +14,17 @@ def names(member: Member, field: str) -> set[str]:
     return {m["name"] for m in member.status()["members"] if m[field]}
 
 
-def messages_sent(member: Member) -> int:
+def metric(member: Member, name: str) -> float:
     lines = member.unix().get("/1.0/metrics").body.decode().split("\n")
-    return next(int(float(line.split()[-1])) for line in lines if line.startswith("muster_link_messages_sent_total"))
+    return next(float(line.split()[-1]) for line in lines if line.startswith(name))
+
+
+def messages_sent(member: Member) -> float:
+    return metric(member, "muster_link_messages_sent_total")
+
+
+def silence(at: Member, of: Member) -> float:
+    return metric(at, f'muster_member_silent_seconds{{member="{of.name}"')
 
 
 def end_of(events: WebSocket, operation: str) -> dict:
@@ -63,6 +71,36 @@ class Large(unittest.TestCase):
         self.assertIn("Not reachable", one.unix().get(f"/1.0/cluster/members/{other.name}").metadata["message"])
         self.cluster.restart(other)
         wait_for(lambda: one.unix().get(f"/1.0/cluster/members/{other.name}").metadata["message"] == "Fully operational")
+
+    def resting_link(self) -> tuple[Member, Member]:
+        """A hub that does not lead and a spare, silent for longer than any other session may be."""
+        hub, spare = self.of_kind("stand-by")[0], self.of_kind("spare")[0]
+        wait_for(lambda: min(silence(hub, spare), silence(spare, hub)) > 3.6 and spare.name in names(hub, "linked"), 40)
+        return hub, spare
+
+    def hold_up(self, member: Member) -> None:
+        member.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(member.process.send_signal, signal.SIGCONT)
+
+    def test_a_link_that_rests_stays_until_the_leader_misses_that_member(self) -> None:
+        hub, spare = self.resting_link()
+        closed = metric(hub, "muster_sessions_closed_total")
+        wait_for(lambda: silence(hub, spare) < 3)
+        self.assertEqual(metric(hub, "muster_sessions_closed_total"), closed)
+        self.hold_up(spare)
+        wait_for(lambda: spare.name not in names(hub, "reachable"))
+        self.assertIn(spare.name, names(hub, "linked"))  # the leader's word has come before its own silence
+        wait_for(lambda: spare.name not in names(hub, "linked"))
+        self.assertLess(silence(hub, spare), 10)  # not the 15 s of a link that rests
+
+    def test_a_new_leader_misses_a_spare_that_fell_silent_with_the_old_one(self) -> None:
+        (hub, spare), old = self.resting_link(), self.cluster.leader()
+        self.hold_up(spare)
+        old.kill()
+        others = [m for m in self.running() if m is not spare]
+        wait_for(lambda: spare.name not in names(hub, "linked"))
+        self.assertLess(silence(hub, spare), 10)
+        wait_for(lambda: all(names(m, "reachable") == {one.name for one in others} for m in others))
 
     def test_a_listener_on_a_spare_hears_each_step_on_another_once(self) -> None:
         one, other = self.of_kind("spare")[-2:]

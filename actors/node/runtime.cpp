@@ -5,6 +5,7 @@
 #include "actors/raft/core/start.hpp"
 #include "actors/raft/log_writer.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "storage/condemned.hpp"
 #include "storage/log/raft_store.hpp"
@@ -293,9 +294,16 @@ bool runtime::replay() {
   constexpr auto replay_max = std::chrono::seconds(60);
   if (!replays_to_) return false;
   caf::anon_send(raft_, raft::awaited{});
-  board_->wait_until(clock::now() + replay_max, [&](const raft::board_view& b) {
-    return b.applied >= replays_to_ || b.raft.condemned || is_blocked();
-  });
+  const bool has_ended =
+      board_->wait_until(clock::now() + replay_max, [&](const raft::board_view& b) {
+        return b.applied >= replays_to_ || b.raft.condemned || is_blocked();
+      });
+  if (!has_ended)
+    log_line(log_part::state, log_level::warning,
+             "a minute after its start this member has applied its log up to entry " +
+                 std::to_string(view()->applied().value) + " of " +
+                 std::to_string(replays_to_.value) +
+                 "; it goes on with that while it serves. See whether its disk is slow");
   refresh_members();
   return true;
 }

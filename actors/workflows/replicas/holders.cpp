@@ -134,8 +134,9 @@ void place_replicas_of(const context& ctx, const state_view& s, const instance& 
 
 }  // namespace
 
-void place_replicas_of_all(const context& ctx) {
+void place_replicas_of_all(const context& ctx, log_index& none_wants_at) {
   const auto s = ctx.server().local_view();
+  if (s->applied() == none_wants_at) return;
   if (s->only<cluster>().value_or(cluster{}).level < levels::fourth) return;
   const wishing all(*s);
   std::vector<instance> some;
@@ -148,6 +149,7 @@ void place_replicas_of_all(const context& ctx) {
       some.push_back(i);
     return true;
   });
+  none_wants_at = some.empty() ? s->applied() : log_index{};
   full_members full;
   for (const auto& i : some) place_replicas_of(ctx, *s, i, counts, full);
 }

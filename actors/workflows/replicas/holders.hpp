@@ -4,7 +4,8 @@
 namespace muster::workflows {
 
 /// Leader: every instance has as many holders as it is to have, if there are members that can be.
-/// Blocks.
-void place_replicas_of_all(const context& ctx);
+/// Blocks. @param none_wants_at as of this entry no instance may want one: kept between calls, so
+/// that an idle leader does not read them all again
+void place_replicas_of_all(const context& ctx, log_index& none_wants_at);
 
 }  // namespace muster::workflows

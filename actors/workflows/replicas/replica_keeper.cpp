@@ -116,8 +116,8 @@ replica_settings replicas_of(const context& ctx, raft::stop_member stop) {
     if (ctx.replicas().note_failure(of.id, why) && !done)
       ctx.log("warning", "replicas of " + instances::container_name(of.id) + ": " + why);
   };
-  with.place = [&ctx] {
-    if (leads(ctx)) place_replicas_of_all(ctx);
+  with.place = [&ctx, none_wants_at = std::make_shared<log_index>()] {
+    if (leads(ctx)) place_replicas_of_all(ctx, *none_wants_at);
   };
   with.tend = [&ctx] {
     end_cut_moves(ctx);

@@ -58,8 +58,9 @@ void watcher::look() {
     o.id = p.id;
     o.is_noted_offline = m->is_offline;
     o.is_up = p.is_up;
-    o.silent_ms = ms(now - std::min(now, std::max(p.last_heard, watching_since_)));
-    if (!p.is_up) o.closed_ms = ms(now - std::min(now, std::max(p.closed, watching_since_)));
+    const auto counts_from = std::max(p.vouched, watching_since_);
+    o.silent_ms = ms(now - std::min(now, std::max(p.last_heard, counts_from)));
+    if (!p.is_up) o.closed_ms = ms(now - std::min(now, std::max(p.closed, counts_from)));
     o.skew_ms = p.skew_ms - common_ms;
     o.level = p.level;
     o.noted_level = m->level;

@@ -89,17 +89,17 @@ void link_driver::note_answer(const codec::link_body& body) {
 }
 
 bool link_driver::is_silent(steady::time_point now) const {
-  return now - std::max(last_heard(*with_.board), held_up_) >
+  return now - std::max({last_heard(*with_.board), held_up_, patient_until_}) >
          (is_patient_ ? limits::rare_silence_max : limits::link_silence_max);
 }
 
-/// The leader has heard it until now: its silence counts from the end of the patience, and that is
-/// had only with one that was heard since the last.
+/// Silence counts from the end of the patience, so that is had only with one that was heard since
+/// the last.
 void link_driver::set_patient(bool is_patient) {
   if (is_patient == is_patient_ || (is_patient && with_.board->is_rarely_heard.exchange(true)))
     return;
   is_patient_ = is_patient;
-  if (!is_patient) with_.board->last_heard = steady::now().time_since_epoch().count();
+  if (!is_patient) patient_until_ = steady::now();
 }
 
 /// The lower id dials: two members that dial each other at once would close both connections.
@@ -136,7 +136,8 @@ void link_driver::on_tick(steady::time_point due) {
   while (!lost_at_.empty() && now - lost_at_.front() > losses_told_for) lost_at_.pop_front();
   with_.board->times_lost = static_cast<std::uint32_t>(lost_at_.size());
   if (session_) {
-    if (is_silent(now)) return close_session("silent");
+    with_.board->has_fallen_silent = is_silent(now);
+    if (with_.board->has_fallen_silent) return close_session("silent");
     set_patient(with_.circle->is_in_reserve(with_.remote.id));
     if (now >= next_beat_ || now >= next_clock_) {
       next_clock_ = now + clock_period;
@@ -334,6 +335,7 @@ void link_driver::open_session(const caf::actor& remote, std::uint64_t session,
   retries_.succeeded();
   told_.clear();
   knock_pause_ = knock_after;
+  with_.board->is_doubted = with_.board->has_fallen_silent = false;
   next_beat_ = steady::now() + limits::link_beat_period;
   with_.board->last_heard = steady::now().time_since_epoch().count();
   with_.board->is_up.store(true, std::memory_order_release);
@@ -406,6 +408,7 @@ void link_driver::on_message(const flat& message) {
   if (!session_->take(*m, message.words.size_bytes())) return close_session("out of order");
   with_.board->last_heard = steady::now().time_since_epoch().count();
   with_.board->is_rarely_heard = is_patient_;
+  with_.board->is_doubted = false;
   take(std::move(m->body));
   show_window();
   if (session_ && session_->owes_acknowledgement()) on_send(codec::link_body{codec::beat{}});

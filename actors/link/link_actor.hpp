@@ -19,6 +19,8 @@ struct link_board {
   std::atomic<bool> is_other{false};  ///< whoever answers there is not that member
   /// It was told that rare beats will do, and has not been heard since that was taken back.
   std::atomic<bool> is_rarely_heard{false};
+  std::atomic<bool> is_doubted{false};  ///< the leader has missed it, and it was not heard since
+  std::atomic<bool> has_fallen_silent{false};  ///< so the last session has ended
   std::atomic<std::chrono::steady_clock::rep> last_heard{0};
   std::atomic<std::chrono::steady_clock::rep> closed{0};  ///< the last session
   std::atomic<std::uint32_t> times_lost{0};               ///< within `losses_told_for`
@@ -156,6 +158,7 @@ private:
   std::chrono::steady_clock::time_point next_clock_;
   std::chrono::steady_clock::time_point asked_;  ///< the oldest heartbeat without an answer
   std::chrono::steady_clock::time_point next_knock_;
+  std::chrono::steady_clock::time_point patient_until_;
   std::optional<std::chrono::steady_clock::time_point> next_tick_;
   /// The last session; the clock may begin with the machine.
   std::chrono::steady_clock::time_point lost_ = std::chrono::steady_clock::time_point::min();

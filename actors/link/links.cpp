@@ -53,6 +53,7 @@ struct links::impl final : link_circle {
     caf::actor actor;
     std::shared_ptr<link_board> board;
     codec::presence said{};  ///< in its session
+    moment vouched{};        ///< see `peer_health`, once the leader has ceased to
     [[nodiscard]] bool is_up() const { return board->is_up.load(std::memory_order_acquire); }
   };
   std::map<member_id, one> all;
@@ -61,6 +62,7 @@ struct links::impl final : link_circle {
   member_id last_leader;
   std::vector<member_id> linked;     ///< sorted
   std::vector<member_id> witnessed;  ///< the last that was told: it counts between two leaders
+  std::vector<member_id> heard_by_leader;  ///< sorted; empty: no other member that leads has told
   moment listens_until;
   moment told_at;        ///< who is linked
   moment all_linked_at;  ///< a cluster that has become small has its links by then
@@ -87,41 +89,64 @@ struct links::impl final : link_circle {
   void set_peers(const std::vector<peer>& peers);
   void follow_sessions();
   void follow_witnesses();
-  void wake_unheard() const;
-  [[nodiscard]] bool is_hub_with_spare(member_id other) const {
-    return plan.is_large && plan.is_hub(self) != plan.is_hub(other);
+  void follow_leader();
+  [[nodiscard]] std::vector<member_id> undoubted() const;
+  [[nodiscard]] after_loss pause_for(member_id other) const;
+  /// One of the two is a hub and the other a spare, and a third that leads hears the other.
+  [[nodiscard]] bool is_vouched_for(member_id other) const {
+    return plan.is_large && plan.is_hub(self) != plan.is_hub(other) &&
+           std::binary_search(heard_by_leader.begin(), heard_by_leader.end(), other);
   }
   void send_to_listeners(member_id but, const std::string& event_json) const;
   [[nodiscard]] const one* hub_for_events() const;
-  [[nodiscard]] std::optional<bool> leader_hears(member_id other) const;
 };
+
+/// Of those that are linked.
+std::vector<member_id> links::impl::undoubted() const {
+  std::vector<member_id> found;
+  found.reserve(linked.size());
+  for (const auto& [id, link] : all)
+    if (link.is_up() && !link.board->is_doubted) found.push_back(id);
+  return found;
+}
 
 codec::presence links::impl::presence_for(member_id other) const {
   const std::lock_guard guard(lock);
   if (!plan.is_large) return {};
   return {!plan.links(self, other), std::chrono::steady_clock::now() > listens_until,
-          plan.is_witness(self) ? linked : std::vector<member_id>{}};
+          plan.is_witness(self) ? undoubted() : std::vector<member_id>{}};
 }
 
 void links::impl::hear(member_id of, codec::presence theirs) {
   const std::lock_guard guard(lock);
   if (const auto at = all.find(of); at != all.end()) at->second.said = std::move(theirs);
   follow_witnesses();
-  if (of == plan.leader) wake_unheard();
 }
 
 void links::impl::session_changed(member_id with_whom) {
   const std::lock_guard guard(lock);
   if (const auto at = all.find(with_whom); at != all.end()) at->second.said = {};
   follow_sessions();
-  if (with_whom == plan.leader) wake_unheard();
 }
 
-/// Links that rest look seldom by themselves.
-void links::impl::wake_unheard() const {
-  for (const auto& [id, link] : all)
-    if (link.board->is_rarely_heard && leader_hears(id) != true)
-      caf::anon_send(link.actor, look_at_mesh{});
+/// A leader that misses a member whose session is still up here has waited out its silence.
+void links::impl::follow_leader() {
+  const auto leader = all.find(plan.leader);
+  const auto before = std::exchange(
+      heard_by_leader, leader == all.end() ? std::vector<member_id>{} : leader->second.said.hears);
+  const auto now = std::chrono::steady_clock::now();
+  for (const auto id : before) {
+    const auto at = all.find(id);
+    if (at == all.end() || std::binary_search(heard_by_leader.begin(), heard_by_leader.end(), id))
+      continue;
+    auto& link = at->second;
+    const bool rests = link.board->is_rarely_heard;
+    const bool is_missed = rests && !heard_by_leader.empty() && id != plan.leader;
+    if (rests || (!link.is_up() && plan.is_hub(self) != plan.is_hub(id)))
+      link.vouched = is_missed ? now - limits::link_silence_max : now;
+    if (is_missed) link.board->is_doubted = true;
+    if (rests) caf::anon_send(link.actor, look_at_mesh{});  // by itself it looks seldom
+  }
 }
 
 void links::impl::pass_on(member_id from, const std::string& event_json) {
@@ -129,18 +154,9 @@ void links::impl::pass_on(member_id from, const std::string& event_json) {
   send_to_listeners(from, event_json);
 }
 
-/// None: no other member that leads has told whom it hears, or it is asked of itself.
-std::optional<bool> links::impl::leader_hears(member_id other) const {
-  const auto leader = all.find(plan.leader);
-  if (leader == all.end() || other == plan.leader || leader->second.said.hears.empty())
-    return std::nullopt;
-  const auto& heard = leader->second.said.hears;
-  return std::binary_search(heard.begin(), heard.end(), other);
-}
-
 bool links::impl::is_in_reserve(member_id other) const {
   const std::lock_guard guard(lock);
-  return is_hub_with_spare(other) && leader_hears(other) == true;
+  return is_vouched_for(other);
 }
 
 bool links::impl::comes_first(member_id other) const {
@@ -150,6 +166,10 @@ bool links::impl::comes_first(member_id other) const {
 
 after_loss links::impl::pause_after_loss(member_id other) const {
   const std::lock_guard guard(lock);
+  return pause_for(other);
+}
+
+after_loss links::impl::pause_for(member_id other) const {
   if (!plan.is_large || self == last_leader || (plan.is_hub(self) && plan.is_hub(other))) return {};
   const auto for_all = time_for_each * static_cast<int>(all.size());
   if (other == last_leader) return {.knock = 4 * for_all};
@@ -170,6 +190,7 @@ void links::impl::follow_sessions() {
 
 /// The leader's word counts; without one, that of all who tell.
 void links::impl::follow_witnesses() {
+  follow_leader();
   if (!plan.is_large) return;
   std::set<member_id> told;
   for (const auto id : linked)
@@ -314,14 +335,17 @@ std::set<member_id> links::reachable() const {
   const std::lock_guard guard(impl_->lock);
   std::set<member_id> found;
   const auto& told = impl_->witnessed;
-  const bool is_witnessed =
-      impl_->plan.is_large || std::chrono::steady_clock::now() < impl_->all_linked_at;
+  const auto now = std::chrono::steady_clock::now();
+  const bool is_witnessed = impl_->plan.is_large || now < impl_->all_linked_at;
   for (const auto& [id, link] : impl_->all) {
     // While a link that has just come to be wanted is dialled, the member is no less there.
     const bool is_told = is_witnessed && (!link.board->is_wanted || link.board->level == 0);
-    const auto is_heard = impl_->is_hub_with_spare(id) ? impl_->leader_hears(id) : std::nullopt;
-    const bool is_doubted = link.board->is_rarely_heard && is_heard == false;
-    if ((link.is_up() && !is_doubted) || is_heard == true ||
+    // Nor while one that was lost waits for its turn.
+    const bool waits = !link.is_up() && !link.board->has_fallen_silent &&
+                       impl_->is_vouched_for(id) &&
+                       now < moment_of(link.board->closed) + impl_->pause_for(id).knock;
+    const bool is_doubted = link.board->is_doubted && !impl_->is_vouched_for(id);
+    if ((link.is_up() && !is_doubted) || waits ||
         (is_told && std::binary_search(told.begin(), told.end(), id)))
       found.insert(found.end(), id);
   }
@@ -343,7 +367,7 @@ std::vector<peer_health> links::health() const {
                    board.level.load(), board.skew_ms.load(),
                    std::chrono::steady_clock::duration{board.round_trip.load()},
                    board.queued_bytes + board.unacknowledged_bytes, board.times_lost.load(),
-                   board.is_other.load()});
+                   board.is_other.load(), false, impl_->is_vouched_for(id) ? now : link.vouched});
   }
   return all;
 }

@@ -44,6 +44,8 @@ struct peer_health {
   bool is_other = false;         ///< whoever answers there has another certificate
   /// No session is wanted: there is no silence to tell of, and both times are now.
   bool is_unlinked = false;
+  /// Until then another member that led has heard it, which this one was to hear only rarely.
+  std::chrono::steady_clock::time_point vouched{};
 };
 
 /// How long a dial may take. Who is reached and does not get on is given more time the next time.

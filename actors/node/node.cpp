@@ -356,7 +356,7 @@ std::optional<std::uint64_t> node::silent_since_ms(member_id id,
   if (noted.is_offline) return noted.silent_since_ms;
   if ((*r)->quorum_silence() < limits::quorum_silence_max) return std::nullopt;
   for (const auto& h : (*r)->peers().health()) {
-    const auto silent = clock::now() - h.last_heard;
+    const auto silent = clock::now() - std::max(h.last_heard, h.vouched);
     if (h.id == id && !h.is_up && silent >= (*r)->facts()->offline_threshold)
       return wall_ms() - static_cast<std::uint64_t>(
                              std::chrono::duration_cast<std::chrono::milliseconds>(silent).count());
@@ -483,7 +483,9 @@ result<std::shared_ptr<tls::stream>> node::dial_member(const std::string& addres
   with.pinned_fingerprint = fingerprint;
   with.own = &own_;
   with.deadline = deadline;
-  return tls::dial(with);
+  auto stream = tls::dial(with);
+  if (stream) (*stream)->probe_while_silent();  // the line may be cut while the leader hears both
+  return stream;
 }
 
 result<tls::way> node::way_to(const member& to, clock::time_point deadline) const {

@@ -83,15 +83,21 @@ class Large(unittest.TestCase):
         self.addCleanup(member.process.send_signal, signal.SIGCONT)
 
     def test_a_link_that_rests_stays_until_the_leader_misses_that_member(self) -> None:
-        hub, spare = self.resting_link()
+        (hub, spare), leader = self.resting_link(), self.cluster.leader()
         closed = metric(hub, "muster_sessions_closed_total")
         wait_for(lambda: silence(hub, spare) < 3)
         self.assertEqual(metric(hub, "muster_sessions_closed_total"), closed)
         self.hold_up(spare)
         wait_for(lambda: spare.name not in names(hub, "reachable"))
         self.assertIn(spare.name, names(hub, "linked"))  # the leader's word has come before its own silence
-        wait_for(lambda: spare.name not in names(hub, "linked"))
-        self.assertLess(silence(hub, spare), 10)  # not the 15 s of a link that rests
+        leader.kill()
+
+        def has_ended() -> bool:
+            self.assertNotIn(spare.name, names(hub, "reachable"))
+            return spare.name not in names(hub, "linked")
+        wait_for(has_ended)
+        self.assertGreater(silence(hub, spare), 6)  # 3 s at the leader, and 3 s here
+        self.assertLess(silence(hub, spare), 15)  # then a link that rests would end
 
     def test_a_new_leader_misses_a_spare_that_fell_silent_with_the_old_one(self) -> None:
         (hub, spare), old = self.resting_link(), self.cluster.leader()
@@ -99,7 +105,7 @@ class Large(unittest.TestCase):
         old.kill()
         others = [m for m in self.running() if m is not spare]
         wait_for(lambda: spare.name not in names(hub, "linked"))
-        self.assertLess(silence(hub, spare), 10)
+        self.assertLess(silence(hub, spare), 15)
         wait_for(lambda: all(names(m, "reachable") == {one.name for one in others} for m in others))
 
     def test_a_listener_on_a_spare_hears_each_step_on_another_once(self) -> None:

@@ -16,22 +16,10 @@ namespace {
 constexpr auto kept_for = std::chrono::seconds(20);
 constexpr std::size_t kept_max = 16;  ///< for each member
 
-/// Who has vanished without a word since is noticed as soon as by a new connection.
+/// Who has vanished without a word since the handshake is noticed as soon as by a dial.
 void bound_silence(const stream& one) {
   const unsigned ms = std::chrono::milliseconds(limits::dial_deadline).count();
   ::setsockopt(one.fd(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
-}
-
-/// A long answer is not waited for over a line that is cut, though the leader may hear both sides.
-void probe_while_silent(const stream& one) {
-  const int on = 1;
-  const int after_s = 10;
-  const int every_s = 2;
-  const int times = 3;
-  ::setsockopt(one.fd(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-  ::setsockopt(one.fd(), IPPROTO_TCP, TCP_KEEPIDLE, &after_s, sizeof after_s);
-  ::setsockopt(one.fd(), IPPROTO_TCP, TCP_KEEPINTVL, &every_s, sizeof every_s);
-  ::setsockopt(one.fd(), IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof times);
 }
 
 bool is_quiet(stream& one) {
@@ -48,7 +36,6 @@ std::shared_ptr<stream> kept_streams::take(const std::string& to) {
     auto last = std::move(all.back());
     all.pop_back();
     if (clock::now() - last.since >= kept_for || !is_quiet(*last.one)) continue;
-    bound_silence(*last.one);
     return last.one;
   }
   return nullptr;
@@ -65,7 +52,7 @@ void kept_streams::keep(const std::string& to, std::shared_ptr<stream> one) {
 
 result<http_response> way::ask(const http_request& request, const http_options& with) {
   counts().member_requests.fetch_add(1, std::memory_order_relaxed);
-  probe_while_silent(*on_);
+  bound_silence(*on_);
   auto answer = tls::ask(*on_, request, with);
   if (answer && answer->can_go_on) kept_->keep(to_, on_);
   return answer;

@@ -100,6 +100,17 @@ void stream::end_writing() {
   ::shutdown(fd_, SHUT_WR);
 }
 
+void stream::probe_while_silent() const {
+  const int on = 1;
+  const int after_s = 10;
+  const int every_s = 2;
+  const int times = 3;
+  ::setsockopt(fd_, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+  ::setsockopt(fd_, IPPROTO_TCP, TCP_KEEPIDLE, &after_s, sizeof after_s);
+  ::setsockopt(fd_, IPPROTO_TCP, TCP_KEEPINTVL, &every_s, sizeof every_s);
+  ::setsockopt(fd_, IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof times);
+}
+
 void stream::push_back(std::string bytes) {
   const std::lock_guard guard(lock_);
   pushed_back_.insert(0, bytes);

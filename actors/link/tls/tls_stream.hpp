@@ -52,6 +52,8 @@ public:
   void shutdown();
   /// The peer reads the end of what was written; what it sends can still be read.
   void end_writing();
+  /// From now on a line that is cut ends the connection within 16 s, also while nothing is sent.
+  void probe_while_silent() const;
 
   /// Bytes read too far by whoever parsed the head; the next read gives them first.
   void push_back(std::string bytes);

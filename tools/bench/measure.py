@@ -90,17 +90,27 @@ def load(target, ask, clients, certificate=None, **more):
     """What muster-load says."""
     command = load_command([target], ask, clients, certificate, **more)
     done = subprocess.run(command, capture_output=True, text=True, timeout=3600)
-    if done.returncode != 0:
-        raise RuntimeError(f"{' '.join(command)}: {done.stderr}")
-    said = json.loads(done.stdout)
-    said["why"] = done.stderr.strip()
-    return said
+    return said_by(command, done.returncode, done.stdout, done.stderr)
 
 
-def measured(servers, ours, *arguments, **more):
-    """Figures of one run."""
-    with Watch(servers, ours) as w:
-        said = load(*arguments, **more)
+def said_by(command: list[str], code: int, out: str, why: str) -> dict:
+    if code != 0:
+        raise RuntimeError(f"{' '.join(command)}: {why}")
+    return {**json.loads(out), "why": why.strip()}
+
+
+def measured(servers, ours, target, *arguments, **more):
+    """Figures of one run, from when all clients are connected: handshakes are no part of a request."""
+    command = [*load_command([target], *arguments, **more), "--tell-begin"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as running:
+        running.stdout.readline()
+        with Watch(servers, ours) as w:
+            w.own += cpu_of(running.pid)  # a child is counted at its end, and whole
+            try:
+                out, why = running.communicate(timeout=3600)
+            finally:
+                running.kill()
+    said = said_by(command, running.returncode, out.decode(), why.decode())
     # The servers' CPU covers the warm-up too; so must the count.
     asked = max(1.0, said["ops"] * w.seconds / max(said["seconds"], 0.001))
     return {"rate": said["ops"] / said["seconds"], "p50_us": said["p50_us"], "p99_us": said["p99_us"],

@@ -30,7 +30,8 @@ struct plan {
   double warmup_s = 0;      ///< not counted
   std::uint64_t total = 0;  ///< ends after so many answers; 0: after `seconds`
   std::uint64_t first = 0;  ///< the first %n
-  double patience_s = 0;    ///< a slower or cut connection is dialled again; 0: waits for ever
+  bool tells_begin = false;
+  double patience_s = 0;  ///< a slower or cut connection is dialled again; 0: waits for ever
 };
 
 struct session {
@@ -246,9 +247,11 @@ int main(int argc, char** argv) {
   app.add_option("-n,--total", p.total, "end after so many answers");
   app.add_option("--first", p.first, "the first number");
   app.add_option("--patience", p.patience_s, "seconds after which a connection is dialled again");
+  app.add_flag("--tell-begin", p.tells_begin, "an empty line when all clients are connected");
   CLI11_PARSE(app, argc, argv);
   try {
     loader l(p);
+    if (p.tells_begin) (void)!::write(STDOUT_FILENO, "\n", 1);
     l.run();
     l.print();
   } catch (const std::exception& e) {

@@ -156,7 +156,8 @@ void links::impl::pass_on(member_id from, const std::string& event_json) {
 
 bool links::impl::is_in_reserve(member_id other) const {
   const std::lock_guard guard(lock);
-  return is_vouched_for(other);
+  const auto at = all.find(other);  // who is doubted is to answer soon
+  return is_vouched_for(other) && at != all.end() && !at->second.board->is_doubted;
 }
 
 bool links::impl::comes_first(member_id other) const {
@@ -344,8 +345,7 @@ std::set<member_id> links::reachable() const {
     const bool waits = !link.is_up() && !link.board->has_fallen_silent &&
                        impl_->is_vouched_for(id) &&
                        now < moment_of(link.board->closed) + impl_->pause_for(id).knock;
-    const bool is_doubted = link.board->is_doubted && !impl_->is_vouched_for(id);
-    if ((link.is_up() && !is_doubted) || waits ||
+    if ((link.is_up() && !link.board->is_doubted) || waits ||
         (is_told && std::binary_search(told.begin(), told.end(), id)))
       found.insert(found.end(), id);
   }

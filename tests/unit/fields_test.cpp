@@ -121,8 +121,9 @@ std::vector<codec::link_message> messages() {
   bodies.emplace_back(codec::submit_refused{11, {errc::busy, "why"}});
   bodies.emplace_back(codec::operation_event{"json"});
   bodies.emplace_back(codec::hand_over{true});
-  bodies.emplace_back(codec::presence{true, true, {{21}, {22}}, true});
+  bodies.emplace_back(codec::presence{true, true, {{21}, {22}}});
   bodies.emplace_back(codec::event_for_all{"json"});
+  bodies.emplace_back(codec::presence{.is_patient = true});
   std::vector<codec::link_message> all;
   for (auto& body : bodies) all.push_back({1, 2, 3, 4, std::move(body)});
   return all;

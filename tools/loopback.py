@@ -351,6 +351,8 @@ class Cluster:
         wait_for(lambda: self.members[0].status()["voters"] == count, 30)
 
     def restart(self, m):
+        if m.is_running():  # else it would answer in the place of the new one
+            m.kill()
         m.start(env=self.env).wait_ready()
 
 

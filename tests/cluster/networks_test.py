@@ -219,7 +219,7 @@ class Networks(unittest.TestCase):
         for values, (told, name) in (("9.9.9.9", f"{self.net}.7", "example.com", "2h"), other), (("",) * 4, usual):
             set_keys(**dict(zip(keys, values)))
             self.assertIn(told, self.ask("t1"))
-            self.assertIn(self.net, self.finds("t1", name).split("Name:")[-1])
+            self.assertIn(self.net, self.finds("t1", name).partition("Name:")[2])  # IPv6 may follow
         for mode, is_there in (("none", False), ("", True)):
             set_keys(dns_mode=mode)
             self.assertEqual("Name:" in self.finds("t1", "t1.incus"), is_there, mode)

@@ -56,10 +56,6 @@ std::uint64_t random_number() {
   return engine() | 1;
 }
 
-steady::time_point last_heard(const link_board& board) {
-  return steady::time_point{steady::duration{board.last_heard.load()}};
-}
-
 /// Whether it is that message of the log.
 template <class Body>
 bool is(const codec::link_body& body) {
@@ -89,7 +85,7 @@ void link_driver::note_answer(const codec::link_body& body) {
 }
 
 bool link_driver::is_silent(steady::time_point now) const {
-  return now - std::max({last_heard(*with_.board), held_up_, patient_until_}) >
+  return now - std::max({moment_of(with_.board->last_heard), held_up_, patient_until_}) >
          (is_patient_ ? limits::rare_silence_max : limits::link_silence_max);
 }
 
@@ -132,7 +128,7 @@ void link_driver::on_tick(steady::time_point due) {
   if (due != next_tick_) return;  // an earlier one has taken its place
   next_tick_.reset();
   const auto now = steady::now();
-  if (now - due > held_up_after && held_up_ < last_heard(*with_.board)) held_up_ = now;
+  if (now - due > held_up_after && held_up_ < moment_of(with_.board->last_heard)) held_up_ = now;
   while (!lost_at_.empty() && now - lost_at_.front() > losses_told_for) lost_at_.pop_front();
   with_.board->times_lost = static_cast<std::uint32_t>(lost_at_.size());
   if (session_) {

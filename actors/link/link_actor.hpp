@@ -31,6 +31,12 @@ struct link_board {
   std::atomic<std::chrono::steady_clock::rep> round_trip{0};  ///< of the last heartbeat
 };
 
+/// A time on a board.
+inline std::chrono::steady_clock::time_point moment_of(
+    const std::atomic<std::chrono::steady_clock::rep>& count) {
+  return std::chrono::steady_clock::time_point{std::chrono::steady_clock::duration{count.load()}};
+}
+
 /// Many links are lost together: those among hubs and those of the leader are made again first.
 struct after_loss {
   std::chrono::milliseconds least{};   ///< until it is dialled

@@ -27,10 +27,6 @@ constexpr auto telling_each = std::chrono::milliseconds(5);
 /// What a new hub is given for the handshake with each member.
 constexpr auto time_for_each = std::chrono::milliseconds(10);
 
-moment moment_of(const std::atomic<std::chrono::steady_clock::rep>& count) {
-  return moment{std::chrono::steady_clock::duration{count.load()}};
-}
-
 /// Silence counts from now on.
 void begin_to_count(link_board& board) {
   board.last_heard = std::chrono::steady_clock::now().time_since_epoch().count();

@@ -87,6 +87,7 @@ class Large(unittest.TestCase):
         closed = metric(hub, "muster_sessions_closed_total")
         wait_for(lambda: silence(hub, spare) < 3)
         self.assertEqual(metric(hub, "muster_sessions_closed_total"), closed)
+        wait_for(lambda: silence(hub, spare) > silence(leader, spare))  # the leader's 3 s begin no earlier than this silence
         self.hold_up(spare)
         wait_for(lambda: spare.name not in names(hub, "reachable"))
         self.assertIn(spare.name, names(hub, "linked"))  # the leader's word has come before its own silence

@@ -1,6 +1,7 @@
 """One run of muster-load against one side, with who used the CPU meanwhile."""
 import json
 import os
+import select
 import subprocess
 import time
 
@@ -103,7 +104,7 @@ def measured(servers, ours, target, *arguments, **more):
     """Figures of one run, from when all clients are connected: handshakes are no part of a request."""
     command = [*load_command([target], *arguments, **more), "--tell-begin"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as running:
-        running.stdout.readline()
+        select.select([running.stdout], [], [], 600)  # the empty line, or its end
         with Watch(servers, ours) as w:
             w.own += cpu_of(running.pid)  # a child is counted at its end, and whole
             try:

@@ -15,6 +15,7 @@ constexpr std::size_t v4_at = 12;  ///< where the four bytes of IPv4 begin
 }  // namespace
 
 std::optional<span> parse_one(std::string_view text) {
+  if (text.find('\0') != std::string_view::npos) return std::nullopt;
   span s;
   s.family = text.find(':') == std::string_view::npos ? 4 : 6;
   const std::string one(text);

@@ -1,0 +1,36 @@
+#pragma once
+#include <compare>
+#include <optional>
+#include <string>
+#include <string_view>
+
+/// Names that appear in commands and generated files. A value exists only if its text has passed
+/// the parser, and then contains nothing but letters, digits and "-_.". Pure.
+namespace muster::net {
+
+/// The name of a network interface: 1 to 15 characters, not beginning with a hyphen.
+class interface_name {
+public:
+  static std::optional<interface_name> parse(std::string_view text);
+  [[nodiscard]] const std::string& text() const { return text_; }
+  auto operator<=>(const interface_name&) const = default;
+
+private:
+  explicit interface_name(std::string_view text) : text_(text) {}
+  std::string text_;
+};
+
+/// A DNS name: labels of 1 to 63 characters, 253 characters in all, not beginning with a hyphen. A
+/// final dot is accepted and dropped.
+class dns_name {
+public:
+  static std::optional<dns_name> parse(std::string_view text);
+  [[nodiscard]] const std::string& text() const { return text_; }
+  auto operator<=>(const dns_name&) const = default;
+
+private:
+  explicit dns_name(std::string_view text) : text_(text) {}
+  std::string text_;
+};
+
+}  // namespace muster::net

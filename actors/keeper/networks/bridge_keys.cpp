@@ -2,6 +2,7 @@
 #include "actors/keeper/networks/bridge.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/net/address.hpp"
 
 #include <arpa/inet.h>
 #include <cstdio>
@@ -11,7 +12,6 @@ namespace muster::keeper {
 
 namespace {
 
-bool is_number(std::string_view v) { return units::number(v, INT32_MAX).has_value(); }
 /// As dnsmasq reads it.
 bool is_lease_time(std::string_view v) {
   if (v == "infinite") return true;
@@ -20,12 +20,11 @@ bool is_lease_time(std::string_view v) {
   return units::number(v, most).value_or(0) != 0;
 }
 bool is_address(std::string_view v) {
-  return v == "auto" || v == "none" || parse_subnet(std::string(v));
+  return v == "auto" || v == "none" || (net::prefix::parse(v) && parse_subnet(std::string(v)));
 }
 bool is_address6(std::string_view v) {
-  return v == "auto" || v == "none" ||
-         (v.find(':') != std::string::npos && v.find('/') != std::string::npos &&
-          values::is_plain(v.substr(0, v.find('/'))) && is_number(v.substr(v.find('/') + 1)));
+  const auto parsed = net::prefix::parse(v);
+  return v == "auto" || v == "none" || (parsed && !parsed->host.is_v4());
 }
 bool is_list(std::string_view v) {
   return v.size() <= 256 &&

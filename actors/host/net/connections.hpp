@@ -1,0 +1,36 @@
+#pragma once
+#include "actors/host/net/netns.hpp"
+#include "schemas/net/address.hpp"
+#include "schemas/net/ports.hpp"
+
+/// The kernel's connection tracking table, and the sockets that listen on the host.
+namespace muster::host_net {
+
+struct endpoint {
+  net::address address;
+  unsigned port = 0;
+  auto operator<=>(const endpoint&) const = default;
+};
+
+struct tracked_connection {
+  std::optional<net::transport> protocol;  ///< not set for protocols without ports
+  endpoint source;
+  endpoint destination;  ///< as the client addressed it
+  endpoint target;       ///< the destination after address translation
+  bool has_source_translation = false;
+};
+
+/// Deletes the entries for which `is_stale` is true. The next packet of such a connection is
+/// translated by the current rules.
+status forget_connections(const netns& where,
+                          const std::function<bool(const tracked_connection&)>& is_stale);
+
+struct listener {
+  net::transport protocol = net::transport::tcp;
+  endpoint local;
+  auto operator<=>(const listener&) const = default;
+};
+/// Listening TCP sockets and unconnected UDP sockets.
+result<std::vector<listener>> listeners(const netns& where);
+
+}  // namespace muster::host_net

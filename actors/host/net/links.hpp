@@ -1,0 +1,37 @@
+#pragma once
+#include "actors/host/net/netns.hpp"
+#include "schemas/net/address.hpp"
+
+/// Interfaces and their addresses, as the kernel has them.
+namespace muster::host_net {
+
+struct link {
+  unsigned index = 0;
+  std::string name;
+  std::string kind;  ///< "bridge", "veth", "vxlan" and so on; empty for hardware
+  std::string alias;
+  unsigned master = 0;  ///< index of the bridge that the interface is a port of
+  unsigned mtu = 0;
+  unsigned queue_length = 0;
+  std::optional<net::mac_address> hwaddr;
+  bool is_up = false;
+  bool is_loopback = false;
+  bool passes_bridged_to_firewall = false;  ///< bridges: nf_call_iptables
+  bool filters_vlans = false;               ///< bridges
+  unsigned default_vlan = 0;                ///< bridges
+  unsigned tag = 0;                         ///< the VLAN id or the VXLAN network identifier
+  unsigned tunnel_port = 0;                 ///< VXLAN
+  std::optional<net::address> tunnel_source;
+};
+
+struct link_address {
+  unsigned link_index = 0;
+  net::prefix value;
+};
+
+result<std::vector<link>> links(const netns& where);
+/// Null if no interface has the name.
+const link* find_link(const std::vector<link>& all, std::string_view name);
+result<std::vector<link_address>> addresses(const netns& where);
+
+}  // namespace muster::host_net

@@ -1,0 +1,98 @@
+#pragma once
+#include "actors/host/net/netns.hpp"
+#include "schemas/net/address.hpp"
+
+#include <cstring>
+#include <vector>
+
+struct mnl_socket;
+
+/// Netlink requests and their attributes, over libmnl. For the other files of this module.
+namespace muster::host_net {
+
+/// A sequence of netlink attributes. It refers to the received message, and must not outlive it.
+class attributes {
+public:
+  explicit attributes(std::string_view payload);
+  /// The payload of the first attribute of the type; empty if there is none.
+  [[nodiscard]] std::string_view bytes(unsigned type) const;
+  [[nodiscard]] attributes nested(unsigned type) const { return attributes(bytes(type)); }
+  [[nodiscard]] std::string text(unsigned type) const;
+  /// An integer of 1, 2 or 4 bytes in the host's byte order; 0 if there is none.
+  [[nodiscard]] std::uint32_t number(unsigned type) const;
+  /// An integer of up to 8 bytes in network byte order; 0 if there is none.
+  [[nodiscard]] std::uint64_t big_endian(unsigned type) const;
+  [[nodiscard]] std::optional<net::address> address(unsigned type) const;
+  [[nodiscard]] std::optional<net::mac_address> mac(unsigned type) const;
+  [[nodiscard]] const auto& all() const { return all_; }
+
+private:
+  std::vector<std::pair<unsigned, std::string_view>> all_;
+};
+
+/// A request: its type and flags, the fixed header of its family, and attributes.
+struct netlink_request {
+  template <class Header>
+  netlink_request(unsigned message_type, unsigned message_flags, const Header& header)
+      : type(message_type),
+        flags(message_flags),
+        header_size(sizeof header),
+        payload(reinterpret_cast<const char*>(&header), sizeof header) {}
+  void add(unsigned attribute, std::string_view value);
+  void add_text(unsigned attribute, const std::string& value) { add(attribute, value + '\0'); }
+
+  unsigned type;
+  unsigned flags;
+  std::size_t header_size;
+  std::string payload;
+};
+
+/// One message of a reply.
+struct netlink_reply {
+  std::string_view header_bytes;
+  attributes values;
+  template <class Header>
+  [[nodiscard]] Header header() const {
+    Header fixed{};
+    std::memcpy(&fixed, header_bytes.data(), std::min(sizeof fixed, header_bytes.size()));
+    return fixed;
+  }
+};
+
+class netlink_socket {
+public:
+  using reader = std::function<void(const netlink_reply&)>;
+  /// A failure to open the socket is reported by `ask`. @param bus NETLINK_ROUTE and so on
+  netlink_socket(const netns& where, int bus);
+  netlink_socket(const netlink_socket&) = delete;
+  netlink_socket& operator=(const netlink_socket&) = delete;
+  ~netlink_socket();
+
+  /// Sends the request and passes each message of the reply to `read`. After a failure other than
+  /// errc::not_found, the socket must not be used again.
+  /// @errors errc::not_found; errc::changed if the kernel's table changed during a dump
+  status ask(const netlink_request& request, const reader& read = {});
+
+private:
+  mnl_socket* socket_ = nullptr;
+  status opened_ = ok();
+  unsigned sequence_ = 0;
+};
+
+/// Dumps a kernel table, and starts again if the table changes meanwhile.
+/// @param convert returns a Row, or nothing for a message that is of no interest
+template <class Row, class Convert>
+result<std::vector<Row>> dump(const netns& where, int bus, const netlink_request& request,
+                              const Convert& convert) {
+  constexpr int attempts_max = 8;
+  for (int attempt = 1;; ++attempt) {
+    std::vector<Row> rows;
+    const auto done = netlink_socket(where, bus).ask(request, [&](const netlink_reply& reply) {
+      if (std::optional<Row> row = convert(reply)) rows.push_back(*std::move(row));
+    });
+    if (done) return rows;
+    if (done.error().code != errc::changed || attempt == attempts_max) return done.error();
+  }
+}
+
+}  // namespace muster::host_net

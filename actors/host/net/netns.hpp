@@ -1,0 +1,45 @@
+#pragma once
+#include "schemas/basic/result.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <sys/types.h>
+
+/// The kernel's networking: the only module that reads it (by netlink) or changes it (by netlink,
+/// or by programs with argument lists). Every function blocks, and may be called by any thread.
+namespace muster::host_net {
+
+/// A network namespace. The default value is the namespace of this process.
+class netns {
+public:
+  netns() = default;
+  /// @param file a bind mount of a namespace, or a file below /proc
+  explicit netns(std::string file) : file_(std::move(file)) {}
+  static netns of_process(pid_t process);
+
+  [[nodiscard]] const std::string& file() const { return file_; }
+  /// Identifies the namespace while it exists. 0: the file is missing or, after a reboot, is an
+  /// ordinary file.
+  [[nodiscard]] std::uint64_t inode() const;
+  [[nodiscard]] bool exists() const { return inode() != 0; }
+  /// Creates the namespace and mounts it at the file, unless it exists.
+  status create() const;
+  /// Unmounts the namespace. The kernel destroys it when its last user has ended.
+  void remove() const;
+  /// Runs `work` with the calling thread in the namespace. Sockets and child processes that `work`
+  /// creates stay there.
+  status enter(const std::function<status()>& work) const;
+
+private:
+  std::string file_;
+};
+
+/// Sets a file below /proc/sys/net, unless it has the value. @param name "ipv4/ip_forward"
+status set_sysctl(const netns& where, const std::string& name, const std::string& value);
+/// The value without its line break.
+result<std::string> sysctl(const netns& where, const std::string& name);
+/// False if the kernel was built or started without IPv6.
+bool has_ipv6();
+
+}  // namespace muster::host_net

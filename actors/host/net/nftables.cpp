@@ -1,0 +1,240 @@
+#include "actors/host/net/nftables.hpp"
+
+#include "actors/host/net/netlink.hpp"
+#include "actors/host/net/programs.hpp"
+#include "storage/disk/sha256.hpp"
+
+#include <algorithm>
+#include <mutex>
+#include <netinet/in.h>
+// After netinet/in.h, whose definitions the kernel's headers then leave out.
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nf_tables_compat.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netlink.h>
+
+namespace muster::host_net {
+
+namespace {
+
+constexpr std::pair<std::string_view, std::uint8_t> table_families[]{
+    {"inet", NFPROTO_INET},     {"ip", NFPROTO_IPV4}, {"ip6", NFPROTO_IPV6},
+    {"bridge", NFPROTO_BRIDGE}, {"arp", NFPROTO_ARP}, {"netdev", NFPROTO_NETDEV}};
+
+netlink_request nftables_request(unsigned message, unsigned flags, std::string_view family = {}) {
+  nfgenmsg header{};
+  for (const auto& [name, number] : table_families)
+    if (name == family) header.nfgen_family = number;
+  return {NFNL_SUBSYS_NFTABLES << 8 | message, flags, header};
+}
+
+/// A table that does not exist has no objects.
+template <class Row, class Convert>
+result<std::vector<Row>> dump_nftables(const netns& where, const netlink_request& request,
+                                       const Convert& convert) {
+  auto rows = dump<Row>(where, NETLINK_NETFILTER, request, convert);
+  if (!rows && rows.error().code == errc::not_found) return std::vector<Row>{};
+  return rows;
+}
+
+firewall_chain chain_from(const netlink_reply& reply) {
+  const auto& values = reply.values;
+  firewall_chain read{{{}, values.text(NFTA_CHAIN_TABLE)}, values.text(NFTA_CHAIN_NAME)};
+  for (const auto& [name, number] : table_families)
+    if (number == reply.header<nfgenmsg>().nfgen_family) read.table.family = name;
+  if (values.bytes(NFTA_CHAIN_HOOK).empty()) return read;
+  const auto hook = values.nested(NFTA_CHAIN_HOOK).big_endian(NFTA_HOOK_HOOKNUM);
+  if (hook == NF_INET_LOCAL_IN) read.attached_to = firewall_chain::hook::input;
+  if (hook == NF_INET_FORWARD) read.attached_to = firewall_chain::hook::forward;
+  read.drops_by_default = values.big_endian(NFTA_CHAIN_POLICY) == NF_DROP;
+  return read;
+}
+
+/// nft stores a comment as the first item of the user data; iptables stores it as a match.
+std::string comment_of(const attributes& rule) {
+  if (const auto data = rule.bytes(NFTA_RULE_USERDATA); data.size() > 2 && data[0] == 0)
+    return std::string(data.substr(2, data.find('\0', 2) - 2));
+  const auto expressions = rule.nested(NFTA_RULE_EXPRESSIONS);
+  for (const auto& [type, bytes] : expressions.all()) {
+    const attributes expression(bytes);
+    if (expression.text(NFTA_EXPR_NAME) != "match") continue;
+    if (const auto match = expression.nested(NFTA_EXPR_DATA);
+        match.text(NFTA_MATCH_NAME) == "comment")
+      return match.text(NFTA_MATCH_INFO);
+  }
+  return {};
+}
+
+firewall_rule rule_from(const netlink_reply& reply) {
+  const auto& values = reply.values;
+  return {values.text(NFTA_RULE_CHAIN), values.big_endian(NFTA_RULE_HANDLE), comment_of(values),
+          std::string(values.bytes(NFTA_RULE_EXPRESSIONS))};
+}
+
+result<std::vector<firewall_chain>> chains_of(const ruleset_part& part) {
+  auto chains = firewall_chains(part.where);
+  if (chains)
+    std::erase_if(*chains, [&](const firewall_chain& chain) {
+      return chain.table != part.table || !chain.name.ends_with(part.suffix);
+    });
+  return chains;
+}
+
+/// Named sets only: an anonymous set cannot change without its rule.
+result<std::vector<std::string>> set_names_of(const ruleset_part& part) {
+  auto request = nftables_request(NFT_MSG_GETSET, NLM_F_DUMP, part.table.family);
+  request.add_text(NFTA_SET_TABLE, part.table.name);
+  return dump_nftables<std::string>(part.where, request, [&](const netlink_reply& reply) {
+    const auto name = reply.values.text(NFTA_SET_NAME);
+    const bool is_named = (reply.values.big_endian(NFTA_SET_FLAGS) & NFT_SET_ANONYMOUS) == 0;
+    return is_named && name.ends_with(part.suffix) ? std::optional(name) : std::nullopt;
+  });
+}
+
+/// Sorted, because the order of a hash set changes when the kernel resizes it.
+result<std::string> elements_of(const ruleset_part& part, const std::string& set) {
+  auto request = nftables_request(NFT_MSG_GETSETELEM, NLM_F_DUMP, part.table.family);
+  request.add_text(NFTA_SET_ELEM_LIST_TABLE, part.table.name);
+  request.add_text(NFTA_SET_ELEM_LIST_SET, set);
+  const auto pages =
+      dump_nftables<std::string>(part.where, request, [](const netlink_reply& reply) {
+        return std::string(reply.values.bytes(NFTA_SET_ELEM_LIST_ELEMENTS));
+      });
+  if (!pages) return pages.error();
+  std::vector<std::string_view> elements;
+  for (const auto& page : *pages) {
+    const attributes list(page);
+    for (const auto& [type, bytes] : list.all()) elements.push_back(bytes);
+  }
+  std::sort(elements.begin(), elements.end());
+  std::string joined;
+  for (const auto element : elements) joined += element;
+  return joined;
+}
+
+/// Whether the table has the flag "dormant", which detaches all its chains.
+result<bool> is_dormant(const ruleset_part& part) {
+  auto request = nftables_request(NFT_MSG_GETTABLE, 0, part.table.family);
+  request.add_text(NFTA_TABLE_NAME, part.table.name);
+  const auto flags = dump_nftables<std::uint64_t>(
+      part.where, request,
+      [](const netlink_reply& reply) { return reply.values.big_endian(NFTA_TABLE_FLAGS); });
+  if (!flags) return flags.error();
+  return !flags->empty() && (flags->front() & NFT_TABLE_F_DORMANT) != 0;
+}
+
+}  // namespace
+
+status load_ruleset(const netns& where, const std::string& commands) {
+  return run_with_file(where, {"nft", "-f"}, commands);
+}
+
+result<std::uint32_t> ruleset_generation(const netns& where) {
+  std::uint32_t generation = 0;
+  const auto asked = netlink_socket(where, NETLINK_NETFILTER)
+                         .ask(nftables_request(NFT_MSG_GETGEN, 0), [&](const netlink_reply& reply) {
+                           generation =
+                               static_cast<std::uint32_t>(reply.values.big_endian(NFTA_GEN_ID));
+                         });
+  return asked ? result<std::uint32_t>(generation) : asked.error();
+}
+
+result<std::vector<firewall_chain>> firewall_chains(const netns& where) {
+  return dump_nftables<firewall_chain>(where, nftables_request(NFT_MSG_GETCHAIN, NLM_F_DUMP),
+                                       chain_from);
+}
+
+result<std::vector<firewall_rule>> firewall_rules(const netns& where, const table_name& table,
+                                                  const std::string& chain) {
+  auto request = nftables_request(NFT_MSG_GETRULE, NLM_F_DUMP, table.family);
+  request.add_text(NFTA_RULE_TABLE, table.name);
+  if (!chain.empty()) request.add_text(NFTA_RULE_CHAIN, chain);
+  return dump_nftables<firewall_rule>(where, request, rule_from);
+}
+
+result<std::string> digest_of(const ruleset_part& part) {
+  const auto chains = chains_of(part);
+  if (!chains) return chains.error();
+  const auto sets = set_names_of(part);
+  if (!sets) return sets.error();
+  if (chains->empty() && sets->empty()) return std::string{};
+  const auto dormant = is_dormant(part);
+  if (!dormant) return dormant.error();
+  std::string content = *dormant ? "dormant" : "active";
+  for (const auto& chain : *chains) {
+    const auto rules = firewall_rules(part.where, part.table, chain.name);
+    if (!rules) return rules.error();
+    content += chain.name + (chain.drops_by_default ? " drop" : " accept");
+    for (const auto& rule : *rules) content += rule.expressions;
+    content = sha256_hex(content);
+  }
+  for (const auto& set : *sets) {
+    const auto elements = elements_of(part, set);
+    if (!elements) return elements.error();
+    content = sha256_hex(content + set + *elements);
+  }
+  return content;
+}
+
+result<std::string> deletion_of(const ruleset_part& part) {
+  const auto chains = chains_of(part);
+  if (!chains) return chains.error();
+  const auto sets = set_names_of(part);
+  if (!sets) return sets.error();
+  const auto table = part.table.family + " " + part.table.name;
+  if (chains->empty() && sets->empty()) return std::string{};
+  if (part.suffix.empty()) return "add table " + table + "\ndelete table " + table + "\n";
+  std::string commands;
+  for (const char* action : {"flush", "delete"})  // a chain that a rule jumps to cannot be deleted
+    for (const auto& chain : *chains)
+      commands += action + (" chain " + table) + " " + chain.name + "\n";
+  for (const auto& set : *sets) commands += "delete set " + table + " " + set + "\n";
+  return commands;
+}
+
+result<maintained_ruleset::outcome> maintained_ruleset::reconcile(const ruleset_part& part,
+                                                                  const std::string& definition) {
+  const auto generation = ruleset_generation(part.where);
+  if (!generation) return generation.error();
+  const bool is_known = definition_ == definition && namespace_ == part.where.inode();
+  if (is_known && *generation == generation_) return outcome::unchanged;
+  if (is_known) {
+    const auto digest = digest_of(part);
+    if (!digest) return digest.error();
+    generation_ = *generation;
+    if (*digest == digest_) return outcome::unchanged;
+  }
+  auto loaded = load(part, definition);
+  if (!loaded) return loaded.error();
+  return is_known ? outcome::repaired : *loaded ? outcome::updated : outcome::unchanged;
+}
+
+/// Returns whether the ruleset was changed.
+result<bool> maintained_ruleset::load(const ruleset_part& part, const std::string& definition) {
+  // Parts of the host's ruleset take turns, or each would see the other's transaction as foreign.
+  static std::mutex host_ruleset;
+  std::unique_lock turn(host_ruleset, std::defer_lock);
+  if (part.where.file().empty()) turn.lock();
+  definition_.reset();
+  const auto generation = ruleset_generation(part.where);
+  if (!generation) return generation.error();
+  const auto deletion = deletion_of(part);
+  if (!deletion) return deletion.error();
+  const bool has_work = !deletion->empty() || !definition.empty();
+  if (has_work)
+    if (auto loaded = load_ruleset(part.where, *deletion + definition); !loaded)
+      return loaded.error();
+  const auto digest = digest_of(part);
+  const auto after = ruleset_generation(part.where);
+  if (!digest || !after) return digest ? after.error() : digest.error();
+  // After another transaction in between, the digest may be that of a damaged part. The
+  // definition then stays unknown, and the next call loads it again.
+  if (*after == *generation + (has_work ? 1 : 0) || definition.empty()) definition_ = definition;
+  digest_ = definition.empty() ? std::string{} : *digest;
+  generation_ = definition.empty() ? *generation : *after;
+  namespace_ = part.where.inode();
+  return has_work;
+}
+
+}  // namespace muster::host_net

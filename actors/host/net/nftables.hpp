@@ -1,0 +1,72 @@
+#pragma once
+#include "actors/host/net/netns.hpp"
+
+#include <optional>
+#include <vector>
+
+/// The nftables ruleset: loaded as text, read by netlink.
+namespace muster::host_net {
+
+/// Applies the commands in one transaction. They must have been written from typed values.
+/// @errors errc::refused with nft's message
+status load_ruleset(const netns& where, const std::string& commands);
+/// A number that changes with every transaction in the namespace.
+result<std::uint32_t> ruleset_generation(const netns& where);
+
+struct table_name {
+  std::string family;  ///< "inet", "ip", "ip6", "bridge", "arp" or "netdev"
+  std::string name;
+  auto operator<=>(const table_name&) const = default;
+};
+
+struct firewall_chain {
+  enum class hook : unsigned char { other, input, forward };
+  table_name table;
+  std::string name;
+  hook attached_to = hook::other;
+  bool drops_by_default = false;
+};
+
+struct firewall_rule {
+  std::string chain;
+  std::uint64_t handle = 0;
+  std::string comment;
+  std::string expressions;  ///< in the kernel's encoding
+};
+
+result<std::vector<firewall_chain>> firewall_chains(const netns& where);
+/// The rules of a table in their order, or those of one chain.
+result<std::vector<firewall_rule>> firewall_rules(const netns& where, const table_name& table,
+                                                  const std::string& chain = {});
+
+/// The objects of a table that one owner maintains.
+struct ruleset_part {
+  netns where;
+  table_name table;
+  /// Selects the chains and sets whose names end with the suffix; empty: the whole table.
+  std::string suffix{};
+};
+/// A hash of the part's chains, rules and set elements; empty if it has none.
+result<std::string> digest_of(const ruleset_part& part);
+/// The commands that delete the part. Empty if it does not exist.
+result<std::string> deletion_of(const ruleset_part& part);
+
+/// Keeps a part of the ruleset equal to a text. For one thread at a time.
+class maintained_ruleset {
+public:
+  enum class outcome : unsigned char { unchanged, updated, repaired };
+  /// Replaces the part if `definition` is new, or if somebody else has changed the part. Costs one
+  /// netlink request while the ruleset has not changed.
+  /// @param definition commands that create the part; empty: the part must not exist
+  result<outcome> reconcile(const ruleset_part& part, const std::string& definition);
+
+private:
+  result<bool> load(const ruleset_part& part, const std::string& definition);
+
+  std::optional<std::string> definition_;
+  std::string digest_;
+  std::uint32_t generation_ = 0;
+  std::uint64_t namespace_ = 0;
+};
+
+}  // namespace muster::host_net

@@ -1,0 +1,36 @@
+#pragma once
+#include "actors/host/net/netns.hpp"
+
+#include <vector>
+
+/// Programs that change the kernel's networking. No shell is involved.
+namespace muster::host_net {
+
+using arguments = std::vector<std::string>;
+
+/// Runs a program in the namespace, for at most ten seconds, and returns its output.
+/// @errors errc::refused with the program's message; errc::timed_out
+result<std::string> output_of(const netns& where, const arguments& command);
+status run(const netns& where, const arguments& command);
+/// As `run`; the path of an in-memory file with `input` is added as the last argument.
+status run_with_file(const netns& where, arguments command, const std::string& input);
+
+/// Commands for one process of `ip`, `bridge` or `tc`.
+class batch {
+public:
+  /// @param program the program and its options, such as {"ip", "-6"}
+  explicit batch(arguments program = {"ip"}) : program_(std::move(program)) {}
+  /// Adds a command, without the program's name. `run` refuses the whole batch if an argument is
+  /// empty or contains white space, a quote, a backslash or "#".
+  void add(const arguments& command);
+  [[nodiscard]] bool empty() const { return lines_.empty(); }
+  /// Runs all commands, also those after one that fails. An empty batch starts no process.
+  status run(const netns& where) const;
+
+private:
+  arguments program_;
+  std::string lines_;
+  status validity_ = ok();
+};
+
+}  // namespace muster::host_net

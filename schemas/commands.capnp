@@ -107,5 +107,6 @@ struct Command {
     healInstance :group { healed @91 :RowKey; to @92 :UInt64; lostGeneration @93 :UInt64; lostMs @94 :UInt64; volumes @97 :List(Pair); }
     leaseAddresses :group { holder @95 :RowKey; }
     noteVault @98 :Row;
+    reportHost @99 :Row;
   }
 }

@@ -354,6 +354,13 @@ struct note_vault {
 };
 #define FIELDS_note_vault(F) F(value, NoteVault)
 
+/// A member replaces its `host_report`.
+struct report_host {
+  object value;
+  bool operator==(const report_host&) const = default;
+};
+#define FIELDS_report_host(F) F(value, ReportHost)
+
 /// All commands, in the order of commands.capnp: name, name there, first format that has it. V: its
 /// one field stands there in place of a group; N: it has none.
 #define ALL_COMMANDS(C, V, N)                              \
@@ -392,7 +399,8 @@ struct note_vault {
   C(seed_replica, SeedReplica, fourth)                     \
   C(heal_instance, HealInstance, fourth)                   \
   C(lease_addresses, LeaseAddresses, fourth)               \
-  V(note_vault, NoteVault, fifth)
+  V(note_vault, NoteVault, fifth)                          \
+  V(report_host, ReportHost, sixth)
 using command_body = one_of_many<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
 
 struct command {

@@ -92,11 +92,14 @@ struct network_forward {
   string_map config;
   std::vector<forward_port> ports;
   member_id location;  ///< the one member that has it; none: the network is the same on all
+  /// Selects the inner address on an overlay network. Allocated by apply, from 1; 0 on a bridge and
+  /// below level 11.
+  std::uint32_t inner_number = 0;
   bool operator==(const network_forward&) const = default;
 };
 #define FIELDS_network_forward(F)                                                                \
   F(home, Home), F(name, Name), F(description, Description), F(config, Config), F(ports, Ports), \
-      F(location, Location)
+      F(location, Location), F(inner_number, InnerNumber, sixth, 1)
 
 struct balancer_backend {
   std::string name;
@@ -130,11 +133,12 @@ struct load_balancer {
   string_map config;
   std::vector<balancer_backend> backends;
   std::vector<balancer_port> ports;
+  std::uint32_t inner_number = 0;  ///< as in network_forward, and unique among both
   bool operator==(const load_balancer&) const = default;
 };
 #define FIELDS_load_balancer(F)                                                 \
   F(home, Home), F(name, Name), F(description, Description), F(config, Config), \
-      F(backends, Backends), F(ports, Ports)
+      F(backends, Backends), F(ports, Ports), F(inner_number, InnerNumber, sixth, 1)
 
 /// Names of instances for DNS servers outside.
 struct network_zone {
@@ -168,6 +172,25 @@ struct zone_record {
 };
 #define FIELDS_zone_record(F) \
   F(home, Home), F(name, Name), F(description, Description), F(config, Config), F(entries, Entries)
+
+/// The network configuration of a member's host, without the objects that muster created. Subnets,
+/// listen addresses and ports are checked against these reports. head.id is the member id.
+struct host_report {
+  static constexpr table where = table::host_report;
+  record_head head;
+  std::vector<std::string> addresses;  ///< with their prefix length: "192.0.2.1/24"
+  std::vector<std::string> routes;     ///< destinations, without default routes
+  std::vector<std::string> gateways;
+  std::vector<std::string> listeners;  ///< sockets of the host's services: "tcp 0.0.0.0 22"
+  /// Listen addresses of forwards and load balancers that keepalived has assigned to this member.
+  std::vector<std::string> shared_addresses;
+  /// The IP address for tunnels, if the member's cluster address is a host name.
+  std::string tunnel_address;
+  bool operator==(const host_report&) const = default;
+};
+#define FIELDS_host_report(F)                                                                 \
+  F(addresses, Addresses), F(routes, Routes), F(gateways, Gateways), F(listeners, Listeners), \
+      F(shared_addresses, SharedAddresses), F(tunnel_address, TunnelAddress)
 
 /// What these records have inside.
 #define NETWORK_PARTS(P) \

@@ -24,6 +24,7 @@ struct Cluster {
   epochCounter @4 :UInt64;
   epochRandom @5 :UInt64;
   fingerprint @6 :Text;
+  vrrpId @7 :UInt32;
 }
 struct ServerConfig { config @0 :List(Pair); }
 struct Member {
@@ -82,6 +83,8 @@ struct Network {
   description @2 :Text;
   config @3 :List(Pair);
   across @4 :Spread;
+  uplinkNumber @5 :UInt32;
+  predatesIsolation @6 :Bool;
 }
 struct Image {
   fingerprint @0 :Text;
@@ -191,6 +194,7 @@ struct NetworkForward {
   config @3 :List(Pair);
   ports @4 :List(ForwardPort);
   location @5 :UInt64;
+  innerNumber @6 :UInt32;
 }
 struct BalancerBackend { name @0 :Text; description @1 :Text; targetAddress @2 :Text; targetPort @3 :Text; }
 struct BalancerPort { description @0 :Text; protocol @1 :Text; listenPort @2 :Text; backends @3 :List(Text); }
@@ -201,6 +205,7 @@ struct LoadBalancer {
   config @3 :List(Pair);
   backends @4 :List(BalancerBackend);
   ports @5 :List(BalancerPort);
+  innerNumber @6 :UInt32;
 }
 struct NetworkZone { name @0 :Text; description @1 :Text; config @2 :List(Pair); }
 struct ZoneEntry { type @0 :Text; value @1 :Text; ttl @2 :UInt64; }
@@ -275,6 +280,15 @@ struct VaultNote {
   flawed @12 :List(Text);
 }
 
+struct HostReport {
+  addresses @0 :List(Text);
+  routes @1 :List(Text);
+  gateways @2 :List(Text);
+  listeners @3 :List(Text);
+  sharedAddresses @4 :List(Text);
+  tunnelAddress @5 :Text;
+}
+
 struct Row {
   head @0 :Head;
   union {
@@ -312,5 +326,6 @@ struct Row {
     zoneRecord @32 :ZoneRecord;
     vault @33 :Vault;
     vaultNote @34 :VaultNote;
+    hostReport @35 :HostReport;
   }
 }

@@ -2,6 +2,7 @@
 #include "schemas/basic/kinds.hpp"
 #include "schemas/basic/result.hpp"
 #include "schemas/network_records.hpp"
+#include "schemas/spread_records.hpp"
 #include "schemas/tables.hpp"
 #include "schemas/vault_records.hpp"
 
@@ -50,11 +51,13 @@ struct cluster {
   std::uint64_t epoch_random = 0;
   std::string
       fingerprint{};  ///< of a certificate that was replaced: SHA-256, lower hex; else empty
+  std::uint32_t vrrp_id = 0;  ///< virtual router id of shared addresses; 0 below level 11
   bool operator==(const cluster&) const = default;
 };
-#define FIELDS_cluster(F)                                                           \
-  F(uuid, Uuid), F(enabled, Enabled), F(certificate, Certificate), F(level, Level), \
-      F(epoch_counter, EpochCounter), F(epoch_random, EpochRandom), F(fingerprint, Fingerprint)
+#define FIELDS_cluster(F)                                                                        \
+  F(uuid, Uuid), F(enabled, Enabled), F(certificate, Certificate), F(level, Level),              \
+      F(epoch_counter, EpochCounter), F(epoch_random, EpochRandom), F(fingerprint, Fingerprint), \
+      F(vrrp_id, VrrpId, sixth, 1)
 
 /// Cluster-wide server keys. One row.
 struct server_config {
@@ -168,64 +171,6 @@ struct profile {
 };
 #define FIELDS_profile(F) \
   F(name, Name), F(description, Description), F(config, Config), F(devices, Devices)
-
-enum class part_state : std::uint8_t { pending, created, errored, last = errored };
-
-/// What one member has of a pool or network.
-struct part {
-  string_map config;  ///< keys that mean this member alone
-  part_state state = part_state::pending;
-  std::string reason;         ///< of an error
-  std::uint64_t version = 0;  ///< of `spread` that the member has reported on
-  bool operator==(const part&) const = default;
-};
-#define FIELDS_part(F) F(config, Config), F(state, State), F(reason, Reason), F(version, Version)
-
-/// What members have to do about a pool or network, and have done.
-struct spread {
-  bool is_pending = false;    ///< being defined member by member; nobody acts yet
-  std::uint64_t version = 0;  ///< raised by apply with each change; 0: there is nothing to do
-  std::map<member_id, part> parts;
-  bool operator==(const spread&) const = default;
-};
-#define FIELDS_spread(F) F(is_pending, IsPending), F(version, Version), F(parts, Parts)
-
-/// A value of `member_config`.
-struct member_key {
-  table where = table::storage_pool;  ///< or network
-  std::string name;
-  std::string key;
-  std::string value;
-  bool operator==(const member_key&) const = default;
-};
-#define FIELDS_member_key(F) F(where, Table), F(name, Name), F(key, Key), F(value, Value)
-
-struct storage_pool {
-  static constexpr table where = table::storage_pool;
-  record_head head;
-  std::string name;
-  std::string driver;
-  std::string description;
-  string_map config;  ///< keys that mean all members alike
-  spread across{};
-  bool operator==(const storage_pool&) const = default;
-};
-#define FIELDS_storage_pool(F)                                                      \
-  F(name, Name), F(driver, Driver), F(description, Description), F(config, Config), \
-      F(across, Across)
-
-struct network {
-  static constexpr table where = table::network;
-  record_head head;
-  std::string name;
-  std::string type;
-  std::string description;
-  string_map config;
-  spread across{};
-  bool operator==(const network&) const = default;
-};
-#define FIELDS_network(F) \
-  F(name, Name), F(type, Type), F(description, Description), F(config, Config), F(across, Across)
 
 /// Where a newer version of an image is looked for.
 struct image_origin {
@@ -582,7 +527,8 @@ struct leftover {
   R(network_zone, NetworkZone, fourth)           \
   R(zone_record, ZoneRecord, fourth)             \
   R(vault, Vault, fifth)                         \
-  R(vault_note, VaultNote, fifth)
+  R(vault_note, VaultNote, fifth)                \
+  R(host_report, HostReport, sixth)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none
 

@@ -53,7 +53,8 @@ enum class table : std::uint8_t {
   zone_record = 32,
   vault = 33,
   vault_note = 34,
-  last = vault_note,
+  host_report = 35,
+  last = host_report,
 };
 
 /// Where a row lies. `project` is none for tables that know no projects; snapshots and backups have

@@ -25,6 +25,10 @@ inline constexpr std::uint32_t fourth = 9;
 /// Large clusters link their hubs only, and let spares rest. Vaults. Application containers: their
 /// keys, their addresses on bridges, and load balancers that name them.
 inline constexpr std::uint32_t fifth = 10;
-inline constexpr std::uint32_t of_this_build = fifth;
+/// Members report their hosts' addresses and routes, and apply checks networks against them.
+/// Network numbers are allocated. Commands carry their principal. Projects have quotas for network
+/// objects.
+inline constexpr std::uint32_t sixth = 11;
+inline constexpr std::uint32_t of_this_build = sixth;
 
 }  // namespace muster::levels

@@ -108,6 +108,7 @@ std::vector<object> samples() {
   all.emplace_back(zone_record{head, {3}, "www", "d", {}, {{"A", "192.0.2.1", 60}}});
   all.emplace_back(vault{head, "nas", "u", "d", {{"to", "/mnt"}}, {{"key", "k"}}, 2});
   all.emplace_back(vault_note{head, {3}, "u", "p/c", "n1", 4, 5, 6, "n2", "e", 7, 8, "c", {"f"}});
+  all.emplace_back(host_report{head, {"a"}, {"r"}, {"g"}, {"l"}, {"s"}, "t"});
   return all;
 }
 
@@ -262,6 +263,7 @@ BOOST_AUTO_TEST_CASE(commands_come_back) {
       {{{1}, {2}, 3}, {}, {}, settle_warning{"t", {3}, {table::network, {}, {2}}}},
       {{{1}, {2}, 3}, {}, {}, lease_addresses{{table::instance, {1}, {2}}}},
       {{{1}, {2}, 3}, {}, {}, note_vault{vault_note{}}},
+      {{{1}, {2}, 3}, {}, {}, report_host{host_report{}}},
   };
   for (const auto& c : others) {
     auto back = codec::decode_command(codec::encode(c));

@@ -472,6 +472,7 @@ table_rules make_rules(table where) {
     case table::removed_member:
     case table::leftover:
     case table::network_lease:
+    case table::host_report:
       break;
   }
   return {.may_create = refuse_direct, .may_erase = refuse_direct};

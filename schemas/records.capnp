@@ -219,7 +219,14 @@ struct ZoneRecord {
 struct Proposer { current @0 :UInt64; low @1 :UInt64; high @2 :UInt64; }
 struct Outcome { done @0 :Bool; code @1 :UInt8; text @2 :Text; id @3 :UInt64; detail @4 :Text; }
 struct SeenRequest { result @0 :Outcome; sequence @1 :UInt64; }
-struct Requestor { username @0 :Text; protocol @1 :Text; address @2 :Text; }
+struct Requestor {
+  username @0 :Text;
+  protocol @1 :Text;
+  address @2 :Text;
+  kind @3 :UInt8;
+  certificateId @4 :UInt64;
+  projects @5 :List(Text);
+}
 struct Event {
   action @0 :Text;
   source @1 :Text;

@@ -2,6 +2,7 @@
 #include "schemas/basic/kinds.hpp"
 #include "schemas/basic/result.hpp"
 #include "schemas/network_records.hpp"
+#include "schemas/requestor.hpp"
 #include "schemas/spread_records.hpp"
 #include "schemas/tables.hpp"
 #include "schemas/vault_records.hpp"
@@ -381,15 +382,6 @@ struct seen_request {
   bool operator==(const seen_request&) const = default;
 };
 #define FIELDS_seen_request(F) F(sequence, Sequence), F(result, Result)
-
-/// Who asked, as lifecycle events show it.
-struct requestor {
-  std::string username;
-  std::string protocol;  ///< unix, tls, cluster
-  std::string address;
-  bool operator==(const requestor&) const = default;
-};
-#define FIELDS_requestor(F) F(username, Username), F(protocol, Protocol), F(address, Address)
 
 /// A lifecycle event, made by apply. head.id is where it lies (`place_of_event`), head.created its
 /// entry.

@@ -4,9 +4,11 @@
 #include "actors/node/secrets.hpp"
 #include "actors/raft/core/start.hpp"
 #include "actors/raft/log_writer.hpp"
+#include "actors/state/restrictions/principal.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
+#include "schemas/codec/levels.hpp"
 #include "storage/condemned.hpp"
 #include "storage/log/raft_store.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
@@ -374,6 +376,11 @@ void runtime::begin_write(command_body body, const requestor& who, const std::st
                                     ", and this needs level " + std::to_string(needed) +
                                     ": bring all members to the newest build and try again"));
   command c{{with_.who.member, with_.who.started, 0}, who, trace, std::move(body)};
+  if (who.protocol == "tls" && facts()->level < levels::sixth) {
+    auto older = state::principal_before_upgrade(*view(), who, c.body);
+    if (!older) return answer(older.error());
+    c.who = *std::move(older);
+  }
   const auto opened = waiters_->open([answer = std::move(answer), trace,
                                       began = clock::now()](result<outcome> done) {
     if (done) counts().commits_took.add(clock::now() - began);

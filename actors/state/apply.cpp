@@ -2,7 +2,9 @@
 
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/log_rules.hpp"
+#include "actors/state/restrictions/principal.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/codec/levels.hpp"
 
 namespace muster::state {
 
@@ -40,12 +42,18 @@ void remember(transaction& tx, proposer window, const request_id& id, const outc
 
 outcome refused(failure why) { return {false, std::move(why), {}, {}}; }
 
+outcome execute(transaction& tx, const command& c) {
+  if (tx.level() >= levels::sixth)
+    if (auto may = check_principal(tx, c.who, c.body); !may) return refused(may.error());
+  return std::visit([&](const auto& b) { return handle(tx, c.who, b); }, c.body);
+}
+
 }  // namespace
 
 outcome apply(transaction& tx, const command& c) {
   const auto& id = c.id;
   tx.asked_of(id.member);
-  if (!id.member) return std::visit([&](const auto& b) { return handle(tx, c.who, b); }, c.body);
+  if (!id.member) return execute(tx, c);
 
   if (tx.row<removed_member>({}, {id.member.value}))
     return refused(fail(errc::forbidden, "this member was removed from the cluster"));
@@ -61,7 +69,7 @@ outcome apply(transaction& tx, const command& c) {
         seen && seen->sequence == id.sequence)
       return seen->result;
 
-  outcome result = std::visit([&](const auto& b) { return handle(tx, c.who, b); }, c.body);
+  outcome result = execute(tx, c);
   if (!tx.row<removed_member>({}, {id.member.value})) remember(tx, window, id, result);
   return result;
 }

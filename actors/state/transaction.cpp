@@ -175,6 +175,7 @@ void transaction::emit(event e) {
   e.number = row.next_event++;
   e.head.id = place_of_event(row, e.number);
   e.by = asked_;
+  e.who = {e.who.username, e.who.protocol, e.who.address};  // without its rights
   if (row.first_event != 0) {
     e.behind_bytes = row.event_bytes;
     row.event_bytes += bytes_of(e);

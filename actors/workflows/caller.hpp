@@ -13,9 +13,17 @@ using clock = std::chrono::steady_clock;
 struct caller {
   requestor who;
   std::string trace;
-  bool is_bounded = false;  ///< a client that sees some projects only
   clock::time_point until = clock::time_point::max();
 
+  /// Returns whether the client was admitted with less than all rights.
+  [[nodiscard]] bool is_bounded() const {
+    return who.kind == principal_kind::restricted || who.kind == principal_kind::untrusted;
+  }
+  /// Returns the caller for steps that undo a failed request. They are committed even if the client
+  /// has lost its rights, and their events still name the client.
+  [[nodiscard]] caller for_rollback() const {
+    return {{who.username, who.protocol, who.address, principal_kind::system}, trace, until};
+  }
   /// When a step ends that may take `most`.
   [[nodiscard]] clock::time_point end_of(clock::duration most) const {
     return std::min(until, clock::now() + most);
@@ -23,6 +31,8 @@ struct caller {
 };
 
 /// The cluster's own work, which nobody has asked for.
-inline caller the_cluster(std::string trace) { return {{"root", "unix", "@"}, std::move(trace)}; }
+inline caller the_cluster(std::string trace) {
+  return {{"root", "unix", "@", principal_kind::system}, std::move(trace)};
+}
 
 }  // namespace muster::workflows

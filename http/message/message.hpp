@@ -30,6 +30,7 @@ struct peer_info {
 /// What the `{name}` parts of a route matched, by name; `{name...}` takes all that is left.
 using captures = std::map<std::string, std::string>;
 
+struct caller;
 struct request;
 struct response;
 struct route;
@@ -44,6 +45,7 @@ struct request : std::enable_shared_from_this<request> {
   std::map<std::string, std::string> headers;  ///< names in lower case
   std::string body;
   peer_info peer;
+  std::shared_ptr<const caller> principal;  ///< resolved once, before a handler runs
   clock::time_point arrived;
   std::string trace;           ///< request id, for log lines and commands
   captures found;              ///< by the route

@@ -1,3 +1,4 @@
+#include "actors/workflows/peers/ask_member.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -44,10 +45,27 @@ caller client_of(const node::trusted& who) {
   const auto now_s = static_cast<std::int64_t>(wall_ms() / 1000);
   if (now_s < who.good_from_s || now_s > who.good_until_s) return {};
   const auto& c = *who.client;
-  if (c.type == "metrics") return {access::metrics, {}};
-  if (c.type != "client") return {};
-  if (c.restricted) return {access::restricted, c.projects};
-  return {access::full, {}};
+  if (c.type != "client" && c.type != "metrics") return {};
+  caller client{c.restricted ? access::restricted : access::full, {}, c.restricted};
+  if (c.type == "metrics") client.may = access::metrics;
+  if (c.restricted) client.projects = c.projects;
+  client.who.certificate_id = c.head.id;
+  return client;
+}
+
+principal_kind principal_kind_of(access may) {
+  if (may == access::member) return principal_kind::system;
+  if (may == access::full) return principal_kind::administrator;
+  return may == access::restricted ? principal_kind::restricted : principal_kind::untrusted;
+}
+
+/// Returns the name, protocol and address of who asks, or of the client that a member speaks for.
+requestor identity_of(const request& r) {
+  if (r.peer.is_unix) return {r.peer.uid == 0 ? "root" : std::to_string(r.peer.uid), "unix", "@"};
+  for (const std::string told : {"x-incus-forwarded-", "x-muster-asked-"})
+    if (const auto forwarded = r.header(told + "username"); !forwarded.empty())
+      return {forwarded, r.header(told + "protocol"), r.header(told + "address")};
+  return {r.peer.fingerprint, "tls", r.peer.address};
 }
 
 }  // namespace
@@ -75,12 +93,13 @@ void api::take_identity(request& r) const {
   for (const std::string prefix : {"x-incus-forwarded-", "x-muster-asked-"}) {
     const auto first = r.headers.lower_bound(prefix);
     if (first == r.headers.end() || !first->first.starts_with(prefix) || is_of_member(r)) continue;
-    for (const char* name : {"username", "protocol", "address"}) r.headers.erase(prefix + name);
+    for (const char* name : {"username", "protocol", "address", "rights"})
+      r.headers.erase(prefix + name);
   }
 }
 
 /// A client for which a member speaks has the rights that it has here.
-caller api::caller_of(const request& r) const {
+caller api::rights_of(const request& r) const {
   if (r.peer.is_unix) return {access::full, {}};
   if (r.peer.fingerprint.empty()) return {};
   auto who = node_.find_trusted(r.peer.fingerprint);
@@ -93,6 +112,42 @@ caller api::caller_of(const request& r) const {
   who = node_.find_trusted(r.header("x-incus-forwarded-username"));
   if (!who) return {};
   return who->member ? caller{access::member, {}} : client_of(*who);
+}
+
+/// A member that does a step of a client's request has its own rights on the route, but the
+/// commands of that step carry the client's.
+requestor api::principal_of(const request& r, const caller& rights) const {
+  auto who = identity_of(r);
+  const bool is_step = rights.may == access::member && who.username != r.peer.fingerprint;
+  if (is_step && workflows::read_rights(r.header("x-muster-asked-rights"), who)) {
+    if (who.kind == principal_kind::restricted)  // the list can be too long for a header
+      if (auto now = node_.local_view()->row<certificate>({}, who.certificate_id))
+        who.projects = std::move(now->projects);
+    return who;
+  }
+  auto client = rights;
+  if (is_step && who.protocol == "tls") {  // from a member of an earlier release
+    const auto known = node_.find_trusted(who.username);
+    if (!known || !known->member) client = known ? client_of(*known) : caller{};
+  }
+  who.kind = principal_kind_of(client.may);
+  who.certificate_id = client.who.certificate_id;
+  who.projects = std::move(client.projects);
+  return who;
+}
+
+const caller& api::authenticate(request& r) const {
+  take_identity(r);
+  auto resolved = rights_of(r);
+  resolved.who = principal_of(r, resolved);
+  r.principal = std::make_shared<const caller>(std::move(resolved));
+  return *r.principal;
+}
+
+caller api::caller_of(const request& r) { return r.principal ? *r.principal : caller{}; }
+
+requestor api::requestor_of(const request& r) {
+  return r.principal ? r.principal->who : requestor{"", "", "", principal_kind::untrusted};
 }
 
 bool api::is_stranger(const peer_info& peer) const {
@@ -214,7 +269,7 @@ admission api::admit(request& r) const {
   routes_.look_up(r);
   admission a;
   if (!is_upload(r)) a.body_bytes_max = bounds::body_bytes_max;
-  const auto asks = caller_of(r);
+  const auto asks = rights_of(r);
   if (asks.may == access::none && is_of_member(r)) return a;  // it may be known after a read index
   a.refusal = refused(r, asks);
   if (asks.may == access::none) {

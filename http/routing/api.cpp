@@ -73,17 +73,7 @@ bool api::is_of_same(const requestor& who, const request& r) {
   return who.username == now.username && who.protocol == now.protocol;
 }
 
-workflows::caller api::for_whom(const request& r) const {
-  return {requestor_of(r), r.trace, access_of(r) == access::restricted};
-}
-
-requestor api::requestor_of(const request& r) {
-  if (r.peer.is_unix) return {r.peer.uid == 0 ? "root" : std::to_string(r.peer.uid), "unix", "@"};
-  for (const std::string told : {"x-incus-forwarded-", "x-muster-asked-"})
-    if (const auto forwarded = r.header(told + "username"); !forwarded.empty())
-      return {forwarded, r.header(told + "protocol"), r.header(told + "address")};
-  return {r.peer.fingerprint, "tls", r.peer.address};
-}
+workflows::caller api::for_whom(const request& r) const { return {requestor_of(r), r.trace}; }
 
 namespace {
 
@@ -186,7 +176,7 @@ response api::handle(request& r) {
   r.trace = is_trace(begun) && is_of_member(r) ? begun : new_trace();
   const works_for its_request(r.trace);
   routes_.look_up(r);
-  take_identity(r);
+  authenticate(r);
   const auto more = cross_site_headers(r);
   if (r.method != "OPTIONS") return with_headers(handle_known(r), more);
   response nothing;
@@ -226,14 +216,14 @@ bool is_of_one_or_all(const request& r) {
 
 response api::handle_known(request& r) {
   tell_of(r);
-  const auto who = caller_of(r);
+  const auto& who = *r.principal;
   // A member passes on for a client that this one may not have heard of yet.
   if (who.may == access::none && is_of_member(r)) {
     response answer;
     answer.later = [this, kept = r.shared_from_this()](const deliver& give) {
       node_.begin_read(node::freshness::strict, [=, this](const result<node::node::staleness>&) {
         give([=, this]() -> response {
-          if (auto no = refused(*kept, caller_of(*kept))) return *std::move(no);
+          if (auto no = refused(*kept, authenticate(*kept))) return *std::move(no);
           return dispatch(*kept);
         });
       });

@@ -30,6 +30,8 @@ enum class access : unsigned char { none, metrics, restricted, full, member };
 struct caller {
   access may = access::none;
   std::vector<std::string> projects;  ///< restricted: all that it sees
+  bool is_confined = false;  ///< its certificate is restricted to `projects`, whatever its type
+  requestor who{};           ///< the principal that its commands carry
 
   [[nodiscard]] bool sees(const std::string& project) const {
     return may == access::full || may == access::member ||
@@ -68,8 +70,9 @@ public:
   handler reading(state_handler h);
   /// Whether the handler of a request never blocks.
   [[nodiscard]] bool is_quick(request& r) const;
-  [[nodiscard]] caller caller_of(const request& r) const;
-  [[nodiscard]] access access_of(const request& r) const { return caller_of(r).may; }
+  /// Returns the caller that the request was admitted as.
+  [[nodiscard]] static caller caller_of(const request& r);
+  [[nodiscard]] static access access_of(const request& r) { return caller_of(r).may; }
   static requestor requestor_of(const request& r);
   /// For whom it has work done.
   [[nodiscard]] workflows::caller for_whom(const request& r) const;
@@ -171,6 +174,10 @@ private:
   response dispatch_and_tell(request& r);
   [[nodiscard]] std::optional<response> told_removed(const request& r) const;
   void take_identity(request& r) const;
+  /// Resolves who asks and with which rights, and stores the result in the request.
+  const caller& authenticate(request& r) const;
+  [[nodiscard]] caller rights_of(const request& r) const;
+  [[nodiscard]] requestor principal_of(const request& r, const caller& rights) const;
   [[nodiscard]] string_map server_config_now() const {
     return node_.local_view()->only<server_config>().value_or(server_config{}).config;
   }

@@ -1,5 +1,6 @@
 #include "actors/state/restrictions/restrictions.hpp"
 
+#include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/ties.hpp"
 #include "actors/state/restrictions/told.hpp"
 #include "actors/state/rules/rules.hpp"
@@ -472,6 +473,12 @@ const string_map* config_with_rights(const object& row) {
   return nullptr;
 }
 
+/// Decides as apply does below levels::sixth, where an unknown fingerprint is not restricted.
+bool has_restricted_fingerprint(const state_view& s, const requestor& who) {
+  const auto client = s.by_name<certificate>({}, who.username);
+  return client && client->restricted;
+}
+
 /// A volume takes room of its member, where the project may have none.
 status check_place(const state_view& s, const object* old, const volume& next) {
   if (level_of(s) < levels::third || (old && std::get<volume>(*old).owner == next.owner))
@@ -526,8 +533,7 @@ status check_author(const state_view& s, const requestor& who, const object* old
     const auto in = s.row<project>({}, {head_of(next).project.value});
     if (key == patience && (level < levels::third || !in || may_hold_back(*in))) continue;
     if (key == "raw.idmap" && (level < levels::fourth || !in || !is_restricted(*in))) continue;
-    const auto client = s.by_name<certificate>({}, who.username);
-    if (client && client->restricted)
+    if (level >= levels::sixth ? is_restricted_client(s, who) : has_restricted_fingerprint(s, who))
       return fail(
           errc::forbidden,
           key + " is set by who has all rights: this certificate is restricted to projects");

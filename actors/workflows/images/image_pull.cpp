@@ -96,7 +96,7 @@ bool may_be_near(const context& ctx, bool is_trusted, const std::string& url) {
 
 void fill_in(const context& ctx, const caller& by, project_id in, image_quest& quest) {
   const auto now = ctx.server().local_view();
-  quest.is_near = may_be_near(ctx, !by.is_bounded, quest.from.server);
+  quest.is_near = may_be_near(ctx, !by.is_bounded(), quest.from.server);
   quest.architecture =
       image_setting(*now, home_of(*now, in, "images"), "images.default_architecture", "");
   quest.by = web_proxy_of(*now);
@@ -123,7 +123,7 @@ status ensure_image(const context& ctx, const caller& by, const image_quest& que
   w.is_cached = true;
   w.auto_update = units::is_true(image_setting(*view, where, "images.auto_update_cached", "true"));
   w.origin = from->what.origin;
-  w.is_trusted = !by.is_bounded;
+  w.is_trusted = !by.is_bounded();
   auto done = bring_image(ctx, by, *from, w, h);
   // Somebody else may have been quicker.
   if (!done && ctx.server().local_view()->by_name<image>(where, fingerprint)) return ok();

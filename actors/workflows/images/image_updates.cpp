@@ -129,7 +129,7 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
                 "Image source not found: only of public images that were copied by a name it is "
                 "known where newer versions come from");
   const auto view = ctx.server().local_view();
-  const bool is_trusted = !by.is_bounded && !is_of_bounded(*view, old);
+  const bool is_trusted = !by.is_bounded() && !is_of_bounded(*view, old);
   const auto newest = bring_newest(ctx, by, old,
                                    {old.origin,
                                     {},

@@ -37,7 +37,7 @@ status create_instance(const context& ctx, const caller& by, instance i, bool st
            i.image_fingerprint);
   auto done = ctx.order(by, key_of(i), orders::create{});
   if (!done) {
-    (void)ctx.submit(by, erase_object{key_of(i), {}}).ok();
+    (void)ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}).ok();
     i.operation.clear();
     (void)ctx.order(by, key_of(i), orders::remove{i}).ok();
     return done;
@@ -78,7 +78,7 @@ status create_with_files(const context& ctx, const caller& by, instance i,
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (now && now->owner != i.owner) return done;  // it is there, and only does not start
   // Without its record here it is somebody else's: in another project, or deleted with its files.
-  if (!ctx.submit(by, erase_object{key_of(i), {}})) return done;
+  if (!ctx.submit(by.for_rollback(), erase_object{key_of(i), {}})) return done;
   (void)ctx.order(by, key_of(i), orders::remove{i}).ok();
   return done;
 }

@@ -313,8 +313,8 @@ status relocate_or_stay(const context& ctx, const caller& by, const instance& i,
   if (moved) return moved;
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (now && now->owner == ctx.server().self() && !value_in(now->config, was_running_key).empty())
-    if (make_run(ctx, by, *now))
-      (void)edit_config(ctx, by, key_of(i), {{was_running_key, ""}}).ok();
+    if (make_run(ctx, by.for_rollback(), *now))
+      (void)edit_config(ctx, by.for_rollback(), key_of(i), {{was_running_key, ""}}).ok();
   return moved;
 }
 

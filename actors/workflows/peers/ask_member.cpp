@@ -1,6 +1,7 @@
 #include "actors/workflows/peers/ask_member.hpp"
 
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/units.hpp"
 
 namespace muster::workflows {
 
@@ -21,7 +22,21 @@ std::map<std::string, std::string> forwarded_headers(const caller& by) {
 }
 
 std::map<std::string, std::string> headers_of_member(const caller& by) {
-  return headers_with(by, "X-Muster-asked-");
+  auto headers = headers_with(by, "X-Muster-asked-");
+  headers["X-Muster-asked-rights"] = std::to_string(static_cast<unsigned>(by.who.kind)) + "," +
+                                     std::to_string(by.who.certificate_id.value);
+  return headers;
+}
+
+bool read_rights(const std::string& header, requestor& who) {
+  const auto fields = units::list(header);
+  if (fields.size() != 2) return false;
+  const auto kind = units::number(fields[0], static_cast<std::uint64_t>(principal_kind::last));
+  const auto id = units::number(fields[1]);
+  if (!kind || !id) return false;
+  who.kind = static_cast<principal_kind>(*kind);
+  who.certificate_id = {*id};
+  return true;
 }
 
 status told_by(const result<tls::http_response>& answer) {

@@ -13,6 +13,9 @@ std::map<std::string, std::string> forwarded_headers(const caller& by);
 /// What members do for each other is theirs, whoever has asked the first one: its name comes along,
 /// and its bounds do not.
 std::map<std::string, std::string> headers_of_member(const caller& by);
+/// Reads the kind and the certificate of `who` from the header that `headers_of_member` writes.
+/// Returns false if the header is missing or malformed.
+bool read_rights(const std::string& header, requestor& who);
 
 /// What the other member says. @errors errc::unavailable with its words
 status told_by(const result<tls::http_response>& answer);

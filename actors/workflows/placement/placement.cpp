@@ -84,7 +84,7 @@ result<scheduler::placement> choose(const context& ctx, const scheduler::placeme
 /// Whether a client may name a member or a group in this project.
 status check_may_target(const state_view& s, const caller& by, project_id in) {
   const auto bounds = s.row<project>({}, {in.value}).value_or(project{}).config;
-  if (by.is_bounded && units::is_true(value_in(bounds, "restricted")) &&
+  if (by.is_bounded() && units::is_true(value_in(bounds, "restricted")) &&
       value_in(bounds, "restricted.cluster.target") != "allow")
     return fail(errc::forbidden, "This project doesn't allow cluster member targeting");
   return ok();

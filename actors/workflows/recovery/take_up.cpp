@@ -113,7 +113,7 @@ status take_up_instance(const context& ctx, const caller& by, const state_view& 
   auto taken = runs ? ctx.driver().stop(old, true, 0) : ok();
   if (taken) taken = instances::take_up(lost, next);
   if (!taken) {
-    (void)ctx.submit(by, erase_object{key_of(i), {}}).ok();
+    (void)ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}).ok();
     return taken;
   }
   auto done = ctx.order(by, key_of(i), instances::orders::create{});

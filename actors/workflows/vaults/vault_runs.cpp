@@ -283,7 +283,7 @@ status create_vault(const context& ctx, const caller& by, vault v) {
   if (!made) return made.error();
   auto begun = repository(ctx.server().data_dir(), v).begin();
   if (begun) return wake_vault(ctx, by, made->id);
-  (void)ctx.submit(by, erase_object{{table::vault, {}, made->id}, {}}).ok();
+  (void)ctx.submit(by.for_rollback(), erase_object{{table::vault, {}, made->id}, {}}).ok();
   return begun;
 }
 

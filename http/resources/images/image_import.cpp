@@ -217,7 +217,7 @@ response pull_of_registry(api& a, const request& r, const json_object& body,
   if (auto good = check_image_wish(*a.server().local_view(), r, w); !good)
     return error(good.error());
   const auto by = a.for_whom(r);
-  w.is_trusted = !by.is_bounded;
+  w.is_trusted = !by.is_bounded();
   w.properties = body.map("properties").value_or(string_map{});
   auto o = a.new_operation("Downloading image", api::project_asked(r));
   o.may_cancel = true;
@@ -245,7 +245,7 @@ response pull_image(api& a, const request& r, const json_object& body) {
   wish->filename = from->what.filename;
   wish->origin = from->what.origin;
   const auto by = a.for_whom(r);
-  wish->is_trusted = !by.is_bounded;
+  wish->is_trusted = !by.is_bounded();
   wish->properties = body.map("properties").value_or(string_map{});
   for (const auto& [key, value] : from->what.properties) wish->properties.try_emplace(key, value);
   auto o = a.new_operation("Downloading image", api::project_asked(r));

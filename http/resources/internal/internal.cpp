@@ -256,8 +256,7 @@ void add_internal_routes(router& routes, api& a) {
 
 upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
   upgrade_answer answer;
-  take_identity(r);
-  const auto who = caller_of(r);
+  const auto& who = authenticate(r);
   const bool is_whole = who.may == access::full || who.may == access::member;
   const auto refuse = [&answer](response why) {
     answer.refusal = std::move(why);

@@ -20,7 +20,7 @@ using end = std::optional<workflows::other_end>;
 
 result<end> end_in(api& a, const request& r, const json_object& of) {
   const bool is_near =
-      workflows::may_be_near(a.work(), a.access_of(r) != access::restricted, of.text("operation"));
+      workflows::may_be_near(a.work(), !a.for_whom(r).is_bounded(), of.text("operation"));
   auto there = workflows::read_other_end(of, is_near);
   return there ? result<end>(*std::move(there)) : result<end>(there.error());
 }

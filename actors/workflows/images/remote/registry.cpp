@@ -381,7 +381,7 @@ result<image> pull_for_instance(const context& ctx, const caller& by, const imag
   w.project = where;
   w.profiles = {"default"};
   w.is_cached = true;
-  w.is_trusted = !by.is_bounded;
+  w.is_trusted = !by.is_bounded();
   w.auto_update = units::is_true(
       image_setting(*ctx.server().local_view(), where, "images.auto_update_cached", "true"));
   const auto pulled = pull_from_registry(ctx, by, quest, w, h);

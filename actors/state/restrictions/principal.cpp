@@ -1,0 +1,97 @@
+#include "actors/state/restrictions/principal.hpp"
+
+#include "schemas/basic/quotes.hpp"
+
+#include <algorithm>
+
+namespace muster::state {
+
+namespace {
+
+/// What a principal may do at commit.
+struct current_rights {
+  principal_kind kind = principal_kind::untrusted;
+  std::vector<std::string> projects{};
+};
+
+bool lists_project(const std::vector<std::string>& projects, const std::string& name) {
+  return std::find(projects.begin(), projects.end(), name) != projects.end();
+}
+
+/// Derives the rights of a principal that states only its identity.
+current_rights rights_by_identity(const state_view& s, const requestor& who) {
+  if (who.protocol != "tls" || who.username.empty()) return {principal_kind::system};
+  if (const auto client = s.by_name<certificate>({}, who.username)) {
+    if (client->type != "client") return {};
+    if (client->restricted) return {principal_kind::restricted, client->projects};
+    return {principal_kind::administrator};
+  }
+  const auto members = s.all<member>();
+  const bool is_member = std::any_of(members.begin(), members.end(), [&](const member& m) {
+    return m.fingerprint == who.username;
+  });
+  return {is_member ? principal_kind::system : principal_kind::untrusted};
+}
+
+/// Returns whether a certificate grants less than its client was admitted with. A project that was
+/// deleted or renamed in the meantime is no loss.
+bool has_lost_rights(const state_view& s, const requestor& who, const certificate& now) {
+  if (now.type != "client") return true;
+  if (!now.restricted) return false;
+  return who.kind == principal_kind::administrator ||
+         std::any_of(who.projects.begin(), who.projects.end(), [&](const std::string& name) {
+           return !lists_project(now.projects, name) && s.find(table::project, {}, name);
+         });
+}
+
+/// Returns the rights that the request was admitted with, or none if they were withdrawn.
+current_rights rights_at_commit(const state_view& s, const requestor& who) {
+  if (who.kind == principal_kind::unresolved) return rights_by_identity(s, who);
+  if (who.certificate_id) {
+    const auto now = s.row<certificate>({}, who.certificate_id);
+    if (!now || has_lost_rights(s, who, *now)) return {};
+  }
+  return {who.kind, who.projects};
+}
+
+template <class... Commands>
+bool is_one_of_commands(const command_body& body) {
+  return (std::holds_alternative<Commands>(body) || ...);
+}
+
+}  // namespace
+
+bool is_restricted_client(const state_view& s, const requestor& who) {
+  const auto kind = rights_at_commit(s, who).kind;
+  return kind != principal_kind::system && kind != principal_kind::administrator;
+}
+
+bool sees_project(const state_view& s, const requestor& who, const std::string& project_name) {
+  return !is_restricted_client(s, who) ||
+         lists_project(rights_at_commit(s, who).projects, project_name);
+}
+
+status check_principal(const state_view& s, const requestor& who, const command_body& body) {
+  const bool presents_token = is_one_of_commands<claim_token, redeem_token, join_member>(body);
+  const bool records_a_fact =
+      is_one_of_commands<report_instance, report_part, locate_image, report_host, seed_replica,
+                         raise_warning, settle_warning>(body);
+  if (presents_token || records_a_fact ||
+      rights_at_commit(s, who).kind != principal_kind::untrusted)
+    return ok();
+  constexpr std::size_t shown_digits = 12;
+  return fail(errc::forbidden,
+              "Cannot commit the change: the certificate " +
+                  in_quotes(who.username.substr(0, shown_digits)) +
+                  " was removed or lost rights while the request was running. Repeat the request "
+                  "with a trusted certificate");
+}
+
+result<requestor> principal_before_upgrade(const state_view& s, requestor who,
+                                           const command_body& body) {
+  if (auto may = check_principal(s, who, body); !may) return may.error();
+  if (const auto now = s.row<certificate>({}, who.certificate_id)) who.username = now->fingerprint;
+  return requestor{who.username, who.protocol, who.address};
+}
+
+}  // namespace muster::state

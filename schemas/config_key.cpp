@@ -7,6 +7,15 @@
 
 namespace muster {
 
+const config_key* find_key(std::span<const config_key> all, std::string_view key) {
+  // What users write below "user." is theirs, but what is read here has no other names.
+  const bool is_free = !key.starts_with("user.placement.");
+  const auto at = std::find_if(all.begin(), all.end(), [&](const config_key& k) {
+    return k.name.ends_with('.') && is_free ? key.starts_with(k.name) : key == k.name;
+  });
+  return at == all.end() ? nullptr : &*at;
+}
+
 bool values::is_any(std::string_view) { return true; }
 bool values::is_flag(std::string_view value) { return units::flag(value).has_value(); }
 bool values::is_count(std::string_view value) {

@@ -1,5 +1,6 @@
 #pragma once
 #include <initializer_list>
+#include <span>
 #include <string_view>
 
 /// What a configuration key is, and what values of several tables are. Pure.
@@ -19,15 +20,53 @@ struct value_kind {
   bool (*is_valid)(std::string_view value);
 };
 
-/// A configuration key. `name` ending in "." means all behind it.
+/// Whether the value of a key may leave the cluster in the archive of `muster support`.
+enum class secrecy : unsigned char {
+  harmless,  ///< a number, flag, address or name of an object
+  secret     ///< free text or a command line, which may hold a password
+};
+
+/// Whether a key may be set in a project with `restricted=true`.
+enum class tenant_access : unsigned char {
+  allowed,  ///< it may
+  guarded,  ///< it may if a `restricted.*` key of the project allows it
+  denied    ///< the key belongs to an object that only unrestricted clients can change
+};
+
+/// The values of the columns, for the files that hold key tables.
+namespace key_columns {
+using enum effect;
+using enum secrecy;
+using enum tenant_access;
+}  // namespace key_columns
+
+/// A configuration key. A `name` that ends in "." stands for all keys with that prefix. The
+/// constructor makes every column up to `about` mandatory.
 struct config_key {
+  constexpr config_key(std::string_view key, value_kind kind, effect when, secrecy value,
+                       tenant_access access, std::string_view description,
+                       std::string_view default_value = {}, bool per_member = false)
+      : name(key),
+        takes(kind),
+        does(when),
+        value_is(value),
+        in_restricted_projects(access),
+        about(description),
+        by_default(default_value),
+        is_of_member(per_member) {}
+
   std::string_view name;
   value_kind takes;
   effect does;
+  secrecy value_is;
+  tenant_access in_restricted_projects;
   std::string_view about;
-  std::string_view by_default{};
-  bool is_of_member = false;  ///< each member has its own value
+  std::string_view by_default;
+  bool is_of_member;  ///< each member has its own value
 };
+
+/// Returns the first row of a table that matches `key`, or null.
+const config_key* find_key(std::span<const config_key> all, std::string_view key);
 
 namespace values {
 bool is_any(std::string_view value);

@@ -12,7 +12,6 @@
 #include "http/config/volume_keys.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_writer.hpp"
-#include "schemas/replica_wish.hpp"
 
 #include <algorithm>
 
@@ -29,25 +28,6 @@ bool values::is_ipv4(std::string_view value) {
 bool values::is_snapshot_pattern(std::string_view value) {
   const auto name = instances::next_snapshot_name(std::string(value), {}, 0);
   return name && state::rules_of(table::instance_snapshot).check_name(*name).ok();
-}
-
-bool replicas::is_healing(std::string_view value) {
-  return values::is_one_of(value, {"recreate", "replica"});
-}
-bool replicas::is_count(std::string_view value) {
-  return units::number(value, replicas_most).has_value();
-}
-bool replicas::is_interval(std::string_view value) {
-  return replica_interval_ms(value).has_value();
-}
-
-const config_key* find_key(std::span<const config_key> all, std::string_view key) {
-  // What users write below "user." is theirs, but what is read here has no other names.
-  const bool is_free = !key.starts_with("user.placement.");
-  const auto at = std::find_if(all.begin(), all.end(), [&](const config_key& k) {
-    return k.name.ends_with('.') && is_free ? key.starts_with(k.name) : key == k.name;
-  });
-  return at == all.end() ? nullptr : &*at;
 }
 
 failure not_yet(std::string_view key) {

@@ -1,6 +1,7 @@
 #pragma once
 #include "schemas/basic/result.hpp"
 #include "schemas/config_key.hpp"
+#include "schemas/keys/shared_keys.hpp"
 
 #include <span>
 #include <string>
@@ -9,8 +10,7 @@
 
 namespace muster::http {
 
-/// The key of a table that `key` is; null: none.
-const config_key* find_key(std::span<const config_key> all, std::string_view key);
+using muster::find_key;
 /// What keys that are refused are told. @errors errc::bad_request
 failure not_yet(std::string_view key);
 /// What a value is told that its key does not take. @errors errc::bad_request
@@ -28,33 +28,6 @@ bool is_mode(std::string_view value);
 constexpr value_kind ipv4{"string", is_ipv4};
 constexpr value_kind mode{"string", is_mode};
 }  // namespace values
-
-// Of instances and of volumes.
-constexpr config_key snapshots_expiry{"snapshots.expiry",
-                                      {"string", values::is_span},
-                                      effect::acts,
-                                      "How long its snapshots are kept: 2w, or 1d 3H"};
-constexpr config_key snapshots_expiry_manual{
-    "snapshots.expiry.manual",
-    {"string", values::is_span},
-    effect::acts,
-    "The same for those that somebody takes; unset: as snapshots.expiry"};
-constexpr config_key snapshots_pattern{"snapshots.pattern",
-                                       {"string", values::is_snapshot_pattern},
-                                       effect::acts,
-                                       "Pattern for the names of its snapshots",
-                                       "snap%d"};
-
-/// Of instances and of projects.
-namespace replicas {
-bool is_healing(std::string_view value);
-bool is_count(std::string_view value);
-bool is_interval(std::string_view value);
-
-constexpr value_kind healing{"string", is_healing};
-constexpr value_kind count{"integer", is_count};
-constexpr value_kind interval{"string", is_interval};
-}  // namespace replicas
 
 /// Keys of one kind of object, or of one kind of it ("disk", "bridge").
 struct key_table {

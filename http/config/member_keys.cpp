@@ -13,23 +13,26 @@ failure bad(std::string text) { return fail(errc::bad_request, std::move(text));
 }  // namespace
 
 const std::vector<config_key>& member_keys() {
-  using enum effect;
+  using namespace key_columns;
   static const std::vector<config_key> all{
       {"scheduler.instance",
        {"string", is_scheduling},
        acts,
+       harmless,
+       denied,
        "Which new instances the member gets: all; group: those for one of its groups; manual: "
        "those that name the member",
        "all"},
-      {"user.", values::any, acts, "Free for users"}};
+      {"user.", values::any, acts, secret, denied, "Free for users"}};
   return all;
 }
 
 const std::vector<config_key>& group_keys() {
-  using enum effect;
+  using namespace key_columns;
   static const std::vector<config_key> all{
-      {"instances.vm.cpu.", values::any, none, "CPU model of virtual machines of the group"},
-      {"user.", values::any, acts, "Free for users"}};
+      {"instances.vm.cpu.", values::any, none, harmless, denied,
+       "CPU model of virtual machines of the group"},
+      {"user.", values::any, acts, secret, denied, "Free for users"}};
   return all;
 }
 

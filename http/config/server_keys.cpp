@@ -19,12 +19,19 @@ using verdict = std::optional<std::string>;  ///< why a value is wrong
 /// Gives the value as it is stored, or says what is wrong.
 using type = verdict (*)(std::string& value);
 
+struct required_text : std::string_view {
+  constexpr required_text(const char* text) : std::string_view(text) {}  // NOLINT: from literals
+};
+
+/// A row of the server's table. `about` has no default, so the columns before it are mandatory.
 struct server_key {
   std::string_view name;
   type check;
   std::string_view takes;
   effect does;
-  std::string_view about;
+  secrecy value_is;
+  tenant_access in_restricted_projects;
+  required_text about;
   std::string_view by_default{};
   bool is_own = false;  ///< of one member
 };
@@ -193,105 +200,114 @@ verdict volume(std::string& value) {
   return std::nullopt;
 }
 
-using enum effect;
+using namespace key_columns;
 constexpr server_key server_table[] = {
-    {"backups.compression_algorithm", compression, "string", acts, "Compression of backups",
-     "gzip"},
-    {"cluster.election_timeout", integer<100, 10'000>, "integer", acts,
+    {"backups.compression_algorithm", compression, "string", acts, harmless, denied,
+     "Compression of backups", "gzip"},
+    {"cluster.election_timeout", integer<100, 10'000>, "integer", acts, harmless, denied,
      "Milliseconds without the leader before members elect another", "300"},
-    {"cluster.events_expiry", expiry, "string", acts,
+    {"cluster.events_expiry", expiry, "string", acts, harmless, denied,
      "How long lifecycle events are kept; empty: as long as there is room"},
-    {"cluster.events_kept", event_bytes, "string", acts, "Size of the history of lifecycle events",
-     "16MiB"},
-    {"cluster.healing_threshold", healing, "integer", acts,
+    {"cluster.events_kept", event_bytes, "string", acts, harmless, denied,
+     "Size of the history of lifecycle events", "16MiB"},
+    {"cluster.healing_threshold", healing, "integer", acts, harmless, denied,
      "Seconds without a sign of life of a member after which its instances with cluster.healing "
      "are made anew elsewhere: 0 (never), or at least 3",
      "0"},
-    {"cluster.images_minimal_replica", replicas, "integer", acts,
+    {"cluster.images_minimal_replica", replicas, "integer", acts, harmless, denied,
      "How many members hold each image, -1 for all", "3"},
-    {"cluster.join_token_expiry", expiry, "string", acts, "How long a join token is valid", "3H"},
-    {"cluster.max_standby", standbys, "integer", acts, "How many members are stand-bys", "2"},
-    {"cluster.max_voters", voters, "integer", acts, "How many members vote", "3"},
-    {"cluster.offline_threshold", threshold, "integer", acts,
+    {"cluster.join_token_expiry", expiry, "string", acts, harmless, denied,
+     "How long a join token is valid", "3H"},
+    {"cluster.max_standby", standbys, "integer", acts, harmless, denied,
+     "How many members are stand-bys", "2"},
+    {"cluster.max_voters", voters, "integer", acts, harmless, denied, "How many members vote", "3"},
+    {"cluster.offline_threshold", threshold, "integer", acts, harmless, denied,
      "Seconds without a sign of life after which a member is shown Offline", "20"},
-    {"cluster.rebalance.batch", integer<1, any>, "integer", acts,
+    {"cluster.rebalance.batch", integer<1, any>, "integer", acts, harmless, denied,
      "How many instances one run moves", "1"},
-    {"cluster.rebalance.cooldown", expiry, "string", acts,
+    {"cluster.rebalance.cooldown", expiry, "string", acts, harmless, denied,
      "How long an instance stays where it is after a move", "6H"},
-    {"cluster.rebalance.interval", integer<0, any>, "integer", acts,
+    {"cluster.rebalance.interval", integer<0, any>, "integer", acts, harmless, denied,
      "Minutes between rebalancing runs, 0 for never", "0"},
-    {"cluster.rebalance.threshold", integer<10, 100>, "integer", acts,
+    {"cluster.rebalance.threshold", integer<10, 100>, "integer", acts, harmless, denied,
      "Difference between the fullest and the emptiest member, in percent, from which instances "
      "move",
      "20"},
-    {"core.bgp_address", address, "string", none, "Address of the BGP server", "", true},
-    {"core.bgp_asn", integer<0, 4'294'967'294>, "string", none, "Number of the autonomous system",
-     "0"},
-    {"core.bgp_routerid", ipv4, "string", none, "Router id", "", true},
-    {"core.debug_address", address, "string", none, "Address of the debug server", "", true},
-    {"core.dns_address", address, "string", acts,
+    {"core.bgp_address", address, "string", none, harmless, denied, "Address of the BGP server", "",
+     true},
+    {"core.bgp_asn", integer<0, 4'294'967'294>, "string", none, harmless, denied,
+     "Number of the autonomous system", "0"},
+    {"core.bgp_routerid", ipv4, "string", none, harmless, denied, "Router id", "", true},
+    {"core.debug_address", address, "string", none, harmless, denied, "Address of the debug server",
+     "", true},
+    {"core.dns_address", address, "string", acts, harmless, denied,
      "Where a DNS server of this member answers for network zones", "", true},
-    {"core.https_allowed_credentials", boolean, "bool", acts,
+    {"core.https_allowed_credentials", boolean, "bool", acts, harmless, denied,
      "Whether pages of other sites may use credentials", "false"},
-    {"core.https_allowed_headers", text, "string", acts,
+    {"core.https_allowed_headers", text, "string", acts, harmless, denied,
      "Headers that pages of other sites may send", ""},
-    {"core.https_allowed_methods", text, "string", acts,
+    {"core.https_allowed_methods", text, "string", acts, harmless, denied,
      "Methods that pages of other sites may use", ""},
-    {"core.https_allowed_origin", text, "string", acts, "Web site whose pages may send requests",
-     ""},
-    {"core.https_allowed_websocket_origin", text, "string", acts,
+    {"core.https_allowed_origin", text, "string", acts, harmless, denied,
+     "Web site whose pages may send requests", ""},
+    {"core.https_allowed_websocket_origin", text, "string", acts, harmless, denied,
      "Web site whose pages may open WebSockets", ""},
-    {"core.https_trusted_proxy", ip_addresses, "string", acts,
+    {"core.https_trusted_proxy", ip_addresses, "string", acts, harmless, denied,
      "Addresses of proxies that name their clients by the PROXY protocol", ""},
-    {"core.metrics_address", address, "string", acts,
+    {"core.metrics_address", address, "string", acts, harmless, denied,
      "Address that serves metrics and nothing else", "", true},
-    {"core.metrics_authentication", boolean, "bool", acts, "Whether metrics need a certificate",
-     "true"},
-    {"core.proxy_http", text, "string", none, "Proxy for HTTP", ""},
-    {"core.proxy_https", proxy, "string", acts, "Proxy for requests to image servers", ""},
-    {"core.proxy_ignore_hosts", text, "string", acts, "Hosts that are asked without a proxy", ""},
-    {"core.remote_token_expiry", expiry, "string", acts, "How long a client's trust token is valid",
-     ""},
-    {"core.shutdown_action", shutdown_action, "string", acts,
+    {"core.metrics_authentication", boolean, "bool", acts, harmless, denied,
+     "Whether metrics need a certificate", "true"},
+    {"core.proxy_http", text, "string", none, harmless, denied, "Proxy for HTTP", ""},
+    {"core.proxy_https", proxy, "string", acts, harmless, denied,
+     "Proxy for requests to image servers", ""},
+    {"core.proxy_ignore_hosts", text, "string", acts, harmless, denied,
+     "Hosts that are asked without a proxy", ""},
+    {"core.remote_token_expiry", expiry, "string", acts, harmless, denied,
+     "How long a client's trust token is valid", ""},
+    {"core.shutdown_action", shutdown_action, "string", acts, harmless, denied,
      "What happens to instances when the server shuts down: shutdown (they stop) or evacuate",
      "shutdown"},
-    {"core.shutdown_timeout", integer<0, any>, "integer", none,
+    {"core.shutdown_timeout", integer<0, any>, "integer", none, harmless, denied,
      "Minutes that operations have to end before a shutdown", "5"},
-    {"core.storage_buckets_address", address, "string", none,
+    {"core.storage_buckets_address", address, "string", none, harmless, denied,
      "Address of the storage bucket server", "", true},
-    {"core.syslog_socket", boolean, "bool", acts,
+    {"core.syslog_socket", boolean, "bool", acts, harmless, denied,
      "Whether lines of syslog are taken at syslog.socket in the data directory, and told as events",
      "false", true},
-    {"core.trust_ca_certificates", untrusted, "bool", acts,
+    {"core.trust_ca_certificates", untrusted, "bool", acts, harmless, denied,
      "Whether certificates of a CA are trusted", "false"},
-    {"images.auto_update_cached", boolean, "bool", acts, "Whether cached images are updated",
-     "true"},
-    {"images.auto_update_interval", integer<0, any>, "integer", acts,
+    {"images.auto_update_cached", boolean, "bool", acts, harmless, denied,
+     "Whether cached images are updated", "true"},
+    {"images.auto_update_interval", integer<0, any>, "integer", acts, harmless, denied,
      "Hours between looks for newer images", "6"},
-    {"images.compression_algorithm", compression, "string", acts, "Compression of new images",
-     "gzip"},
-    {"images.default_architecture", architecture, "string", acts,
+    {"images.compression_algorithm", compression, "string", acts, harmless, denied,
+     "Compression of new images", "gzip"},
+    {"images.default_architecture", architecture, "string", acts, harmless, denied,
      "Architecture of images when none is named", ""},
-    {"images.registries", text, "string", acts,
+    {"images.registries", text, "string", acts, harmless, denied,
      "OCI registries that clients with bounds may pull from", "docker.io,ghcr.io,quay.io"},
-    {"images.remote_cache_expiry", integer<0, any>, "integer", acts,
+    {"images.remote_cache_expiry", integer<0, any>, "integer", acts, harmless, denied,
      "Days after which an unused cached image goes", "10"},
-    {"instances.lxcfs.per_instance", boolean, "bool", none,
+    {"instances.lxcfs.per_instance", boolean, "bool", none, harmless, denied,
      "Whether each instance has an LXCFS of its own", "false"},
-    {"instances.nic.host_name", host_name, "string", acts,
+    {"instances.nic.host_name", host_name, "string", acts, harmless, denied,
      "Names of the instances' interfaces on the server, from their next start: random, or mac "
      "(made of the MAC address)",
      "random"},
-    {"instances.placement.scriptlet", text, "string", acts,
+    {"instances.placement.scriptlet", text, "string", acts, secret, denied,
      "Starlark script that chooses members for instances", ""},
-    {"network.ovs.connection", text, "string", none, "Address of the Open vSwitch database",
-     "unix:/run/openvswitch/db.sock", true},
-    {"storage.backups_volume", volume, "string", acts, "Volume that holds backups", "", true},
-    {"storage.images_volume", volume, "string", acts, "Volume that holds images", "", true},
-    {"storage.linstor.satellite.name", text, "string", none, "Name of the LINSTOR satellite", "",
+    {"network.ovs.connection", text, "string", none, harmless, denied,
+     "Address of the Open vSwitch database", "unix:/run/openvswitch/db.sock", true},
+    {"storage.backups_volume", volume, "string", acts, harmless, denied,
+     "Volume that holds backups", "", true},
+    {"storage.images_volume", volume, "string", acts, harmless, denied, "Volume that holds images",
+     "", true},
+    {"storage.linstor.satellite.name", text, "string", none, harmless, denied,
+     "Name of the LINSTOR satellite", "", true},
+    {"storage.logs_volume", volume, "string", none, harmless, denied, "Volume that holds logs", "",
      true},
-    {"storage.logs_volume", volume, "string", none, "Volume that holds logs", "", true},
-    {"user.placement.rank", rank, "string", acts,
+    {"user.placement.rank", rank, "string", acts, harmless, denied,
      "Where new instances go: to the member with the fewest instances, or by resources to the "
      "least full one",
      "instances"}};
@@ -335,8 +351,16 @@ const std::vector<config_key>& server_keys() {
   static const auto all = [] {
     std::vector<config_key> made;
     for (const auto& k : all_keys())
-      made.push_back({k.name, {k.takes, values::is_any}, k.does, k.about, k.by_default, k.is_own});
-    made.push_back({"user.", values::any, effect::acts, "Free for users"});
+      made.push_back({k.name,
+                      {k.takes, values::is_any},
+                      k.does,
+                      k.value_is,
+                      k.in_restricted_projects,
+                      k.about,
+                      k.by_default,
+                      k.is_own});
+    made.push_back({"user.", values::any, effect::acts, secrecy::secret, tenant_access::denied,
+                    "Free for users"});
     return made;
   }();
   return all;

@@ -61,7 +61,8 @@ const std::vector<key_table>& spread_keys() {
         key_table keys{of + std::string(d->name), "common", d->keys};
         for (auto& k : keys.keys) k.is_of_member = is_member_key(n->where, k.name);
         if (n == &pool_noun)
-          keys.keys.push_back({of_volumes, values::any, effect::acts,
+          keys.keys.push_back({of_volumes, values::any, effect::acts, secrecy::harmless,
+                               tenant_access::denied,
                                "Keys that new custom volumes begin with: volume.size=10GiB"});
         made.push_back(std::move(keys));
       }

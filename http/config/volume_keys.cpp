@@ -14,25 +14,30 @@ bool is_volume_schedule(std::string_view v) {
 }  // namespace
 
 const key_table& volume_keys() {
-  using enum effect;
+  using namespace key_columns;
   static const key_table all{
       "storage-volume",
       "common",
-      {{"initial.gid", values::count, acts, "Group of its folder when it is made", "0"},
-       {"initial.mode", values::mode, acts, "Mode of its folder when it is made", "0711"},
-       {"initial.uid", values::count, acts, "Owner of its folder when it is made", "0"},
-       {"size", values::size, acts, "Limit of its size"},
+      {{"initial.gid", values::count, acts, harmless, allowed,
+        "Group of its folder when it is made", "0"},
+       {"initial.mode", values::mode, acts, harmless, allowed, "Mode of its folder when it is made",
+        "0711"},
+       {"initial.uid", values::count, acts, harmless, allowed,
+        "Owner of its folder when it is made", "0"},
+       {"size", values::size, acts, harmless, allowed, "Limit of its size"},
        snapshots_expiry,
        snapshots_expiry_manual,
-       snapshots_pattern,
+       snapshots_pattern_key({"string", values::is_snapshot_pattern}),
        {"snapshots.schedule",
         {"string", is_volume_schedule},
         acts,
+        harmless,
+        allowed,
         "When snapshots are taken: as in crontab(5), @daily and the like"},
-       {"security.shifted", values::flag, none,
+       {"security.shifted", values::flag, none, harmless, allowed,
         "Whether instances with other user ids can use it: they always can", "true"},
-       {"user.", values::any, acts, "Free for users"},
-       {"volatile.", values::any, acts, "Notes of the server"}}};
+       {"user.", values::any, acts, secret, allowed, "Free for users"},
+       {"volatile.", values::any, acts, secret, allowed, "Notes of the server"}}};
   return all;
 }
 

@@ -21,7 +21,7 @@ template <class Driver>
 Driver fake_driver(fake& f) {
   Driver d;
   d.name = "fake";
-  d.keys = {{"size", values::size, effect::acts, "Size"}};
+  d.keys = {{"size", values::size, effect::acts, secrecy::harmless, tenant_access::denied, "Size"}};
   d.make = [&f](const wish& w) -> result<string_map> {
     f.made.push_back(w);
     if (!f.cannot.empty()) return fail(errc::refused, f.cannot);

@@ -1,4 +1,5 @@
 #pragma once
+#include "schemas/keys/instance_key_table.hpp"
 #include "schemas/records.hpp"
 
 #include <optional>
@@ -22,7 +23,7 @@ struct group_limit {
 };
 
 /// With less not even the smallest container starts.
-constexpr std::uint64_t memory_bytes_min = 1 << 20;
+constexpr std::uint64_t memory_bytes_min = instance_memory_bytes_min;
 
 /// Time of processors that it can have in a second. @param cpus of this server
 std::int64_t cpu_ns_a_second(const string_map& config, std::int64_t cpus);

@@ -19,8 +19,10 @@ result<string_map> check_parent(const wish& w) {
 network_driver with_parent(std::string_view name) {
   network_driver d;
   d.name = name;
-  d.keys = {{"parent", values::plain, effect::acts, "Interface of the server"},
-            {"vlan", network_values::vlan, effect::acts, "VLAN on it, 1 to 4094"}};
+  d.keys = {{"parent", values::plain, effect::acts, secrecy::harmless, tenant_access::denied,
+             "Interface of the server"},
+            {"vlan", network_values::vlan, effect::acts, secrecy::harmless, tenant_access::denied,
+             "VLAN on it, 1 to 4094"}};
   d.make = check_parent;
   d.remove = [](const wish&) { return ok(); };
   return d;

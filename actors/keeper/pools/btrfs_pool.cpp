@@ -245,12 +245,19 @@ bool is_positive_size(std::string_view v) { return units::bytes(v).value_or(0) !
 }  // namespace
 
 pool_driver btrfs_driver() {
-  using enum effect;
+  using namespace key_columns;
   pool_driver d;
   d.name = "btrfs";
-  d.keys = {{"source", absolute_path, acts, "Device, folder or file that holds the pool"},
-            {"source.wipe", values::flag, acts, "Whether the device is wiped first", "false"},
-            {"size", {"string", is_positive_size}, acts, "Size of the file that holds the pool"}};
+  d.keys = {{"source", absolute_path, acts, harmless, denied,
+             "Device, folder or file that holds the pool"},
+            {"source.wipe", values::flag, acts, harmless, denied,
+             "Whether the device is wiped first", "false"},
+            {"size",
+             {"string", is_positive_size},
+             acts,
+             harmless,
+             denied,
+             "Size of the file that holds the pool"}};
   d.programs = {"mkfs.btrfs", "btrfs"};
   d.chosen = {"source", "size"};
   d.make = make_btrfs_pool;

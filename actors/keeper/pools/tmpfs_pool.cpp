@@ -97,6 +97,8 @@ pool_driver tmpfs_driver() {
   d.keys = {{"size",
              {"string", is_size_in_memory},
              effect::acts,
+             secrecy::harmless,
+             tenant_access::denied,
              "Most memory that the pool takes, though not less than it holds; unset: half of the "
              "server's. A restart of the server empties the pool"}};
   d.since_level = levels::third;

@@ -1,0 +1,414 @@
+#include "schemas/keys/instance_key_table.hpp"
+
+#include "schemas/applications.hpp"
+#include "schemas/basic/ip_text.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/keys/shared_keys.hpp"
+
+#include <algorithm>
+
+namespace muster {
+
+std::optional<std::uint64_t> hard_process_limit(std::string_view v) {
+  const auto limit = [](std::string_view one) {
+    return one == "unlimited" ? std::optional(UINT64_MAX) : units::number(one);
+  };
+  const auto colon = v.find(':');
+  const auto soft = limit(v.substr(0, colon));
+  const auto hard = colon == std::string_view::npos ? soft : limit(v.substr(colon + 1));
+  return soft && hard && *soft <= *hard ? hard : std::nullopt;
+}
+
+namespace {
+namespace instance_rows {
+
+constexpr std::uint64_t cpus_max = 4096;
+constexpr std::uint64_t some_memory = 1ULL << 40;  // any: what a percentage is of
+
+bool is_cpus(std::string_view v) {
+  return units::cpu_set(v) || units::number(v, cpus_max).value_or(0) != 0;
+}
+bool is_nodes(std::string_view v) {
+  return v == "balanced" || units::cpu_set(v) || units::number(v, cpus_max);
+}
+bool is_autostart(std::string_view v) { return v == "last-state" || values::is_flag(v); }
+bool is_module_list(std::string_view v) {
+  constexpr std::string_view fits =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-, ";
+  return v.find_first_not_of(fits) == std::string_view::npos && v.find(",-") == v.npos &&
+         v[0] != '-';
+}
+bool is_memory(std::string_view v) {
+  return units::bytes_or_percent(v, some_memory).value_or(0) >= instance_memory_bytes_min;
+}
+bool is_positive(std::string_view v) { return units::number(v, 1ULL << 31).value_or(0) != 0; }
+/// The kernel has no more ids for them.
+bool is_process_count(std::string_view v) { return units::number(v, 1 << 22).value_or(0) != 0; }
+bool is_shutdown(std::string_view v) {
+  return values::is_one_of(v, {"stop", "stateful-stop", "force-stop"});
+}
+bool is_enforcement(std::string_view v) { return values::is_one_of(v, {"hard", "soft"}); }
+bool is_swap(std::string_view v) { return values::is_flag(v) || values::is_size(v); }
+/// "50%", or "25ms/100ms".
+bool is_allowance(std::string_view v) {
+  if (v.ends_with('%')) return units::number(v.substr(0, v.size() - 1), 100).value_or(0) != 0;
+  const auto slash = v.find('/');
+  if (slash == std::string_view::npos) return false;
+  constexpr std::uint64_t period_ms_max = 1000;  // of the kernel
+  for (const auto part : {v.substr(0, slash), v.substr(slash + 1)})
+    if (!part.ends_with("ms") ||
+        units::number(part.substr(0, part.size() - 2), period_ms_max).value_or(0) == 0)
+      return false;
+  return true;
+}
+bool is_kernel_limit(std::string_view v) { return hard_process_limit(v).has_value(); }
+bool is_evacuation(std::string_view v) {
+  return values::is_one_of(
+      v, {"auto", "migrate", "live-migrate", "stop", "stateful-stop", "force-stop"});
+}
+
+bool is_together(std::string_view v) { return values::is_one_of(v, {"spread", "compact"}); }
+bool is_place(std::string_view v) { return values::is_one_of(v, {"member", "domain"}); }
+bool is_rigor(std::string_view v) { return values::is_one_of(v, {"strict", "permissive"}); }
+
+bool is_replica_count(std::string_view v) {
+  return units::number(v, application_replicas_max).has_value();
+}
+bool is_command(std::string_view v) {
+  return !split_command(v).value_or(std::vector<std::string>{}).empty();
+}
+bool is_folder_inside(std::string_view v) { return v.starts_with('/'); }
+bool is_id_inside(std::string_view v) { return units::number(v, UINT32_MAX - 1).has_value(); }
+bool is_ipv4_address(std::string_view v) {
+  const auto address = ip_text::parse_one(v);
+  return address && address->family == 4;
+}
+bool is_address_with_bits(std::string_view v) {
+  const auto slash = v.find('/');
+  return slash != std::string_view::npos && is_ipv4_address(v.substr(0, slash)) &&
+         units::number(v.substr(slash + 1), 32);
+}
+bool are_name_servers(std::string_view v) {
+  const auto all = units::words(v);
+  return std::all_of(all.begin(), all.end(),
+                     [](const auto& one) { return ip_text::parse_one(one).has_value(); });
+}
+bool are_domains(std::string_view v) {
+  return v.find_first_not_of(
+             "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_, ") ==
+         std::string_view::npos;
+}
+bool is_health_check(std::string_view v) {
+  return v == "none" || health_check_of({{"oci.healthcheck", std::string(v)}});
+}
+
+/// For values whose parser belongs to the code that acts on them. `http::instance_keys` puts that
+/// parser in its place.
+constexpr value_kind parsed_by_api{"string", [](std::string_view) { return false; }};
+
+using namespace key_columns;
+constexpr config_key instance_table[] = {
+    {"application.image", values::any, acts, harmless, allowed,
+     "Of a profile: alias or fingerprint of the image of its replicas"},
+    {"application.replicas",
+     {"integer", is_replica_count},
+     acts,
+     harmless,
+     allowed,
+     "Of a profile: how many instances of it the cluster keeps running"},
+    {"boot.autorestart", values::flag, acts, harmless, allowed,
+     "Whether it is started again when it ends by itself, up to ten times a minute. Application "
+     "containers: after growing pauses; unset, if they have failed",
+     "false"},
+    {"boot.autostart",
+     {"string", is_autostart},
+     acts,
+     harmless,
+     allowed,
+     "Whether it starts with the server; last-state: if it ran before",
+     "last-state"},
+    {"boot.autostart.delay", values::seconds, acts, harmless, allowed,
+     "Seconds to wait after its start before the next instance starts", "0"},
+    {"boot.autostart.priority", values::count, acts, harmless, allowed,
+     "Order of the starts, highest first; instances without priority and delay start before all "
+     "others"},
+    {"boot.host_shutdown_action",
+     {"string", is_shutdown},
+     acts,
+     harmless,
+     allowed,
+     "How it is stopped when the server shuts down: stop or force-stop",
+     "stop"},
+    {"boot.host_shutdown_timeout", values::seconds, acts, harmless, allowed,
+     "Seconds it has to stop by itself when the server shuts down", "30"},
+    {"boot.stop.priority", values::count, acts, harmless, allowed,
+     "Order of the stops, highest first", "0"},
+    {"cloud-init.", values::any, acts, secret, allowed,
+     "Data for cloud-init, if the templates of its image pass it on"},
+    {"cluster.evacuate",
+     {"string", is_evacuation},
+     acts,
+     harmless,
+     allowed,
+     "What an evacuation does with it: auto (it moves, if it can), migrate, stop or force-stop",
+     "auto"},
+    {"cluster.healing", replica_values::healing, acts, harmless, allowed,
+     "replica: if its member is lost, it goes on from its newest replica on another one. recreate: "
+     "it is made anew from its image there, without the files that it has written"},
+    {"cluster.rebalance",
+     {"string", [](std::string_view v) { return v == "restart"; }},
+     acts,
+     harmless,
+     allowed,
+     "restart: rebalancing may stop it and start it on another member"},
+    {"cluster.replicas", replica_values::count, acts, harmless, allowed,
+     "How many other members have a replica of its files, 0 to 5", "0"},
+    {"cluster.replicas.interval", replica_values::interval, acts, harmless, allowed,
+     "How often they are brought up to date", "10s"},
+    {"cluster.replicas.oldest",
+     {"string", values::is_span},
+     acts,
+     harmless,
+     allowed,
+     "It does not go on by itself from a replica that lacks more than this",
+     "2d"},
+    {"environment.", values::any, start, secret, allowed, "Environment variables of its processes"},
+    {"image.", values::any, acts, secret, allowed, "Properties of its image"},
+    {"limits.cpu",
+     {"string", is_cpus},
+     acts,
+     harmless,
+     allowed,
+     "How many CPUs it may use, or which: 0-1,3"},
+    {"limits.cpu.allowance",
+     {"string", is_allowance},
+     acts,
+     harmless,
+     allowed,
+     "Share of CPU time (50%), or time in each period (25ms/100ms)",
+     "100%"},
+    {"limits.cpu.nodes",
+     {"string", is_nodes},
+     acts,
+     harmless,
+     allowed,
+     "NUMA nodes of its CPUs; balanced: the node that the fewest others use"},
+    {"limits.cpu.priority", values::priority, acts, harmless, allowed,
+     "Priority when CPU time is short, 0 to 10", "10"},
+    {"limits.disk.priority", values::priority, acts, harmless, allowed,
+     "Priority when disk time is short, 0 to 10", "5"},
+    {"limits.hugepages.1GB", values::size, acts, harmless, allowed, "Limit of 1 GB huge pages"},
+    {"limits.hugepages.1MB", values::size, acts, harmless, allowed, "Limit of 1 MB huge pages"},
+    {"limits.hugepages.2MB", values::size, acts, harmless, allowed, "Limit of 2 MB huge pages"},
+    {"limits.hugepages.64KB", values::size, acts, harmless, allowed, "Limit of 64 KB huge pages"},
+    {"limits.kernel.",
+     {"string", is_kernel_limit},
+     start,
+     harmless,
+     allowed,
+     "Limits of its processes, by their names in setrlimit(2): limits.kernel.nofile"},
+    {"limits.memory",
+     {"string", is_memory},
+     acts,
+     harmless,
+     allowed,
+     "Limit of its memory: 512MiB, or 10% of the server's"},
+    {"limits.memory.enforce",
+     {"string", is_enforcement},
+     acts,
+     harmless,
+     allowed,
+     "hard, or soft: it counts when the server is short of memory",
+     "hard"},
+    {"limits.memory.swap",
+     {"string", is_swap},
+     acts,
+     harmless,
+     allowed,
+     "Whether it may swap, or how much",
+     "true"},
+    {"limits.memory.swap.priority", values::priority, acts, harmless, allowed,
+     "How late it is swapped out, 0 to 10: 10 is last", "10"},
+    {"limits.processes",
+     {"integer", is_process_count},
+     acts,
+     harmless,
+     allowed,
+     "How many processes it may have"},
+    {"linux.kernel_modules",
+     {"string", is_module_list},
+     start,
+     harmless,
+     guarded,
+     "Kernel modules to load before its start"},
+    {"linux.sysctl.", values::any, start, harmless, allowed, "Values of sysctl in the container"},
+    {"migration.incremental.memory", values::flag, none, harmless, allowed,
+     "Whether its memory moves while it runs", "false"},
+    {"migration.incremental.memory.goal", values::count, none, harmless, allowed,
+     "Percent of memory in step before it stops", "70"},
+    {"migration.incremental.memory.iterations", values::count, none, harmless, allowed,
+     "Most rounds of that", "10"},
+    {"migration.stateful", values::flag, start, harmless, allowed,
+     "Whether a virtual machine goes on running while it moves to another member", "false"},
+    {"nvidia.driver.capabilities", values::any, start, harmless, guarded,
+     "What the driver offers in it", "compute,utility"},
+    {"nvidia.require.cuda", values::any, start, harmless, guarded, "Version of CUDA it needs"},
+    {"nvidia.require.driver", values::any, start, harmless, guarded,
+     "Version of the driver it needs"},
+    {"nvidia.runtime", values::flag, start, harmless, guarded,
+     "Whether NVIDIA's driver and all its cards are shown in it, by nvidia-container-cli", "false"},
+    {"oci.address",
+     {"string", is_address_with_bits},
+     start,
+     harmless,
+     allowed,
+     "Address of an application container on a network that is not the cluster's: 192.0.2.7/24"},
+    {"oci.cwd",
+     {"string", is_folder_inside},
+     start,
+     harmless,
+     allowed,
+     "Folder that its program begins in"},
+    {"oci.dns.domain", {"string", are_domains}, start, harmless, allowed, "Its own domain"},
+    {"oci.dns.nameservers",
+     {"string", are_name_servers},
+     start,
+     harmless,
+     allowed,
+     "Its name servers; unset: those of its network"},
+    {"oci.dns.search",
+     {"string", are_domains},
+     start,
+     harmless,
+     allowed,
+     "Domains in which it looks for names; unset: those of its network"},
+    {"oci.entrypoint",
+     {"string", is_command},
+     start,
+     secret,
+     allowed,
+     "Its program with arguments, quoted as in a shell"},
+    {"oci.gateway",
+     {"string", is_ipv4_address},
+     start,
+     harmless,
+     allowed,
+     "Gateway of oci.address"},
+    {"oci.gid",
+     {"integer", is_id_inside},
+     start,
+     harmless,
+     allowed,
+     "Group that its program runs as"},
+    {"oci.healthcheck",
+     {"string", is_health_check},
+     acts,
+     secret,
+     allowed,
+     "What says whether it is well: tcp:PORT, http:PORT/PATH, a command, or none"},
+    {"oci.healthcheck.interval", values::seconds, acts, harmless, allowed,
+     "Seconds between two checks", "10"},
+    {"oci.healthcheck.retries", values::count, acts, harmless, allowed,
+     "Checks that fail one after the other until it is unhealthy", "3"},
+    {"oci.healthcheck.start", values::seconds, acts, harmless, allowed,
+     "Seconds after its start in which they may fail", "60"},
+    {"oci.healthcheck.timeout", values::seconds, acts, harmless, allowed,
+     "Seconds that one may take", "5"},
+    {"oci.uid",
+     {"integer", is_id_inside},
+     start,
+     harmless,
+     allowed,
+     "User that its program runs as"},
+    {"raw.idmap", parsed_by_api, acts, harmless, guarded,
+     "Users and groups of the server, and who they are in its disks: both 1000 1000"},
+    {"raw.lxc", values::any, start, secret, guarded, "Lines for liblxc's configuration"},
+    {"raw.qemu",
+     {"string", text_rules::is_line},
+     start,
+     secret,
+     guarded,
+     "Further arguments for QEMU"},
+    {"raw.", values::any, refused, secret, guarded, "Configuration of what runs the instance"},
+    {"security.csm", values::flag, start, harmless, allowed,
+     "Whether a virtual machine has a BIOS in place of UEFI", "false"},
+    {"security.guestapi", values::flag, start, harmless, allowed,
+     "Whether programs in it can ask about it at /dev/incus/sock", "true"},
+    {"security.guestapi.images", values::flag, none, harmless, guarded,
+     "Whether the guest API shows images", "false"},
+    {"security.idmap.base", values::count, start, harmless, guarded,
+     "First of its own user ids on the server; unset: chosen"},
+    {"security.idmap.isolated", values::flag, start, harmless, guarded,
+     "Whether it has user ids that no other container has", "false"},
+    {"security.idmap.size",
+     {"integer", is_positive},
+     start,
+     harmless,
+     guarded,
+     "How many user ids of its own it has",
+     "65536"},
+    {"security.nesting", values::flag, start, harmless, guarded, "Whether containers may run in it",
+     "false"},
+    {"security.privileged", values::flag, start, harmless, guarded,
+     "Whether root in it is root of the server", "false"},
+    {"security.protection.delete", values::flag, acts, harmless, allowed,
+     "Whether it is protected from deletion", "false"},
+    {"security.protection.shift", values::flag, none, harmless, allowed,
+     "Whether ids of its files are kept as they are", "false"},
+    {"security.secureboot", values::flag, start, harmless, allowed,
+     "Whether UEFI of a virtual machine starts only what is signed", "true"},
+    {"security.syscalls.deny_default", values::flag, start, harmless, guarded,
+     "Whether system calls that liblxc thinks dangerous are denied", "true"},
+    {"security.syscalls.", values::any, refused, harmless, guarded,
+     "Which system calls it may make"},
+    snapshots_expiry,
+    snapshots_expiry_manual,
+    snapshots_pattern_key(parsed_by_api),
+    {"snapshots.schedule", parsed_by_api, acts, harmless, allowed,
+     "When snapshots are taken: as in crontab(5), @daily and the like, or @startup"},
+    {"snapshots.schedule.stopped", values::flag, acts, harmless, allowed,
+     "Whether scheduled snapshots are also taken while it is stopped", "false"},
+    {"user.placement.group", values::any, acts, secret, allowed,
+     "Name of a group: instances of a project in the same group are spread or kept together"},
+    {"user.placement.over",
+     {"string", is_place},
+     acts,
+     harmless,
+     allowed,
+     "What the group is spread over, or kept on: member, or domain (failure domain)",
+     "member"},
+    {"user.placement.policy",
+     {"string", is_together},
+     acts,
+     harmless,
+     allowed,
+     "spread, or compact: kept together",
+     "spread"},
+    {"user.placement.rigor",
+     {"string", is_rigor},
+     acts,
+     harmless,
+     allowed,
+     "strict: an instance that would break the rule is refused; permissive: it is created",
+     "permissive"},
+    {"user.", values::any, acts, secret, allowed, "Free for users"},
+    {"volatile.base_image", values::any, acts, harmless, allowed,
+     "Fingerprint of the image it was created from"},
+    {"volatile.evacuate.", values::any, acts, harmless, allowed,
+     "Where and how it ran before an evacuation"},
+    {"volatile.healing.", values::any, acts, harmless, allowed,
+     "State of its protection by failover"},
+    {"volatile.idmap.", values::any, acts, harmless, allowed,
+     "User and group ids that it has on the server"},
+    {"volatile.last_state.power", values::any, acts, harmless, allowed,
+     "Whether it ran when last seen"},
+    {"volatile.uuid", values::any, acts, harmless, allowed, "Its UUID"},
+    {"volatile.", values::any, acts, secret, allowed, "Notes of the server"}};
+
+}  // namespace instance_rows
+}  // namespace
+
+std::span<const config_key> instance_key_table() { return instance_rows::instance_table; }
+
+}  // namespace muster

@@ -1,0 +1,41 @@
+#pragma once
+#include "schemas/config_key.hpp"
+
+/// Rows and value kinds that several key tables share.
+namespace muster {
+
+// Rows of the tables of instances and volumes.
+inline constexpr config_key snapshots_expiry{
+    "snapshots.expiry",     {"string", values::is_span},
+    effect::acts,           secrecy::harmless,
+    tenant_access::allowed, "How long its snapshots are kept: 2w, or 1d 3H"};
+inline constexpr config_key snapshots_expiry_manual{
+    "snapshots.expiry.manual",
+    {"string", values::is_span},
+    effect::acts,
+    secrecy::harmless,
+    tenant_access::allowed,
+    "The same for those that somebody takes; unset: as snapshots.expiry"};
+/// Returns the row of snapshots.pattern, whose values `takes` checks.
+constexpr config_key snapshots_pattern_key(value_kind takes) {
+  return {"snapshots.pattern",
+          takes,
+          effect::acts,
+          secrecy::harmless,
+          tenant_access::allowed,
+          "Pattern for the names of its snapshots",
+          "snap%d"};
+}
+
+/// Values of the replica keys of instances and projects.
+namespace replica_values {
+bool is_healing(std::string_view value);
+bool is_count(std::string_view value);
+bool is_interval(std::string_view value);
+
+constexpr value_kind healing{"string", is_healing};
+constexpr value_kind count{"integer", is_count};
+constexpr value_kind interval{"string", is_interval};
+}  // namespace replica_values
+
+}  // namespace muster

@@ -237,7 +237,9 @@ struct Event {
   by @6 :UInt64;
   number @7 :UInt64;
   behindBytes @8 :UInt64;
+  share @9 :UInt64;
 }
+struct EventShare { bytes @0 :UInt64; reservedBytes @1 :UInt64; completeAfter @2 :UInt64; }
 struct ClusterGroup { name @0 :Text; description @1 :Text; config @2 :List(Pair); }
 struct RemovedMember {
   fingerprint @0 :Text;
@@ -334,5 +336,6 @@ struct Row {
     vault @33 :Vault;
     vaultNote @34 :VaultNote;
     hostReport @35 :HostReport;
+    eventShare @36 :EventShare;
   }
 }

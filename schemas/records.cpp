@@ -88,6 +88,7 @@ bool is_named(table t) {
     case table::proposer:
     case table::seen_request:
     case table::event:
+    case table::event_share:
     case table::member_standing:
     case table::leftover:
     case table::host_report:

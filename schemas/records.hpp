@@ -397,11 +397,26 @@ struct event {
   requestor who;
   member_id by;                    ///< member that was asked; none if the cluster did it by itself
   std::uint64_t behind_bytes = 0;  ///< of all events before it: counters.event_bytes
+  project_id share{};              ///< the project whose `event_share` it counts against
   bool operator==(const event&) const = default;
 };
 #define FIELDS_event(F)                                                                        \
   F(number, Number), F(action, Action), F(source, Source), F(name, Name), F(project, Project), \
-      F(context, Context), F(who, Who), F(by, By), F(behind_bytes, BehindBytes, second, 1)
+      F(context, Context), F(who, Who), F(by, By), F(behind_bytes, BehindBytes, second, 1),    \
+      F(share, Share, sixth, 2)
+
+/// How much of the event history a project uses. head.id is the project's id. Its reserved events,
+/// those older than counters.first_event, have that id as their head.project.
+struct event_share {
+  static constexpr table where = table::event_share;
+  record_head head;
+  std::uint64_t bytes = 0;           ///< of all its kept events
+  std::uint64_t reserved_bytes = 0;  ///< of its reserved events
+  std::uint64_t complete_after = 0;  ///< all its events with a higher number are kept
+  bool operator==(const event_share&) const = default;
+};
+#define FIELDS_event_share(F) \
+  F(bytes, Bytes), F(reserved_bytes, ReservedBytes), F(complete_after, CompleteAfter)
 
 /// How a member stands, as the leader last found it. head.id is the member id. A row of its own: it
 /// changes without anybody having edited the member.
@@ -520,7 +535,8 @@ struct leftover {
   R(zone_record, ZoneRecord, fourth)             \
   R(vault, Vault, fifth)                         \
   R(vault_note, VaultNote, fifth)                \
-  R(host_report, HostReport, sixth)
+  R(host_report, HostReport, sixth)              \
+  R(event_share, EventShare, sixth)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none
 

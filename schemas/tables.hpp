@@ -54,7 +54,8 @@ enum class table : std::uint8_t {
   vault = 33,
   vault_note = 34,
   host_report = 35,
-  last = host_report,
+  event_share = 36,
+  last = event_share,
 };
 
 /// Where a row lies. `project` is none for tables that know no projects; snapshots and backups have

@@ -96,7 +96,7 @@ bool catch_up(hub_state& s, hub_state::place& p) {
   if (!may_take_more(p)) return false;
   if (p.to->backlog_bytes() > backlog_max) return true;
   const auto view = s.with.view();
-  const auto next = events_after(*view, p.who.at(), replayed_at_once);
+  const auto next = events_after(*view, p.who.at(), replayed_at_once, p.who.wish());
   if (!next) {
     p.to->end("events behind " + std::to_string(p.who.at()) + " are not kept");
     return false;

@@ -15,14 +15,16 @@ enum class kind : std::uint8_t { lifecycle, operation, logging, acl };
 constexpr std::size_t kinds = 4;
 
 struct listener_wish {
-  std::set<kind> kinds;
-  std::string project;
+  std::set<kind> kinds{};
+  std::string project{};
   bool all_projects = false;
   /// All whose events may be heard; then none of the server. None: there is no bound.
-  std::optional<std::vector<std::string>> seen;
+  std::optional<std::vector<std::string>> seen{};
   /// Is told the numbers of lifecycle events, and marks where none is for it: it can come back
   /// later and miss nothing.
   bool resumes = false;
+  /// Takes the events that are still kept even if others between them were dropped.
+  bool accepts_gaps = false;
 };
 
 /// What decides who hears an event.
@@ -52,8 +54,13 @@ private:
   std::uint64_t unmarked_ = 0;  ///< lifecycle events that were not for it, since it was told one
 };
 
-/// The next ones behind `after`, `most` at most. None: some of them are not kept any more.
+/// Returns whether a listener can resume after this event: every later event for it is kept, or it
+/// accepts gaps.
+bool can_resume(const state_view& s, const listener_wish& wish, std::uint64_t after);
+/// Returns the next `most` kept events after this number, or nothing if the listener cannot resume
+/// there.
 std::optional<std::vector<event>> events_after(const state_view& s, std::uint64_t after,
-                                               std::size_t most);
+                                               std::size_t most,
+                                               const listener_wish& wish = {.all_projects = true});
 
 }  // namespace muster::events

@@ -1,5 +1,6 @@
 #include "actors/state/transaction.hpp"
 
+#include "actors/state/cluster/event_shares.hpp"
 #include "actors/state/cluster/kept_events.hpp"
 #include "actors/state/log_rules.hpp"
 #include "schemas/codec/levels.hpp"
@@ -119,6 +120,13 @@ void transaction::erase(const row_key& key) {
   changes_.rows.insert_or_assign(key, nullptr);
 }
 
+void transaction::move(const row_key& from, object row) {
+  const auto before = get(from);
+  const row_key to = key_of(row);
+  erase(from);
+  write(to, std::move(row), before.get());
+}
+
 counters transaction::numbers() {
   auto row = only<counters>().value_or(counters{});
   row.head.id = {1};
@@ -164,9 +172,14 @@ void transaction::number_events() {
 
 void transaction::drop_events(std::uint64_t first_to_stay) {
   auto row = numbers();
-  if (row.first_event == 0 || first_to_stay <= row.first_event) return;
-  for (; row.first_event < first_to_stay; ++row.first_event)
-    erase({table::event, {}, {row.first_event}});
+  if (row.first_event == 0) return;
+  if (level() >= levels::sixth)
+    retire_events(*this, row.first_event, first_to_stay);
+  else
+    for (auto number = row.first_event; number < first_to_stay; ++number)
+      erase({table::event, {}, {number}});
+  if (first_to_stay <= row.first_event) return;
+  row.first_event = first_to_stay;
   put(row);
 }
 
@@ -181,6 +194,7 @@ void transaction::emit(event e) {
     row.event_bytes += bytes_of(e);
   }
   put(row);
+  if (level() >= levels::sixth) charge_event(*this, e);
   add(e);
   if (e.number % log_rules::events_between_looks == 0)
     drop_events(first_to_stay(*this, stamp_ms_, 4 * log_rules::events_between_looks));

@@ -36,6 +36,8 @@ public:
   /// As `put`, for a row whose key is unused, or holds what is of no use any more.
   void add(object row);
   void erase(const row_key& key);
+  /// Stores a row without a name under its new key, and keeps the record of its creation.
+  void move(const row_key& from, object row);
   /// The next object id.
   object_id next_object();
   member_id next_member();

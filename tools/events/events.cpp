@@ -2,10 +2,12 @@
 
 #include "actors/link/tls/tls_stream.hpp"
 #include "actors/link/websocket/websocket.hpp"
+#include "schemas/basic/units.hpp"
 #include "schemas/json/json_reader.hpp"
 
 #include <iostream>
 #include <thread>
+#include <utility>
 
 namespace muster::tools {
 
@@ -78,17 +80,32 @@ private:
   std::string in_;
 };
 
+/// Returns whether a refusal says that `since` is just before the oldest kept event. Such a user
+/// asks for all that is left of the history.
+bool asks_for_oldest(const failure& refusal, const std::string& since) {
+  const auto number = units::number(since);
+  return number && refusal.detail.find("the oldest is " + std::to_string(*number + 1) + ";") !=
+                       std::string::npos;
+}
+
 }  // namespace
 
 status follow_events(const events_options& with) {
   auto since = with.since.empty() ? "latest" : with.since;
+  bool accepts_gaps = false;
   for (bool is_first = true;; is_first = false) {
     auto stream = tls::dial_unix(with.data_dir + "/unix.socket", tls::clock::now() + 1s);
     if (!stream && is_first) return fail(errc::unavailable, "no member runs in " + with.data_dir);
     status begun = stream ? ok() : status(stream.error());
     if (stream) {
       event_reader from(*stream);
-      begun = from.begin("/1.0/events?all-projects=true&type=" + with.types + "&since=" + since);
+      begun = from.begin("/1.0/events?all-projects=true&type=" + with.types + "&since=" + since +
+                         (std::exchange(accepts_gaps, false) ? "&partial=true" : ""));
+      if (!begun && is_first && asks_for_oldest(begun.error(), since)) {
+        std::cerr << "Warning: " << begun.error().detail << std::endl;
+        accepts_gaps = true;
+        continue;
+      }
       if (!begun && begun.error().code == errc::refused) return begun;
       while (begun) {
         const auto text = from.next();

@@ -37,18 +37,24 @@ std::uint64_t bytes_of(const event& e) {
   return all;
 }
 
+event_retention event_retention_in(const state_view& s) {
+  const auto config = s.only<server_config>().value_or(server_config{}).config;
+  return {
+      units::bytes(value_in(config, "cluster.events_kept")).value_or(log_rules::events_bytes_kept),
+      units::span_ms(value_in(config, "cluster.events_expiry"))};
+}
+
 std::uint64_t first_to_stay(const state_view& s, std::uint64_t now_ms, std::uint64_t most) {
   const auto n = numbers_in(s);
   auto from = kept_in(n).first;
   if (n.first_event == 0) return from;
-  const auto config = s.only<server_config>().value_or(server_config{}).config;
-  const auto bytes =
-      units::bytes(value_in(config, "cluster.events_kept")).value_or(log_rules::events_bytes_kept);
-  const auto age_ms = units::span_ms(value_in(config, "cluster.events_expiry"));
+  const auto retention = event_retention_in(s);
+  std::uint64_t reserved = 0;
+  for (const auto& share : s.all<event_share>()) reserved += share.reserved_bytes;
+  const auto bytes = retention.bytes - std::min(reserved, retention.bytes / 2);
   const auto stays = [&](std::uint64_t number) {
     const auto e = find_event(s, number);
-    return e && n.event_bytes - e->behind_bytes <= bytes &&
-           !(age_ms && e->head.created_ms + *age_ms < now_ms);
+    return e && n.event_bytes - e->behind_bytes <= bytes && !retention.has_expired(*e, now_ms);
   };
   // Those that stay are the last ones.
   auto to = std::min(n.next_event, from + most);

@@ -16,6 +16,17 @@ object_id place_of_event(const counters& n, std::uint64_t number);
 /// What it counts for.
 std::uint64_t bytes_of(const event& e);
 
+/// The values of cluster.events_kept and cluster.events_expiry.
+struct event_retention {
+  std::uint64_t bytes = 0;
+  std::optional<std::uint64_t> age_ms;
+
+  [[nodiscard]] bool has_expired(const event& e, std::uint64_t now_ms) const {
+    return age_ms && e.head.created_ms + *age_ms < now_ms;
+  }
+};
+event_retention event_retention_in(const state_view& s);
+
 /// Number of the first one that stays, if at most `most` are dropped.
 std::uint64_t first_to_stay(const state_view& s, std::uint64_t now_ms, std::uint64_t most);
 

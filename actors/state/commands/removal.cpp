@@ -1,5 +1,6 @@
 #include "actors/state/commands/removal.hpp"
 
+#include "actors/state/cluster/event_shares.hpp"
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/log_rules.hpp"
@@ -26,6 +27,7 @@ void erase_dependents(transaction& tx, const object& row) {
   if (std::holds_alternative<project>(row)) {
     tx.each(table::profile, project_id{head_of(row).id.value}, collect);
     forget_project(tx, name_of(row));
+    erase_event_share(tx, {head_of(row).id.value});
   }
   if (const auto* gone = std::get_if<profile>(&row)) forget_profile(tx, *gone);
   const project_id within{head_of(row).id.value};

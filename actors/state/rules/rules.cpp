@@ -468,6 +468,7 @@ table_rules make_rules(table where) {
     case table::proposer:
     case table::seen_request:
     case table::event:
+    case table::event_share:
     case table::member_standing:
     case table::removed_member:
     case table::leftover:

@@ -1,3 +1,4 @@
+#include "actors/state/cluster/event_shares.hpp"
 #include "actors/state/cluster/kept_events.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
@@ -72,17 +73,24 @@ result<std::set<kind>> kinds_in(const std::string& types) {
 }
 
 /// `?since=`: the number of the last event that somebody has had, or "latest".
-std::optional<response> check_since(const std::string& since, const state::kept_events& kept,
-                                    std::uint64_t& after) {
+std::optional<response> check_since(const std::string& since, const state_view& s,
+                                    const events::listener_wish& wish, std::uint64_t& after) {
+  const auto kept = state::kept_in(s);
   if (since.empty() || since == "latest") return std::nullopt;
   const auto number = units::number(since);
   if (!number) return error(400, "Invalid number of an event \"" + since + "\"");
   if (*number > kept.last)
     return error(
         400, "There is no event " + since + " yet: the last one is " + std::to_string(kept.last));
-  if (*number + 1 < kept.first)
-    return error(410, "Events behind " + since + " are not kept any more: the oldest is " +
-                          std::to_string(kept.first));
+  if (!events::can_resume(s, wish, *number)) {
+    const auto oldest = state::oldest_event(s);
+    auto text = "Events behind " + since + " are not kept any more: the oldest is " +
+                std::to_string(oldest);
+    if (oldest < kept.first)
+      text += "; before " + std::to_string(kept.first) +
+              " only each project's share is kept, which partial=true returns";
+    return error(410, text);
+  }
   after = *number;
   return std::nullopt;
 }
@@ -101,6 +109,7 @@ upgrade_answer api::open_events(const request& r, const caller& who) {
   wish.project = project_asked(r);
   wish.all_projects = r.asks("all-projects");
   wish.resumes = !since.empty();
+  wish.accepts_gaps = r.asks("partial");
   if (who.may == access::restricted) wish.seen = who.projects;
   auto types = kinds_in(r.parameter("type"));
   if (!wish.all_projects && !who.sees(wish.project))
@@ -112,7 +121,7 @@ upgrade_answer api::open_events(const request& r, const caller& who) {
   else if (!types)
     answer.refusal = error(types.error());
   else
-    answer.refusal = check_since(since, kept, after);
+    answer.refusal = check_since(since, *view, wish, after);
   if (answer.refusal) return answer;
   wish.kinds = *std::move(types);
   static std::atomic<std::uint64_t> next{1};

@@ -427,6 +427,7 @@ status daemon::start() {
     return std::find(all.begin(), all.end(), host) != all.end();
   };
   f.is_stranger = [this](const http::peer_info& peer) { return api_->is_stranger(peer); };
+  f.shares_of = [this](const http::peer_info& peer) { return api_->shares_of(peer); };
   front_ = std::make_unique<http::front>(std::move(f));
 
   if (auto started = node_->start(with_.bootstrap); !started) return started;

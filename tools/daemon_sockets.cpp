@@ -66,6 +66,7 @@ status daemon::serve_guests() {
   f.is_upload = [](const http::request&) { return false; };
   f.admit = http::admit_guest;
   f.is_stranger = [](const http::peer_info&) { return true; };
+  f.group_of = http::guest_group_of;
   f.on_upgrade = [](const std::string&, http::request&) {
     http::upgrade_answer no;
     no.refusal = http::error(501, "not implemented");

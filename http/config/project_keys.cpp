@@ -70,6 +70,8 @@ constexpr config_key project_table[] = {
      "Architecture of images when none is named"},
     {"images.remote_cache_expiry", values::count, acts, harmless, denied,
      "Days after which an unused cached image goes"},
+    {"limits.connections", values::count, acts, harmless, denied,
+     "How many connections its restricted clients may have to each member", "256"},
     {"limits.containers", values::count, acts, harmless, denied,
      "How many containers there may be"},
     {"limits.cpu", values::count, acts, harmless, denied, "Sum of the CPUs of the instances"},

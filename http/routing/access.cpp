@@ -1,5 +1,6 @@
 #include "actors/workflows/peers/ask_member.hpp"
 #include "http/routing/api.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/projects.hpp"
@@ -14,6 +15,8 @@ namespace {
 // A certificate, or a request to join with the configuration of a member.
 constexpr std::size_t certificate_bytes_max = 64u << 10;
 constexpr std::size_t join_bytes_max = 256u << 10;
+
+constexpr std::size_t project_connections_default = 256;  ///< fewer than there are workers
 
 /// Guarded by a token.
 bool takes_token(const request& r) { return r.way && r.way->row->may == open_to::token; }
@@ -152,6 +155,28 @@ requestor api::requestor_of(const request& r) {
 
 bool api::is_stranger(const peer_info& peer) const {
   return !peer.is_unix && (peer.fingerprint.empty() || !node_.find_trusted(peer.fingerprint));
+}
+
+std::vector<connection_share> api::shares_of(const peer_info& peer) const {
+  const auto known = node_.find_trusted(peer.fingerprint);
+  if (!known || !known->client || !known->client->restricted) return {};
+  if (known->client->projects.empty())
+    return {{"", project_connections_default,
+             "Cannot accept the connection: certificates without a project have too many "
+             "connections to this member. Close some of them"}};
+  const auto view = node_.local_view();
+  std::vector<connection_share> shares;
+  for (const auto& name : known->client->projects) {
+    const auto config = view->by_name<project>({}, name).value_or(project{}).config;
+    const auto most =
+        units::number(value_in(config, "limits.connections")).value_or(project_connections_default);
+    shares.push_back({name, most,
+                      "Cannot accept the connection: project " + in_quotes(name) +
+                          " has reached its limit of " + std::to_string(most) +
+                          " connections to this member. Close some, or ask the operator to raise "
+                          "limits.connections"});
+  }
+  return shares;
 }
 
 /// A page of another site has a browser show its user's certificate. What a browser says of where

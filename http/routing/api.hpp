@@ -55,6 +55,8 @@ public:
   [[nodiscard]] admission admit(request& r) const;
   /// Nobody that is trusted.
   [[nodiscard]] bool is_stranger(const peer_info& peer) const;
+  /// Returns the connection shares of a restricted client: one for each of its projects.
+  [[nodiscard]] std::vector<connection_share> shares_of(const peer_info& peer) const;
   /// Ends what is passed on to other members for this certificate.
   void cut_off(const std::string& fingerprint) { splices_.cut_off(fingerprint); }
   /// The tokens of the cluster as operations of this member: those that came and went.

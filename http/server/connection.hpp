@@ -24,6 +24,8 @@ struct connection {
   std::atomic<bool> is_busy{false};  ///< with a worker: deadlines don't count
   std::atomic<bool> is_cut{false};   ///< its client is trusted no more: it gets this answer yet
   clock::time_point deadline;
+  std::string group;    ///< of a stranger at a unix socket
+  std::string refusal;  ///< its share is full: the error for its first request
 
   // Quick requests; for the loop only.
   std::size_t searched = 0;        ///< of `in`, for the end of the head
@@ -42,6 +44,7 @@ struct connection {
   std::shared_ptr<websocket> upgraded;  ///< for the loop to take
   std::string acts_for;                 ///< client that a member speaks for, once upgraded
   bool is_stranger = false;
+  std::shared_ptr<const void> share_ticket;  ///< holds its place in a `connection_share`
 
   /// Takes buffered bytes first, then the stream's.
   result<std::size_t> read(char* to, std::size_t size, clock::time_point until) {

@@ -136,6 +136,28 @@ bool front::impl::make_room(std::size_t most) {
   return leaves != nullptr;
 }
 
+/// Closes the oldest connection of the largest group if all connections for strangers at the unix
+/// socket are in use. Returns false if none could be closed.
+bool front::impl::make_room_among_groups() {
+  connection_ptr oldest;
+  {
+    const std::lock_guard guard(lock_);
+    if (connections_.size() < local_strangers_max) return true;
+    std::map<std::string_view, std::size_t> sizes;
+    for (const auto& [fd, c] : connections_) ++sizes[c->group];
+    for (const auto& [fd, c] : connections_) {
+      if (c->is_busy) continue;
+      if (!oldest || sizes[c->group] > sizes[oldest->group] ||
+          (c->group == oldest->group && c->deadline < oldest->deadline))
+        oldest = c;
+    }
+  }
+  if (!oldest) return false;
+  end_wait(oldest);
+  drop(oldest);
+  return true;
+}
+
 /// False: no more now.
 bool front::impl::add_connection(int fd, const listener& l, const sockaddr_storage& from) {
   if (l.shown) keep_alive(fd);
@@ -155,7 +177,12 @@ bool front::impl::add_connection(int fd, const listener& l, const sockaddr_stora
   }
   // Who is known at a unix socket must be let in.
   const bool is_bounded = l.shown || (with_.is_stranger && with_.is_stranger(c->peer));
-  if (is_bounded && !make_room(l.shown ? connections_max_ : local_strangers_max)) return true;
+  if (is_bounded && !l.shown && with_.group_of) {
+    c->group = with_.group_of(c->peer);
+    if (!make_room_among_groups()) return true;
+  } else if (is_bounded && !make_room(l.shown ? connections_max_ : local_strangers_max)) {
+    return true;
+  }
   c->deadline = clock::now() + (l.shown ? bounds::handshake_time_max : bounds::idle_time_max);
   if (l.shown) add_newcomer(c);
   {
@@ -204,6 +231,7 @@ void front::impl::close_connections_of(const std::string& fingerprint) {
 void front::impl::forget(const connection_ptr& c) {
   connections_.erase(c->stream->fd());
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, c->stream->fd(), nullptr);
+  c->share_ticket.reset();
   if (!c->is_stranger) return;
   c->is_stranger = false;
   --strangers_;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <vector>
 
 namespace muster::tls {
 class stream;
@@ -18,6 +19,13 @@ struct upgrade_answer {
   std::optional<response> refusal;
   std::function<void(std::shared_ptr<tls::stream>)> take_stream;
   std::function<void(std::shared_ptr<websocket>)> take_websocket;
+};
+
+/// A part of the connections that some clients have for themselves.
+struct connection_share {
+  std::string name;
+  std::size_t most = 0;  ///< connections at a time
+  std::string refusal;   ///< the error for a connection beyond that
 };
 
 struct front_settings {
@@ -34,6 +42,12 @@ struct front_settings {
   std::function<bool(const std::string& host)> is_proxy = {};
   /// Whether nobody knows who shook hands.
   std::function<bool(const peer_info&)> is_stranger = {};
+  /// Returns the shares that a client's TLS connection may count against. It takes the one with the
+  /// most room. A client without shares has no limit of its own.
+  std::function<std::vector<connection_share>(const peer_info&)> shares_of = {};
+  /// Returns the group of a stranger at a unix socket. When all connections are in use, the group
+  /// with the most gives one up.
+  std::function<std::string(const peer_info&)> group_of = {};
 };
 
 struct listen_options {

@@ -91,6 +91,7 @@ private:
   void add_newcomer(const connection_ptr& c);
   connection_ptr slowest_idle() const;
   bool make_room(std::size_t most);
+  bool make_room_among_groups();
   bool add_connection(int fd, const listener& l, const sockaddr_storage& from);
   void pause(const listener& l);
   void end_pauses();
@@ -105,6 +106,7 @@ private:
   // The loop.
   void serve(const connection_ptr& c);
   void go_on(const connection_ptr& c);
+  void refuse_over_share(const connection_ptr& c);
   bool read_more(const connection_ptr& c);
   bool answer_quickly(const connection_ptr& c, std::shared_ptr<request> r);
   bool respond(const connection_ptr& c, const response& r, const std::string& trace = {});
@@ -120,6 +122,7 @@ private:
   void hand_over(const connection_ptr& c);
   void advance(const connection_ptr& c);
   bool shake(const connection_ptr& c);
+  bool take_share(const connection_ptr& c);
   bool may_stay(const connection_ptr& c);
   void serve_upgrade(const connection_ptr& c);
   void become_websocket(const connection_ptr& c, const upgrade_answer& answer, request& r);
@@ -137,6 +140,8 @@ private:
   std::deque<std::weak_ptr<connection>> newcomers_;  ///< as they came; for the loop
   std::size_t strangers_ = 0;
   std::map<std::string, std::size_t> strangers_of_;  ///< by host
+  /// The tickets of each share, by its name. A ticket expires with its connection.
+  std::map<std::string, std::vector<std::weak_ptr<const void>>> share_tickets_;
   std::mutex delivered_lock_;
   std::vector<delivered> delivered_;
   bool has_ended_ = false;          ///< nobody takes them any more

@@ -209,8 +209,18 @@ void front::impl::be_watched(const connection_ptr& c, bool on) {
   watch(c->stream->fd(), on ? EPOLLIN | EPOLLRDHUP : write | EPOLLONESHOT, EPOLL_CTL_MOD);
 }
 
+/// Answers with 429 once the client has begun its request; an earlier answer would get lost.
+void front::impl::refuse_over_share(const connection_ptr& c) {
+  if (c->in.empty() && !read_more(c)) return;
+  auto answer = error(429, c->refusal);
+  answer.headers["Retry-After"] = "1";
+  c->must_close = true;
+  respond(c, answer);
+}
+
 /// Takes requests until one must be waited for, or others have waited long enough.
 void front::impl::serve(const connection_ptr& c) {
+  if (!c->refusal.empty()) return refuse_over_share(c);
   for (int answered = 0; answered < bounds::requests_a_turn;) {
     auto next = take_quick(*c, with_.is_quick, with_.admit);
     switch (next.what) {

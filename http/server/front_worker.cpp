@@ -1,6 +1,8 @@
 #include "http/server/front_impl.hpp"
 #include "schemas/basic/text_rules.hpp"
 
+#include <algorithm>
+
 namespace muster::http {
 
 void front::impl::hand_over(const connection_ptr& c) {
@@ -17,9 +19,37 @@ void front::impl::hand_over(const connection_ptr& c) {
   if (!pool.post(work)) drop(c);
 }
 
-/// Nobody knows who shook hands: there is room for so many.
+/// Counts a connection against its client's share with the most room. Returns false if all are
+/// full.
+bool front::impl::take_share(const connection_ptr& c) {
+  if (!with_.shares_of) return true;
+  const auto shares = with_.shares_of(c->peer);
+  if (shares.empty()) return true;
+  const std::lock_guard guard(lock_);
+  for (auto& [name, tickets] : share_tickets_)
+    std::erase_if(tickets, [](const auto& ticket) { return ticket.expired(); });
+  std::erase_if(share_tickets_, [](const auto& share) { return share.second.empty(); });
+  const auto room_in = [this](const connection_share& share) {
+    const auto used = share_tickets_.find(share.name);
+    return share.most -
+           (used == share_tickets_.end() ? 0 : std::min(share.most, used->second.size()));
+  };
+  const auto& emptiest =
+      *std::max_element(shares.begin(), shares.end(),
+                        [&](const auto& a, const auto& b) { return room_in(a) < room_in(b); });
+  if (room_in(emptiest) == 0) {
+    c->refusal = emptiest.refusal;
+    return false;
+  }
+  c->share_ticket = std::make_shared<const char>();
+  share_tickets_[emptiest.name].push_back(c->share_ticket);
+  return true;
+}
+
+/// Limits the connections of untrusted clients, and those that only wait for their refusal.
 bool front::impl::may_stay(const connection_ptr& c) {
-  if (!with_.is_stranger || !with_.is_stranger(c->peer)) return true;
+  const bool is_stranger = with_.is_stranger && with_.is_stranger(c->peer);
+  if (!is_stranger && take_share(c)) return true;
   const auto host = tls::split_address(c->peer.address).first;
   const std::lock_guard guard(lock_);
   const auto at = connections_.find(c->stream->fd());
@@ -121,12 +151,17 @@ void front::impl::serve_upgrade(const connection_ptr& c) {
   if (answer.take_websocket) return become_websocket(c, answer, r);
   const auto hello = hello_of(protocol, r.header("sec-websocket-key"));
   if (!c->stream->write_all(hello, clock::now() + bounds::handshake_time_max)) return drop(c);
+  auto stream = c->stream;
   {
     const std::lock_guard guard(lock_);
+    if (c->share_ticket) {  // the stream keeps its place in the share until it is released
+      using holder = std::pair<std::shared_ptr<tls::stream>, std::shared_ptr<const void>>;
+      stream = {std::make_shared<holder>(c->stream, c->share_ticket), c->stream.get()};
+    }
     forget(c);
   }
-  c->stream->push_back(std::move(c->in));
-  answer.take_stream(c->stream);
+  stream->push_back(std::move(c->in));
+  answer.take_stream(std::move(stream));
 }
 
 void front::impl::become_websocket(const connection_ptr& c, const upgrade_answer& answer,

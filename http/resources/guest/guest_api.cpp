@@ -106,6 +106,11 @@ response show_metadata(const instance& i, const expanded& all) {
 
 }  // namespace
 
+std::string guest_group_of(const peer_info& peer) {
+  const auto spaces = spaces_of(peer.pid);  // the last is that of this server
+  return spaces.size() < 2 ? "" : std::to_string(spaces[spaces.size() - 2]);
+}
+
 admission admit_guest(const request& r) {
   admission let_in{std::nullopt, 0, true};
   if (r.method != "GET") let_in.refusal = refused(501, "not implemented");

@@ -10,4 +10,7 @@ admission admit_guest(const request& r);
 /// Never blocks. The instance is the one that the process at the other end runs in, as its root.
 response answer_guest(const workflows::context& ctx, const request& r);
 
+/// Returns a name that is the same for all processes of a container, also for nested ones.
+std::string guest_group_of(const peer_info& peer);
+
 }  // namespace muster::http

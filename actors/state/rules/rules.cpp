@@ -406,6 +406,13 @@ table_rules rules_on_networks(table where) {
   return where == table::network_zone ? zone_rules() : zone_record_rules();
 }
 
+table_rules warning_rules() {
+  return {.noun = "warning",
+          .collection = "warnings",
+          .may_create = refuse_direct,
+          .keep = keep_warning};
+}
+
 table_rules make_rules(table where) {
   switch (where) {
     case table::member:
@@ -425,10 +432,7 @@ table_rules make_rules(table where) {
     case table::network:
       return network_rules();
     case table::warning:
-      return {.noun = "warning",
-              .collection = "warnings",
-              .may_create = refuse_direct,
-              .keep = keep_warning};
+      return warning_rules();
     case table::image:
       return {.noun = "image",
               .collection = "images",

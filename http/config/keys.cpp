@@ -12,6 +12,8 @@
 #include "http/config/volume_keys.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/keys/instance_key_table.hpp"
+#include "schemas/replica_wish.hpp"
 
 #include <algorithm>
 
@@ -38,6 +40,13 @@ failure not_yet(std::string_view key) {
 }
 
 failure bad_value(const std::string& key, const std::string& value) {
+  if (key == "application.replicas" || key == "cluster.replicas")
+    return fail(
+        errc::bad_request,
+        "Invalid value for \"" + key + "\": \"" + value.substr(0, 100) +
+            "\" (use a number from 0 to the limit of " +
+            std::to_string(key == "cluster.replicas" ? replicas_most : application_replicas_max) +
+            ")");
   return fail(errc::bad_request,
               "Invalid value for \"" + key + "\": \"" + value.substr(0, 100) + "\"" +
                   (key == "limits.cpu"          ? " (how many CPUs, or which: 0-1,3)"

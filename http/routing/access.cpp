@@ -241,6 +241,8 @@ bool api::may_bounded(const request& r, const caller& asks) const {
     case open_to::listed:
       return asks_for_all || asks.sees(project_asked(r));
     case open_to::published:
+      if (asks_for_all && r.found.empty()) return true;  // a list, which leaves out other projects
+      return !asks_for_all && sees_home(r, asks);
     case open_to::project:
       return !asks_for_all && sees_home(r, asks);
     case open_to::named:

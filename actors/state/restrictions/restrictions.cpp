@@ -10,6 +10,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/keys/instance_key_table.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -27,8 +28,13 @@ std::string restriction(const project& p, const std::string& key, const char* ot
   return value.empty() ? otherwise : value;
 }
 
-/// Keys of instances that a project with restrictions may set. What is not here it may not.
-bool is_free(std::string_view key) {
+/// The instance keys that restricted projects may set below levels::sixth. Old log entries are
+/// decided by this list, so it never changes.
+bool was_free(std::string_view key, std::uint32_t level) {
+  if (level >= levels::fifth &&
+      (key.starts_with("oci.") || key.starts_with("application.") || key == "security.secureboot" ||
+       key == "security.csm" || key == "migration.stateful"))
+    return true;
   constexpr std::array free{"boot.",
                             "cloud-init.",
                             "environment.",
@@ -45,6 +51,12 @@ bool is_free(std::string_view key) {
   return std::any_of(free.begin(), free.end(), [&](std::string_view one) {
     return one.ends_with('.') ? key.starts_with(one) : key == one;
   });
+}
+
+/// Returns whether every restricted project may set this key of an instance or profile.
+bool is_free(std::string_view key, std::uint32_t level) {
+  const auto* row = level >= levels::sixth ? find_key(instance_key_table(), key) : nullptr;
+  return row ? row->in_restricted_projects == tenant_access::allowed : was_free(key, level);
 }
 
 /// The server waits for it before it goes down.
@@ -68,14 +80,9 @@ constexpr bound_key bound[]{
 std::string refused_key(const project& p, const std::string& key, const std::string& value,
                         std::uint32_t level) {
   const std::string low_level = "Use of low-level config is forbidden";
-  if (value.empty() || is_free(key)) return {};
-  if (level >= levels::fifth && (key.starts_with("oci.") || key.starts_with("application.")))
-    return {};
+  if (value.empty() || is_free(key, level)) return {};
   if (level >= levels::fifth && key == "raw.qemu")
     return restriction(p, "restricted.virtual-machines.lowlevel", "") == "allow" ? "" : low_level;
-  if (level >= levels::fifth &&
-      (key == "security.secureboot" || key == "security.csm" || key == "migration.stateful"))
-    return {};
   if (key == "security.idmap.isolated") {
     const bool must = restriction(p, "restricted.containers.privilege", "") == "isolated";
     return must && !units::is_true(value) ? "Non-isolated containers are forbidden" : "";

@@ -181,14 +181,17 @@ std::vector<connection_share> api::shares_of(const peer_info& peer) const {
 
 /// A page of another site has a browser show its user's certificate. What a browser says of where
 /// the request comes from counts for every request; an origin, for those that change something.
+/// The configured origin passes in both cases.
 bool api::is_foreign(const request& r, bool is_upgrade) const {
   const auto site = text_rules::lower(r.header("sec-fetch-site"));
-  if (!site.empty() && site != "same-origin" && site != "none") return true;
-  if (r.peer.is_unix || (is_read(r) && !is_upgrade) || r.method == "OPTIONS") return false;
   const auto origin = text_rules::lower(r.header("origin"));
-  const auto host = text_rules::lower(r.header("host"));
-  if (origin.empty() || origin == "https://" + host || origin == "wss://" + host) return false;
-  if (is_of_own_door(origin, host, node_.address())) return false;
+  if (site.empty() || site == "same-origin" || site == "none") {
+    if (r.peer.is_unix || (is_read(r) && !is_upgrade) || r.method == "OPTIONS") return false;
+    const auto host = text_rules::lower(r.header("host"));
+    if (origin.empty() || origin == "https://" + host || origin == "wss://" + host) return false;
+    if (is_of_own_door(origin, host, node_.address())) return false;
+  }
+  if (origin.empty()) return true;
   const auto config = server_config_now();
   auto allowed = value_in(config, "core.https_allowed_origin");
   if (const auto more = value_in(config, "core.https_allowed_websocket_origin");

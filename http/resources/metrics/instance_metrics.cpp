@@ -117,7 +117,7 @@ std::vector<sample> samples_of(api& a, const state_view& s, const caller& who) {
   std::vector<sample> all;
   for (const auto& i : s.referring<instance>(by_id(table::member, a.server().self()))) {
     const auto project = project_name(s, i.head.project);
-    if (who.may != access::metrics && !who.sees(project)) continue;
+    if (who.is_confined && !who.sees(project)) continue;
     const auto use = a.driver().use_of(i.head.id);
     if (!use) continue;
     auto now = sample_of(a.server().data_dir(), i, *use);

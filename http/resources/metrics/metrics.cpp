@@ -20,7 +20,7 @@ void write_counts(metric_page& page, const state_view& s, member_id self, const 
       ++by_project[{project_name(s, key.project), std::get<instance>(*row).type}];
   page.begin({"incus_instances", gauge, "The number of instances."});
   for (const auto& [of, count] : by_project)
-    if (who.may == access::metrics || who.sees(of.first))
+    if (!who.is_confined || who.sees(of.first))
       page.line({{"project", of.first}, {"type", of.second}}, count);
 }
 
@@ -63,12 +63,11 @@ void write_server(metric_page& page, api& a, const state_view& s, clock::time_po
 }
 
 response show_metrics(api& a, const request& r, const state_view& s, clock::time_point began) {
-  auto who = a.caller_of(r);
-  if (who.may == access::none) who.may = access::metrics;  // core.metrics_authentication is off
+  const auto who = a.caller_of(r);
   metric_page page;
   write_counts(page, s, a.server().self(), who);
   write_instance_metrics(page, a, s, who);
-  if (who.may != access::restricted) {
+  if (!who.is_confined) {
     write_server(page, a, s, began);
     write_cluster_metrics(page, a, s);
   }

@@ -167,7 +167,7 @@ constexpr std::array of_projects{
     endpoint{"PATCH", "/1.0/network-acls/{name}", open_to::project, "networks"},
     endpoint{"POST", "/1.0/network-acls/{name}", open_to::project, "networks"},
     endpoint{"DELETE", "/1.0/network-acls/{name}", open_to::project, "networks"},
-    endpoint{"GET", "/1.0/network-acls/{name}/log", open_to::project},
+    endpoint{"GET", "/1.0/network-acls/{name}/log", open_to::owned, "networks"},
     endpoint{"GET", "/1.0/network-address-sets", open_to::listed},
     endpoint{"POST", "/1.0/network-address-sets", open_to::project, "networks"},
     endpoint{"GET", "/1.0/network-address-sets/{name}", open_to::project},

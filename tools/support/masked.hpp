@@ -6,10 +6,10 @@
 
 namespace muster::tools {
 
-/// A JSON text without what others must not learn: what keys with such names hold, keys in PEM, and
-/// passwords in URLs.
-result<std::string> masked(const std::string& json);
-/// Whether a key of JSON or of a configuration may hold a secret.
-bool is_secret(std::string_view key);
+/// Returns a JSON answer of the API without secrets. A configuration value is shown only if its key
+/// table declares it harmless. Descriptions, keys in PEM and passwords in URLs are masked as well.
+/// @param tables the key table of the answer's objects, such as "instance". With "storage-" and
+/// "network-", each object's driver or type completes the name.
+result<std::string> masked(const std::string& json, std::string_view tables);
 
 }  // namespace muster::tools

@@ -27,23 +27,24 @@ struct support_options {
 struct part {
   const char* name;
   const char* target;
+  const char* key_tables = "";  ///< see `masked`
 };
 /// Of the member that is asked, each masked.
 constexpr part asked[]{
     {"status.json", "/internal/overview"},
     {"member.json", "/internal/status"},
     {"log-levels.json", "/internal/log-levels"},
-    {"server.json", "/1.0"},
+    {"server.json", "/1.0", "server"},
     {"cluster.json", "/1.0/cluster"},
-    {"members.json", "/1.0/cluster/members?recursion=1"},
-    {"groups.json", "/1.0/cluster/groups?recursion=1"},
+    {"members.json", "/1.0/cluster/members?recursion=1", "cluster"},
+    {"groups.json", "/1.0/cluster/groups?recursion=1", "cluster-group"},
     {"warnings.json", "/1.0/warnings?recursion=1"},
     {"operations.json", "/1.0/operations?recursion=1&all-projects=true"},
-    {"projects.json", "/1.0/projects?recursion=1"},
-    {"profiles.json", "/1.0/profiles?recursion=1&all-projects=true"},
-    {"storage-pools.json", "/1.0/storage-pools?recursion=1"},
-    {"networks.json", "/1.0/networks?recursion=1&all-projects=true"},
-    {"instances.json", "/1.0/instances?recursion=1&all-projects=true"},
+    {"projects.json", "/1.0/projects?recursion=1", "project"},
+    {"profiles.json", "/1.0/profiles?recursion=1&all-projects=true", "instance"},
+    {"storage-pools.json", "/1.0/storage-pools?recursion=1", "storage-"},
+    {"networks.json", "/1.0/networks?recursion=1&all-projects=true", "network-"},
+    {"instances.json", "/1.0/instances?recursion=1&all-projects=true", "instance"},
 };
 
 class bundle {
@@ -116,7 +117,7 @@ std::string mounts() {
 void add_answers(bundle& to, const std::string& data_dir) {
   for (const auto& p : asked) {
     auto told = ask_member(data_dir, "GET", p.target, "");
-    if (told) told = masked(*told);
+    if (told) told = masked(*told, p.key_tables);
     to.add(p.name, told ? *told + "\n" : "not told: " + told.error().detail + "\n");
   }
   for (const auto& p : {part{"log.txt", "/internal/log"}, part{"metrics.txt", "/1.0/metrics"}}) {
@@ -136,8 +137,8 @@ status make_bundle(const support_options& with) {
   ::close(fd);
   if (!done) return done;
   std::printf(
-      "%s: keys, tokens, passwords, user.* and environment.* are masked; names, addresses "
-      "and the log are as they are\n",
+      "%s: keys, tokens, descriptions and all configuration values that are not declared harmless "
+      "are masked; names, addresses and the log are as they are\n",
       with.file.c_str());
   return ok();
 }

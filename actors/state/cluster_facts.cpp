@@ -69,7 +69,7 @@ bool cluster_facts::is_large() const {
 cluster_facts facts_of(const state_view& state) {
   cluster_facts f;
   f.members = members_in(state);
-  for (const auto& w : state.all<warning>()) {
+  for (const auto& w : state.referring<warning>(by_subject({}))) {
     const auto of = std::find_if(f.members.begin(), f.members.end(),
                                  [&](const member_facts& m) { return m.id == w.location; });
     if (w.status == warning_status::resolved || of == f.members.end()) continue;

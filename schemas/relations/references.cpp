@@ -63,6 +63,8 @@ void add(std::vector<target>& all, const network_lease& row) {
   all.push_back(by_id(table::instance, row.holder));
 }
 
+void add(std::vector<target>& all, const warning& row) { all.push_back(by_subject(row.about)); }
+
 template <class Row>
 void add(std::vector<target>&, const Row&) {}
 
@@ -70,7 +72,7 @@ void add(std::vector<target>&, const Row&) {}
 
 bool may_refer(table from) {
   return from == table::instance || from == table::profile || from == table::image ||
-         from == table::volume || from == table::network_lease;
+         from == table::volume || from == table::network_lease || from == table::warning;
 }
 
 std::vector<target> targets_of(const object& row) {

@@ -34,6 +34,13 @@ inline target by_link(std::string_view parent) {
   return {table::network, "/" + std::string(parent)};
 }
 
+/// The object of a warning. Warnings without an object have the empty key.
+inline target by_subject(const row_key& about) {
+  return {table::warning, std::to_string(static_cast<int>(about.where)) + "/" +
+                              std::to_string(about.project.value) + "/" +
+                              std::to_string(about.id.value)};
+}
+
 struct reference {
   target to;
   row_key from;
@@ -50,6 +57,7 @@ bool may_refer(table from);
 /// - images: the members that have them by id, the fingerprint, profiles
 /// - volumes: their name, owner and pool by id
 /// - leases: the instance that has the address by id
+/// - warnings: their object
 std::vector<target> targets_of(const object& row);
 
 }  // namespace muster

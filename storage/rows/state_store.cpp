@@ -135,7 +135,7 @@ private:
 constexpr std::size_t kept_max = 4096;  ///< rows and names that were asked for
 constexpr std::size_t kept_bytes_max = 8192;
 constexpr std::size_t batch_bytes = 4u << 20;
-constexpr char references_version = 5;  ///< raise it with each change of `targets_of`
+constexpr char references_version = 6;  ///< raise it with each change of `targets_of`
 
 std::string references_stand(log_index at) {
   return references_version + keys::big_endian(at.value);

@@ -43,6 +43,7 @@ outcome handle(transaction& tx, const requestor& who, const note_health& b) {
 outcome handle(transaction& tx, const requestor& who, const raise_level& b) {
   auto row = tx.only<cluster>();
   if (!row || b.level <= row->level) return done();
+  if (row->level < levels::sixth && b.level >= levels::sixth) forget_orphaned_warnings(tx);
   row->level = b.level;
   tx.put(*row);
   if (b.level >= levels::second) tx.number_events();

@@ -2,6 +2,7 @@
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules/rules.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/relations/identities.hpp"
@@ -128,6 +129,7 @@ outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
       set_home(row, where);
       tx.put(std::move(row));
     }
+    if (tx.level() >= levels::sixth) forget_warnings(tx, std::nullopt, b.key);
     tx.erase(b.key);
     tx.add(next);
   } else {

@@ -49,6 +49,10 @@ void erase_dependents(transaction& tx, const object& row) {
        (one && is_application(one->config))) &&
       tx.only<cluster>().value_or(cluster{}).level >= levels::fifth)  // earlier builds keep them
     forget_warnings(tx, std::nullopt, key_of(row));
+  if (tx.level() >= levels::sixth) {
+    forget_warnings(tx, std::nullopt, key_of(row));
+    for (const auto& key : keys) forget_warnings(tx, std::nullopt, key);
+  }
   for (const auto& key : keys) tx.erase(key);
 }
 

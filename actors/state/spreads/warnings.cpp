@@ -2,7 +2,9 @@
 
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/log_rules.hpp"
+#include "schemas/codec/levels.hpp"
 
+#include <algorithm>
 #include <cstdio>
 
 namespace muster::state {
@@ -13,13 +15,18 @@ constexpr std::uint64_t settled_kept_ms = 24 * 3'600'000;  ///< since it was see
 
 std::optional<warning> find_warning(const state_view& s, std::string_view type, member_id location,
                                     const row_key& about) {
-  std::optional<warning> found;
-  s.each(table::warning, std::nullopt, [&](const object& o) {
-    const auto& w = std::get<warning>(o);
-    if (w.type == type && w.location == location && w.about == about) found = w;
-    return !found;
-  });
-  return found;
+  for (auto& w : s.referring<warning>(by_subject(about)))
+    if (w.type == type && w.location == location) return std::move(w);
+  return std::nullopt;
+}
+
+/// Returns whether a warning may name this object: it exists, or members still have to remove it.
+bool is_present(const state_view& s, const row_key& about) {
+  if (!about.id || s.get(about)) return true;
+  if (about.where != table::network && about.where != table::storage_pool) return false;
+  const auto pending = s.all<leftover>();
+  return std::any_of(pending.begin(), pending.end(),
+                     [&](const leftover& l) { return l.of == about; });
 }
 
 /// The same on every member.
@@ -67,9 +74,13 @@ bool is_raised(const state_view& s, std::string_view type, member_id location,
 
 void forget_warnings(transaction& tx, std::optional<member_id> location,
                      std::optional<row_key> about) {
+  for (const auto& w : about ? tx.referring<warning>(by_subject(*about)) : tx.all<warning>())
+    if (!location || w.location == *location) tx.erase(key_of(w));
+}
+
+void forget_orphaned_warnings(transaction& tx) {
   for (const auto& w : tx.all<warning>())
-    if ((!location || w.location == *location) && (!about || w.about == *about))
-      tx.erase(key_of(w));
+    if (!is_present(tx, w.about)) tx.erase(key_of(w));
 }
 
 std::vector<row_key> outlived_warnings(const state_view& s, std::uint64_t now_ms) {
@@ -86,6 +97,9 @@ std::vector<row_key> outlived_warnings(const state_view& s, std::uint64_t now_ms
 outcome handle(transaction& tx, const requestor&, const raise_warning& b) {
   if (b.location && !tx.row<member>({}, {b.location.value}))
     return refuse(errc::not_found, "Cluster member not found");
+  if (tx.level() >= levels::sixth && !is_present(tx, b.about))
+    return refuse(errc::not_found,
+                  "Cannot raise the warning \"" + b.type + "\": its object was deleted");
   raise(tx, b);
   return done();
 }

@@ -27,6 +27,9 @@ bool is_raised(const state_view& s, std::string_view type, member_id location,
 void forget_warnings(transaction& tx, std::optional<member_id> location,
                      std::optional<row_key> about);
 
+/// Removes the warnings about deleted objects that earlier releases left behind.
+void forget_orphaned_warnings(transaction& tx);
+
 /// Those that were settled long ago: nobody will look at them any more.
 std::vector<row_key> outlived_warnings(const state_view& s, std::uint64_t now_ms);
 

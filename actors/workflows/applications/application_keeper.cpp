@@ -113,7 +113,12 @@ public:
     }
     const auto s = ctx.server().local_view();
     const auto of = image_of_application(*s, p);
-    if (!of && wanted != 0) return tell(ctx, p, of.error().detail);
+    lacks_image_ = false;
+    if (!of && wanted != 0) {
+      tell(ctx, p, of.error().detail);
+      lacks_image_ = state::is_raised(*s, application_lacks, {}, key_of(p));
+      return;
+    }
     const auto next = replica_for(*s, p, of ? *of : image{});
     const auto rows = replicas_of(*s, p);
     const auto all = standings(*s, rows, next);
@@ -133,6 +138,9 @@ public:
     step_ = task.get_future();
     std::thread(std::move(task)).detach();
   }
+
+  /// Returns whether nothing but a change of the records can give it work.
+  [[nodiscard]] bool waits_for_change() const { return lacks_image_; }
 
   void tell(const context& ctx, const profile& p, const std::string& text) {
     const bool is_raised =
@@ -193,8 +201,53 @@ private:
   clock::time_point not_before_;
   std::string failure_;
   std::string told_;
+  bool lacks_image_ = false;  ///< and the warning about that is raised
   std::map<std::pair<object_id, std::uint64_t>, clock::time_point> serving_since_;
   std::map<object_id, clock::time_point> awaited_since_;
+};
+
+/// All applications, while this member leads. Profiles are read again only after a change.
+class kept_applications {
+public:
+  /// Returns the time until the next call.
+  std::chrono::milliseconds reconcile(const context& ctx) {
+    if (!leads(ctx)) {
+      *this = {};
+      return 1s;
+    }
+    if (!profiles_.empty() && !ctx.server().wait_readable()) return 1s;
+    const bool has_changed = ctx.server().local_view()->applied() != read_at_;
+    const bool was_empty = profiles_.empty();
+    if (has_changed) read_profiles(ctx);
+    if (profiles_.empty()) return 1s;
+    if (was_empty) return 1ms;  // acts only after the read index above
+    for (const auto& [p, wanted] : profiles_)
+      if (auto& one = applications_[p.head.id]; has_changed || !one.waits_for_change())
+        one.look(ctx, p, wanted);
+    return 250ms;
+  }
+
+private:
+  void read_profiles(const context& ctx) {
+    const auto s = ctx.server().local_view();
+    read_at_ = s->applied();
+    profiles_.clear();
+    std::set<object_id> seen;
+    for (auto& p : s->all<profile>()) {
+      if (const auto wanted = units::number(value_in(p.config, "application.replicas"))) {
+        seen.insert(p.head.id);
+        profiles_.emplace_back(std::move(p), *wanted);
+      } else if (state::is_raised(*s, application_lacks, {}, key_of(p))) {
+        kept_application().tell(ctx, p, "");  // its instances stay, and nobody looks after them
+        read_at_ = {};                        // checks again that the warning is resolved
+      }
+    }
+    std::erase_if(applications_, [&](const auto& one) { return !seen.contains(one.first); });
+  }
+
+  log_index read_at_;
+  std::vector<std::pair<profile, std::size_t>> profiles_;  ///< with their number of replicas
+  std::map<object_id, kept_application> applications_;
 };
 
 }  // namespace
@@ -212,24 +265,8 @@ status settle_replica(const context& ctx, const caller& by, const row_key& key) 
 }
 
 periodic_settings application_keeper_of(const context& ctx, raft::stop_member stop) {
-  const auto all = std::make_shared<std::map<object_id, kept_application>>();
-  const auto look = [&ctx, all]() -> std::chrono::milliseconds {
-    std::set<object_id> seen;
-    for (const auto& p :
-         leads(ctx) ? ctx.server().local_view()->all<profile>() : std::vector<profile>{}) {
-      const auto wanted = units::number(value_in(p.config, "application.replicas"));
-      if (!wanted) {  // its instances stay, and nobody looks after them
-        if (state::is_raised(*ctx.server().local_view(), application_lacks, {}, key_of(p)))
-          kept_application().tell(ctx, p, "");
-        continue;
-      }
-      if (seen.empty() && !ctx.server().wait_readable()) return 1s;
-      seen.insert(p.head.id);
-      (*all)[p.head.id].look(ctx, p, *wanted);
-    }
-    std::erase_if(*all, [&](const auto& one) { return !seen.contains(one.first); });
-    return seen.empty() ? 1000ms : 250ms;
-  };
+  const auto all = std::make_shared<kept_applications>();
+  const auto look = [&ctx, all] { return all->reconcile(ctx); };
   return {"applications", look, std::move(stop)};
 }
 

@@ -168,8 +168,8 @@ status go_on_from_replica(const context& ctx, const caller& by, const instance& 
 std::string losses_of(const state_view& s, const instance& i) {
   std::string lines;
   if (i.lost.empty()) return lines;
-  for (const auto& w : s.all<warning>())
-    if (w.type == went_on && w.about == key_of(i)) lines += w.type + ": " + w.message + "\n";
+  for (const auto& w : s.referring<warning>(by_subject(key_of(i))))
+    if (w.type == went_on) lines += w.type + ": " + w.message + "\n";
   return lines;
 }
 

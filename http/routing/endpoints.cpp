@@ -90,8 +90,8 @@ constexpr std::array of_server{
     endpoint{"POST", "/1.0/vaults/{name}/check", open_to::whole},
     endpoint{"POST", "/1.0/vaults/{name}/restore", open_to::whole},
     endpoint{"POST", "/1.0/vaults/{name}/everything", open_to::whole},
-    endpoint{"GET", "/1.0/warnings", open_to::whole},
-    endpoint{"GET", "/1.0/warnings/{uuid}", open_to::whole},
+    endpoint{"GET", "/1.0/warnings", open_to::listed},
+    endpoint{"GET", "/1.0/warnings/{uuid}", open_to::bounded},
     endpoint{"PUT", "/1.0/warnings/{uuid}", open_to::whole},
     endpoint{"PATCH", "/1.0/warnings/{uuid}", open_to::whole},
     endpoint{"DELETE", "/1.0/warnings/{uuid}", open_to::whole}};

@@ -1,4 +1,6 @@
 #include "actors/raft/core/quorum.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/spreads/warning_scope.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/replicas/replica_report.hpp"
 #include "http/resources/cluster/member_status.hpp"
@@ -6,6 +8,7 @@
 #include "http/resources/resources.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/projects.hpp"
 #include "schemas/texts/version.hpp"
 #include "storage/disk/disk_room.hpp"
 
@@ -19,6 +22,7 @@ namespace {
 
 constexpr auto leader_answers_within = std::chrono::seconds(3);
 constexpr std::size_t shown_max = 100;           ///< operations, and warnings
+constexpr std::size_t reasons_max = 20;          ///< warnings among the reasons
 constexpr std::size_t replicas_told_max = 2000;  ///< of one member
 constexpr std::uint64_t mended_told_ms = 600'000;
 
@@ -118,9 +122,7 @@ public:
     members.begin_array();
     for (const auto& m : state_->all<member>()) write_member(members, m);
     members.end_array();
-    for (const auto& w : open_)
-      if (w.status == warning_status::fresh && w.type != state::member_offline)
-        found_.warnings.push_back(told_of(w));
+    add_warnings();
     add_late_replicas();
     for (auto& text : idle_vaults(*state_)) found_.warnings.push_back(std::move(text));
     found_.days_left = days_left(api_.server().shown_pair().certificate);
@@ -159,6 +161,27 @@ private:
     return m ? m->name : "";
   }
 
+  /// Adds the warnings that affect the cluster's health to the reasons, and lists them first.
+  void add_warnings() {
+    const auto others = std::stable_partition(open_.begin(), open_.end(), [this](const warning& w) {
+      return state::affects_cluster_health(*state_, w);
+    });
+    std::size_t count = 0;
+    for (auto w = open_.begin(); w != others; ++w)
+      if (w->status == warning_status::fresh && w->type != state::member_offline &&
+          ++count <= reasons_max)
+        found_.warnings.push_back(told_of(*w));
+    if (count > reasons_max)
+      found_.warnings.push_back("and " + std::to_string(count - reasons_max) +
+                                " more warnings: incus warning list");
+  }
+
+  /// Returns whether a restricted project asks for a replica that no member can take.
+  bool is_unplaceable_for_tenant(const json_object& replica) const {
+    const auto in = state_->by_name<project>({}, replica.text("project"));
+    return replica.text("on").empty() && in && state::is_restricted(*in);
+  }
+
   /// "c1 on n2: its replica on n3 is 95 s old: \"n3\" is offline"
   void add_late_replicas() {
     constexpr std::int64_t second_ms = 1000;
@@ -166,7 +189,7 @@ private:
     std::size_t said = 0;
     for (const auto& [name, part] : parts_)
       for (const auto& r : part.objects("replicas").value_or(std::vector<json_object>{})) {
-        if (!r.flag("late") || said++ >= said_max) continue;
+        if (!r.flag("late") || is_unplaceable_for_tenant(r) || said++ >= said_max) continue;
         const auto on = r.text("on");
         auto text = r.text("name") + " on " + name + ": ";
         if (on.empty())
@@ -183,8 +206,13 @@ private:
   /// "c1 on n2: Failed to autostart instance: …"
   std::string told_of(const warning& w) const {
     auto where = name_of(w.location);
-    if (const auto about = state_->get(w.about))
-      where = std::string(muster::name_of(*about)) + (where.empty() ? "" : " on ") + where;
+    if (const auto about = state_->get(w.about)) {
+      auto name = std::string(muster::name_of(*about));
+      if (const auto in = state::project_of_warning(*state_, w);
+          !in.empty() && in != default_project)
+        name += " in project " + in;
+      where = name + (where.empty() ? "" : " on ") + where;
+    }
     return (where.empty() ? "" : where + ": ") + w.type + ": " + w.message;
   }
 

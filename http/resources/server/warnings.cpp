@@ -1,4 +1,5 @@
 #include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/spreads/warning_scope.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/projects.hpp"
 
@@ -17,12 +18,6 @@ const char* text_of(warning_status s) {
   return s == warning_status::resolved ? "resolved" : "new";
 }
 
-/// Networks lie in the default project.
-std::string project_of(const state_view& s, const muster::warning& x) {
-  return x.about.where == table::network ? std::string(default_project)
-                                         : project_name(s, x.about.project);
-}
-
 }  // namespace
 
 std::string render::warning(const state_view& s, const muster::warning& x) {
@@ -31,7 +26,7 @@ std::string render::warning(const state_view& s, const muster::warning& x) {
   json_writer w;
   w.begin_object().field("status", text_of(x.status)).field("uuid", x.uuid);
   w.field("location", where ? where->name : "");
-  w.field("project", project_of(s, x));
+  w.field("project", state::project_of_warning(s, x));
   w.field("type", x.type).field("count", x.count);
   w.field("first_seen_at", render::time(x.head.created_ms));
   w.field("last_seen_at", render::time(x.last_seen_ms));
@@ -45,8 +40,10 @@ response list_warnings(const request& r, const state_view& s) {
   std::vector<std::string> urls;
   std::vector<std::string> objects;
   const auto project = r.parameter("project");
+  const auto who = api::caller_of(r);
   for (const auto& x : s.all<warning>()) {
-    if (!project.empty() && project_of(s, x) != project) continue;
+    const auto of = state::project_of_warning(s, x);
+    if ((!project.empty() && of != project) || !who.sees(of)) continue;
     urls.push_back("/1.0/warnings/" + x.uuid);
     objects.push_back(render::warning(s, x));
   }
@@ -77,9 +74,10 @@ void add_warning_routes(router& routes, api& a) {
                return list_warnings(r, s);
              }));
   routes.add("GET", "/1.0/warnings/{uuid}",
-             a.reading([](const request&, const captures& c, const state_view& s) {
+             a.reading([](const request& r, const captures& c, const state_view& s) {
                const auto x = s.by_name<warning>({}, c.at("uuid"));
-               return x ? sync(render::warning(s, *x)) : error(404, "Warning not found");
+               const bool is_seen = x && api::caller_of(r).sees(state::project_of_warning(s, *x));
+               return is_seen ? sync(render::warning(s, *x)) : error(404, "Warning not found");
              }));
   for (const char* method : {"PUT", "PATCH", "DELETE"})
     routes.add(method, "/1.0/warnings/{uuid}",

@@ -3,7 +3,7 @@ muster_core(muster_state_core
           cluster/standings.cpp commands/tokens.cpp commands/instances.cpp commands/carried_volumes.cpp commands/images.cpp commands/groups.cpp rules/projects.cpp rules/vaults.cpp rules/volumes.cpp volumes.cpp restrictions/restrictions.cpp restrictions/notes.cpp restrictions/ties.cpp restrictions/told.cpp commands/removal.cpp commands/remaking.cpp
           networks/host_reports.cpp networks/ports.cpp networks/acls.cpp networks/forwards.cpp networks/zones.cpp networks/zone_entries.cpp networks/leases.cpp networks/network_checks.cpp
           cluster/recovery.cpp cluster/outdated.cpp cluster/kept_events.cpp spreads/spreads.cpp spreads/warnings.cpp
-          restrictions/principal.cpp cluster/event_shares.cpp spreads/warning_scope.cpp
+          restrictions/principal.cpp restrictions/quotas.cpp cluster/event_shares.cpp spreads/warning_scope.cpp
   LINKS muster_roles_core)
 
 muster_library(muster_state SOURCES applier.cpp flusher.cpp

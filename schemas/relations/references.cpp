@@ -45,7 +45,26 @@ void add(std::vector<target>& all, const instance& row) {
   add_devices(all, row.devices);
 }
 
-void add(std::vector<target>& all, const profile& row) { add_devices(all, row.devices); }
+void add(std::vector<target>& all, const profile& row) {
+  all.push_back(by_id(table::project, row.head.project));
+  add_devices(all, row.devices);
+}
+
+void add(std::vector<target>& all, const network_acl& row) {
+  all.push_back(by_id(table::project, row.head.project));
+}
+
+void add(std::vector<target>& all, const address_set& row) {
+  all.push_back(by_id(table::project, row.head.project));
+}
+
+void add(std::vector<target>& all, const network_zone& row) {
+  all.push_back(by_id(table::project, row.head.project));
+}
+
+void add(std::vector<target>& all, const zone_record& row) {
+  all.push_back(by_id(table::project, row.home));
+}
 
 void add(std::vector<target>& all, const image& row) {
   all.push_back({table::image, row.fingerprint});
@@ -72,7 +91,9 @@ void add(std::vector<target>&, const Row&) {}
 
 bool may_refer(table from) {
   return from == table::instance || from == table::profile || from == table::image ||
-         from == table::volume || from == table::network_lease || from == table::warning;
+         from == table::volume || from == table::network_lease || from == table::warning ||
+         from == table::network_acl || from == table::address_set || from == table::network_zone ||
+         from == table::zone_record;
 }
 
 std::vector<target> targets_of(const object& row) {

@@ -57,6 +57,7 @@ bool may_refer(table from);
 /// - images: the members that have them by id, the fingerprint, profiles
 /// - volumes: their name, owner and pool by id
 /// - leases: the instance that has the address by id
+/// - profiles, ACLs, address sets, zones and zone records: their project by id
 /// - warnings: their object
 std::vector<target> targets_of(const object& row);
 

@@ -2,12 +2,14 @@
 
 #include "actors/state/commands/groups.hpp"
 #include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/restrictions/quotas.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/workflows/projects/emptying.hpp"
 #include "http/config/project_keys.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 
 #include <algorithm>
 
@@ -62,6 +64,20 @@ status check_pools(const state_view& s, const string_map& before, const string_m
   return ok();
 }
 
+/// Refuses limits that members of an earlier release would not enforce.
+status check_new_limits(const state_view& s, const string_map& config) {
+  if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
+  std::vector<std::string> keys{"limits.connections"};
+  for (const auto& quota : state::project_quotas) keys.emplace_back(quota.key);
+  for (const auto& key : keys)
+    if (!value_in(config, key).empty())
+      return fail(
+          errc::unavailable,
+          "Cannot set " + key +
+              ": members of an earlier release do not enforce it. Upgrade all members first");
+  return ok();
+}
+
 response create_project(api& a, const request& r) {
   auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
@@ -80,6 +96,8 @@ response create_project(api& a, const request& r) {
     return error(good.error());
   else if (auto there = check_pools(*now->state, {}, p.config); !there)
     return error(there.error());
+  else if (auto known = check_new_limits(*now->state, p.config); !known)
+    return error(known.error());
   auto done = a.submit(r, create_object{p});
   if (!done) return error(done.error());
   a.work().seen_everywhere();
@@ -97,6 +115,7 @@ result<project> merged(const state_view& s, project p, const json_object& body, 
   if (auto good = check_project_config(anew); !good) return good.error();
   if (auto good = check_groups(s, config); !good) return good.error();
   if (auto there = check_pools(s, p.config, config); !there) return there.error();
+  if (auto known = check_new_limits(s, anew); !known) return known.error();
   if (is_put) {
     p.config = std::move(config);
   } else {
@@ -162,6 +181,8 @@ std::int64_t usage_of(const state_view& s, const project& p, const std::string& 
   if (kind == "instances") return instances;
   if (kind == "containers") return instances - machines;
   if (kind == "virtual-machines") return machines;
+  if (kind == "networks")
+    return static_cast<std::int64_t>(s.all<network>(project_id{p.head.id.value}).size());
   const auto limit = "limits." + kind;
   if (std::find(state::summed_limits.begin(), state::summed_limits.end(), limit) ==
       state::summed_limits.end())
@@ -189,6 +210,12 @@ response show_usage(const state_view& s, const std::string& name) {
     w.key(kind).begin_object();
     w.field("Limit", most ? static_cast<std::int64_t>(*most) : std::int64_t{-1});
     w.field("Usage", usage_of(s, *p, kind, instances, machines)).end_object();
+  }
+  for (const auto& quota : state::project_quotas) {
+    const auto most = state::quota_limit(*p, quota);
+    w.key(quota.key.substr(quota.key.find('.') + 1)).begin_object();
+    w.field("Limit", most ? static_cast<std::int64_t>(*most) : std::int64_t{-1});
+    w.field("Usage", state::quota_usage(s, *p, quota)).end_object();
   }
   return sync(w.end_object().end_object().take());
 }

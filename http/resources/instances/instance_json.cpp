@@ -70,13 +70,13 @@ std::string network_of(const instances::container& box, const instances::usage& 
   return is_listed && use.cpu_ns != 0 ? kept.of(box.id, use, nics, look) : look();
 }
 
+}  // namespace
+
 /// Another one whenever its files are not what they have become, but those of another time.
 std::string generation_of(const instance& row) {
   if (row.tree.empty() || row.tree == "tree-" + row.uuid) return row.uuid;  // its first files
   return shaped_as_uuid(sha256_hex(row.uuid + row.tree));
 }
-
-}  // namespace
 
 void write_config(json_writer& w, const char* name, const instance& row, const string_map& config,
                   const std::string& cloud_init) {

@@ -390,6 +390,13 @@ status check_root_stays(const state_view& s, const instance& now, const instance
                                      " moves its files there");
 }
 
+/// Returns whether a client sends the whole configuration of another instance, as `incus copy
+/// --refresh` does. The UUID in it is not the client's choice, and is ignored.
+bool is_config_of_another(const instance& now, const string_map& config) {
+  const auto generation = value_in(config, "volatile.uuid.generation");
+  return !generation.empty() && generation != instance_json::generation_of(now);
+}
+
 /// PUT gives all, PATCH gives some.
 result<instance> merged(const state_view& s, const request& r, const instance& now,
                         const json_object& body) {
@@ -403,7 +410,8 @@ result<instance> merged(const state_view& s, const request& r, const instance& n
   if (is_whole) i.devices.clear();
   for (auto& [key, device] : devices.value_or(device_map{})) i.devices[key] = device;
   std::erase_if(i.config, [](const auto& item) { return item.second.empty(); });
-  if (auto good = check_identity(s, now, i.config); !good) return good.error();
+  if (!is_whole || !is_config_of_another(now, i.config))
+    if (auto good = check_identity(s, now, i.config); !good) return good.error();
   drop_shown_only(i.config);
   if (auto good = settle_notes(now.config, i.config, !is_whole); !good) return good.error();
   i.description = body.text("description", is_whole ? "" : i.description);

@@ -52,6 +52,19 @@ void add(std::vector<target>& all, const profile& row) {
 
 void add(std::vector<target>& all, const network_acl& row) {
   all.push_back(by_id(table::project, row.head.project));
+  for (const auto* rules : {&row.ingress, &row.egress})
+    for (const auto& rule : *rules)
+      for (const auto* list : {&rule.source, &rule.destination})
+        for (auto& word : units::words(*list))
+          if (word.starts_with('$'))
+            all.push_back({table::address_set, word.substr(1)});
+          else if (word.find_first_of(".:") == std::string::npos)  // not an address
+            all.push_back({table::network_acl, std::move(word)});
+}
+
+void add(std::vector<target>& all, const network& row) {
+  for (auto& acl : units::words(value_in(row.config, "security.acls")))
+    all.push_back({table::network_acl, std::move(acl)});
 }
 
 void add(std::vector<target>& all, const address_set& row) {
@@ -92,8 +105,8 @@ void add(std::vector<target>&, const Row&) {}
 bool may_refer(table from) {
   return from == table::instance || from == table::profile || from == table::image ||
          from == table::volume || from == table::network_lease || from == table::warning ||
-         from == table::network_acl || from == table::address_set || from == table::network_zone ||
-         from == table::zone_record;
+         from == table::network || from == table::network_acl || from == table::address_set ||
+         from == table::network_zone || from == table::zone_record;
 }
 
 std::vector<target> targets_of(const object& row) {

@@ -58,6 +58,7 @@ bool may_refer(table from);
 /// - volumes: their name, owner and pool by id
 /// - leases: the instance that has the address by id
 /// - profiles, ACLs, address sets, zones and zone records: their project by id
+/// - networks: their ACLs; ACLs: the ACLs and address sets that their rules name
 /// - warnings: their object
 std::vector<target> targets_of(const object& row);
 

@@ -71,10 +71,11 @@ class Rights(unittest.TestCase):
             self.assertIn("mine", c.get("/1.0/profiles?project=own").body.decode())
             for path in ["/1.0/profiles", "/1.0/profiles?project=foreign", "/1.0/instances", "/1.0/instances?project=foreign",
                          "/1.0/images", f"/1.0/images/{self.image}", f"/1.0/images/{self.image}/export", "/1.0/projects/foreign",
-                         "/1.0/projects/nothing", "/1.0/images?all-projects=true", "/1.0/certificates", "/1.0/warnings",
+                         "/1.0/projects/nothing", f"/1.0/images/{self.image}?all-projects=true", "/1.0/certificates", "/1.0/warnings",
                          "/1.0/profiles/hidden?project=foreign", "/1.0/profiles?project=nothing"]:
                 refused = c.get(path)
                 self.assertEqual((refused.status, refused.json["error"]), (403, "not authorized"), path)
+            self.assertEqual(c.get("/1.0/images?all-projects=true").metadata, [])
             seen = c.get("/1.0/profiles?all-projects=true&recursion=1").metadata
             self.assertEqual({p["project"] for p in seen}, {"own"})
             self.assertEqual({u.split("project=")[-1] for u in c.get("/1.0/profiles?all-projects=true").metadata}, {"own"})

@@ -285,6 +285,14 @@ BOOST_AUTO_TEST_CASE(a_restriction_allows_its_keys_and_no_others) {
   BOOST_TEST(ways_that_let_pass(nesting, raw, {}) == none);
 }
 
+/// Trusts a client without restrictions and returns its fingerprint.
+static std::string add_administrator(world& w) {
+  certificate whole;
+  whole.fingerprint = std::string(64, 'b');
+  BOOST_REQUIRE(w.apply(create_object{whole}).done);
+  return whole.fingerprint;
+}
+
 BOOST_AUTO_TEST_CASE(lines_for_liblxc_are_set_by_who_has_all_rights) {
   auto w = up_to_date();
   certificate bounded;
@@ -297,7 +305,8 @@ BOOST_AUTO_TEST_CASE(lines_for_liblxc_are_set_by_who_has_all_rights) {
   };
   auto one = an_instance(a_project(w, {}), "c1", {{"raw.lxc", "lxc.cap.drop = mknod"}});
   BOOST_TEST((as(bounded.fingerprint, create_object{one}).why.code == errc::forbidden));
-  const auto made = as("somebody", create_object{one});
+  BOOST_TEST((as("unknown", create_object{one}).why.code == errc::forbidden));
+  const auto made = as(add_administrator(w), create_object{one});
   BOOST_REQUIRE_MESSAGE(made.done, made.why.detail);
   one.head.id = made.id;
   one.description = "what was set stays";
@@ -318,7 +327,8 @@ BOOST_AUTO_TEST_CASE(how_long_the_server_waits_is_set_by_who_has_all_rights) {
         .done;
   };
   BOOST_TEST(!create(restricted, bounded.fingerprint));
-  BOOST_TEST(create(restricted, "somebody"));
+  BOOST_TEST(!create(restricted, "unknown"));
+  BOOST_TEST(create(restricted, add_administrator(w)));
   BOOST_TEST(create({}, bounded.fingerprint));
   BOOST_TEST(
       create(with(restricted, "restricted.containers.lowlevel", "allow"), bounded.fingerprint));

@@ -1,0 +1,347 @@
+#include "actors/events/listener_core.hpp"
+#include "actors/state/cluster/event_shares.hpp"
+#include "actors/state/cluster/kept_events.hpp"
+#include "actors/state/cluster/outdated.hpp"
+#include "actors/state/restrictions/principal.hpp"
+#include "actors/state/restrictions/quotas.hpp"
+#include "actors/state/spreads/warning_scope.hpp"
+#include "schemas/keys/instance_key_table.hpp"
+#include "tests/unit/state_world.hpp"
+
+using namespace muster;
+
+namespace {
+
+const std::string first_fingerprint(64, 'a');
+
+/// A cluster with the restricted project "shop" and a client that is restricted to it.
+struct tenant_world : world {
+  explicit tenant_world(std::uint32_t level = levels::sixth, string_map config = {})
+      : world(cluster_of_one(level)) {
+    shop = add_project("shop", std::move(config));
+    certificate c;
+    c.fingerprint = first_fingerprint;
+    c.restricted = true;
+    c.projects = {"shop"};
+    const auto id = apply(create_object{c}).id;
+    BOOST_REQUIRE(id);
+    tenant = {first_fingerprint, "tls", "192.0.2.1:1", principal_kind::restricted, id, {"shop"}};
+  }
+
+  project_id add_project(const std::string& name, string_map config = {}) {
+    config.insert({{"restricted", "true"},
+                   {"features.profiles", "true"},
+                   {"features.networks", "true"},
+                   {"features.networks.zones", "true"},
+                   {"restricted.networks.zones", "example"}});
+    const auto made = apply(create_object{project{{}, name, "", std::move(config)}});
+    BOOST_REQUIRE(made.done);
+    return {made.id.value};
+  }
+  outcome add_profile(project_id in, const std::string& name, string_map config = {},
+                      requestor who = {"root", "unix", "@"}) {
+    profile p;
+    p.head.project = in;
+    p.name = name;
+    p.config = std::move(config);
+    return apply(create_object{p}, {}, std::move(who));
+  }
+  certificate client() const { return *state.row<certificate>({}, tenant.certificate_id); }
+  void renew_client() {
+    auto next = client();
+    next.fingerprint = std::string(64, 'b');
+    BOOST_REQUIRE(apply(remake_object{key_of(next), next.head.modified, next}).done);
+  }
+  void remove_client() { BOOST_REQUIRE(apply(erase_object{key_of(client()), {}}).done); }
+  outcome set_in_shop(const std::string& key, const std::string& value) {
+    auto p = *state.row<project>({}, {shop.value});
+    p.config[key] = value;
+    return apply(replace_object{p, {}});
+  }
+  /// Makes `count` events in a project.
+  void churn(project_id in, int count) {
+    for (int i = 0; i < count; i += 2)
+      apply(erase_object{{table::profile, in, add_profile(in, "churn").id}, {}});
+  }
+
+  project_id shop;
+  requestor tenant;
+};
+
+const string_map low_level_allowed{{"restricted.containers.lowlevel", "allow"}};
+const string_map raw_lxc_config{{"raw.lxc", "lxc.environment = A=1"}};
+
+bool is_forbidden(const outcome& o) { return !o.done && o.why.code == errc::forbidden; }
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(principals)
+
+BOOST_AUTO_TEST_CASE(a_renewed_client_keeps_exactly_its_rights) {
+  tenant_world w(levels::sixth, low_level_allowed);
+  w.renew_client();
+  BOOST_TEST(is_forbidden(w.add_profile(w.shop, "raw", raw_lxc_config, w.tenant)));
+  BOOST_TEST(w.add_profile(w.shop, "plain", {}, w.tenant).done);
+  BOOST_CHECK((w.events.at(0).who == requestor{first_fingerprint, "tls", "192.0.2.1:1"}));
+}
+
+BOOST_AUTO_TEST_CASE(a_removed_client_is_denied_but_facts_are_recorded) {
+  tenant_world w;
+  w.remove_client();
+  BOOST_TEST(is_forbidden(w.add_profile(w.shop, "plain", {}, w.tenant)));
+  BOOST_TEST(is_forbidden(w.add_profile(w.shop, "plain", {}, {first_fingerprint, "tls", ""})));
+  BOOST_TEST(state::is_restricted_client(w.state, w.tenant));
+  BOOST_TEST(!state::sees_project(w.state, w.tenant, "shop"));
+  BOOST_TEST(w.apply(raise_warning{"type", {}, {}, "text"}, {}, w.tenant).done);
+}
+
+BOOST_AUTO_TEST_CASE(a_client_that_lost_rights_is_denied) {
+  tenant_world w;
+  auto was_administrator = w.tenant;
+  was_administrator.kind = principal_kind::administrator;
+  BOOST_TEST(is_forbidden(w.add_profile(w.shop, "a", {}, was_administrator)));
+  auto narrowed = w.client();
+  narrowed.projects.clear();
+  BOOST_REQUIRE(w.apply(replace_object{narrowed, {}}).done);
+  BOOST_TEST(is_forbidden(w.add_profile(w.shop, "b", {}, w.tenant)));
+}
+
+BOOST_AUTO_TEST_CASE(rights_gained_during_a_request_do_not_count) {
+  tenant_world w(levels::sixth, low_level_allowed);
+  auto freed = w.client();
+  freed.restricted = false;
+  freed.projects.clear();
+  BOOST_REQUIRE(w.apply(replace_object{freed, {}}).done);
+  BOOST_TEST(is_forbidden(w.add_profile(w.shop, "raw", raw_lxc_config, w.tenant)));
+}
+
+BOOST_AUTO_TEST_CASE(the_cluster_and_its_members_are_not_restricted) {
+  const tenant_world w;
+  for (const auto& who : {requestor{}, requestor{"root", "unix", "@"}, requestor{"f1", "tls", ""}})
+    BOOST_TEST(!state::is_restricted_client(w.state, who), who.username);
+}
+
+BOOST_AUTO_TEST_CASE(below_the_level_apply_decides_as_before_and_the_proposer_checks) {
+  tenant_world w(levels::fifth, low_level_allowed);
+  w.renew_client();
+  BOOST_TEST(
+      w.add_profile(w.shop, "replayed", raw_lxc_config, {first_fingerprint, "tls", ""}).done);
+  const auto renewed = state::principal_before_upgrade(w.state, w.tenant, create_object{});
+  BOOST_REQUIRE(renewed.ok());
+  BOOST_TEST(is_forbidden(w.add_profile(w.shop, "raw", raw_lxc_config, *renewed)));
+  w.remove_client();
+  BOOST_TEST(!state::principal_before_upgrade(w.state, w.tenant, create_object{}).ok());
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+BOOST_AUTO_TEST_SUITE(tenant_keys)
+
+BOOST_AUTO_TEST_CASE(apply_follows_the_column_of_the_key_table) {
+  tenant_world w;
+  std::string guarded;
+  int count = 0;
+  for (const auto& row : instance_key_table()) {
+    const auto key = std::string(row.name) + (row.name.ends_with('.') ? "x" : "");
+    if (key == "security.idmap.isolated") continue;  // only `false` can be refused
+    const bool is_set = w.add_profile(w.shop, "p" + std::to_string(++count), {{key, "1"}}).done;
+    BOOST_TEST(is_set == (row.in_restricted_projects == tenant_access::allowed), key);
+    if (!is_set) guarded += key + " ";
+  }
+  // Members must agree on this list: a change needs a level.
+  BOOST_TEST(guarded ==
+             "linux.kernel_modules nvidia.driver.capabilities nvidia.require.cuda "
+             "nvidia.require.driver nvidia.runtime raw.idmap raw.lxc raw.qemu raw.x "
+             "security.guestapi.images security.idmap.base security.idmap.size security.nesting "
+             "security.privileged security.syscalls.deny_default security.syscalls.x ");
+}
+
+BOOST_AUTO_TEST_CASE(new_tenant_keys_are_refused_below_the_level) {
+  tenant_world w(levels::fifth);
+  BOOST_TEST(!w.add_profile(w.shop, "a", {{"cluster.replicas", "1"}}).done);
+  BOOST_TEST(!w.add_profile(w.shop, "b", {{"security.guestapi", "false"}}).done);
+  BOOST_TEST(w.add_profile(w.shop, "c", {{"oci.cwd", "/"}, {"security.csm", "true"}}).done);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+BOOST_AUTO_TEST_SUITE(quotas)
+
+BOOST_AUTO_TEST_CASE(each_quota_stops_at_its_limit_and_names_its_key) {
+  tenant_world w;
+  const auto add = [&w](auto row, project_id within, const std::string& name) {
+    row.head.project = within;
+    row.name = name;
+    return w.apply(create_object{row});
+  };
+  const project_id zone{add(network_zone{}, w.shop, "a.example").id.value};
+  zone_record record;
+  record.home = w.shop;
+  BOOST_REQUIRE(add(record, zone, "a").done);
+  BOOST_REQUIRE(add(network_acl{}, w.shop, "a").done);
+  BOOST_REQUIRE(add(address_set{}, w.shop, "a").done);
+  const auto add_another = [&](table where) {
+    if (where == table::network_zone) return add(network_zone{}, w.shop, "b.example");
+    if (where == table::zone_record) return add(record, zone, "b");
+    if (where == table::network_acl) return add(network_acl{}, w.shop, "b");
+    return where == table::address_set ? add(address_set{}, w.shop, "b")
+                                       : add(profile{}, w.shop, "b");
+  };
+  for (const auto& quota : state::project_quotas) {
+    const std::string key(quota.key);
+    BOOST_TEST(!w.set_in_shop(key, "0").done, key);
+    BOOST_REQUIRE(w.set_in_shop(key, "1").done);
+    BOOST_TEST(add_another(quota.where).why.detail.find(key) != std::string::npos, key);
+    BOOST_REQUIRE(w.set_in_shop(key, "2").done);
+    BOOST_TEST(add_another(quota.where).done, key);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(defaults_hold_only_for_restricted_projects_from_the_level_on) {
+  for (const auto level : {levels::fifth, levels::sixth}) {
+    tenant_world w(level);
+    for (const auto in : {w.shop, a_profile(w, "").head.project}) {
+      int made = 0;
+      for (int i = 0; i < 101; ++i) {
+        network_zone zone;
+        zone.head.project = in;
+        zone.name = "z" + std::to_string(i) + ".p" + std::to_string(in.value) + ".example";
+        made += w.apply(create_object{zone}).done ? 1 : 0;
+      }
+      BOOST_TEST(made == (level == levels::sixth && in == w.shop ? 100 : 101));
+    }
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+BOOST_AUTO_TEST_SUITE(warning_scopes)
+
+BOOST_AUTO_TEST_CASE(warnings_end_with_their_object_and_are_not_raised_again) {
+  tenant_world w;
+  address_set set;
+  set.head.project = w.shop;
+  set.name = "s";
+  const row_key key{table::address_set, w.shop, w.apply(create_object{set}).id};
+  BOOST_REQUIRE(w.apply(raise_warning{"type", {}, key, "text"}).done);
+  BOOST_REQUIRE(w.apply(erase_object{key, {}}).done);
+  BOOST_TEST(!w.apply(raise_warning{"type", {}, key, "text"}).done);
+  BOOST_TEST(w.state.all<warning>().empty());
+}
+
+BOOST_AUTO_TEST_CASE(the_upgrade_removes_warnings_about_deleted_objects) {
+  tenant_world w(levels::fifth);
+  BOOST_REQUIRE(w.apply(raise_warning{"orphan", {}, {table::profile, w.shop, {999}}, ""}).done);
+  BOOST_REQUIRE(w.apply(raise_warning{"server", {}, {}, ""}).done);
+  BOOST_REQUIRE(w.apply(raise_level{levels::sixth}).done);
+  const auto left = w.state.all<warning>();
+  BOOST_REQUIRE(left.size() == 1U);
+  BOOST_TEST(left[0].type == "server");
+}
+
+BOOST_AUTO_TEST_CASE(advisories_and_tenant_faults_leave_the_cluster_healthy) {
+  tenant_world w;
+  const auto affects = [&w](const char* type, project_id in) {
+    warning x;
+    x.type = type;
+    x.about = {table::instance, in, {999}};
+    return state::affects_cluster_health(w.state, x);
+  };
+  const auto common = a_profile(w, "").head.project;
+  BOOST_TEST(!affects("Network is not isolated", common));
+  BOOST_TEST(!affects("Failed to autostart instance", w.shop));
+  BOOST_TEST(affects("Failed to autostart instance", common));
+  BOOST_TEST(affects("Instance went on from a replica", w.shop));
+}
+
+BOOST_AUTO_TEST_CASE(a_warning_about_a_network_belongs_to_its_project) {
+  const tenant_world w;
+  warning x;
+  x.about = {table::network, w.shop, {999}};
+  BOOST_TEST(state::project_of_warning(w.state, x) == "shop");
+  x.about.project = {};
+  BOOST_TEST(state::project_of_warning(w.state, x) == "default");
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+BOOST_AUTO_TEST_SUITE(event_history_shares)
+
+namespace {
+
+constexpr std::uint64_t history_bytes = 100U << 10;
+
+/// "shop" has made three events, and "busy" then more than the history holds.
+struct flooded_world : tenant_world {
+  flooded_world() {
+    BOOST_REQUIRE(apply(set_config{{{"cluster.events_kept", "100KiB"}}, {}}).done);
+    busy = add_project("busy");
+    for (const char* name : {"a", "b", "c"}) add_profile(shop, name);
+    last_of_shop = events.at(0).number;
+    churn(busy, 1200);
+    drop_surplus();
+  }
+  void drop_surplus() {
+    while (state::has_outdated(state, now_ms)) BOOST_REQUIRE(apply(drop_outdated{}).done);
+  }
+  std::uint64_t kept_bytes() const {
+    std::uint64_t bytes = 0;
+    for (const auto& e : state.all<event>()) bytes += state::bytes_of(e);
+    return bytes;
+  }
+
+  project_id busy;
+  std::uint64_t last_of_shop = 0;
+};
+
+events::listener_wish tenant_listener(const std::string& project) {
+  return {.project = project, .seen = std::vector{project}};
+}
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_CASE(a_quiet_project_resumes_after_another_has_flooded, flooded_world) {
+  BOOST_TEST(state::kept_in(state).first > last_of_shop);
+  const auto next = events::events_after(state, last_of_shop - 2, 2, tenant_listener("shop"));
+  BOOST_REQUIRE(next);
+  BOOST_TEST(next->at(0).source == "/1.0/profiles/b?project=shop");
+  BOOST_TEST(next->at(1).number == last_of_shop);
+  BOOST_TEST(kept_bytes() <= history_bytes);
+}
+
+BOOST_FIXTURE_TEST_CASE(listeners_that_would_miss_events_must_accept_gaps, flooded_world) {
+  BOOST_TEST(!events::can_resume(state, tenant_listener("busy"), last_of_shop));
+  BOOST_TEST(!events::can_resume(state, {.all_projects = true}, last_of_shop));
+  const auto all =
+      events::events_after(state, 0, 10'000, {.all_projects = true, .accepts_gaps = true});
+  BOOST_TEST(all->size() == state.all<event>().size());
+  BOOST_TEST(all->front().number == state::oldest_event(state));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_project_loses_its_own_oldest_events_first, flooded_world) {
+  churn(shop, 1200);
+  drop_surplus();
+  BOOST_TEST(!events::can_resume(state, tenant_listener("shop"), last_of_shop));
+  BOOST_TEST(!state.all<event>(busy).empty());
+  BOOST_TEST(kept_bytes() <= history_bytes);
+  std::uint64_t counted = 0;
+  for (const auto& share : state.all<event_share>()) counted += share.bytes;
+  BOOST_TEST(counted == kept_bytes());
+}
+
+BOOST_FIXTURE_TEST_CASE(reserved_events_expire, flooded_world) {
+  BOOST_REQUIRE(apply(set_config{{{"cluster.events_expiry", "1H"}}, {}}).done);
+  now_ms += 7'200'000;
+  drop_surplus();
+  BOOST_TEST(kept_bytes() == 0U);
+}
+
+BOOST_FIXTURE_TEST_CASE(reserved_events_are_deleted_with_their_project, flooded_world) {
+  churn(shop, 1200);
+  BOOST_REQUIRE(!state.all<event>(busy).empty());
+  BOOST_REQUIRE(apply(erase_object{{table::project, {}, {busy.value}}, {}}).done);
+  BOOST_TEST(state.all<event>(busy).empty());
+  BOOST_TEST(!state.row<event_share>({}, {busy.value}));
+}
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -8,9 +8,14 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <iostream>
 #include <set>
+#include <spawn.h>
+#include <sstream>
+#include <sys/wait.h>
 #include <unistd.h>
 
 namespace muster::tools {
@@ -38,6 +43,29 @@ result<std::vector<offline_member>> members_in(const std::string& yaml) {
   return all;
 }
 
+/// Runs $VISUAL, $EDITOR or vi. The value is split at white space, so it may carry options.
+status run_editor(const std::string& path) {
+  std::vector<std::string> words;
+  for (const char* name : {"VISUAL", "EDITOR"}) {
+    const char* value = words.empty() ? std::getenv(name) : nullptr;
+    std::istringstream text(value ? value : "");
+    for (std::string word; text >> word;) words.push_back(word);
+  }
+  if (words.empty()) words.emplace_back("vi");
+  words.push_back(path);
+  std::vector<char*> argv;
+  for (auto& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  pid_t editor = 0;
+  if (const int code = ::posix_spawnp(&editor, argv[0], nullptr, nullptr, argv.data(), environ))
+    return fail(errc::refused, "Failed to start the editor " + words[0] + ": " +
+                                   std::strerror(code) + "; set EDITOR. Nothing was changed");
+  int state = 1;
+  while (::waitpid(editor, &state, 0) < 0 && errno == EINTR) {
+  }
+  return state == 0 ? ok() : fail(errc::refused, "the editor has failed; nothing was changed");
+}
+
 result<std::string> with_editor(const std::string& text) {
   auto path = (std::filesystem::temp_directory_path() / "muster-XXXXXX").string();
   const int fd = ::mkstemp(path.data());
@@ -45,8 +73,7 @@ result<std::string> with_editor(const std::string& text) {
   ::close(fd);
   auto edited = [&]() -> result<std::string> {
     if (auto stored = storage::write_file_durably(path, text); !stored) return stored.error();
-    if (std::system(("${VISUAL:-${EDITOR:-vi}} '" + path + "'").c_str()) != 0)
-      return fail(errc::refused, "the editor has failed; nothing was changed");
+    if (auto ended = run_editor(path); !ended) return ended.error();
     return storage::read_file(path);
   }();
   ::unlink(path.c_str());

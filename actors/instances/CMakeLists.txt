@@ -4,7 +4,7 @@ muster_library(muster_process SOURCES box/process.cpp box/fork_server.cpp LINKS 
 
 # Files and processes of containers, without liblxc.
 muster_library(muster_container_files
-  SOURCES container.cpp devices/device_changes.cpp devices/ends/host_end.cpp devices/ends/link_commands.cpp devices/reservations.cpp devices/vlans.cpp limits/disk_size.cpp container_files.cpp trash.cpp replicas/replica_store.cpp running.cpp limits/cgroups.cpp
+  SOURCES container.cpp devices/device_changes.cpp devices/ends/host_end.cpp devices/ends/interfaces.cpp devices/ends/link_commands.cpp devices/reservations.cpp devices/vlans.cpp limits/disk_size.cpp container_files.cpp trash.cpp replicas/replica_store.cpp running.cpp limits/cgroups.cpp
   LINKS muster_process muster_host_net muster_instances_core muster_files)
 
 # SFTP, whoever speaks it.
@@ -12,7 +12,7 @@ muster_library(muster_sftp SOURCES files/packets.cpp files/server.cpp LINKS must
 
 # What happens to containers, in processes of muster-box.
 muster_library(muster_box_verbs
-  SOURCES ids/user_ids.cpp lxc/mounts.cpp lxc/lxcfs.cpp lxc/lxc_config.cpp box/attaching.cpp box/container_helper.cpp devices/disks.cpp devices/ends/lent_link.cpp devices/nics.cpp devices/held_filter.cpp devices/wires.cpp devices/routed.cpp devices/nic_scripts.cpp devices/proxies.cpp devices/proxy_rules.cpp devices/fit.cpp
+  SOURCES ids/user_ids.cpp lxc/mounts.cpp lxc/lxcfs.cpp lxc/lxc_config.cpp box/attaching.cpp box/container_helper.cpp devices/disks.cpp devices/ends/lent_link.cpp devices/nics.cpp devices/device_rules.cpp devices/routed_nics.cpp lxc/hooks.cpp devices/proxies.cpp devices/fit.cpp
           trees/copy_tree.cpp trees/pack.cpp travel/parcel.cpp travel/foreign.cpp travel/folder_verbs.cpp files/file_server.cpp files/image_texts.cpp templates/template_files.cpp
           applications/application_start.cpp applications/registry_verbs.cpp applications/shared_files.cpp box/outside_program.cpp box/seclusion.cpp replicas/replica_copy.cpp trees/restic_verb.cpp
           travel/refreshing.cpp replicas/rounds.cpp replicas/round_steps.cpp replicas/mirror_sending.cpp replicas/mirror_taking.cpp replicas/mirror_opening.cpp replicas/pauses.cpp

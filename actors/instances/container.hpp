@@ -33,6 +33,7 @@ struct nic {
   /// network, and where all else goes.
   std::string own{};
   std::string gateway{};
+  std::string bridge_mtu{};  ///< `bridge.mtu` of its managed bridge, unless it has an `mtu` itself
   bool operator==(const nic&) const = default;
 };
 
@@ -122,9 +123,9 @@ struct container {
   string_map boot_priorities{};  ///< of a machine, by device
 };
 
-/// Type of an interface on a network that is the same on all members: see devices/wires.hpp.
+/// Type of an interface on a network that is the same on all members: see devices/routed_nics.hpp.
 constexpr const char* wire_type = "wire";
-/// The same of one that the server leads addresses to: see devices/routed.hpp.
+/// The same of one that the server leads addresses to.
 constexpr const char* routed_type = "routed";
 /// The file by which the router of such a network is entered on this server.
 std::string router_of(const std::string& data_dir, const std::string& network);

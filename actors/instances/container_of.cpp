@@ -10,10 +10,11 @@
 #include "actors/state/volumes.hpp"
 #include "actors/volumes/volume_files.hpp"
 #include "schemas/applications.hpp"
-#include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/net/ports.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_places.hpp"
 #include "schemas/projects.hpp"
@@ -74,6 +75,28 @@ std::string host_name_for(const state_view& state, const std::string& hwaddr,
   return "inc" + digits.substr(2);  // an interface has 15 letters
 }
 
+/// `ip` and liblxc would read a number with leading zeros as octal.
+std::string decimal_in(const string_map& config, const char* key) {
+  const auto number =
+      net::parse_number(value_in(config, key), UINT32_MAX, net::number_syntax::lenient);
+  return number ? std::to_string(*number) : std::string{};
+}
+
+/// Returns the NIC's fixed IPv6 address, or else the one that it derives from its MAC address. On
+/// the overlay, a fixed address counts only if it is a free address of the network's subnet.
+std::optional<net::address> ipv6_address_of(const string_map& device, const nic& n,
+                                            const std::optional<network>& on) {
+  const auto text = value_in(device, "ipv6.address");
+  if (text == "none") return std::nullopt;
+  const auto fixed = net::address::parse(text);
+  if (fixed && n.type != wire_type) return fixed;
+  const auto subnet = on ? net::prefix::parse(value_in(on->config, "ipv6.address")) : std::nullopt;
+  const auto hwaddr = net::mac_address::parse(n.hwaddr);
+  if (!subnet || subnet->host.is_v4() || !hwaddr) return std::nullopt;
+  if (fixed && subnet->addresses().contains(*fixed) && *fixed != subnet->host) return fixed;
+  return net::eui64(*subnet, *hwaddr);
+}
+
 }  // namespace
 
 std::vector<nic> nics_of(const state_view& state, const device_map& devices,
@@ -93,8 +116,12 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
     if ((n.type == "veth" || n.type == routed_type) && n.host_name.empty())
       n.host_name = host_name_for(state, n.hwaddr, seed + "/" + name);
     if (n.type == wire_type) n.host_name = "c" + sha256_hex(seed + "/" + name).substr(0, 12);
-    n.mtu = value_in(device, "mtu");
-    n.queue = value_in(device, "queue.tx.length");
+    if (n.type == wire_type)
+      if (const auto address =
+              ipv6_address_of(device, n, find_network(state, of, value_in(device, "network"))))
+        n.ipv6 = address->text();
+    n.mtu = decimal_in(device, "mtu");
+    n.queue = decimal_in(device, "queue.tx.length");
     const auto rate = [&device = device](const char* key) {
       const auto own = bit_rate(value_in(device, key));
       const auto bits = own ? own : bit_rate(value_in(device, "limits.max"));
@@ -117,28 +144,54 @@ std::vector<std::string> ranges_behind(const string_map& device, const std::stri
   return all;
 }
 
+/// ACLs on a bridge match by address, so a NIC that has its own must keep to its addresses.
+bool has_own_acls(const state_view& state, const string_map& device) {
+  return std::any_of(device.begin(), device.end(),
+                     [](const auto& item) {
+                       return item.first.starts_with("security.acls") && !item.second.empty();
+                     }) &&
+         state.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+}
+
+/// A value that does not parse is left out, so the filter drops its packets.
+std::vector<net::prefix> prefixes_of(const string_map& device, const std::string& family,
+                                     const std::optional<net::address>& own) {
+  std::vector<net::prefix> all;
+  if (own) all.push_back(net::prefix::of(*own));
+  for (const auto& text : ranges_behind(device, family))
+    if (const auto range = net::prefix::parse_route(text)) all.push_back(*range);
+  return all;
+}
+
 /// Addresses that an interface may send under, and what a filter says of them.
 void add_filter(const state_view& state, const instance& row, const string_map& device,
                 const string_map& leases, nic& n) {
-  const auto is_on = [&](const char* key) { return units::is_true(value_in(device, key)); };
+  if (n.type != "veth") return;
+  const auto on = find_network(state, row.head.project, n.link);
+  if (on && n.mtu.empty()) n.bridge_mtu = decimal_in(on->config, "bridge.mtu");
+  const bool has_acls = on && has_own_acls(state, device);
+  const auto is_on = [&](const char* key) {
+    return has_acls || units::is_true(value_in(device, key));
+  };
   const bool filters_v4 = is_on("security.ipv4_filtering");
   const bool filters_v6 = is_on("security.ipv6_filtering");
-  if (n.type != "veth" || (!is_on("security.mac_filtering") && !filters_v4 && !filters_v6)) return;
-  nic_sender who{n.hwaddr, std::nullopt, std::nullopt};
-  const auto allowed = [&](const std::string& family, const std::string& otherwise) {
-    std::vector<std::string> all;
-    const auto own = value_in(device, family + ".address");
-    if (own != "none" && !(own + otherwise).empty()) all.push_back(own.empty() ? otherwise : own);
-    for (auto& range : ranges_behind(device, family)) all.push_back(std::move(range));
-    return all;
-  };
-  const auto on = find_network(state, row.head.project, n.link);
-  const auto prefix = on ? value_in(on->config, "ipv6.address") : std::string{};
-  if (filters_v4) who.v4 = allowed("ipv4", value_in(leases, n.device));
-  if (filters_v6) who.v6 = allowed("ipv6", ip_text::eui64(prefix, n.hwaddr));
-  n.filter = filter_rules(who);
+  if (!is_on("security.mac_filtering") && !filters_v4 && !filters_v6) return;
+  nic_filter filter{net::mac_address::parse(n.hwaddr).value_or(net::mac_address{})};
+  const auto fixed = value_in(device, "ipv4.address");
+  if (filters_v4)
+    filter.v4 = prefixes_of(
+        device, "ipv4", net::address::parse(fixed.empty() ? value_in(leases, n.device) : fixed));
+  if (filters_v6) filter.v6 = prefixes_of(device, "ipv6", ipv6_address_of(device, n, on));
+  filter.is_in_vlan = !n.vlan.empty();
+  filter.checks_destination = has_acls;
+  if (on)
+    if (const auto subnet =
+            net::prefix::parse(net::without_leading_zeros(value_in(on->config, "ipv4.address"))))
+      filter.broadcast = subnet->addresses().last;
+  n.filter = filter_rules(filter);
   const auto in = project_name(state, row.head.project);
-  n.filter_label = (in == default_project ? "" : in + "_") + row.name + "." + n.device;
+  n.filter_label = filter_label(in == default_project ? "" : in, row.name, n.device,
+                                sha256_hex(row.uuid + "/" + n.device).substr(0, 32));
 }
 
 /// What a wire needs to know of its network.
@@ -151,9 +204,8 @@ void add_way(const state_view& state, const instance& row, const string_map& dev
   }
   if (n.type != wire_type || !on) return;
   n.ipv4 = value_in(leases, n.device);
-  n.ipv6 = ip_text::eui64(value_in(on->config, "ipv6.address"), n.hwaddr);
   n.gate = value_in(on->config, "bridge.hwaddr");
-  n.mtu = value_in(on->config, "bridge.mtu");
+  n.mtu = decimal_in(on->config, "bridge.mtu");
 }
 
 disk node_of(const std::string& name, const string_map& device) {
@@ -280,9 +332,16 @@ std::vector<reservation> reservations_of(const state_view& state, const device_m
     auto address = value_in(devices.at(n.device), "ipv4.address");
     if (const auto lease = leases.find(n.device); lease != leases.end()) address = lease->second;
     if (address == "none") continue;
-    const auto fixed6 = value_in(devices.at(n.device), "ipv6.address");
+    // A filter lets only one address pass, so DHCPv6 must not give another.
+    const auto& device = devices.at(n.device);
+    const bool is_reserved =
+        !value_in(device, "ipv6.address").empty() ||
+        (!is_wire && units::is_true(value_in(on->config, "ipv6.dhcp.stateful")) &&
+         (units::is_true(value_in(device, "security.ipv6_filtering")) ||
+          has_own_acls(state, device)));
+    const auto address6 = is_reserved ? ipv6_address_of(device, n, on) : std::nullopt;
     all.push_back({n.link, n.device, n.hwaddr, address, mode == "dynamic" ? "" : name,
-                   fixed6 == "none" ? "" : fixed6});
+                   address6 ? address6->text() : ""});
   }
   return all;
 }

@@ -13,6 +13,7 @@
 #include "actors/instances/volumes/volume_rounds.hpp"
 #include "actors/instances/worker.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/restrictions/ties.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
@@ -442,21 +443,33 @@ std::map<object_id, instance> rows_of(const acting_member& me,
   return rows;
 }
 
-/// When each own instance or one of its profiles was changed last.
+/// When each own instance, one of its profiles or one of their networks was changed last.
 std::map<object_id, log_index> changes_of(const acting_member& me,
                                           const std::map<object_id, instance>& rows) {
   std::map<object_id, log_index> all;
   std::map<std::pair<project_id, std::string>, log_index> profiles;
+  std::map<std::pair<project_id, std::string>, log_index> networks;
+  const auto with_networks = [&](project_id of, const device_map& devices, log_index last) {
+    for (const auto& [name, device] : devices) {
+      if (value_in(device, "type") != "nic") continue;
+      const auto [at, is_new] = networks.try_emplace({of, state::link_of(device)});
+      if (is_new)
+        if (const auto on = find_network(*me.view, of, at->first.second))
+          at->second = on->head.modified;
+      last = std::max(last, at->second);
+    }
+    return last;
+  };
   const auto changed = [&](project_id of, const std::string& name) {
     const auto [at, is_new] = profiles.try_emplace({of, name});
     if (is_new)
       if (const auto p = me.view->by_name<profile>(home_of(*me.view, of, "profiles"), name))
-        at->second = p->head.modified;
+        at->second = with_networks(of, p->devices, p->head.modified);
     return at->second;
   };
   for (const auto& [id, row] : rows) {
     if (row.owner != me.self || row.wanted == power::stopped) continue;
-    auto& last = all[id] = row.head.modified;
+    auto& last = all[id] = with_networks(row.head.project, row.devices, row.head.modified);
     for (const auto& name : row.profiles) last = std::max(last, changed(row.head.project, name));
   }
   return all;

@@ -1,6 +1,6 @@
 #include "actors/instances/worker.hpp"
 
-#include "actors/instances/devices/ends/link_commands.hpp"
+#include "actors/host/net/netns.hpp"
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
@@ -281,7 +281,7 @@ private:
     for (const auto& r : box_.reservations) {
       if (r.address.empty() || std::count(noted.begin(), noted.end(), r.address) != 0 ||
           value_in(state::leases_of(s, i), r.device) != r.address ||
-          is_network(router_of(with_.data_dir, r.network)))
+          host_net::netns(router_of(with_.data_dir, r.network)).exists())
         continue;
       for (const auto& [mac, address] : lent_addresses(with_.data_dir, r.network))
         if (address == r.address && mac != text_rules::lower(r.hwaddr)) return address;

@@ -83,6 +83,10 @@ std::map<problem, std::string> follow_records(networks_state& state, const actin
     for (const char* type : {rules_missing, doors_missing}) wrong[{type, key_of(n)}];
   for (const auto& [about, why] : state.meshes->unanswered()) wrong[{doors_missing, about}] = why;
   for (const auto& [about, why] : failed) wrong[{rules_missing, about}] = why;
+  for (const auto& [what, why] : state.said)
+    if (what.second.where == table::instance) wrong[what];
+  for (const auto& [about, why] : state.device_rules->reconcile(me))
+    wrong[{rules_missing, about}] = why;
   const auto places = state.places->follow(me, is_whole);
   if (is_whole) {
     note(routes_missing, here, places);
@@ -122,6 +126,7 @@ networks_handle::behavior_type networks_actor(network_self self, networks_settin
   self->state.meshes = std::make_unique<mesh_follower>(
       with.data_dir, [to = networks_handle(self)] { caf::anon_send(to, follow{}); });
   self->state.places = std::make_unique<instance_places>(with.data_dir);
+  self->state.device_rules = std::make_unique<instance_rules>(with.data_dir);
   self->state.zones = std::make_unique<zone_server>(with.data_dir);
   self->state.log = std::make_unique<acl_log>(with.data_dir);
   self->state.bridges = std::make_unique<bridge_follower>(with.data_dir);

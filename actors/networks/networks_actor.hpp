@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/networks/bridge_follower.hpp"
 #include "actors/networks/instance_places.hpp"
+#include "actors/networks/instance_rules.hpp"
 #include "actors/networks/logs/acl_log.hpp"
 #include "actors/networks/mesh_follower.hpp"
 #include "actors/networks/zones/zone_server.hpp"
@@ -45,6 +46,7 @@ struct networks_state {
   std::unique_ptr<bridge_follower> bridges;
   std::unique_ptr<mesh_follower> meshes;
   std::unique_ptr<instance_places> places;
+  std::unique_ptr<instance_rules> device_rules;
   std::unique_ptr<acl_log> log;
   std::unique_ptr<zone_server> zones;
   std::map<problem, std::string> said;  ///< what is wrong, as it was told last

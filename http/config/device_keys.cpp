@@ -3,12 +3,14 @@
 #include "actors/instances/devices/ends/host_end.hpp"
 #include "actors/instances/devices/proxy_address.hpp"
 #include "actors/instances/limits/rates.hpp"
-#include "actors/keeper/networks/addresses.hpp"
 #include "actors/keeper/networks/bridge.hpp"
 #include "actors/state/restrictions/ties.hpp"
-#include "schemas/basic/ip_text.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/net/address.hpp"
+#include "schemas/net/names.hpp"
+#include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -22,14 +24,7 @@ bool is_major(std::string_view v) { return units::number(v, (1 << 12) - 1).has_v
 
 bool is_minor(std::string_view v) { return units::number(v, (1 << 20) - 1).has_value(); }
 
-bool is_interface_name(std::string_view v) {
-  const auto fits = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_' || c == '.';
-  };
-  return !v.empty() && v.size() <= 15 && v != "." && v != ".." &&
-         std::all_of(v.begin(), v.end(), fits);
-}
+bool is_interface_name(std::string_view v) { return net::interface_name::parse(v).has_value(); }
 
 /// A path as it is meant: "/mnt" for "/mnt/", "//mnt" and "/mnt/.".
 std::string place_of(const std::string& path) {
@@ -61,7 +56,7 @@ bool is_address_list(std::string_view v) {
   const auto all = units::words(std::string(v));
   return v == "none" || (!all.empty() && v.size() <= 1024 &&
                          std::all_of(all.begin(), all.end(), [](const std::string& one) {
-                           const auto at = ip_text::parse_one(one);
+                           const auto at = net::address::parse(one);
                            return at && at->family == Family;
                          }));
 }
@@ -73,9 +68,8 @@ template <int Family>
 bool is_ranges(std::string_view v) {
   const auto all = units::words(std::string(v));
   return v.size() <= 1024 && std::all_of(all.begin(), all.end(), [](const std::string& one) {
-           const auto at = ip_text::parse(one);
-           return at && at->family == Family && one.find('-') == std::string::npos &&
-                  !one.ends_with("/0") && ip_text::range_of(one) == one;
+           const auto at = net::prefix::parse_route(one);
+           return at && at->host.family == Family && at->length != 0 && *at == at->subnet();
          });
 }
 constexpr auto is_ranges4 = is_ranges<4>;
@@ -110,7 +104,7 @@ status check_forward(const string_map& device) {
     return fail(errc::bad_request, "Only host-bound proxies can use NAT");
   if (!from || !to || from->how == unix || from->how != to->how || from->is_v6() || to->is_v6())
     return fail(errc::bad_request, "With \"nat\" both ends are IPv4, and of the same protocol");
-  if (from->host == "0.0.0.0" || from->host.starts_with("127."))
+  if (from->address == net::address{} || net::range::parse("127.0.0.0/8")->contains(*from->address))
     return fail(errc::bad_request, "Cannot listen on address \"" + from->host +
                                        "\" in nat mode: name one of the server");
   if (units::is_true(value_in(device, "proxy_protocol")))
@@ -229,7 +223,7 @@ constexpr config_key nic_table[] = {
      acts,
      harmless,
      allowed,
-     "Fixed address, if its network gives IPv6 addresses by DHCP"},
+     "Fixed address, on a network of type ovn or a bridge with stateful DHCPv6"},
     {"ipv6.routes",
      {"string", is_ranges6},
      acts,
@@ -268,7 +262,7 @@ constexpr config_key nic_table[] = {
     {"parent", {"string", is_interface_name}, acts, harmless, guarded, "Interface of the server"},
     {"queue.tx.length", values::count, acts, harmless, allowed, "Length of the transmit queue"},
     {"security.acls", values::any, acts, harmless, allowed,
-     "ACLs with rules for it, on a network of type ovn"},
+     "ACLs with rules for it; on a bridge they turn on MAC and IP filtering"},
     {"security.acls.default.egress.action", keeper::network_values::verdict, acts, harmless,
      allowed, "What becomes of what no rule says anything about, on the way out"},
     {"security.acls.default.ingress.action", keeper::network_values::verdict, acts, harmless,
@@ -435,6 +429,37 @@ status check_filtered(const state_view& s, project_id of, const std::string& nam
   return ok();
 }
 
+/// A fixed address must be a host address of its network's subnet. IPv6 addresses are checked on
+/// the overlay only, where they are routed.
+status check_fixed_address(const state_view& s, project_id of, const string_map& device,
+                           const std::string& family) {
+  const auto text = value_in(device, family + ".address");
+  if (text.empty() || text == "none" || value_in(device, "nictype") == "routed") return ok();
+  const auto on = find_network(s, of, state::link_of(device));
+  if (family == "ipv6" && (!on || !kind_of_network(on->type).is_cluster_wide)) return ok();
+  const auto setting = [&](const char* key) {
+    const auto value = on ? value_in(on->config, family + key) : std::string{};
+    return family == "ipv4" ? net::without_leading_zeros(value) : value;
+  };
+  const auto subnet = net::prefix::parse(setting(".address"));
+  // Where nobody gives addresses, it is the one that the filter lets through.
+  const bool is_bare_bridge = !on || (!subnet && on->type == "bridge");
+  const bool is_filtered = units::is_true(value_in(device, "security.ipv4_filtering")) ||
+                           (on && !value_in(device, "security.acls").empty());
+  if (is_bare_bridge && is_filtered) return ok();
+  const auto address = net::address::parse(text);
+  if (address && subnet &&
+      (address == subnet->host || address == net::address::parse(setting(".dhcp.gateway"))))
+    return fail(errc::bad_request,
+                "IP address " + in_quotes(text) + " is that of the network's gateway");
+  // The first and the last of a subnet are nobody's.
+  if (address && subnet && subnet->addresses().first < *address &&
+      *address < subnet->addresses().last)
+    return ok();
+  return fail(errc::bad_request,
+              "Device IP address " + in_quotes(text) + " not within the subnet of its \"network\"");
+}
+
 }  // namespace
 
 status check_places(const state_view& s, project_id of, const device_map& devices) {
@@ -452,26 +477,10 @@ status check_places(const state_view& s, project_id of, const device_map& device
       if (const auto row = find_network(s, of, which); !row || row->across.is_pending)
         return missing("network", which);
     if (auto good = check_filtered(s, of, name, device); !good) return good;
-    const auto address = value_in(device, "ipv4.address");
-    if (address.empty() || address == "none" || value_in(device, "nictype") == "routed") continue;
-    const auto on = find_network(s, of, state::link_of(device));
-    const auto own = on ? value_in(on->config, "ipv4.address") : std::string{};
-    const auto net = keeper::parse_subnet(own);
-    // Where nobody gives addresses, it is the one that the filter lets through.
-    const bool is_bare_bridge = !on || (!net && on->type == "bridge");
-    if (is_bare_bridge && units::is_true(value_in(device, "security.ipv4_filtering"))) continue;
-    if (address == own.substr(0, own.find('/')) ||
-        (on && address == value_in(on->config, "ipv4.dhcp.gateway")))
-      return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
-                                         "\": IP address \"" + address +
-                                         "\" is that of the network's gateway");
-    const auto wanted = *keeper::parse_address(address);
-    // The first and the last of a subnet are nobody's.
-    if (!net || !net->holds(wanted) || (wanted & ~net->mask()) == 0 ||
-        (wanted | net->mask()) == ~0U)
-      return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
-                                         "\": Device IP address \"" + address +
-                                         "\" not within the subnet of its \"network\"");
+    for (const char* family : {"ipv4", "ipv6"})
+      if (auto good = check_fixed_address(s, of, device, family); !good)
+        return fail(errc::bad_request, "Invalid devices: Device validation failed for " +
+                                           in_quotes(name) + ": " + good.error().detail);
   }
   return ok();
 }

@@ -163,19 +163,22 @@ BOOST_AUTO_TEST_CASE(processors_that_a_container_gets) {
 
 BOOST_AUTO_TEST_CASE(sysctls_are_set_by_who_may) {
   const auto key_of = [](const char* name, const char* value, const char* privileged) {
-    const auto all = lines_of(
-        {{"linux.sysctl." + std::string(name), value}, {"security.privileged", privileged}});
+    const string_map config{{"linux.sysctl." + std::string(name), value},
+                            {"security.privileged", privileged}};
+    const auto all = lines_of(config);
+    if (all.empty() && sysctls_set_by_host(config) == string_map{{name, value}})
+      return std::string("hook");
     return all.size() == 1 ? all.front().first : "none";
   };
-  constexpr const char* hook = "lxc.hook.start-host";
+  constexpr const char* hook = "hook";
   BOOST_TEST(key_of("net.ipv4.ip_forward", "1", "true") == "lxc.sysctl.net.ipv4.ip_forward");
   BOOST_TEST(key_of("kernel.shmmax", "1", "false") == "lxc.sysctl.kernel.shmmax");
   BOOST_TEST(key_of("kernel.shmmax", "1", "true") == hook);
   BOOST_TEST(key_of("kernel.domainname", "a.b", "false") == hook);
-  // Nothing that a shell would read in another way comes to one.
+  // The hook gets values as they are, and liblxc, which would pass them to a shell, gets no line.
   for (const char* value : {"a;b", "$(a)", "`a`", "a\"b", "a'b", "a>b", "a\nb", "a&b", "a\\b"})
-    BOOST_TEST(key_of("kernel.domainname", value, "true") == "lxc.sysctl.kernel.domainname", value);
-  BOOST_TEST(key_of("fs.mqueue.a;b", "1", "true") == "lxc.sysctl.fs.mqueue.a;b");
+    BOOST_TEST(key_of("kernel.domainname", value, "true") == hook, value);
+  BOOST_TEST(key_of("fs.mqueue.a;b", "1", "true") == hook);
 }
 
 BOOST_AUTO_TEST_CASE(a_wish_comes_through_whatever_it_holds) {

@@ -254,19 +254,27 @@ BOOST_AUTO_TEST_CASE(a_zone_is_a_file_that_dns_servers_take) {
   zone_record more;
   more.name = "@";
   more.entries = {{"TXT", "hello", 60}};
-  const auto body = networks::zone_body(
-      z, {{"web", "10.7.0.5", ""}, {"web", "fd42::5", ""}, {"lan.gw", "10.7.0.1", ""}}, {more});
+  const auto host = [](const char* name, const char* address, const char* domain = "") {
+    return networks::zone_host{name, *net::address::parse(address), domain};
+  };
+  const auto settings = *state::parse_zone(z);
+  const auto body =
+      networks::render_zone_body(
+          settings, {host("web", "10.7.0.5"), host("web", "fd42::5"), host("lan.gw", "10.7.0.1")},
+          {more})
+          .text;
   BOOST_TEST(body ==
              "example.org. 300 IN NS example.org.\nlan.gw.example.org. 300 IN A 10.7.0.1\n"
              "web.example.org. 300 IN A 10.7.0.5\nweb.example.org. 300 IN AAAA fd42::5\n"
              "example.org. 60 IN TXT \"hello\"\n");
-  BOOST_TEST(networks::serial_in(networks::zone_file(z, body, 42)) == 42U);
-  const auto peers = networks::peers_of(z);
+  BOOST_TEST(networks::serial_in(networks::zone_file(settings, body, 42)) == 42U);
+  const auto& peers = settings.peers;
   BOOST_REQUIRE(peers.size() == 1U);
-  BOOST_TEST(peers[0].key_name == "example.org_ns.");
+  BOOST_TEST(peers[0].key_name->absolute() == "example.org_ns.");
   z.name = "0.7.10.in-addr.arpa";
-  BOOST_TEST(networks::zone_body(z, {{"web", "10.7.0.5", "example.org"}}, {})
-                 .ends_with("\n5.0.7.10.in-addr.arpa. 300 IN PTR web.example.org.\n"));
+  BOOST_TEST(networks::render_zone_body(*state::parse_zone(z),
+                                        {host("web", "10.7.0.5", "example.org")}, {})
+                 .text.ends_with("\n5.0.7.10.in-addr.arpa. 300 IN PTR web.example.org.\n"));
 }
 
 BOOST_AUTO_TEST_CASE(a_backend_is_down_after_some_failures_in_a_row) {

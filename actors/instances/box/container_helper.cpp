@@ -7,13 +7,14 @@
 #include "actors/instances/box/outside_program.hpp"
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/devices/device_changes.hpp"
+#include "actors/instances/devices/device_rules.hpp"
 #include "actors/instances/devices/disks.hpp"
 #include "actors/instances/devices/ends/lent_link.hpp"
 #include "actors/instances/devices/fit.hpp"
-#include "actors/instances/devices/held_filter.hpp"
 #include "actors/instances/devices/proxies.hpp"
 #include "actors/instances/files/file_server.hpp"
 #include "actors/instances/limits/cgroups.hpp"
+#include "actors/instances/lxc/hooks.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/lxc/lxcfs.hpp"
 #include "actors/instances/lxc/mounts.hpp"
@@ -141,8 +142,9 @@ status tidy_up(const container& c, const standing& s) {
   if (auto ended = end_processes(c, s); !ended) return ended;
   if (auto ended = end_file_servers(directory); !ended) return ended;
   if (s.run) cut_off(c);
-  end_forwards(directory);
-  end_filters(directory);
+  for (const auto of : {device_rules::kind::forward, device_rules::kind::filter})
+    remove_all_device_rules(directory, of);
+  remove_hook_files(directory);
   unmount_rootfs(directory);
   let_go(c);
   take_all_back(c);
@@ -486,6 +488,10 @@ int helper_main(int argc, char** argv) {
   if (::geteuid() != 0 && !std::getenv("HOME"))
     ::setenv("HOME", "/tmp", 1);  // liblxc keeps locks there
   if (verb == "unpack") return unpack(argc - 1, argv + 1);
+  if (verb == hook_verb) {
+    const auto done = run_hook({argv + 1, argv + argc});
+    return done ? 0 : complain(done.error().detail);
+  }
   if (verb == machines::monitor_word) return machines::be_monitor({argv + 1, argv + argc});
   if (const auto done = run_folder_verb(verb, {argv + 1, argv + argc}, tell))
     return *done ? 0 : complain(done->error().detail);

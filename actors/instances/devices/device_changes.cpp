@@ -25,6 +25,8 @@ nic fixed_part(nic n) {
   n.filter.clear();
   n.filter_label.clear();
   if (n.type == "veth") n.routes.clear();  // the server has these
+  if (n.type == wire_type) n.ipv6 = n.gate = {};
+  n.bridge_mtu.clear();
   n.host_name.clear();
   if (n.type == "phys") n.hwaddr.clear();
   return n;

@@ -1,95 +1,152 @@
 #include "actors/instances/devices/nic_filter.hpp"
 
-#include "schemas/basic/ip_text.hpp"
-#include "schemas/basic/text_rules.hpp"
-#include "schemas/basic/units.hpp"
-
 #include <algorithm>
-#include <cstdio>
 
 namespace muster::instances {
 
 namespace {
 
-std::string one_or_set(const std::vector<std::string>& all) {
+struct filter_chain {
+  const char* start;
+  const char* hook;
+  bool sees_sent;
+  bool sees_received;
+};
+constexpr filter_chain chains_of_filter[]{{"in.", "input", true, false},
+                                          {"fwd.", "forward", true, true},
+                                          {"out.", "output", false, true}};
+
+std::string sent(const std::string& rule) { return "iifname \"%\" " + rule + "\n"; }
+std::string received(const std::string& rule) { return "oifname \"%\" " + rule + "\n"; }
+
+std::string one_or_set(const std::vector<net::prefix>& all) {
   std::string text;
-  for (const auto& one : all) text += (text.empty() ? "" : ", ") + one;
+  for (const auto& one : all) text += (text.empty() ? "" : ", ") + one.addresses().text();
   return all.size() == 1 ? text : "{ " + text + " }";
 }
 
-/// The first bits of an address as a number, and how many count.
-std::string bits_of(const std::string& range) {
-  constexpr std::uint64_t whole = 128;
-  const auto at = ip_text::parse(range);
-  const auto slash = range.find('/');
-  const auto count =
-      slash == std::string::npos ? whole : units::number(range.substr(slash + 1)).value_or(whole);
-  std::string digits;
-  for (std::size_t i = 0; at && i < count / 8; ++i) {
-    char two[3];
-    (void)std::snprintf(two, sizeof two, "%02x", at->first[i]);
-    digits += two;
+std::string hex_number(const std::uint8_t* bytes, std::size_t count) {
+  constexpr const char* digits = "0123456789abcdef";
+  std::string text = "0x";
+  for (std::size_t i = 0; i < count; ++i) text += {digits[bytes[i] >> 4], digits[bytes[i] & 15]};
+  return text;
+}
+
+/// Matches a neighbour advertisement whose target lies outside the prefix.
+std::string target_outside(const net::prefix& allowed) {
+  const std::size_t count = std::max((allowed.length + 7) / 8, 1U);
+  const auto first = allowed.subnet().host;
+  const auto mask = allowed.netmask();
+  return " @nh,384," + std::to_string(count * 8) +
+         (allowed.length == count * 8 ? "" : " & " + hex_number(mask.bytes.data(), count)) +
+         " != " + hex_number(first.bytes.data(), count);
+}
+
+std::string v4_source_rules(const std::vector<net::prefix>& all) {
+  if (all.empty()) return sent("ether type arp drop") + sent("ether type ip drop");
+  return sent("arp saddr ip != " + one_or_set(all) + " drop") +
+         sent("ip saddr 0.0.0.0 ip daddr 255.255.255.255 udp dport 67 accept") +
+         sent("ip saddr != " + one_or_set(all) + " drop");
+}
+
+std::string v6_source_rules(const std::vector<net::prefix>& all) {
+  if (all.empty()) return sent("ether type ip6 drop");
+  std::string foreign_target;
+  for (const auto& one : all) foreign_target += target_outside(one);
+  return sent("ip6 saddr fe80::/10 ip6 daddr ff02::1:2 udp dport 547 accept") +
+         sent("ip6 saddr { ::, fe80::/10 } icmpv6 type { 133, 135, 143 } accept") +
+         sent("icmpv6 type 134 drop") + sent("icmpv6 type 136" + foreign_target + " drop") +
+         sent("ip6 saddr != " + one_or_set(all) + " drop");
+}
+
+/// On a bridge that filters VLANs, a frame carries its port's tag, which "ether type" would see.
+std::string other_ether_types(const nic_filter& filter) {
+  return std::string(filter.is_in_vlan ? "meta protocol" : "ether type") +
+         " != { arp, ip, ip6 } drop";
+}
+
+std::string destination_rules(const nic_filter& filter) {
+  auto v4 = filter.v4.value_or(std::vector<net::prefix>{});
+  auto v6 = filter.v6.value_or(std::vector<net::prefix>{});
+  for (const char* group : {"224.0.0.0/4", "255.255.255.255/32"})
+    v4.push_back(*net::prefix::parse(group));
+  if (filter.broadcast) v4.push_back(net::prefix::of(*filter.broadcast));
+  v6.push_back(*net::prefix::parse("ff00::/8"));
+  return received("ip daddr != " + one_or_set(v4) + " drop") +
+         received("ip6 daddr fe80::/10 icmpv6 type { 134, 135, 136 } accept") +
+         received("ip6 daddr fe80::/10 udp sport 547 udp dport 546 accept") +
+         received("ip6 daddr != " + one_or_set(v6) + " drop") + received(other_ether_types(filter));
+}
+
+std::string chain_rules(const filter_chain& chain, std::string_view rules,
+                        const net::interface_name& interface) {
+  std::string text;
+  while (!rules.empty()) {
+    std::string line(rules.substr(0, rules.find('\n')));
+    rules.remove_prefix(std::min(line.size() + 1, rules.size()));
+    if (line.starts_with("oifname") ? chain.sees_received : chain.sees_sent)
+      text += line.replace(line.find('%'), 1, interface.text()) + "\n";
   }
-  return std::to_string(count / 8 * 8) + " != 0x" + digits;
+  return text;
 }
 
-std::string v4_rules(const std::vector<std::string>& all) {
-  if (all.empty()) return "iifname \"%\" ether type arp drop\niifname \"%\" ether type ip drop\n";
-  const auto allowed = one_or_set(all);
-  return "iifname \"%\" arp saddr ip != " + allowed +
-         " drop\niifname \"%\" ip saddr 0.0.0.0 ip daddr 255.255.255.255 udp dport 67 accept\n"
-         "iifname \"%\" ip saddr != " +
-         allowed + " drop\n";
-}
-
-std::string v6_rules(const std::vector<std::string>& all) {
-  if (all.empty()) return "iifname \"%\" ether type ip6 drop\n";
-  std::string neighbour;
-  for (const auto& one : all) neighbour += " @nh,384," + bits_of(one);
-  return "iifname \"%\" ip6 saddr fe80::/10 ip6 daddr ff02::1:2 udp dport 547 accept\n"
-         "iifname \"%\" ip6 saddr { ::, fe80::/10 } icmpv6 type { 133, 135, 143 } accept\n"
-         "iifname \"%\" icmpv6 type 134 drop\niifname \"%\" icmpv6 type 136" +
-         neighbour + " drop\niifname \"%\" ip6 saddr != " + one_or_set(all) + " drop\n";
+std::string chain_head(const filter_chain& chain) {
+  return std::string("{ type filter hook ") + chain.hook + " priority filter; policy accept;";
 }
 
 }  // namespace
 
-std::string filter_rules(const nic_sender& who) {
-  const auto mac = text_rules::lower(who.hwaddr);
-  auto digits = mac;
-  std::erase(digits, ':');
-  std::string text = "iifname \"%\" ether saddr != " + mac +
-                     " drop\niifname \"%\" arp saddr ether != " + mac +
-                     " drop\niifname \"%\" icmpv6 type 136 @nh,528,48 != 0x" + digits + " drop\n";
-  if (who.v4) text += v4_rules(*who.v4);
-  if (who.v6) text += v6_rules(*who.v6);
-  return text;
+std::string filter_rules(const nic_filter& filter) {
+  const auto mac = filter.hwaddr.text();
+  const auto& bytes = filter.hwaddr.bytes;
+  auto text =
+      sent("ether saddr != " + mac + " drop") + sent("arp saddr ether != " + mac + " drop") +
+      sent("icmpv6 type 136 @nh,528,48 != " + hex_number(bytes.data(), bytes.size()) + " drop");
+  if (filter.v4) text += v4_source_rules(*filter.v4);
+  if (filter.v6) text += v6_source_rules(*filter.v6);
+  if (filter.v4 || filter.v6) text += sent(other_ether_types(filter));
+  return filter.checks_destination ? text + destination_rules(filter) : text;
 }
 
-std::string without_filter(const std::string& label) {
+bool is_filter_label(std::string_view label) {
+  constexpr std::size_t length_max = 240;
+  return !label.empty() && label.size() <= length_max && std::ranges::all_of(label, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           std::string_view("-_./").find(c) != std::string_view::npos;
+  });
+}
+
+std::string filter_label(const std::string& project, const std::string& instance,
+                         const std::string& device, const std::string& digest) {
+  auto label = (project.empty() ? "" : project + "_") + instance + "." + device;
+  const bool is_unambiguous = project.find('.') == std::string::npos;
+  return is_unambiguous && is_filter_label(label) ? label : "nic/" + digest;
+}
+
+std::vector<std::string> filter_chains(const std::string& label) {
+  std::vector<std::string> names;
+  for (const auto& chain : chains_of_filter) names.push_back(chain.start + label);
+  return names;
+}
+
+std::string filter_deletion(const std::string& label) {
   std::string text = "add table bridge incus\n";
-  for (const char* hook : {"in", "fwd"}) {
-    const auto chain = "chain bridge incus " + std::string(hook) + "." + label;
-    text += "add " + chain + " { type filter hook " +
-            (std::string_view(hook) == "in" ? "input" : "forward") +
-            " priority filter; policy accept; }\nflush " + chain + "\ndelete " + chain + "\n";
+  for (const auto& chain : chains_of_filter) {
+    const auto name = std::string("chain bridge incus ") + chain.start + label;
+    text += "add " + name + "\nflush " + name + "\ndelete " + name + "\n";
   }
   return text;
 }
 
-std::string named_rules(std::string rules, const std::string& interface) {
-  for (auto at = rules.find('%'); at != std::string::npos; at = rules.find('%', at))
-    rules.replace(at, 1, interface);
-  return rules;
-}
-
-std::string filter_text(const std::string& label, const std::string& rules,
-                        const std::string& interface) {
-  const auto named = named_rules(rules, interface);
-  std::string text = without_filter(label) + "table bridge incus {\n";
-  for (const auto& [name, hook] : {std::pair{"in.", "input"}, {"fwd.", "forward"}})
-    text += "chain " + std::string(name) + label + " {\ntype filter hook " + hook +
-            " priority filter; policy accept;\n" + named + "}\n";
+std::string filter_commands(const std::string& label, const std::string& rules,
+                            const std::vector<net::interface_name>& interfaces) {
+  std::string text = filter_deletion(label) + "table bridge incus {\n";
+  for (const auto& chain : chains_of_filter) {
+    std::string body;
+    for (const auto& interface : interfaces) body += chain_rules(chain, rules, interface);
+    if (!body.empty())
+      text += "chain " + (chain.start + label) + " " + chain_head(chain) + "\n" + body + "}\n";
+  }
   return text + "}\n";
 }
 

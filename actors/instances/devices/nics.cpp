@@ -1,13 +1,13 @@
 #include "actors/instances/devices/nics.hpp"
 
+#include "actors/host/net/qdiscs.hpp"
+#include "actors/instances/devices/device_rules.hpp"
 #include "actors/instances/devices/ends/host_end.hpp"
 #include "actors/instances/devices/ends/lent_link.hpp"
-#include "actors/instances/devices/held_filter.hpp"
-#include "actors/instances/devices/nic_filter.hpp"
-#include "actors/instances/devices/nic_scripts.hpp"
+#include "actors/instances/devices/routed_nics.hpp"
 #include "actors/instances/devices/vlans.hpp"
+#include "actors/instances/lxc/hooks.hpp"
 #include "schemas/applications.hpp"
-#include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
@@ -26,57 +26,55 @@ link_sizes usual_sizes(const container& c, const nic& n) {
 
 status make_veth(const container& c, const nic& n, pid_t init) {
   const auto mtu = n.mtu.empty() ? usual_sizes(c, n).mtu : n.mtu;
-  return in_turn({[&] { return check_name_is_free(c.uuid, n); },
-                  [&] {
-                    return run({"ip", "link", "add", "dev", n.host_name, "mtu", mtu, "type", "veth",
-                                "peer", "name", n.name, "mtu", mtu, "address", n.hwaddr, "netns",
-                                std::to_string(init)});
-                  },
-                  [&] {
-                    mark_end(c.uuid, n);
-                    return n.link.empty()
-                               ? ok()
-                               : run({"ip", "link", "set", "dev", n.host_name, "master", n.link});
-                  },
-                  [&] { return join_vlan(n); },
-                  [&] {
-                    return run({"ip", "link", "set", "dev", n.host_name, "up"});
-                  }});
+  return in_turn(
+      {[&] { return check_name_is_free(c.uuid, n); },
+       [&] {
+         return host_net::run(
+             {}, {"ip", "link", "add", "dev", n.host_name, "mtu", mtu, "type", "veth", "peer",
+                  "name", n.name, "mtu", mtu, "address", n.hwaddr, "netns", std::to_string(init)});
+       },
+       [&] { return mark_end(c.uuid, n); },
+       [&] {
+         return n.link.empty() ? ok() : set_interface({}, n.host_name, {"master", n.link});
+       },
+       [&] { return join_vlan(n); }, [&] { return set_interface({}, n.host_name, {"up"}); }});
 }
 
 /// It gets its name inside: Linux 6.1 refuses one that the server has, too.
 status make_macvlan(const nic& n, pid_t init) {
   const auto there = std::to_string(init);
   const auto first = "mum" + there;
-  if (auto made = run({"ip", "link", "add", "link", n.link, "name", first, "address", n.hwaddr,
-                       "netns", there, "type", "macvlan", "mode", "bridge"});
+  if (auto made =
+          host_net::run({}, {"ip", "link", "add", "link", n.link, "name", first, "address",
+                             n.hwaddr, "netns", there, "type", "macvlan", "mode", "bridge"});
       !made)
     return made;
-  auto named = run_in(init, {"ip", "link", "set", "dev", first, "name", n.name});
-  if (!named) (void)run_in(init, {"ip", "link", "delete", "dev", first}).ok();
+  auto named = set_interface(netns::of_process(init), first, {"name", n.name});
+  if (!named) (void)delete_interface(netns::of_process(init), first).ok();
   return named;
 }
 
 status give_address(const nic& n, pid_t init) {
   if (n.own.empty()) return ok();
-  auto given = run_in(init, {"ip", "addr", "add", n.own, "dev", n.name});
-  if (!given || n.gateway.empty()) return given;
-  return run_in(init, {"ip", "route", "append", "default", "via", n.gateway, "dev", n.name});
+  host_net::batch commands;
+  commands.add({"addr", "add", n.own, "dev", n.name});
+  if (!n.gateway.empty())
+    commands.add({"route", "append", "default", "via", n.gateway, "dev", n.name});
+  return commands.run(netns::of_process(init));
 }
 
 status make(const container& c, const nic& n, pid_t init) {
-  const auto there = std::to_string(init);
-  if (has_script(n)) return plug_by_script(c, n, init);
+  if (is_routed_nic(n))
+    return in_turn(
+        {[&] { return create_routed_nic(c, n, init); }, [&] { return update_hooked_nic(c, n); }});
   if (n.type == "veth") return make_veth(c, n, init);
   if (n.type == "macvlan") return make_macvlan(n, init);
   take_left_back(c, n);
   lend(c, n);
   return in_turn(
-      {[&] {
-         return run({"ip", "link", "set", "dev", n.link, "down"});
-       },
+      {[&] { return set_interface({}, n.link, {"down"}); },
        [&] {
-         return run({"ip", "link", "set", "dev", n.link, "name", n.name, "netns", there});
+         return set_interface({}, n.link, {"name", n.name, "netns", std::to_string(init)});
        },
        [&] { return note_inside(c, n, init), hold_network(c, n, init), ok(); }});
 }
@@ -85,53 +83,44 @@ status make(const container& c, const nic& n, pid_t init) {
 
 /// What it receives is held where the server sends it; what it sends, where the server takes it.
 status hold_to_rates(const container& c, const nic& n) {
-  const auto there = [&](const command_words& command) {
-    return n.type == wire_type ? run_in(router_of(c.data_dir, n.link), command)
-                               : instances::run(command);
-  };
-  const auto qdisc = [&](const char* what, const char* where) {
-    return command_words{"tc", "qdisc", what, "dev", n.host_name, where};
-  };
   // What may come at once: a hundredth of a second's worth, and never less than a large packet.
   const auto burst = [](const std::string& rate) {
     return std::to_string(std::max<std::uint64_t>(units::number(rate).value_or(0) / 800, 65536));
   };
-  (void)there(qdisc("del", "root")).ok();
-  (void)there(qdisc("del", "ingress")).ok();
-  if (!n.ingress.empty()) {
-    auto command = qdisc("add", "root");
-    command.insert(command.end(), {"tbf", "rate", n.ingress + "bit", "burst", burst(n.ingress),
-                                   "latency", "100ms"});
-    if (auto held = there(command); !held) return held;
+  const auto where = host_side_of(c, n);
+  const auto& end = n.host_name;
+  const auto present = host_net::qdiscs_of(where, interface_index(where, end));
+  if (!present) return present.error();
+  host_net::batch commands({"tc"});
+  if (present->has_root) commands.add({"qdisc", "del", "dev", end, "root"});
+  if (present->has_ingress) commands.add({"qdisc", "del", "dev", end, "ingress"});
+  if (!n.ingress.empty())
+    commands.add({"qdisc", "add", "dev", end, "root", "tbf", "rate", n.ingress + "bit", "burst",
+                  burst(n.ingress), "latency", "100ms"});
+  if (!n.egress.empty()) {
+    commands.add({"qdisc", "add", "dev", end, "ingress"});
+    commands.add({"filter", "add", "dev", end, "parent", "ffff:", "matchall", "action", "police",
+                  "rate", n.egress + "bit", "burst", burst(n.egress), "conform-exceed", "drop"});
   }
-  if (n.egress.empty()) return ok();
-  if (auto made = there(qdisc("add", "ingress")); !made) return made;
-  return there({"tc", "filter", "add", "dev", n.host_name, "parent", "ffff:", "matchall", "action",
-                "police", "rate", n.egress + "bit", "burst", burst(n.egress), "conform-exceed",
-                "drop"});
+  return commands.run(where);
 }
 
 result<lxc_lines> nic_lines(const container& c) {
-  const bool has_wires_only = std::all_of(c.nics.begin(), c.nics.end(), has_script);
+  const bool has_wires_only = std::all_of(c.nics.begin(), c.nics.end(), is_routed_nic);
   if (c.nics.empty()) return lxc_lines{{"lxc.net.0.type", "empty"}};
   if (::geteuid() != 0)
     return fail(errc::refused, "network devices need root: this server runs as an ordinary user");
   for (const auto& n : c.nics)
     if (auto there = prepare_vlan(n); !there) return there.error();
-  auto hooks = script_lines(c);
-  if (!hooks) return hooks;
-  lxc_lines all = *std::move(hooks);
+  lxc_lines all;
   if (has_wires_only) all.emplace_back("lxc.net.0.type", "empty");
   if (has_wires_only && is_application(c.config)) all.emplace_back("lxc.net.0.flags", "up");  // lo
   std::size_t i = 0;
   for (const auto& n : c.nics) {
-    if (has_script(n)) continue;
+    if (is_routed_nic(n)) continue;
     if (auto free = check_name_is_free(c.uuid, n); !free) return free.error();
-    auto begun = n;  // it is held from its first packet on
-    begun.host_name = first_name(c.uuid, n);
-    if (n.type == "veth")
-      if (auto held = hold_filter(c, begun); !held) return held.error();
-    for (auto& hook : vlan_hooks(begun)) all.emplace_back("lxc.hook.start-host", std::move(hook));
+    if (n.type == "veth")  // it is held from its first packet on
+      if (auto held = apply_filter(c, n); !held) return held.error();
     const auto add = [&](const char* key, const std::string& value) {
       if (!value.empty()) all.emplace_back("lxc.net." + std::to_string(i) + "." + key, value);
     };
@@ -143,8 +132,8 @@ result<lxc_lines> nic_lines(const container& c) {
     if (n.type == "macvlan") add("macvlan.mode", "bridge");
     if (n.type == "veth") add("veth.pair", first_name(c.uuid, n));
     add("hwaddr", n.hwaddr);
-    if (const auto net = ip_text::parse(n.own))  // liblxc 5.0 miscounts the broadcast address
-      add("ipv4.address", n.own + " " + ip_text::text_of({4, net->last, net->last}));
+    if (const auto own = net::prefix::parse(n.own))  // liblxc 5.0 miscounts the broadcast address
+      add("ipv4.address", own->text() + " " + own->addresses().last.text());
     add("ipv4.gateway", n.gateway);
     lend(c, n);
     ++i;
@@ -155,34 +144,37 @@ result<lxc_lines> nic_lines(const container& c) {
 status plug(const container& c, const nic& n, pid_t init) {
   const bool is_usual = (n.mtu + n.queue + n.ingress + n.egress + n.filter).empty() &&
                         (n.type != "phys" || n.hwaddr.empty());
-  return in_turn(
-      {[&] { return prepare_vlan(n); }, [&] { return n.type == "veth" ? hold_filter(c, n) : ok(); },
-       [&] { return make(c, n, init); }, [&] { return is_usual ? ok() : tune(c, n, n, init); },
-       [&] {
-         return run_in(init, {"ip", "link", "set", "dev", n.name, "up"});
-       },
-       [&] { return has_script(n) ? ok() : give_address(n, init); }});
+  return in_turn({[&] { return prepare_vlan(n); },
+                  [&] { return n.type == "veth" ? apply_filter(c, n) : ok(); },
+                  [&] { return make(c, n, init); },
+                  [&] { return is_usual ? ok() : tune(c, n, n, init); },
+                  [&] { return set_interface(netns::of_process(init), n.name, {"up"}); },
+                  [&] { return is_routed_nic(n) ? ok() : give_address(n, init); }});
 }
 
 status unplug(const container& c, const nic& n, pid_t init) {
-  if (has_script(n)) return unplug_by_script(c, n);
+  if (is_routed_nic(n))
+    return in_turn({[&] { return disable_hooked_nic(c, n); },
+                    [&] { return remove_proxy_entries(proxy_entries_of(n)); },
+                    [&] { return delete_interface(host_side_of(c, n), n.host_name); }});
   if (n.type == "veth") {  // one that has gone is nobody else's
-    auto gone = is_own_end(c.uuid, n) ? run({"ip", "link", "delete", "dev", n.host_name}) : ok();
-    if (gone) end_filter(container_directory(c.data_dir, c.id), n.device);
-    return gone;
+    if (auto gone = is_own_end(c.uuid, n) ? delete_interface({}, n.host_name) : ok(); !gone)
+      return gone;
+    return remove_device_rules(container_directory(c.data_dir, c.id), device_rules::kind::filter,
+                               n.device);
   }
-  if (n.type == "macvlan") return run_in(init, {"ip", "link", "delete", "dev", n.name});
+  if (n.type == "macvlan") return delete_interface(netns::of_process(init), n.name);
   return take_back(c, n, init);
 }
 
 void cut_off(const container& c, const nic& n) {
-  if (is_named_by_address(n.host_name)) return;  // another instance may have both by now
-  const command_words down{"ip", "link", "set", "dev", n.host_name, "down"};  // quicker than to go
-  if (n.type == wire_type)
-    (void)run_in(router_of(c.data_dir, n.link), down).ok();
-  else if (n.type == routed_type && is_link(n.host_name))
-    (void)run(down).ok();
-  else if (n.type == "veth" && is_link(n.host_name) && is_surely_own_end(c.uuid, n))
+  if (is_named_by_address(n.host_name)) return;          // another instance may have both by now
+  (void)remove_proxy_entries(proxy_entries_of(n)).ok();  // no hook knows one that came later
+  const auto where = host_side_of(c, n);
+  if (interface_index(where, n.host_name) == 0) return;
+  if (is_routed_nic(n))
+    (void)set_interface(where, n.host_name, {"down"}).ok();  // quicker than to go
+  else if (n.type == "veth" && is_surely_own_end(c.uuid, n))
     (void)unplug(c, n, 0).ok();  // liblxc takes only those that it has made
 }
 
@@ -195,24 +187,26 @@ nic as_begun(const container& c, nic n) {
 status tune(const container& c, const nic& was, const nic& n, pid_t init) {
   if (n.type == "veth" && !is_own_end(c.uuid, was))
     return fail(errc::refused, "its end on the server is gone: restart the instance");
-  if (n.type == "veth" && (was.host_name != n.host_name || was.filter != n.filter)) {
-    auto both = n;  // under either name
-    both.filter = named_rules(n.filter, was.host_name) + n.filter;
-    if (auto held = hold_filter(c, both); !held) return held;
-  }
-  if (was.host_name != n.host_name) {
+  const bool is_renamed = was.host_name != n.host_name;
+  if (n.type == "veth" &&
+      (is_renamed || was.filter != n.filter || was.filter_label != n.filter_label))
+    if (auto held = apply_filter(c, n, was.host_name); !held) return held;
+  if (is_renamed) {
     if (auto named = name_end(c.uuid, was, n); !named) return named;
-    if (auto held = hold_filter(c, n); !held) return held;
+    if (auto held = apply_filter(c, n); !held) return held;
   }
   auto wanted = usual_sizes(c, n);
+  // The bridge itself may get its new MTU a moment later.
+  if (was.bridge_mtu != n.bridge_mtu) wanted.mtu = n.bridge_mtu.empty() ? "1500" : n.bridge_mtu;
   if (!n.mtu.empty()) wanted.mtu = n.mtu;
   if (!n.queue.empty()) wanted.queue = n.queue;
   if (n.type == "phys" && !n.hwaddr.empty()) wanted.hwaddr = n.hwaddr;
-  const bool is_any = !(wanted.hwaddr + wanted.mtu + wanted.queue).empty();
-  if (auto set = is_any ? run_in(init, resizing(n.name, wanted)) : ok(); !set) return set;
-  if (has_script(n)) return hold_to_rates(c, n);
+  if (auto set = resize_interface(netns::of_process(init), n.name, wanted); !set) return set;
+  if (n.type == wire_type)
+    if (auto updated = update_overlay_nic(c, was, n, init); !updated) return updated;
+  if (is_routed_nic(n)) return hold_to_rates(c, n);
   if (n.type != "veth") return ok();
-  if (auto set = run(resizing(n.host_name, wanted)); !set) return set;
+  if (auto set = resize_interface({}, n.host_name, wanted); !set) return set;
   return hold_to_rates(c, n);
 }
 

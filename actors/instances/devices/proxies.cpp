@@ -1,6 +1,7 @@
 #include "actors/instances/devices/proxies.hpp"
 
 #include "actors/instances/container_files.hpp"
+#include "actors/instances/devices/device_rules.hpp"
 #include "actors/instances/devices/proxy_address.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -408,7 +409,7 @@ void end_group(int) {
 }  // namespace
 
 status plug(const container& c, const proxy& p, pid_t init, const id_range& ids) {
-  if (!p.nat.empty()) return forward(c, p);
+  if (!p.nat.empty()) return apply_forward(c, p);
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return fail(errc::unavailable, "no pipe for a proxy");
   const auto child = ::fork();
@@ -427,7 +428,9 @@ status plug(const container& c, const proxy& p, pid_t init, const id_range& ids)
 }
 
 status unplug(const container& c, const proxy& p) {
-  if (!p.nat.empty()) end_forward(container_directory(c.data_dir, c.id), p.device);
+  if (!p.nat.empty())
+    return remove_device_rules(container_directory(c.data_dir, c.id), device_rules::kind::forward,
+                               p.device);
   const auto mark = load_mark(c, p);
   begin_kill(mark, SIGTERM);
   ::unlink(mark_path(c, p).c_str());
@@ -438,7 +441,7 @@ status unplug(const container& c, const proxy& p) {
 }
 
 bool is_served(const container& c, const proxy& p) {
-  if (!p.nat.empty()) return is_forwarded(c, p.device);
+  if (!p.nat.empty()) return has_forward(c, p.device);
   const auto mark = load_mark(c, p);
   return mark.pid != 0 && is_alive(mark);
 }

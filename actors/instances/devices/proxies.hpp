@@ -15,11 +15,4 @@ status unplug(const container& c, const proxy& p);
 /// Whether its process lives.
 bool is_served(const container& c, const proxy& p);
 
-// Those with `nat` need no process, but end with nobody's help.
-status forward(const container& c, const proxy& p);
-bool is_forwarded(const container& c, const std::string& device);
-/// @param directory of the container
-void end_forward(const std::string& directory, const std::string& device);
-void end_forwards(const std::string& directory);
-
 }  // namespace muster::instances

@@ -1,8 +1,8 @@
 #include "actors/instances/devices/proxy_address.hpp"
 
 #include "schemas/basic/units.hpp"
+#include "schemas/net/ports.hpp"
 
-#include <arpa/inet.h>
 #include <sys/un.h>
 
 namespace muster::instances {
@@ -13,19 +13,16 @@ constexpr std::size_t ports_max = 1000;
 
 /// "80-82" or "80". False: it is none.
 bool add_ports(std::vector<std::uint16_t>& all, const std::string& text) {
+  const auto port_of = [](std::string_view digits) {
+    return net::parse_number(digits, UINT16_MAX, net::number_syntax::lenient);
+  };
   const auto dash = text.find('-');
-  const auto first = units::number(text.substr(0, dash), UINT16_MAX);
-  const auto last =
-      dash == std::string::npos ? first : units::number(text.substr(dash + 1), UINT16_MAX);
+  const auto first = port_of(text.substr(0, dash));
+  const auto last = dash == std::string::npos ? first : port_of(text.substr(dash + 1));
   if (!first || !last || *first == 0 || *last < *first) return false;
   for (auto port = *first; port <= *last && all.size() <= ports_max; ++port)
     all.push_back(static_cast<std::uint16_t>(port));
   return all.size() <= ports_max;
-}
-
-bool is_number(const std::string& host, bool v6) {
-  unsigned char parsed[sizeof(in6_addr)];
-  return ::inet_pton(v6 ? AF_INET6 : AF_INET, host.c_str(), parsed) == 1;
 }
 
 }  // namespace
@@ -53,7 +50,8 @@ result<proxy_address> parse_proxy_address(const std::string& text) {
   a.host = rest.substr(0, last);
   const bool is_v6 = a.host.starts_with('[') && a.host.ends_with(']');
   if (is_v6) a.host = a.host.substr(1, a.host.size() - 2);
-  if (!is_number(a.host, is_v6)) return bad;
+  a.address = net::address::parse(a.host);
+  if (!a.address || a.is_v6() != is_v6) return bad;
   for (const auto& part : units::list(rest.substr(last + 1)))
     if (!add_ports(a.ports, part)) return bad;
   return a.ports.empty() ? bad : result<proxy_address>(a);

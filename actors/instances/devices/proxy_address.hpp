@@ -1,5 +1,6 @@
 #pragma once
 #include "schemas/basic/result.hpp"
+#include "schemas/net/address.hpp"
 
 #include <cstdint>
 #include <string>
@@ -13,7 +14,8 @@ struct proxy_address {
   enum class kind : unsigned char { tcp, udp, unix } how = kind::tcp;
   std::string host;  ///< a number, or the path of a unix socket; @: without a file
   std::vector<std::uint16_t> ports;
-  [[nodiscard]] bool is_v6() const { return host.find(':') != std::string::npos; }
+  std::optional<net::address> address{};  ///< `host`, unless that is a path
+  [[nodiscard]] bool is_v6() const { return address && !address->is_v4(); }
 };
 
 /// @errors errc::bad_request; names are refused: who answers for them may change its mind

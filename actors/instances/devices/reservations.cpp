@@ -1,6 +1,6 @@
 #include "actors/instances/devices/reservations.hpp"
 
-#include "actors/instances/devices/ends/link_commands.hpp"
+#include "actors/host/net/programs.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -92,13 +92,14 @@ std::vector<lent> lent_in(const std::string& data_dir, const std::string& networ
 /// dnsmasq gives an address to nobody else while it is lent, for an hour mostly.
 void give_back_leases(const std::string& data_dir, const std::string& network,
                       const std::function<bool(const lent&)>& is_meant) {
-  const auto router = router_of(data_dir, network);
+  const host_net::netns router(router_of(data_dir, network));
   for (const auto& l : lent_in(data_dir, network)) {
     if (!is_meant(l)) continue;
-    const bool has_router = is_network(router);
-    command_words release{"dhcp_release", has_router ? "gw0" : network, l.address, l.mac};
+    const bool has_router = router.exists();
+    host_net::arguments release{"dhcp_release", has_router ? "gw0" : network, l.address, l.mac};
     if (!l.client.empty() && l.client != "*") release.push_back(l.client);
-    (void)(has_router ? run_in(router, release) : run(release)).ok();  // else it ends by itself
+    (void)host_net::run(has_router ? router : host_net::netns(), release)
+        .ok();  // else it ends by itself
   }
 }
 
@@ -150,7 +151,7 @@ void keep(const std::string& data_dir, const reservation& r, const fs::path& fil
   alone.unlock();
   if (known) read_again(data_dir, r.network);
   // The log gives all addresses of a router: who had this one before has it no more.
-  if (r.address.empty() || !is_network(router_of(data_dir, r.network))) return;
+  if (r.address.empty() || !host_net::netns(router_of(data_dir, r.network)).exists()) return;
   std::error_code none;
   for (const auto& other : fs::directory_iterator(file.parent_path(), none))
     if (const auto its = storage::read_file(other.path(), 4096); its && other.path() != file)

@@ -7,12 +7,10 @@
 namespace muster::instances {
 
 /// Puts it into the VLAN of that number; empty: none. Pure.
-void put_into_vlan(nic& n, const std::string& number);
+void put_into_vlan(nic& n, const std::string& text);
 /// Makes what the server needs for it. @errors errc::refused
 status prepare_vlan(const nic& n);
 /// Leaves a port of a bridge in its VLAN and in no other. @errors errc::refused
 status join_vlan(const nic& n);
-/// The same as commands for liblxc.
-std::vector<std::string> vlan_hooks(const nic& n);
 
 }  // namespace muster::instances

@@ -50,14 +50,6 @@ bool is_set_from_outside(string_view name, bool is_privileged) {
   return name == "kernel.domainname" || (is_privileged && !name.starts_with("net."));
 }
 
-/// Runs when its namespaces are there, before its first process.
-std::string setting_from_outside(string_view name, string_view value) {
-  std::string path(name);
-  std::replace(path.begin(), path.end(), '.', '/');
-  return "sh -c 'exec nsenter --target $LXC_PID --ipc --uts sh -c \"echo " + std::string(value) +
-         " >/proc/sys/" + path + "\"'";
-}
-
 string_view without_blanks(string_view text) {
   constexpr string_view blank = " \t\r";
   const auto first = text.find_first_not_of(blank);
@@ -110,6 +102,17 @@ result<lxc_lines> raw_lines(string_view text) {
   return all;
 }
 
+string_map sysctls_set_by_host(const string_map& config) {
+  string_map all;
+  const bool is_privileged = units::is_true(value_in(config, "security.privileged"));
+  for (const auto& [key, value] : config)
+    if (const auto name = key.substr(std::min(key.size(), of_sysctl.size()));
+        key.starts_with(of_sysctl) && !value.empty() && is_own_sysctl(name) &&
+        is_set_from_outside(name, is_privileged))
+      all[name] = value;
+  return all;
+}
+
 lxc_lines lines_of(const string_map& config) {
   lxc_lines all;
   const auto each = [&](string_view prefix, const char* to, bool (*is_good)(string_view)) {
@@ -120,14 +123,8 @@ lxc_lines lines_of(const string_map& config) {
   };
   each(of_limits, "lxc.prlimit.", is_process_limit);
   each(of_sysctl, to_sysctl.data(), is_own_sysctl);
-  const bool is_privileged = units::is_true(value_in(config, "security.privileged"));
-  for (auto& [key, value] : all)
-    if (const auto name = key.substr(std::min(key.size(), to_sysctl.size()));
-        key.starts_with(to_sysctl) && is_set_from_outside(name, is_privileged) &&
-        is_plain_sysctl(name, value)) {
-      value = setting_from_outside(name, value);
-      key = "lxc.hook.start-host";
-    }
+  for (const auto& [name, value] : sysctls_set_by_host(config))
+    std::erase(all, std::pair{std::string(to_sysctl) + name, value});
   // Without mounts of proc and sys that nothing covers, nobody can make new ones in there.
   if (units::is_true(value_in(config, "security.nesting"))) {
     all.emplace_back("lxc.mount.entry", "proc dev/.lxc/proc proc create=dir,optional 0 0");

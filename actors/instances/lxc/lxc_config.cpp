@@ -6,6 +6,7 @@
 #include "actors/instances/devices/nics.hpp"
 #include "actors/instances/limits/cgroups.hpp"
 #include "actors/instances/limits/disk_size.hpp"
+#include "actors/instances/lxc/hooks.hpp"
 #include "actors/instances/lxc/lxcfs.hpp"
 #include "actors/instances/lxc/mounts.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
@@ -218,9 +219,11 @@ status set_rootfs_as_user(items& to, const container& c) {
 status set_devices(items& to, const container& c, const id_range& ids) {
   const auto nics = nic_lines(c);
   if (!nics) return nics.error();
+  const auto hooks = prepare_hooks(c);
+  if (!hooks) return hooks.error();
   const auto disks = disk_lines(c, ids);
   if (!disks) return disks.error();
-  for (const auto* lines : {&*nics, &*disks})
+  for (const auto* lines : {&*nics, &*hooks, &*disks})
     for (const auto& [key, value] : *lines) to.set(key, value);
   return ok();
 }
@@ -341,6 +344,7 @@ std::vector<std::string> usual_device_rights() {
 }
 
 std::string first_lxc_error(const container& c) {
+  if (auto why = hook_failure(container_directory(c.data_dir, c.id)); !why.empty()) return why;
   std::ifstream log(container_directory(c.data_dir, c.id) + "/lxc.log");
   std::string line;
   std::string first;

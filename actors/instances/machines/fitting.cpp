@@ -1,6 +1,6 @@
 #include "actors/instances/machines/fitting.hpp"
 
-#include "actors/instances/devices/proxies.hpp"
+#include "actors/instances/devices/device_rules.hpp"
 #include "actors/instances/limits/cgroups.hpp"
 #include "actors/instances/limits/rates.hpp"
 #include "actors/instances/machines/agent_calls.hpp"
@@ -248,10 +248,10 @@ bool has_forwards(const container& c) {
 
 status set_forwards(const container& c) {
   const auto directory = container_directory(c.data_dir, c.id);
-  end_forwards(directory);
+  remove_all_device_rules(directory, device_rules::kind::forward);
   for (const auto& p : c.proxies)
-    if (auto set = about_device(
-            p.device, p.nat.empty() ? fail(errc::refused, "it needs \"nat\"") : forward(c, p));
+    if (auto set = about_device(p.device, p.nat.empty() ? fail(errc::refused, "it needs \"nat\"")
+                                                        : apply_forward(c, p));
         !set)
       return set;
   return storage::write_passing_file(directory + run_name + forwards_name, forwards_of(c));

@@ -76,6 +76,7 @@ part nic_part(const nic& n) {
                            n.gate + " " + (n.type == "veth" ? "" : n.routes)}};
   one.loose = {
       {"ingress", n.ingress}, {"egress", n.egress}, {"filter", n.filter}, {"queue", n.queue}};
+  if (!n.bridge_mtu.empty()) one.loose["bridge_mtu"] = n.bridge_mtu;
   return one;
 }
 

@@ -1,6 +1,6 @@
 #include "actors/instances/machines/life.hpp"
 
-#include "actors/instances/devices/proxies.hpp"
+#include "actors/instances/devices/device_rules.hpp"
 #include "actors/instances/limits/cgroups.hpp"
 #include "actors/instances/machines/cdroms.hpp"
 #include "actors/instances/machines/copying.hpp"
@@ -54,7 +54,7 @@ status end_run(const container& c) {
     if (!wait_until_ended(run->monitor, 1000))
       if (auto ended = end_process(run->monitor); !ended) return ended;
   }
-  end_forwards(directory);
+  remove_all_device_rules(directory, device_rules::kind::forward);
   forget_taps(directory);
   ::unlink((directory + halted_name).c_str());
   if (!has_incoming(directory)) remove_cgroups(c.data_dir, c.id);

@@ -9,7 +9,7 @@ namespace muster::instances::machines {
 result<int> open_tap(const container& c, const nic& n);
 /// It is part of its network from now on.
 status connect_tap(const container& c, const nic& n);
-/// Filter, rates and queue.
+/// Filter, rates, queue and MTU.
 status tune_tap(const container& c, const nic& n);
 /// What the server had for interfaces that have gone. @param device empty: for all
 void forget_taps(const std::string& directory, const std::string& device = {});

@@ -30,9 +30,10 @@ struct zone_network {
   string_map lent;
   std::vector<zone_host> hosts{};
 
-  void add(const std::string& name, const std::string& address) {
-    if (!ip_text::parse_one(address)) return;
-    const bool is_v4 = address.find(':') == std::string::npos;
+  void add(const std::string& name, const std::string& text) {
+    const auto address = net::address::parse(net::without_leading_zeros(text));
+    if (!address) return;  // "none", or DHCP has not given one yet
+    const bool is_v4 = address->is_v4();
     const auto forward = units::words(value_in(of.config, "dns.zone.forward"));
     const bool is_wanted =
         is_reverse(zone)
@@ -42,7 +43,7 @@ struct zone_network {
                            units::is_true(value_in(of.config, is_v4 ? "ipv4.nat" : "ipv6.nat"));
     const auto domain = value_in(of.config, "dns.domain");
     if (is_wanted && !is_hidden)
-      hosts.push_back({name, address,
+      hosts.push_back({name, *address,
                        !forward.empty() ? forward.front()
                        : domain.empty() ? "incus"
                                         : domain});
@@ -65,8 +66,9 @@ struct zone_network {
                   : !v4.empty()        ? v4
                   : i.owner == me.self ? value_in(lent, text_rules::lower(nic.hwaddr))
                                        : std::string{});
-      add(i.name,
-          !v6.empty() ? v6 : ip_text::eui64(value_in(of.config, "ipv6.address"), nic.hwaddr));
+      add(i.name, nic.type == instances::wire_type ? nic.ipv6
+                  : !v6.empty()                    ? v6
+                                : ip_text::eui64(value_in(of.config, "ipv6.address"), nic.hwaddr));
     }
   }
 };

@@ -1,165 +1,189 @@
 #include "actors/networks/zones/zone_server.hpp"
 
 #include "actors/instances/box/process.hpp"
-#include "actors/instances/container_files.hpp"
 #include "actors/networks/zones/zone_hosts.hpp"
-#include "schemas/basic/units.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
-#include <csignal>
+#include <cstring>
 #include <filesystem>
-#include <pwd.h>
-#include <sstream>
+#include <set>
 #include <sys/stat.h>
-#include <thread>
 #include <unistd.h>
 
 namespace muster::networks {
 
 namespace {
 
-using namespace std::chrono_literals;
-namespace fs = std::filesystem;
-constexpr auto program_time_max = 10s;
-constexpr int end_ms = 2000;
-constexpr const char* usual_port = ":53";
+constexpr auto zone_check_timeout = std::chrono::seconds(10);
+/// Zones that are written are published at this interval while larger zones are still waiting.
+constexpr auto publish_interval = std::chrono::milliseconds(250);
 
-std::string text_in(const std::string& file) {
-  const auto text = storage::read_file(file, 64u << 20);
-  return text ? *text : std::string{};
-}
-
-/// The server as it was begun; its title tells nothing.
-std::optional<instances::process_mark> mark_in(const std::string& file) {
-  std::istringstream words(text_in(file));
-  instances::process_mark mark;
-  return words >> mark.pid >> mark.since ? std::optional(mark) : std::nullopt;
-}
-
-/// The server writes its number a moment after it has gone into the background.
-std::optional<instances::process_mark> begun_as(const std::string& pid_file) {
-  const auto deadline = std::chrono::steady_clock::now() + program_time_max;
-  while (std::chrono::steady_clock::now() < deadline) {
-    const auto text = text_in(pid_file);
-    if (const auto pid = units::number(text.substr(0, text.find('\n'))); pid && *pid > 1)
-      return instances::mark_of(static_cast<pid_t>(*pid));
-    std::this_thread::sleep_for(10ms);
+/// Replaces the zone file if nsd-checkzone accepts the new text.
+/// @errors errc::bad_request: the text is invalid, so another attempt would fail too
+status install_zone_file(const net::zone_name& origin, const std::string& file,
+                         const std::string& text) {
+  const auto next = file + ".new";
+  if (auto written = storage::write_passing_file(next, text); !written) return written;
+  const auto checked = instances::run_program({"nsd-checkzone", "--", origin.text(), next},
+                                              zone_check_timeout, "nsd");
+  if (!checked) {
+    ::unlink(next.c_str());
+    const auto& [code, detail] = checked.error();
+    return fail(code == errc::refused ? errc::bad_request : code,
+                "The zone " + in_quotes(origin.text()) +
+                    " keeps its previous content until its records are corrected: " +
+                    detail.substr(0, 1000));
   }
-  return std::nullopt;
+  if (::chmod(next.c_str(), 0644) == 0 && ::rename(next.c_str(), file.c_str()) == 0) return ok();
+  return fail(errc::refused, "Failed to write " + file + ": " + std::strerror(errno));
 }
 
-std::string with_port(const std::string& address) {
-  const auto colon = address.rfind(':');
-  if (address.starts_with(':') && colon == 0) return "0.0.0.0" + address;
-  const bool has_port = colon != std::string::npos &&
-                        address.find(']', colon) == std::string::npos &&
-                        (address.starts_with('[') || address.find(':') == colon);
-  const bool is_bare = address.find(':') != colon && !address.starts_with('[');  // IPv6
-  return has_port ? address : (is_bare ? "[" + address + "]" : address) + usual_port;
+std::string zone_left_out(const network_zone& zone, const std::string& why) {
+  return "The zone " + in_quotes(zone.name) + " is not served: " + why;
 }
 
 }  // namespace
 
-bool zone_server::is_running() const {
-  const auto mark = mark_in(folder_ + "/running");
-  return mark && instances::is_alive(*mark);
+std::string zone_server::file_of(const network_zone& zone) const {
+  return folder_ + "/" + std::to_string(zone.head.id.value) + ".zone";
 }
 
-void zone_server::end() {
-  if (const auto mark = mark_in(folder_ + "/running"); mark && instances::is_alive(*mark))
-    for (const int by : {SIGTERM, SIGKILL}) {
-      instances::begin_kill(*mark, by);
-      if (instances::wait_until_ended(*mark, end_ms)) break;
+void zone_server::stop() {
+  states_.clear();
+  unreadable_.clear();
+  std::error_code failed;  // files that stay are removed by the next call
+  if (!std::filesystem::exists(folder_, failed)) return;
+  nsd_.stop();
+  std::filesystem::remove_all(folder_, failed);
+}
+
+void zone_server::read_input(const acting_member& me, const network_zone& zone) {
+  const auto [at, is_new] = states_.try_emplace(zone.head.id);
+  auto& input = at->second.wanted;
+  if (is_new || applied_ != me.view->applied()) {
+    input = {zone.head.modified};
+    me.view->each(table::zone_record, project_id{zone.head.id.value}, [&](const object& row) {
+      const auto& record = std::get<zone_record>(row);
+      input.modified = std::max(input.modified, record.head.modified);
+      ++input.records;
+      input.entries += record.entries.size();
+      return true;
+    });
+  }
+  input.hosts = hosts_in(me, zone, data_dir_);
+  if (at->second.has_file && ::access(file_of(zone).c_str(), F_OK) != 0) at->second.written.reset();
+}
+
+/// Returns the valid zones that have peers. Of two zones with the same key name, the older stays.
+std::vector<zone_server::served_zone> zone_server::read_zones(const acting_member& me) {
+  auto rows = me.view->all<network_zone>();
+  std::sort(rows.begin(), rows.end(),
+            [](const network_zone& a, const network_zone& b) { return a.head.id < b.head.id; });
+  std::vector<served_zone> zones;
+  std::set<std::string> key_names;
+  for (auto& row : rows) {
+    auto settings = state::parse_zone(row);
+    auto problem = settings ? std::string{} : settings.error().detail;
+    if (settings)
+      for (const auto& name : state::key_names_of(*settings))
+        if (!key_names.insert(name).second)
+          problem = "the TSIG key name " + in_quotes(name) + " is in use; rename the peer";
+    if (!problem.empty()) unreadable_[key_of(row)] = zone_left_out(row, problem);
+    if (!problem.empty() || settings->peers.empty()) continue;
+    read_input(me, row);
+    zones.push_back({std::move(row), *std::move(settings)});
+  }
+  applied_ = me.view->applied();
+  return zones;
+}
+
+bool zone_server::write_zone(const acting_member& me, const served_zone& zone) {
+  auto& known = states_.at(zone.row.head.id);
+  if (known.written == known.wanted) return false;
+  const auto body = render_zone_body(zone.settings, known.wanted.hosts,
+                                     me.view->all<zone_record>(project_id{zone.row.head.id.value}));
+  const auto file = file_of(zone.row);
+  const auto old = storage::read_file(file, 64U << 20);
+  const auto serial = old ? serial_in(*old) : 0;
+  const bool is_current = serial != 0 && zone_file(zone.settings, body.text, serial) == *old;
+  const auto next_serial = std::max<std::uint64_t>(serial + 1, wall_ms() / 1000);
+  const auto installed = is_current
+                             ? ok()
+                             : install_zone_file(zone.settings.origin, file,
+                                                 zone_file(zone.settings, body.text, next_serial));
+  known.has_file = old.ok() || installed.ok();
+  known.problem = installed ? body.problem : installed.error().detail;
+  if (installed || installed.error().code == errc::bad_request) known.written = known.wanted;
+  return !is_current && installed.ok();
+}
+
+status zone_server::publish(const std::string& address, const std::vector<served_zone>& zones,
+                            bool has_new_files) {
+  // nsd is asked about single zones only after it has rejected the configuration as a whole.
+  const auto serve = [&](bool checks_each) {
+    std::string all;
+    for (const auto& zone : zones) {
+      const auto file = file_of(zone.row);
+      if (::access(file.c_str(), F_OK) != 0) continue;
+      const auto clauses = nsd_zone_clauses(zone.settings, file);
+      auto& checked = states_.at(zone.row.head.id).checked_clauses;
+      if (checks_each && checked != clauses) {
+        if (const auto valid = nsd_.check_clauses(clauses); !valid) {
+          unreadable_[key_of(zone.row)] = zone_left_out(zone.row, valid.error().detail);
+          continue;
+        }
+        checked = clauses;
+      }
+      all += clauses;
     }
-  ::unlink((folder_ + "/running").c_str());
-}
-
-status zone_server::run(const std::string& config) {
-  const auto* user = ::getpwnam("nsd");
-  if (!user || !instances::has_program("nsd"))
-    return fail(errc::refused,
-                "core.dns_address is set, and nothing answers there: install the package nsd, and "
-                "say systemctl disable --now nsd, for it is started here");
-  const auto own = folder_ + "/own";  // where it may write
-  std::error_code failed;
-  fs::create_directories(own, failed);
-  (void)!::chown(own.c_str(), user->pw_uid, user->pw_gid);
-  const auto file = folder_ + "/nsd.conf";
-  const auto next = file + ".new";
-  if (auto written = storage::write_passing_file(next, config); !written) return written;
-  if (auto good = instances::run_program({"nsd-checkconf", next}, program_time_max); !good)
-    return fail(errc::refused, "the DNS server goes on as it was: " + good.error().detail);
-  end();
-  if (::rename(next.c_str(), file.c_str()) != 0) return fail(errc::refused, "cannot write " + file);
-  ::unlink((own + "/pid").c_str());
-  if (auto begun = instances::run_program({"nsd", "-c", file}, program_time_max); !begun)
-    return fail(errc::refused, "the DNS server does not start: " + begun.error().detail + " " +
-                                   text_in(own + "/log"));
-  const auto mark = begun_as(own + "/pid");
-  if (!mark)
-    return fail(errc::refused, "the DNS server has ended at once: " + text_in(own + "/log"));
-  return storage::write_passing_file(folder_ + "/running",
-                                     std::to_string(mark->pid) + " " + mark->since + "\n");
-}
-
-result<bool> zone_server::write_zone(const acting_member& me, const network_zone& z,
-                                     const std::string& file) {
-  const auto body = zone_body(z, hosts_in(me, z, data_dir_),
-                              me.view->all<zone_record>(project_id{z.head.id.value}));
-  const auto old = text_in(file);
-  const auto last = serial_in(old);
-  if (last != 0 && zone_file(z, body, last) == old) return false;
-  const auto next = file + ".new";
-  const auto text = zone_file(z, body, std::max<std::uint64_t>(last + 1, wall_ms() / 1000));
-  if (auto written = storage::write_passing_file(next, text); !written) return written.error();
-  ::chmod(next.c_str(), 0644);
-  if (instances::has_program("nsd-checkzone"))
-    if (auto good = instances::run_program({"nsd-checkzone", z.name, next}, program_time_max);
-        !good)
-      return fail(errc::refused, "the zone " + z.name +
-                                     " stays as it was, for its records do not go together: " +
-                                     good.error().detail);
-  return ::rename(next.c_str(), file.c_str()) == 0;
+    return nsd_.serve(address, all, has_new_files);
+  };
+  auto served = serve(false);
+  return served ? served : serve(true);
 }
 
 status zone_server::follow(const acting_member& me) {
+  namespace fs = std::filesystem;
   unreadable_.clear();
   const auto self = me.view->row<member>({}, {me.self.value});
   const auto address = self ? value_in(self->own_config, "core.dns_address") : std::string{};
+  if (address.empty()) return stop(), ok();
+  if (auto installed = check_nsd_installed(); !installed) return installed;
   std::error_code failed;
-  if (address.empty()) {
-    if (!fs::exists(folder_, failed)) return ok();
-    end();
-    fs::remove_all(folder_, failed);
-    return ok();
-  }
   fs::create_directories(folder_, failed);
+  if (failed) return fail(errc::refused, "Failed to create " + folder_ + ": " + failed.message());
   for (const auto& folder : {data_dir_ + "/networks", folder_}) ::chmod(folder.c_str(), 0711);
-  bool has_changed = false;
-  std::vector<served_zone> zones;
-  for (const auto& z : me.view->all<network_zone>()) {
-    auto peers = peers_of(z);
-    if (peers.empty()) continue;  // nobody may ask
-    const auto file = folder_ + "/" + std::to_string(z.head.id.value) + ".zone";
-    const auto written = write_zone(me, z, file);
-    if (!written) unreadable_[key_of(z)] = written.error().detail;
-    has_changed = has_changed || (written && *written);
-    if (fs::exists(file, failed)) zones.push_back({z.name, file, std::move(peers)});
+
+  const auto zones = read_zones(me);
+  std::multimap<std::size_t, const served_zone*> by_size;
+  std::set<std::string> files;
+  std::set<object_id> ids;
+  for (const auto& zone : zones) {
+    const auto& input = states_.at(zone.row.head.id).wanted;
+    by_size.emplace(input.entries + input.hosts.size(), &zone);
+    files.insert(file_of(zone.row));
+    ids.insert(zone.row.head.id);
   }
+  std::erase_if(states_, [&](const auto& entry) { return !ids.contains(entry.first); });
+  bool has_new_files = false;
+  auto published_at = std::chrono::steady_clock::now();
+  for (const auto& [size, zone] : by_size) {
+    if (has_new_files && std::chrono::steady_clock::now() - published_at > publish_interval) {
+      has_new_files = !publish(address, zones, true);  // the last call below reports a failure
+      published_at = std::chrono::steady_clock::now();
+    }
+    has_new_files = write_zone(me, *zone) || has_new_files;
+    if (const auto& problem = states_.at(zone->row.head.id).problem; !problem.empty())
+      unreadable_[key_of(zone->row)] = problem;
+  }
+  auto published = publish(address, zones, has_new_files);
   for (const auto& file : fs::directory_iterator(folder_, failed))
-    if (file.path().extension() == ".zone" &&
-        std::none_of(zones.begin(), zones.end(),
-                     [&](const served_zone& z) { return z.file == file.path(); }))
-      fs::remove(file.path(), failed);
-  const auto config = nsd_text(with_port(address), folder_ + "/own", zones);
-  if (!is_running() || text_in(folder_ + "/nsd.conf") != config) {
-    if (auto begun = run(config); !begun) return begun;
-  } else if (has_changed) {
-    instances::begin_kill(*mark_in(folder_ + "/running"), SIGHUP);
-  }
-  return ok();
+    if (file.path().extension() == ".zone" && !files.contains(file.path()))
+      ::unlink(file.path().c_str());
+  return published;
 }
 
 }  // namespace muster::networks

@@ -1,31 +1,62 @@
 #pragma once
+#include "actors/networks/zones/nsd_process.hpp"
+#include "actors/networks/zones/zone_text.hpp"
 #include "schemas/acting_member.hpp"
 #include "schemas/basic/result.hpp"
 
+#include <map>
 #include <string>
 
 namespace muster::networks {
 
-/// Has a DNS server answer for the zones at the address that this member has for that
-/// (`core.dns_address`). It goes on while this process does not run. For one thread.
+/// Keeps an nsd answering for the network zones at this member's `core.dns_address`. Each zone is
+/// written and checked on its own, so a faulty zone affects no other. For one thread.
 class zone_server {
 public:
   explicit zone_server(std::string data_dir)
-      : data_dir_(std::move(data_dir)), folder_(data_dir_ + "/networks/.zones") {}
-  /// @errors errc::refused with what is wrong with the server
+      : data_dir_(std::move(data_dir)), folder_(data_dir_ + "/networks/.zones"), nsd_(folder_) {}
+  /// Brings the zone files and nsd in line with the records, and restarts an nsd that has ended.
+  /// @errors errc::bad_request, errc::refused: problems of the server, not of a single zone
   status follow(const acting_member& me);
-  /// Zones that it could not read when it followed last, and why.
+  /// The zones that the last `follow` could not serve completely, and why.
   [[nodiscard]] const std::map<row_key, std::string>& unreadable() const { return unreadable_; }
+  /// Ends nsd, also one that an earlier process started, and removes its files.
+  void stop();
 
 private:
-  /// Writes what has changed of a zone, if the server can read it. Gives whether it was written.
-  result<bool> write_zone(const acting_member& me, const network_zone& z, const std::string& file);
-  status run(const std::string& config);
-  void end();
-  [[nodiscard]] bool is_running() const;
+  /// What a zone's file is generated from.
+  struct zone_input {
+    log_index modified{};  ///< the latest change of the zone or a record
+    std::size_t records = 0;
+    std::size_t entries = 0;
+    std::vector<zone_host> hosts{};
+    bool operator==(const zone_input&) const = default;
+  };
+  struct zone_state {
+    zone_input wanted{};
+    std::optional<zone_input> written{};  ///< none: the file must be generated
+    std::string problem{};                ///< with the file
+    bool has_file = false;
+    std::string checked_clauses{};
+  };
+  struct served_zone {
+    network_zone row;
+    state::zone_settings settings;
+  };
+
+  std::vector<served_zone> read_zones(const acting_member& me);
+  void read_input(const acting_member& me, const network_zone& zone);
+  /// Returns whether the file has changed.
+  bool write_zone(const acting_member& me, const served_zone& zone);
+  status publish(const std::string& address, const std::vector<served_zone>& zones,
+                 bool has_new_files);
+  [[nodiscard]] std::string file_of(const network_zone& zone) const;
 
   std::string data_dir_;
   std::string folder_;
+  nsd_process nsd_;
+  log_index applied_{};  ///< when the records were last read
+  std::map<object_id, zone_state> states_;
   std::map<row_key, std::string> unreadable_;
 };
 

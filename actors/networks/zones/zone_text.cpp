@@ -1,95 +1,116 @@
 #include "actors/networks/zones/zone_text.hpp"
 
 #include "actors/state/networks/zone_entries.hpp"
-#include "schemas/basic/ip_text.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/net/names.hpp"
+#include "schemas/net/ports.hpp"
 
 #include <algorithm>
+#include <set>
 #include <sstream>
 
 namespace muster::networks {
 
 namespace {
 
-constexpr std::uint64_t usual_ttl = 300;
+constexpr std::uint64_t default_ttl = 300;
 
-std::string line_of(const std::string& name, std::uint64_t ttl, const std::string& type,
-                    const std::string& value) {
-  return name + " " + std::to_string(ttl == 0 ? usual_ttl : ttl) + " IN " + type + " " + value +
-         "\n";
+bool is_reverse_name(const std::string& zone) {
+  return zone.ends_with("in-addr.arpa") || zone.ends_with("ip6.arpa");
 }
 
-/// "2.1.168.192.in-addr.arpa."
-std::string reverse_name(const std::string& address) {
-  const auto at = ip_text::parse_one(address);
-  if (!at) return {};
+void add_resource(zone_body& to, const net::zone_name& name, std::uint64_t ttl,
+                  const std::string& type, const std::string& value) {
+  to.text += name.absolute() + " " +
+             std::to_string(ttl == 0 ? default_ttl : std::min(ttl, state::zone_ttl_max)) + " IN " +
+             type + " " + value + "\n";
+}
+
+void leave_out(zone_body& of, const std::string& what, const std::string& why) {
+  if (of.problem.empty()) of.problem = what + " is not served: " + why;
+}
+
+/// Returns a name such as "2.1.168.192.in-addr.arpa".
+net::zone_name reverse_name(const net::address& address) {
   constexpr const char* digits = "0123456789abcdef";
   std::string name;
-  for (std::size_t i = at->first.size(); i-- > (at->family == 4 ? 12U : 0U);)
-    if (at->family == 4)
-      name += std::to_string(at->first[i]) + ".";
+  for (std::size_t i = address.bytes.size(); i-- > (address.is_v4() ? 12U : 0U);)
+    if (address.is_v4())
+      name += std::to_string(address.bytes[i]) + ".";
     else
-      name += {digits[at->first[i] & 15], '.', digits[at->first[i] >> 4], '.'};
-  return name + (at->family == 4 ? "in-addr.arpa." : "ip6.arpa.");
+      name += {digits[address.bytes[i] & 15], '.', digits[address.bytes[i] >> 4], '.'};
+  return *net::zone_name::parse(name + (address.is_v4() ? "in-addr.arpa" : "ip6.arpa"));
 }
 
-std::vector<std::string> servers_of(const network_zone& z) {
-  auto all = units::words(value_in(z.config, "dns.nameservers"));
-  if (all.empty()) all.push_back(z.name);
-  for (auto& one : all)
-    if (!one.ends_with('.')) one += '.';
-  return all;
+void add_zone_host(zone_body& to, const net::zone_name& origin, const zone_host& host) {
+  const bool is_pointer = is_reverse_name(origin.text());
+  const auto reversed = reverse_name(host.address);
+  if (is_pointer && !reversed.text().ends_with("." + origin.text())) return;
+  const auto text = host.name + "." + (is_pointer ? host.domain : origin.text());
+  const auto name = net::zone_name::parse(text);
+  if (!name)
+    leave_out(to, "The host " + in_quotes(text), "it is not a valid DNS name; use a shorter name");
+  else if (is_pointer)
+    add_resource(to, reversed, 0, "PTR", name->absolute());
+  else
+    add_resource(to, *name, 0, host.address.is_v4() ? "A" : "AAAA", host.address.text());
 }
 
-/// As DNS writes a mail address.
-std::string contact_of(const network_zone& z, const std::string& primary) {
-  auto text = value_in(z.config, "dns.contact");
-  if (text.empty()) return "hostmaster." + primary;
-  std::replace(text.begin(), text.end(), '@', '.');
-  return text.ends_with('.') ? text : text + ".";
+void add_zone_record(zone_body& to, const net::zone_name& origin, const zone_record& record) {
+  const auto name = state::record_name_in(origin, record);
+  for (const auto& entry : record.entries) {
+    const auto value = name ? state::entry_text(entry) : name.error();
+    if (value)
+      add_resource(to, *name, entry.ttl, entry.type, *value);
+    else
+      leave_out(to, "The record " + in_quotes(record.name), value.error().detail);
+  }
+}
+
+/// Converts "HOST", "HOST:PORT", "[HOST]:PORT" or ":PORT" to nsd's "HOST@PORT".
+std::optional<std::string> nsd_listen_address(std::string_view text) {
+  constexpr unsigned port_max = 65535;
+  const auto colon = text.rfind(':');
+  const bool has_port =
+      colon != std::string_view::npos && !text.ends_with(']') && !net::address::parse(text);
+  auto host = has_port ? text.substr(0, colon) : text;
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  const auto port = net::parse_number(has_port ? text.substr(colon + 1) : "53", port_max,
+                                      net::number_syntax::lenient);
+  const auto address = net::address::parse(host.empty() ? "0.0.0.0" : host);
+  const auto interface = net::interface_name::parse(host);
+  if (!port || (!address && !interface)) return std::nullopt;
+  return (address ? address->text() : interface->text()) + "@" + std::to_string(*port);
 }
 
 }  // namespace
 
-bool is_reverse(const network_zone& z) {
-  return z.name.ends_with("in-addr.arpa") || z.name.ends_with("ip6.arpa");
-}
+bool is_reverse(const network_zone& z) { return is_reverse_name(z.name); }
 
-std::string zone_body(const network_zone& z, std::vector<zone_host> hosts,
-                      const std::vector<zone_record>& records) {
-  const auto origin = z.name + ".";
-  std::string text;
-  for (const auto& server : servers_of(z)) text += line_of(origin, 0, "NS", server);
+zone_body render_zone_body(const state::zone_settings& zone, std::vector<zone_host> hosts,
+                           const std::vector<zone_record>& records) {
+  zone_body body;
+  for (const auto& server : zone.name_servers)
+    add_resource(body, zone.origin, 0, "NS", server.absolute());
+  std::set<std::string> aliases;  // a name with a CNAME may have no other records
+  for (const auto& record : records)
+    for (const auto& entry : record.entries)
+      if (entry.type == "CNAME") aliases.insert(text_rules::lower(record.name));
   std::sort(hosts.begin(), hosts.end());
   hosts.erase(std::unique(hosts.begin(), hosts.end()), hosts.end());
-  const auto has_alias = [&](const std::string& name) {  // which stands for all of a name
-    return std::any_of(records.begin(), records.end(), [&](const zone_record& r) {
-      return text_rules::lower(r.name) == text_rules::lower(name) &&
-             std::any_of(r.entries.begin(), r.entries.end(),
-                         [](const zone_entry& e) { return e.type == "CNAME"; });
-    });
-  };
-  for (const auto& h : hosts) {
-    if (!is_reverse(z) && has_alias(h.name)) continue;
-    const auto back = reverse_name(h.address);
-    if (!is_reverse(z))
-      text += line_of(h.name + "." + origin, 0,
-                      h.address.find(':') == std::string::npos ? "A" : "AAAA", h.address);
-    else if (back.ends_with("." + origin))
-      text += line_of(back, 0, "PTR", h.name + "." + h.domain + ".");
-  }
-  for (const auto& r : records)
-    for (const auto& e : r.entries)
-      if (const auto value = state::entry_text(e))
-        text += line_of(r.name == "@" ? origin : r.name + "." + origin, e.ttl, e.type, *value);
-  return text;
+  for (const auto& host : hosts)
+    if (is_reverse_name(zone.origin.text()) || !aliases.contains(text_rules::lower(host.name)))
+      add_zone_host(body, zone.origin, host);
+  for (const auto& record : records) add_zone_record(body, zone.origin, record);
+  return body;
 }
 
-std::string zone_file(const network_zone& z, const std::string& body, std::uint64_t serial) {
-  const auto primary = servers_of(z).front();
-  return z.name + ". 3600 IN SOA " + primary + " " + contact_of(z, primary) + " " +
-         std::to_string(serial) + " 120 60 86400 30\n" + body;
+std::string zone_file(const state::zone_settings& zone, const std::string& body,
+                      std::uint64_t serial) {
+  return zone.origin.absolute() + " 3600 IN SOA " + zone.name_servers.front().absolute() + " " +
+         zone.contact.absolute() + " " + std::to_string(serial) + " 120 60 86400 30\n" + body;
 }
 
 std::uint64_t serial_in(const std::string& file) {
@@ -100,50 +121,38 @@ std::uint64_t serial_in(const std::string& file) {
   return units::number(word).value_or(0);
 }
 
-std::vector<zone_peer> peers_of(const network_zone& z) {
-  std::map<std::string, zone_peer> all;
-  constexpr std::string_view begin = "peers.";
-  for (const auto& [key, value] : z.config) {
-    const auto dot = key.rfind('.');
-    if (!key.starts_with(begin) || dot < begin.size() || value.empty()) continue;
-    const auto name = key.substr(begin.size(), dot - begin.size());
-    auto& peer = all[name];
-    peer.key_name = z.name + "_" + name + ".";
-    (key.ends_with(".key") ? peer.secret : peer.address) = value;
-  }
-  std::vector<zone_peer> peers;
-  peers.reserve(all.size());
-  for (auto& [name, peer] : all) peers.push_back(std::move(peer));
-  return peers;
+result<std::string> nsd_server_clauses(const std::string& address, const std::string& directory,
+                                       const std::string& control_socket) {
+  const auto listen = nsd_listen_address(address);
+  if (!listen)
+    return fail(errc::bad_request, "The DNS server cannot listen at " + in_quotes(address) +
+                                       ": set core.dns_address to an IP address and a port");
+  return "server:\nip-address: " + *listen +
+         "\nusername: nsd\nchroot: \"\"\nzonesdir: \"\"\ndatabase: \"\"\nserver-count: 1\n"
+         "hide-version: yes\nxfrdfile: \"\"\npidfile: " +
+         in_quotes(directory + "/pid") + "\nzonelistfile: " + in_quotes(directory + "/list") +
+         "\nxfrdir: " + in_quotes(directory) + "\nlogfile: " + in_quotes(directory + "/log") +
+         "\nremote-control:\ncontrol-enable: " +
+         (control_socket.empty() ? "no" : "yes\ncontrol-interface: " + in_quotes(control_socket)) +
+         "\n";
 }
 
-std::string nsd_text(const std::string& address, const std::string& folder,
-                     const std::vector<served_zone>& zones) {
-  const auto colon = address.rfind(':');
-  auto host = address.substr(0, colon);
-  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
-  std::string text = "server:\nip-address: " + host + "@" + address.substr(colon + 1) +
-                     "\nusername: nsd\nchroot: \"\"\nzonesdir: \"\"\ndatabase: \"\"\nserver-count: "
-                     "1\nhide-version: yes\npidfile: \"" +
-                     folder + "/pid\"\nxfrdfile: \"\"\nzonelistfile: \"" + folder +
-                     "/list\"\nxfrdir: \"" + folder + "\"\nlogfile: \"" + folder +
-                     "/log\"\nremote-control:\ncontrol-enable: no\n";
-  for (const auto& z : zones) {
-    std::string who;
-    for (const auto& p : z.peers) {
-      const auto key = p.secret.empty() ? "NOKEY" : p.key_name;
-      if (!p.secret.empty())
-        text += "key:\nname: \"" + p.key_name + "\"\nalgorithm: hmac-sha256\nsecret: \"" +
-                p.secret + "\"\n";
-      const auto from = p.address.empty() ? std::vector<std::string>{"0.0.0.0/0", "::/0"}
-                                          : std::vector{p.address};
-      for (const auto& one : from)
-        for (const char* right : {"allow-query: ", "provide-xfr: "})
-          who += right + one + " " + key + "\n";
-    }
-    text += "zone:\nname: \"" + z.name + "\"\nzonefile: \"" + z.file + "\"\n" + who;
+std::string nsd_zone_clauses(const state::zone_settings& zone, const std::string& file) {
+  std::string keys;
+  std::string access;
+  for (const auto& peer : zone.peers) {
+    const auto key = peer.key_name ? peer.key_name->absolute() : "NOKEY";
+    if (peer.key_name)
+      keys += "key:\nname: " + in_quotes(key) +
+              "\nalgorithm: hmac-sha256\nsecret: " + in_quotes(peer.secret) + "\n";
+    const auto sources = peer.address ? std::vector{peer.address->text()}
+                                      : std::vector<std::string>{"0.0.0.0/0", "::/0"};
+    for (const auto& source : sources)
+      for (const char* right : {"allow-query: ", "provide-xfr: "})
+        access += right + source + " " + key + "\n";
   }
-  return text;
+  return keys + "zone:\nname: " + in_quotes(zone.origin.text()) + "\nzonefile: " + in_quotes(file) +
+         "\n" + access;
 }
 
 }  // namespace muster::networks

@@ -1,11 +1,13 @@
 #include "actors/state/networks/zones.hpp"
 
 #include "actors/state/networks/zone_entries.hpp"
+#include "actors/state/networks/zone_settings.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -22,6 +24,15 @@ constexpr std::array keys_of_zones{"dns.zone.forward", "dns.zone.reverse.ipv4",
                                    "dns.zone.reverse.ipv6"};
 constexpr std::size_t entries_max = 1000;
 constexpr std::size_t label_max = 63;
+constexpr std::size_t zone_peers_max = 64;
+constexpr std::size_t zone_name_servers_max = 32;
+constexpr std::size_t zone_entries_max = 5000;
+constexpr std::size_t zone_bytes_max = 1U << 20;
+
+/// Whether apply checks the names and the size that a zone expands to.
+bool checks_expanded_zones(const state_view& s) {
+  return s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+}
 
 /// Labels with dots between; classless reverse zones have slashes.
 status check_zone_name(std::string_view name) {
@@ -113,15 +124,51 @@ status check_zone_of_network(const state_view& s, const network& n, const networ
   return check_zone_of_project(s, of, z);
 }
 
+/// nsd has one namespace for the TSIG keys of all zones.
+status check_key_names(const state_view& s, const network_zone& z, const zone_settings& settings) {
+  const auto taken = [](const std::string& name) {
+    return bad_zone("The TSIG key name " + in_quotes(name) +
+                    " is already in use: choose another peer name");
+  };
+  std::set<std::string> own;
+  for (const auto& name : key_names_of(settings))
+    if (!own.insert(name).second) return taken(name);
+  if (own.empty()) return ok();
+  const auto own_start = text_rules::lower(z.name) + "_";
+  for (const auto& other : s.all<network_zone>()) {
+    const auto start = text_rules::lower(other.name) + "_";
+    if (start == own_start || (!start.starts_with(own_start) && !own_start.starts_with(start)))
+      continue;
+    if (const auto theirs = parse_zone(other))
+      for (const auto& name : key_names_of(*theirs))
+        if (own.contains(name)) return taken(name);
+  }
+  return ok();
+}
+
+status check_zone_settings(const state_view& s, const network_zone& z) {
+  if (auto good = check_zone_config(z.config); !good || !checks_expanded_zones(s)) return good;
+  const auto settings = parse_zone(z);
+  if (!settings) return settings.error();
+  if (units::words(value_in(z.config, "dns.contact")).size() > 1)
+    return bad_zone("Invalid value for \"dns.contact\": name a single address");
+  if (settings->peers.size() > zone_peers_max ||
+      settings->name_servers.size() > zone_name_servers_max)
+    return bad_zone("The network zone " + in_quotes(z.name) + " exceeds the limit of " +
+                    std::to_string(zone_peers_max) + " peers and " +
+                    std::to_string(zone_name_servers_max) + " name servers: remove some");
+  return check_key_names(s, z, *settings);
+}
+
 status check_zone(const state_view& s, const object& row) {
   const auto& z = std::get<network_zone>(row);
   if (const auto there = find_zone(s, z.name); there && there->head.id != z.head.id)
     return bad_zone("The network zone already exists");
   if (auto may = check_zone_of_project(s, z.head.project, z); !may) return may;
-  return check_zone_config(z.config);
+  return check_zone_settings(s, z);
 }
-status check_changed_zone(const state_view&, const object&, const object& next) {
-  return check_zone_config(std::get<network_zone>(next).config);
+status check_changed_zone(const state_view& s, const object&, const object& next) {
+  return check_zone_settings(s, std::get<network_zone>(next));
 }
 
 status may_erase_zone(const state_view& s, const object& row) {
@@ -139,7 +186,50 @@ status check_entry(const zone_entry& e) {
   return text ? ok() : status(text.error());
 }
 
-status check_record(const state_view&, const object& row) {
+/// What records add to the file of their zone. A record without entries counts as one entry.
+struct zone_size {
+  std::size_t entries = 0;
+  std::size_t bytes = 0;  ///< of each entry's full name and value
+
+  void add(const network_zone& z, const zone_record& r) {
+    entries += std::max<std::size_t>(r.entries.size(), 1);
+    for (const auto& e : r.entries) bytes += r.name.size() + 1 + z.name.size() + e.value.size();
+  }
+};
+
+/// A zone of an earlier release that exceeds the limits may still shrink.
+status check_zone_size(const state_view& s, const network_zone& z, const zone_record& r) {
+  zone_size before;
+  zone_size after;
+  after.add(z, r);
+  s.each(table::zone_record, r.head.project, [&](const object& row) {
+    const auto& stored = std::get<zone_record>(row);
+    before.add(z, stored);
+    if (stored.name != r.name) after.add(z, stored);
+    return true;
+  });
+  if (after.entries <= std::max(zone_entries_max, before.entries) &&
+      after.bytes <= std::max(zone_bytes_max, before.bytes))
+    return ok();
+  return bad_zone("Cannot store the record " + in_quotes(r.name) + ": the network zone " +
+                  in_quotes(z.name) + " would exceed the limit of " +
+                  std::to_string(zone_entries_max) +
+                  " entries and 1 MiB of names and values. Remove records, or split the zone");
+}
+
+status check_expanded_record(const state_view& s, const zone_record& r) {
+  const auto z = s.row<network_zone>(r.home, {r.head.project.value});
+  const auto origin = z ? net::zone_name::parse(z->name) : std::nullopt;
+  if (!origin) return fail(errc::not_found, "Network zone not found");
+  if (const auto name = record_name_in(*origin, r); !name) return name.error();
+  for (const auto& e : r.entries)
+    if (e.ttl > zone_ttl_max)
+      return bad_zone("Bad zone record entry: the TTL exceeds " + std::to_string(zone_ttl_max) +
+                      " seconds");
+  return check_zone_size(s, *z, r);
+}
+
+status check_record(const state_view& s, const object& row) {
   const auto& r = std::get<zone_record>(row);
   for (const auto& [key, value] : r.config)
     if (!key.starts_with("user.")) return bad_zone("Invalid option " + in_quotes(key));
@@ -151,7 +241,7 @@ status check_record(const state_view&, const object& row) {
       return bad_zone("Duplicate record for type " + in_quotes(e.type) + " and value " +
                       in_quotes(e.value));
   }
-  return ok();
+  return checks_expanded_zones(s) ? check_expanded_record(s, r) : ok();
 }
 status check_changed_record(const state_view& s, const object&, const object& next) {
   return check_record(s, next);

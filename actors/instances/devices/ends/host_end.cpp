@@ -1,13 +1,9 @@
 #include "actors/instances/devices/ends/host_end.hpp"
 
-#include "actors/instances/devices/ends/link_commands.hpp"
+#include "actors/instances/devices/ends/interfaces.hpp"
 #include "storage/disk/sha256.hpp"
-#include "storage/identity.hpp"
 
 #include <chrono>
-#include <filesystem>
-#include <fstream>
-#include <net/if.h>
 #include <thread>
 
 namespace muster::instances {
@@ -19,21 +15,14 @@ using namespace std::chrono_literals;
 constexpr auto gone_within = 1s;
 constexpr auto try_every = 10ms;
 
-std::string about(const std::string& name, const char* what) {
-  const auto text = storage::read_file("/sys/class/net/" + name + "/" + what);
-  return text ? text->substr(0, text->find('\n')) : std::string{};
-}
-
 std::string end_mark(const std::string& uuid, const nic& n) {
   return "muster " + uuid + "/" + n.device;
 }
 
-bool is_there(const std::string& name) { return ::if_nametoindex(name.c_str()) != 0; }
-
-status set(const std::string& name, const command_words& what) {
-  command_words command{"ip", "link", "set", "dev", name};
-  command.insert(command.end(), what.begin(), what.end());
-  return run(command);
+/// The kernel limits the length of an alias.
+std::string end_alias(const std::string& uuid, const nic& n) {
+  constexpr std::size_t alias_max = 255;
+  return end_mark(uuid, n).substr(0, alias_max);
 }
 
 }  // namespace
@@ -56,48 +45,47 @@ std::string first_name(const std::string& uuid, const nic& n) {
 
 bool is_own_end(const std::string& uuid, const nic& n) {
   if (is_named_here(n.host_name)) return true;
-  const auto mark = about(n.host_name, "ifalias");
-  if (!mark.empty() || n.link.empty()) return mark == end_mark(uuid, n);
+  const auto end = read_interface({}, n.host_name);
+  if (!end) return false;
+  if (!end->alias.empty() || n.link.empty()) return end->alias == end_alias(uuid, n);
   // An earlier build has made it, and marked none.
-  std::error_code none;
-  const auto above =
-      std::filesystem::read_symlink("/sys/class/net/" + n.host_name + "/master", none);
-  return !none && above.filename() == n.link;
+  return end->master != 0 && end->master == interface_index({}, n.link);
 }
 
 bool is_surely_own_end(const std::string& uuid, const nic& n) {
-  return is_named_here(n.host_name) || about(n.host_name, "ifalias") == end_mark(uuid, n);
+  if (is_named_here(n.host_name)) return true;
+  const auto end = read_interface({}, n.host_name);
+  return end && end->alias == end_alias(uuid, n);
 }
 
 status check_name_is_free(const std::string& uuid, const nic& n) {
   if (n.type != "veth" || is_named_here(n.host_name)) return ok();
   const auto end = std::chrono::steady_clock::now() + gone_within;
-  while (is_there(n.host_name)) {
-    const auto mark = about(n.host_name, "ifalias");
-    if (!mark.starts_with("muster ") || std::chrono::steady_clock::now() > end)
+  for (;;) {
+    const auto there = read_interface({}, n.host_name);
+    if (!there) return there.error().code == errc::not_found ? ok() : status(there.error());
+    if (!there->alias.starts_with("muster ") || std::chrono::steady_clock::now() > end)
       return fail(errc::refused, "device \"" + n.device + "\": this server has an interface " +
                                      n.host_name + " already: choose another host_name");
-    if (mark == end_mark(uuid, n))  // it was in a container that has ended
-      (void)run({"ip", "link", "delete", "dev", n.host_name}).ok();
-    else
-      std::this_thread::sleep_for(try_every);
+    if (there->alias == end_alias(uuid, n))  // it was in a container that has ended
+      return delete_interface({}, n.host_name);
+    std::this_thread::sleep_for(try_every);
   }
-  return ok();
 }
 
-void mark_end(const std::string& uuid, const nic& n) {
-  if (!is_named_here(n.host_name))
-    std::ofstream("/sys/class/net/" + n.host_name + "/ifalias") << end_mark(uuid, n) << std::flush;
+status mark_end(const std::string& uuid, const nic& n) {
+  return is_named_here(n.host_name) ? ok()
+                                    : set_interface({}, n.host_name, {"alias", end_alias(uuid, n)});
 }
 
 status name_end(const std::string& uuid, const nic& was, const nic& n) {
   if (auto free = check_name_is_free(uuid, n); !free) return free;
-  if (set(was.host_name, {"name", n.host_name})) return mark_end(uuid, n), ok();
+  if (set_interface({}, was.host_name, {"name", n.host_name})) return mark_end(uuid, n);
   // Older kernels rename none that is up.
-  if (auto down = set(was.host_name, {"down"}); !down) return down;
-  auto named = set(was.host_name, {"name", n.host_name});
-  auto up = set(named ? n.host_name : was.host_name, {"up"});
-  if (named) mark_end(uuid, n);
+  if (auto down = set_interface({}, was.host_name, {"down"}); !down) return down;
+  auto named = set_interface({}, was.host_name, {"name", n.host_name});
+  auto up = set_interface({}, named ? n.host_name : was.host_name, {"up"});
+  if (named) named = mark_end(uuid, n);
   return named ? up : named;
 }
 

@@ -21,7 +21,7 @@ bool is_surely_own_end(const std::string& uuid, const nic& n);
 /// @errors errc::refused: the server has an interface of that name
 status check_name_is_free(const std::string& uuid, const nic& n);
 /// Marks one that was made with its name.
-void mark_end(const std::string& uuid, const nic& n);
+status mark_end(const std::string& uuid, const nic& n);
 /// @param was with the name that it has. @errors errc::refused
 status name_end(const std::string& uuid, const nic& was, const nic& n);
 

@@ -48,38 +48,26 @@ lent_link read_lent(const std::string& file) {
 }
 
 /// What the container calls it now. @errors errc::refused: it is not there any more
-result<std::string> name_inside(const lent_link& link, const std::string& network) {
-  auto all = say_in(network, {"ip", "-o", "link"});
+result<std::string> name_inside(const lent_link& link, const netns& network) {
+  const auto all = host_net::links(network);
   if (!all) return all.error();
-  std::istringstream lines(*all);
-  const auto number = std::to_string(link.inside) + ": ";
-  for (std::string line; std::getline(lines, line);) {
-    if (!line.starts_with(number)) continue;
-    auto name = line.substr(number.size(), line.find_first_of(":@", number.size()) - number.size());
-    if (!link.is_hardware) return name;
-    // Only what somebody has made is of a kind.
-    const auto about = say_in(network, {"ip", "-d", "-j", "link", "show", "dev", name});
-    if (about && about->find("\"info_kind\"") == std::string::npos) return name;
-  }
+  for (const auto& one : *all)  // only what somebody has made is of a kind
+    if (one.index == link.inside && (!link.is_hardware || one.kind.empty())) return one.name;
   return fail(errc::refused, "the instance has not left " + link.name +
                                  " where it was: it comes back when the instance stops");
 }
 
 /// By what it is called there.
-status bring(const std::string& name, const std::string& network, const std::string& as) {
-  return in_turn({[&] {
-                    return run_in(network, {"ip", "link", "set", "dev", name, "down"});
-                  },
-                  [&] {
-                    return run_in(network, {"ip", "link", "set", "dev", name, "name", as, "netns",
-                                            std::to_string(::getpid())});
-                  }});
+status bring(const std::string& name, const netns& network, const std::string& as) {
+  if (auto down = set_interface(network, name, {"down"}); !down) return down;
+  return set_interface(network, name, {"name", as, "netns", std::to_string(::getpid())});
 }
 
 /// Out of the network that is held for it, if it is there still.
 void leave_held(const lent_link& link, const std::string& held) {
   if (::access(held.c_str(), F_OK) != 0) return;
-  if (const auto name = name_inside(link, held)) (void)bring(*name, held, link.name).ok();
+  if (const auto name = name_inside(link, netns(held)))
+    (void)bring(*name, netns(held), link.name).ok();
   ::umount2(held.c_str(), MNT_DETACH);
   ::unlink(held.c_str());
 }
@@ -95,14 +83,12 @@ void give_back(const std::string& file) {
   leave_held(link, held_for(file));
   char now[IF_NAMESIZE] = "";
   if (link.index != 0 && ::if_indextoname(link.index, now) != nullptr && now != link.name)
-    (void)in_turn({[&] {
-                     return run({"ip", "link", "set", "dev", now, "down"});
-                   },
+    (void)in_turn({[&] { return set_interface({}, now, {"down"}); },
                    [&] {
-                     return run({"ip", "link", "set", "dev", now, "name", link.name});
+                     return set_interface({}, now, {"name", link.name});
                    }})
         .ok();
-  if (!link.name.empty()) (void)run(resizing(link.name, link.was)).ok();
+  if (!link.name.empty()) (void)resize_interface({}, link.name, link.was).ok();
   ::unlink(file.c_str());
 }
 
@@ -124,18 +110,20 @@ std::optional<link_sizes> sizes_of(const std::string& link) {
   return all;
 }
 
-command_words resizing(const std::string& name, const link_sizes& to) {
-  command_words all{"ip", "link", "set", "dev", name};
+status resize_interface(const netns& where, const std::string& name, const link_sizes& to) {
+  host_net::arguments all;
   for (const auto& [key, value] :
        {std::pair{"address", to.hwaddr}, {"mtu", to.mtu}, {"txqueuelen", to.queue}})
     if (!value.empty()) all.insert(all.end(), {key, value});
-  return all;
+  return all.empty() ? ok() : set_interface(where, name, all);
 }
 
 void lend(const container& c, const nic& n) {
   const auto now = n.type == "phys" ? sizes_of(n.link) : std::nullopt;
-  const bool is_hardware = ::access(("/sys/class/net/" + n.link + "/device").c_str(), F_OK) == 0;
-  if (const auto file = lent_file(c, n.device); now && ::access(file.c_str(), F_OK) != 0)
+  if (!now) return;
+  const auto link = read_interface({}, n.link);
+  const bool is_hardware = link && link->kind.empty();
+  if (const auto file = lent_file(c, n.device); ::access(file.c_str(), F_OK) != 0)
     (void)storage::write_passing_file(file, n.link + " " + now->hwaddr + " " + now->mtu + " " +
                                                 now->queue + " " +
                                                 std::to_string(::if_nametoindex(n.link.c_str())) +
@@ -150,9 +138,9 @@ link_sizes sizes_before(const container& c, const nic& n) {
 status take_back(const container& c, const nic& n, pid_t init) {
   const auto file = lent_file(c, n.device);
   const auto link = read_lent(file);
-  const auto name = link.inside == 0 ? n.name : name_inside(link, network_of(init));
+  const auto name = link.inside == 0 ? n.name : name_inside(link, netns::of_process(init));
   if (!name) return name.error();
-  auto back = bring(*name, network_of(init), n.link);
+  auto back = bring(*name, netns::of_process(init), n.link);
   if (back) give_back(file);
   return back;
 }
@@ -160,17 +148,17 @@ status take_back(const container& c, const nic& n, pid_t init) {
 void note_inside(const container& c, const nic& n, pid_t init) {
   const auto file = lent_file(c, n.device);
   const auto noted = storage::read_file(file);
-  const auto shown = say_in(network_of(init), {"ip", "-o", "link", "show", "dev", n.name});
-  if (noted && shown && read_lent(file).inside == 0)
+  const auto index = interface_index(netns::of_process(init), n.name);
+  if (noted && index != 0 && read_lent(file).inside == 0)
     (void)storage::write_passing_file(
-        file, noted->substr(0, noted->find('\n')) + " " + shown->substr(0, shown->find(':')) + "\n")
+        file, noted->substr(0, noted->find('\n')) + " " + std::to_string(index) + "\n")
         .ok();
 }
 
 void hold_network(const container& c, const nic& n, pid_t init) {
   const auto held = held_for(lent_file(c, n.device));
   const storage::descriptor made(::open(held.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-  (void)!::mount(network_of(init).c_str(), held.c_str(), nullptr, MS_BIND, nullptr);
+  (void)!::mount(netns::of_process(init).file().c_str(), held.c_str(), nullptr, MS_BIND, nullptr);
 }
 
 void take_left_back(const container& c, const nic& n) {

@@ -1,6 +1,6 @@
 #pragma once
 #include "actors/instances/container.hpp"
-#include "actors/instances/devices/ends/link_commands.hpp"
+#include "actors/instances/devices/ends/interfaces.hpp"
 
 #include <optional>
 
@@ -16,8 +16,8 @@ struct link_sizes {
 
 /// Of one that is on the server now.
 std::optional<link_sizes> sizes_of(const std::string& link);
-/// The command for it. What is empty stays as it is.
-command_words resizing(const std::string& name, const link_sizes& to);
+/// Sets the values that are not empty.
+status resize_interface(const netns& where, const std::string& name, const link_sizes& to);
 
 /// Notes what it is like, in the container's folder. What is noted first counts: later it may be
 /// what the container has made of it.

@@ -43,10 +43,4 @@ status run_in(pid_t init, const command_words& command) {
   return run_in(network_of(init), command);
 }
 
-status in_turn(std::initializer_list<std::function<status()>> steps) {
-  for (const auto& step : steps)
-    if (auto done = step(); !done) return done;
-  return ok();
-}
-
 }  // namespace muster::instances

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/instances/devices/ends/in_turn.hpp"
 #include "schemas/basic/result.hpp"
 
 #include <functional>
@@ -23,7 +24,5 @@ bool is_link(const std::string& name);
 result<std::string> say_in(const std::string& network, const command_words& command);
 status run_in(const std::string& network, const command_words& command);
 status run_in(pid_t init, const command_words& command);
-/// One after the other, up to the first that fails.
-status in_turn(std::initializer_list<std::function<status()>> steps);
 
 }  // namespace muster::instances

@@ -1,0 +1,473 @@
+"""Test servers that are as separate as real ones: each has its own network, mount and PID namespace and its own /sys.
+
+The test process moves into a private network namespace too, where it plays the servers' router and the outside world.
+So no packet leaves the machine, and tests can run side by side. Needs root."""
+import concurrent.futures
+import contextlib
+import ctypes
+import glob
+import http.client
+import json
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import threading
+import unittest
+
+from clients import make_certificate, trust
+from loopback import Client, Member, tls_context, upload_image, wait_for
+
+CLONE_NEWNET = 0x40000000
+LINK = "10.78.6"  # server N has LINK.N
+OUTSIDE = f"{LINK}.254"
+LIBC = ctypes.CDLL(None, use_errno=True)
+# The first process of a server. It reaps orphans, and ends when the test process closes its input.
+BOOT = """set -e
+mount -t sysfs sysfs "$1"
+mount --rbind /sys/fs/cgroup "$1/fs/cgroup"
+umount -l /sys
+mount --move "$1" /sys
+echo up
+exec tini -- cat"""
+DHCP_SCRIPT = """#!/bin/sh
+[ "$1" = bound ] || exit 0
+ip -4 addr flush dev "$interface"
+ip addr add "$ip/$mask" dev "$interface"
+[ -z "$router" ] || ip route replace default via "$router"
+"""
+
+
+def call_libc(name, *arguments):
+    if getattr(LIBC, name)(*arguments) != 0:
+        raise OSError(ctypes.get_errno(), f"{name}: {os.strerror(ctypes.get_errno())}")
+
+
+def run(*command, check=True, text=None):
+    """Runs a command with `text` as its input, and returns its output."""
+    done = subprocess.run(command, input=text or "", capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 0 or not check, f"{command} failed: {done.stdout}{done.stderr}"
+    return done.stdout
+
+
+def child_of(pid):
+    def children():
+        with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as listed:
+            return listed.read().split()
+    return int(wait_for(children)[0])
+
+
+def in_parallel(function, items):
+    with concurrent.futures.ThreadPoolExecutor(32) as pool:
+        return list(pool.map(function, items))
+
+
+class Service:
+    """Answers each TCP connection or UDP packet with its name and the client's address."""
+
+    def __init__(self, listener, name):
+        self.listener, self.name = listener, name
+        self.thread = threading.Thread(target=self.serve, daemon=True)
+        self.thread.start()
+
+    def reply(self, client):
+        return f"{self.name} {client[0].removeprefix('::ffff:')}".encode()
+
+    def serve(self):
+        while True:
+            try:
+                if self.listener.type == socket.SOCK_DGRAM:
+                    client = self.listener.recvfrom(100)[1]
+                    if client is None:
+                        return
+                    self.listener.sendto(self.reply(client), client)
+                    continue
+                connection, client = self.listener.accept()
+            except OSError:
+                return
+            with connection, contextlib.suppress(OSError):  # the client may have given up
+                connection.sendall(self.reply(client))
+
+    def close(self):
+        with contextlib.suppress(OSError):  # UDP reports that it is not connected, and wakes the thread all the same
+            self.listener.shutdown(socket.SHUT_RDWR)
+        self.thread.join(5)
+        self.listener.close()
+
+
+class Namespace:
+    """A network namespace in which the test runs programs and opens sockets."""
+
+    def __init__(self, name, file=None):
+        self.name, self.namespace_file = name, file
+        self.services = []
+
+    def run(self, *command, **options):
+        return run("nsenter", f"--net={self.namespace_file}", *command, **options)
+
+    def open_socket(self, family, kind):
+        with open("/proc/thread-self/ns/net", "rb") as here, open(self.namespace_file, "rb") as there:
+            call_libc("setns", there.fileno(), CLONE_NEWNET)
+            try:
+                return socket.socket(family, kind)
+            finally:
+                call_libc("setns", here.fileno(), CLONE_NEWNET)
+
+    def serve(self, port, kind=socket.SOCK_STREAM):
+        listener = self.open_socket(socket.AF_INET6, kind)
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        listener.bind(("::", port))
+        if kind == socket.SOCK_STREAM:
+            listener.listen(64)
+        self.services.append(Service(listener, self.name))
+        return self.services[-1]
+
+    def stop_services(self):
+        while self.services:
+            self.services.pop().close()
+
+    def ask(self, address, port, kind=socket.SOCK_STREAM, source=None, timeout_s=1.0):
+        """Returns the answer of a Service as [its name, the client's address], or [] if none comes."""
+        with self.open_socket(socket.AF_INET6 if ":" in address else socket.AF_INET, kind) as client:
+            client.settimeout(timeout_s)
+            if source:
+                client.bind(source)
+            try:
+                client.connect((address, port))
+                if kind == socket.SOCK_DGRAM:
+                    client.send(b"?")
+                return client.recv(200).decode().split()
+            except OSError:
+                return []
+
+    def reaches(self, address, port, **options):
+        """Returns the name of the Service that answers, or None."""
+        return next(iter(self.ask(address, port, **options)), None)
+
+    def resolve(self, server, name, *options):
+        return self.run("dig", "+short", "+time=1", "+tries=1", f"@{server}", name, *options, check=False).strip()
+
+    def ip(self, *arguments):
+        """Returns what `ip` shows, as JSON."""
+        return json.loads(self.run("ip", "-j", *arguments) or "[]")
+
+    def addresses(self, *selection):
+        return {address["local"] for link in self.ip("addr", "show", *selection) for address in link.get("addr_info", []) if address}
+
+
+class Host(Namespace, Member):
+    """A server and its musterd."""
+
+    def __init__(self, folder, number):
+        Member.__init__(self, folder, f"n{number}")
+        Namespace.__init__(self, self.name)
+        self.number, self.port, self.host_address = number, 8443, f"{LINK}.{number}"
+        self.advertised = self.host_address  # what other members dial
+        self.power = self.init = None
+
+    @property
+    def address(self):
+        return f"{self.advertised}:{self.port}"
+
+    def tls(self, certificate=None, key=None, timeout=60):
+        context = tls_context(certificate, key)
+        return Client(lambda: http.client.HTTPSConnection(self.host_address, self.port, timeout=timeout, context=context))
+
+    def run(self, *command, **options):
+        return run(*self.prefix, *command, **options)
+
+    def boot(self):
+        """Creates the server's namespaces and its link, without starting musterd."""
+        os.makedirs(self.dir + ".sys", exist_ok=True)
+        with open(self.log, "ab") as log:
+            self.power = subprocess.Popen(
+                ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", BOOT, "boot", self.dir + ".sys"],
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log)
+        assert self.power.stdout.readline() == b"up\n", f"{self.name} did not boot: {self.log_text()[-500:]}"
+        self.init = child_of(self.power.pid)
+        self.namespace_file = f"/proc/{self.init}/ns/net"
+        self.prefix = ["nsenter", f"--target={self.init}", "--net", "--mount", "--pid"]
+        self.connect("hub", "eth0", f"{self.host_address}/24")
+        self.run("ip", "-batch", "-", text=f"link set lo up\nroute add default via {OUTSIDE}\n")
+        return self
+
+    def connect(self, bridge, interface, address):
+        """Adds an interface whose other end is a port of a bridge of the test."""
+        run("ip", "link", "add", f"{bridge}.{self.number}", "master", bridge, "up", "type", "veth", "peer", "name", interface,
+            "address", f"02:78:06:00:0{interface[-1]}:{self.number:02x}", "netns", str(self.init))
+        self.run("ip", "-batch", "-", text=f"addr add {address} dev {interface}\nlink set {interface} up\n")
+
+    def power_off(self):
+        """Ends all processes at once. Only the data directory stays."""
+        if self.power is None:
+            return
+        self.stop_services()
+        for link in json.loads(run("ip", "-j", "link")):
+            if link["ifname"].endswith(f".{self.number}"):
+                run("ip", "link", "delete", link["ifname"])
+        os.kill(self.init, signal.SIGKILL)
+        self.power.communicate(timeout=60)
+        if self.process:
+            self.process.wait(20)
+        self.power = None
+        groups = "muster/" + self.dir.replace("/", "-")
+        for tree in glob.glob(f"/sys/fs/cgroup/{groups}") + glob.glob(f"/sys/fs/cgroup/*/{groups}"):
+            for group, _, _ in os.walk(tree, topdown=False):
+                with contextlib.suppress(OSError):  # the kernel may still be releasing it; muster reuses such a group
+                    os.rmdir(group)
+
+    def power_on(self):
+        return self.boot().start().wait_ready(60)
+
+    def power_cycle(self):
+        self.power_off()
+        return self.power_on()
+
+    @property
+    def pid(self):
+        """The process id of musterd, as the test sees it."""
+        return child_of(self.process.pid)
+
+    def kill(self, sig=signal.SIGKILL):
+        """Ends musterd only."""
+        os.kill(self.pid, sig)
+        return self.process.wait(60)
+
+    def processes(self, program):
+        """Returns the ids, as the test sees them, of this server's running processes of a program."""
+        own, found = os.readlink(f"/proc/{self.init}/ns/pid"), []
+        for pid in filter(str.isdigit, os.listdir("/proc")):
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/comm", encoding="utf-8") as name:
+                if name.read().startswith(program) and os.readlink(f"/proc/{pid}/ns/pid") == own and os.readlink(f"/proc/{pid}/exe"):
+                    found.append(int(pid))
+        return found
+
+    def kill_program(self, program):
+        for pid in self.processes(program):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+
+    def namespaces(self):
+        """Returns the server's own network namespace and the routers of its overlay networks."""
+        mounts = [line.split() for line in self.run("cat", "/proc/self/mounts").splitlines()]
+        routers = sorted({path for _, path, kind, *_ in mounts if kind == "nsfs" and path.startswith(f"{self.dir}/networks/")})
+        return [Namespace("host", self.namespace_file)] + [Namespace(os.path.relpath(path, self.dir), f"/proc/{self.init}/root{path}") for path in routers]
+
+    def command_lines(self, program):
+        lines = set()
+        for pid in self.processes(program):
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", encoding="utf-8") as line:
+                lines.add(line.read().replace("\0", " ").strip())
+        return sorted(lines)
+
+    def replace_file(self, path, text):
+        """Gives this server its own version of a file of the machine, until it is powered off."""
+        own = f"{self.dir}.{os.path.basename(path)}"
+        with open(own, "w", encoding="utf-8") as file:
+            file.write(text)
+        os.chmod(own, os.stat(path).st_mode)
+        self.run("mount", "--bind", own, path)
+
+    def peak_memory_mib(self):
+        with open(f"/proc/{self.pid}/status", encoding="ascii") as status:
+            return next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) // 1024
+
+
+class Container(Namespace):
+    def __init__(self, cluster, name, project):
+        super().__init__(name)
+        self.cluster, self.project = cluster, project
+        self.host = self.address = self.pid = None
+
+    def url(self, rest=""):
+        return f"/1.0/instances/{self.name}{rest}?project={self.project}"
+
+    def change_state(self, action):
+        if action != "start":
+            self.stop_services()
+        self.cluster.api.done("PUT", self.url("/state"), {"action": action, "force": True})
+
+    def find(self):
+        """Waits until the container runs, and finds its namespace."""
+        self.pid = wait_for(lambda: max((self.cluster.api.get(self.url("/state")).metadata or {}).get("pid", 0), 0), 60, 0.1)
+        location = self.cluster.api.get(self.url()).metadata["location"]
+        self.host = next((host for host in self.cluster.hosts if host.name == location), self.cluster[0])
+        self.namespace_file = f"/proc/{self.host.init}/root/proc/{self.pid}/ns/net"
+        return self
+
+    def lease(self):
+        """Configures eth0 by DHCP, and returns its address."""
+        self.run("busybox", "udhcpc", "-i", "eth0", "-n", "-q", "-t", "30", "-T", "1", "-s", self.cluster.dhcp_script)
+        self.address, = self.addresses("dev", "eth0") - {address for address in self.addresses() if ":" in address}
+        return self.address
+
+    def set_devices(self, **devices):
+        """Adds or replaces devices; None removes one."""
+        stored = self.cluster.api.get(self.url()).metadata
+        stored["devices"] = {name: device for name, device in {**stored["devices"], **devices}.items() if device}
+        self.cluster.api.done("PUT", self.url(), stored)
+
+    def set_nic(self, keys):
+        self.set_devices(eth0={**self.cluster.api.get(self.url()).metadata["devices"]["eth0"], **keys})
+
+    def delete(self):
+        self.stop_services()
+        if self.cluster.api.get(self.url()).metadata["status"] != "Stopped":
+            self.change_state("stop")
+        self.cluster.api.done("DELETE", self.url())
+
+
+class Hosts:
+    """A cluster of such servers, with the image "tiny". `outside` is the test's own namespace."""
+
+    def __init__(self, count):
+        assert os.geteuid() == 0, "namespaces are made by root only"
+        self.folder = tempfile.mkdtemp(prefix="muster.")
+        os.chmod(self.folder, 0o711)  # containers' users pass through it
+        self.hosts, self.containers = [], []
+        self.before = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
+        call_libc("unshare", CLONE_NEWNET)
+        self.outside = Namespace("outside", f"/proc/{os.getpid()}/task/{threading.get_native_id()}/ns/net")
+        self.dhcp_script = os.path.join(self.folder, "dhcp-script")
+        try:
+            with open(os.open(self.dhcp_script, os.O_WRONLY | os.O_CREAT, 0o755), "w", encoding="ascii") as script:
+                script.write(DHCP_SCRIPT)
+            run("ip", "link", "set", "lo", "up")
+            self.add_link("hub", f"{OUTSIDE}/24")
+            self.add_host().start("--bootstrap").wait_ready(60)
+            for _ in range(count - 1):
+                self.join(self.add_host())
+            upload_image(self.api, self.folder)
+        except BaseException:
+            self.close()
+            raise
+
+    def __getitem__(self, index):
+        return self.hosts[index]
+
+    @property
+    def api(self):
+        """A new connection of the administrator to n1."""
+        return self[0].unix(90)
+
+    def add_link(self, name, address):
+        run("ip", "-batch", "-", text=f"link add {name} address 02:78:06:ff:ff:fe up type bridge\naddr add {address} dev {name}\n")
+
+    def add_host(self):
+        self.hosts.append(Host(self.folder, len(self.hosts) + 1))
+        return self.hosts[-1].boot()
+
+    def join(self, host):
+        token = self[0].muster("token", host.name)
+        assert token.returncode == 0, token.stderr
+        host.start("--join", token.stdout.strip()).wait_ready(60)
+        wait_for(lambda: host.name in self.online(), 60, 0.1)
+
+    def online(self):
+        return {one["server_name"] for one in self.api.get("/1.0/cluster/members?recursion=1").metadata or [] if one["status"] == "Online"}
+
+    def warnings(self):
+        return [one for one in self.api.get("/1.0/warnings?recursion=1").metadata if one["status"] != "resolved"]
+
+    def tenant(self, name, config=None):
+        """Creates a restricted project with networks of its own. Returns a function that connects a client bound to it."""
+        self.api.done("POST", "/1.0/projects", {"name": name, "config": {
+            "restricted": "true", "features.networks": "true", "features.images": "false", **(config or {})}})
+        self.api.done("PATCH", f"/1.0/profiles/default?project={name}", {"devices": {"root": {"type": "disk", "path": "/", "pool": "default"}}})
+        pair = make_certificate(self.folder, name)
+        trusted = trust(self[0], name, pair, restricted=True, projects=[name])
+        assert trusted.status < 300, trusted
+        return lambda: self[0].tls(*pair)
+
+    def create(self, name, host, devices, project="default", config=None):
+        target = f"&target={host.name}" if len(self.hosts) > 1 else ""
+        self.api.done("POST", f"/1.0/instances?project={project}{target}", {
+            "name": name, "source": {"type": "image", "alias": "tiny"}, "devices": devices, "config": config or {}})
+        self.containers.append(Container(self, name, project))
+        return self.containers[-1]
+
+    def launch(self, name, host, network, nic=None, project="default"):
+        """Returns a running container whose eth0 has its IPv4 address."""
+        container = self.create(name, host, {"eth0": {"type": "nic", "network": network, "name": "eth0", **(nic or {})}}, project)
+        container.change_state("start")
+        container.find().lease()
+        return container
+
+    def close(self):
+        for namespace in (self.outside, *self.containers):
+            namespace.stop_services()
+        for host in self.hosts:
+            host.power_off()
+        call_libc("setns", self.before, CLONE_NEWNET)
+        os.close(self.before)
+        shutil.rmtree(self.folder)
+
+
+class HostsTest(unittest.TestCase):
+    """The tests of a class share a cluster. What a test creates through these methods is deleted after it."""
+    host_count = 1
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = Hosts(cls.host_count)
+        cls.addClassCleanup(cls.cluster.close)
+        cls.outside, cls.n1 = cls.cluster.outside, cls.cluster[0]
+
+    @property
+    def api(self):
+        return self.cluster.api
+
+    def delete_later(self, url):
+        """The test may also delete the object itself, or fail to create it."""
+        def delete():
+            if self.api.get(url).status != 404:
+                self.api.done("DELETE", url)
+        self.addCleanup(delete)
+
+    def create(self, collection, body, project="default"):
+        """Creates an object, and returns its URL."""
+        url = f"{collection}/{body.get('name') or body['listen_address']}?project={project}"
+        self.delete_later(url)
+        self.api.done("POST", f"{collection}?project={project}", body)
+        return url
+
+    def overlay(self, config=None):
+        return self.create("/1.0/networks", {"name": "lan", "type": "ovn", "config": {"ipv4.address": "10.7.0.1/24", "ipv4.nat": "true", **(config or {})}})
+
+    def bridge(self, config=None):
+        return self.create("/1.0/networks", {"name": "br0", "config": {"ipv4.address": "10.20.0.1/24", "ipv4.nat": "true", **(config or {})}})
+
+    def acl(self, name, ingress=(), egress=()):
+        """Creates an ACL that allows these TCP ports."""
+        rules = lambda ports: [{"action": "allow", "state": "enabled", "protocol": "tcp", "destination_port": str(port)} for port in ports]
+        return self.create("/1.0/network-acls", {"name": name, "ingress": rules(ingress), "egress": rules(egress)})
+
+    def forward(self, network, address, ports=(), target=None):
+        """Forwards these TCP ports to the target, or all ports if none is named."""
+        return self.create(f"/1.0/networks/{network}/forwards", {
+            "listen_address": address, "config": {"target_address": target} if target and not ports else {},
+            "ports": [{"protocol": "tcp", "listen_port": str(port), "target_address": target} for port in ports]})
+
+    def launch(self, name, host, network, nic=None, ports=(), project="default"):
+        try:
+            container = self.cluster.launch(name, host, network, nic, project)
+        finally:
+            if self.cluster.containers and self.cluster.containers[-1].name == name:
+                self.addCleanup(self.cluster.containers[-1].delete)
+        for port in ports:
+            container.serve(port)
+        return container
+
+    def serve(self, namespace, *ports):
+        for port in ports:
+            namespace.serve(port)
+        self.addCleanup(namespace.stop_services)
+
+    def eventually(self, actual, expected, deadline_s=30):
+        """Waits until the function `actual` returns `expected`."""
+        with contextlib.suppress(AssertionError):
+            wait_for(lambda: actual() == expected, deadline_s, 0.1)
+            return
+        self.assertEqual(actual(), expected, f"warnings: {[(one['location'], one['last_message']) for one in self.cluster.warnings()]}")

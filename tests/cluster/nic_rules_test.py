@@ -1,0 +1,149 @@
+"""NICs and proxy devices of running containers follow their configuration, without any shell script."""
+import glob
+import os
+import socket
+import struct
+
+from clients import run_in
+from hosts import LINK, OUTSIDE, HostsTest
+from loopback import wait_for
+
+FILTERED = {"ipv4.address": "10.20.0.10", "security.ipv4_filtering": "true"}
+EXPERIMENTAL_ETHER_TYPE = 0x88b5
+
+
+def link_of(namespace, name="eth0"):
+    return namespace.ip("link", "show", "dev", name)[0]
+
+
+class NicRules(HostsTest):
+    def chains(self):
+        return sorted(line.split()[1] for line in self.n1.run("nft", "list", "chains", "bridge").splitlines() if ".a." in line or "nic/" in line)
+
+    def frame_arrives(self, sender, receiver, ether_type, payload):
+        """Sends a raw frame to the receiver's MAC address."""
+        macs = b"".join(bytes.fromhex(link_of(one)["address"].replace(":", "")) for one in (receiver, sender))
+        with receiver.open_socket(socket.AF_PACKET, socket.SOCK_RAW) as ear, sender.open_socket(socket.AF_PACKET, socket.SOCK_RAW) as mouth:
+            ear.bind(("eth0", ether_type))
+            ear.settimeout(1)
+            mouth.sendto(macs + struct.pack(">H", ether_type) + payload, ("eth0", 0))
+            try:
+                return bool(ear.recv(2000))
+            except TimeoutError:
+                return False
+
+    def test_filters_and_proxy_rules_come_back_until_the_container_stops(self):
+        self.bridge()
+        a, b = self.launch("a", self.n1, "br0", FILTERED, ports=[80]), self.launch("b", self.n1, "br0", ports=[80])
+        a.set_devices(web={"type": "proxy", "nat": "true", "listen": f"tcp:{LINK}.1:8080", "connect": "tcp:10.20.0.10:80"})
+        a.run("ip", "addr", "add", "10.20.0.99/24", "dev", "eth0")
+        observe = lambda: (a.reaches(b.address, 80), a.reaches(b.address, 80, source=("10.20.0.99", 0)), self.outside.reaches(f"{LINK}.1", 8080))
+        for damage in ("list tables", "flush ruleset", "flush chain bridge incus fwd.a.eth0", "insert rule bridge incus fwd.a.eth0 accept"):
+            self.n1.run("nft", damage)
+            self.eventually(observe, ("b", None, "a"))
+        a.change_state("stop")
+        self.assertEqual(self.chains(), [])
+        self.assertNotIn("8080", self.n1.run("nft", "list", "ruleset"))
+
+    def test_rules_that_an_earlier_release_stored_come_back(self):
+        self.bridge()
+        a = self.launch("a", self.n1, "br0", FILTERED, ports=[80])
+        a.set_devices(web={"type": "proxy", "nat": "true", "listen": f"tcp:{LINK}.1:8080", "connect": "tcp:10.20.0.10:80"})
+        self.n1.kill()
+        for name, text in (("filter.eth0", "a.eth0"), ("forward.web", "\n")):
+            path, = glob.glob(f"{self.n1.dir}/containers/i[0-9]*/{name}")
+            with open(path, "w", encoding="ascii") as file:
+                file.write(text)
+        self.n1.run("nft", "flush", "ruleset")
+        self.n1.start().wait_ready(60)
+        self.eventually(lambda: (self.chains(), self.outside.reaches(f"{LINK}.1", 8080)), (["fwd.a.eth0", "in.a.eth0"], "a"))
+
+    def test_a_udp_flow_ends_with_its_proxy_device(self):
+        self.bridge()
+        a = self.launch("a", self.n1, "br0", {"ipv4.address": "10.20.0.10"})
+        a.serve(514, socket.SOCK_DGRAM)
+        send = lambda: self.outside.reaches(f"{LINK}.1", 514, kind=socket.SOCK_DGRAM, source=(OUTSIDE, 40000))
+        self.assertIsNone(send())
+        a.set_devices(log={"type": "proxy", "nat": "true", "listen": f"udp:{LINK}.1:514", "connect": "udp:10.20.0.10:514"})
+        self.eventually(send, "a")
+        a.set_devices(log=None)
+        self.assertIsNone(send())
+
+    def test_an_ip_filter_drops_other_ether_types(self):
+        self.bridge({"ipv6.address": "fd42:20::1/64"})
+        a, b = self.launch("a", self.n1, "br0", {"ipv4.address": "10.20.0.10"}), self.launch("b", self.n1, "br0")
+        self.assertTrue(self.frame_arrives(a, b, EXPERIMENTAL_ETHER_TYPE, bytes(50)))
+        a.set_nic({"security.ipv4_filtering": "true", "security.ipv6_filtering": "true", "ipv6.routes": "2001:db8:0:10::/60"})
+        self.assertFalse(self.frame_arrives(a, b, EXPERIMENTAL_ETHER_TYPE, bytes(50)))
+
+    def test_a_nic_with_acl_keys_keeps_to_its_own_addresses(self):
+        self.bridge({"ipv6.address": "fd42:20::1/64"})
+        a = self.launch("a", self.n1, "br0", {"ipv4.address": "10.20.0.10", "ipv6.address": "fd42:20::10", **{
+            f"security.acls.default.{direction}.action": "allow" for direction in ("ingress", "egress")}}, ports=[80])
+        b = self.launch("b", self.n1, "br0", ports=[80])
+        for container, address in ((a, "fd42:20::10"), (b, "fd42:20::11")):
+            container.run("ip", "addr", "add", f"{address}/64", "dev", "eth0", "nodad")
+        a.run("ip", "addr", "add", "10.20.0.99/24", "dev", "eth0")
+        self.eventually(lambda: (b.reaches(a.address, 80), b.reaches("fd42:20::10", 80), a.reaches(b.address, 80)), ("a", "a", "b"))
+        self.assertIsNone(a.reaches(b.address, 80, source=("10.20.0.99", 0)))
+        for sender, interface in ((b, "eth0"), (self.n1, "br0")):
+            sender.run("ip", "neigh", "replace", "10.20.0.99", "lladdr", link_of(a)["address"], "dev", interface)
+            with a.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as ear, sender.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as mouth:
+                ear.bind(("", 9000))
+                ear.settimeout(10)
+                for address in ("10.20.0.99", a.address):
+                    mouth.sendto(address.encode(), (address, 9000))
+                self.assertEqual(ear.recv(100).decode(), a.address)
+
+    def test_a_device_name_is_no_nftables_command(self):
+        self.bridge()
+        a = self.launch("a", self.n1, "br0")
+        name = "x;add table ip injected;add chain bridge incus y"
+        a.set_devices(**{name: {"type": "nic", "network": "br0", "security.mac_filtering": "true"}})
+        self.assertEqual(len(self.chains()), 2)
+        self.assertNotIn("injected", self.n1.run("nft", "list", "tables"))
+        a.set_devices(**{name: None})
+        self.assertEqual(self.chains(), [])
+
+    def test_a_new_mtu_reaches_running_containers(self):
+        for url, name, network, usual in ((self.bridge(), "a", "br0", 1500), (self.overlay(), "b", "lan", None)):
+            container = self.launch(name, self.n1, network)
+            self.api.done("PATCH", url, {"config": {"bridge.mtu": "1300"}})
+            self.eventually(lambda: link_of(container)["mtu"], 1300)
+            self.api.done("PATCH", url, {"config": {"bridge.mtu": "" if usual else "1400"}})
+            self.eventually(lambda: link_of(container)["mtu"], usual or 1400)
+            self.assertIn(container.address, container.addresses())
+
+    def test_a_fixed_ipv6_address_on_the_overlay_is_configured_and_routed(self):
+        self.overlay({"ipv6.address": "fd42:7::1/64"})
+        a = self.launch("a", self.n1, "lan", {"ipv6.address": "fd42:7::a"})
+        b = self.launch("b", self.n1, "lan", ports=[80])
+        for address in ("fd42:7::b", "fd42:7::c"):
+            b.set_nic({"ipv6.address": address})
+            self.eventually(lambda: a.ask(address, 80), ["b", "fd42:7::a"])
+        self.assertEqual({one for one in b.addresses("dev", "eth0") if not one.startswith("fe80")}, {b.address, "fd42:7::c"})
+        for address in ("fd42:8::1", "fd42:7::1"):
+            refused = self.api.ask("PATCH", b.url(), {"devices": {"eth0": {"type": "nic", "network": "lan", "ipv6.address": address}}})
+            self.assertEqual(refused.status, 400, refused)
+
+    def test_hooks_are_fixed_text_and_run_again_when_a_container_reboots(self):
+        self.overlay()
+        a = self.cluster.create("a", self.n1, {
+            "eth0": {"type": "nic", "network": "lan", "name": "eth0"},
+            "eth1": {"type": "nic", "nictype": "routed", "parent": "eth0", "name": "eth1", "ipv4.address": f"{LINK}.77"},
+        }, config={"linux.sysctl.kernel.domainname": "hooked.test"})
+        self.addCleanup(a.delete)
+        a.change_state("start")
+        first = a.find().pid
+        directory = os.path.dirname(*glob.glob(f"{self.n1.dir}/containers/i[0-9]*/hook"))
+        with open(f"{directory}/config", encoding="utf-8") as config:
+            hooks = [line.split(" = ")[1].strip() for line in config if line.startswith("lxc.hook.")]
+        self.assertEqual(sorted(hooks), [f"/proc/$PPID/exe hook {kind} '{directory}'" for kind in ("start", "stop")])
+        self.n1.run("kill", "-TERM", str(first))  # makes BusyBox's init reboot
+        wait_for(lambda: a.find().pid != first, 60, 0.1)
+        a.serve(80)
+        self.eventually(lambda: self.outside.reaches(f"{LINK}.77", 80), "a")
+        self.assertEqual(run_in(self.api, "a", "cat", "/proc/sys/kernel/domainname"), (0, "hooked.test\n"))
+        self.assertTrue(a.lease().startswith("10.7.0."))
+        a.change_state("stop")
+        self.assertEqual(self.n1.ip("neigh", "show", "proxy"), [])

@@ -393,6 +393,9 @@ constexpr config_key instance_table[] = {
      "strict: an instance that would break the rule is refused; permissive: it is created",
      "permissive"},
     {"user.", values::any, acts, secret, allowed, "Free for users"},
+    {"volatile.", values::any, acts, secret, allowed, "Notes of the server"}};
+
+constexpr config_key state_table[] = {
     {"volatile.base_image", values::any, acts, harmless, allowed,
      "Fingerprint of the image it was created from"},
     {"volatile.evacuate.", values::any, acts, harmless, allowed,
@@ -403,12 +406,13 @@ constexpr config_key instance_table[] = {
      "User and group ids that it has on the server"},
     {"volatile.last_state.power", values::any, acts, harmless, allowed,
      "Whether it ran when last seen"},
-    {"volatile.uuid", values::any, acts, harmless, allowed, "Its UUID"},
-    {"volatile.", values::any, acts, secret, allowed, "Notes of the server"}};
+    {"volatile.uuid", values::any, acts, harmless, allowed, "Its UUID"}};
 
 }  // namespace instance_rows
 }  // namespace
 
 std::span<const config_key> instance_key_table() { return instance_rows::instance_table; }
+
+std::span<const config_key> instance_state_keys() { return instance_rows::state_table; }
 
 }  // namespace muster

@@ -15,6 +15,10 @@ inline constexpr std::uint64_t application_replicas_max = 1000;
 /// a change of that column needs a level. To check values, use `http::instance_keys`.
 std::span<const config_key> instance_key_table();
 
+/// Returns the volatile.* keys whose meaning is declared. The server writes them, so they are not
+/// listed among the keys that users set.
+std::span<const config_key> instance_state_keys();
+
 /// Returns the hard limit in a value of limits.kernel.*: "unlimited", "N" or "SOFT:HARD". Returns
 /// nothing if the value is invalid.
 std::optional<std::uint64_t> hard_process_limit(std::string_view v);

@@ -246,6 +246,7 @@ class Tenants(unittest.TestCase):
         with tarfile.open(path) as archive:
             text = "".join(archive.extractfile(entry).read().decode() for entry in archive)
         self.assertNotIn("hidden", text)
+        self.assertNotIn('"volatile.uuid":"(masked)"', text)
         for shown in ('"limits.memory":"123MiB"', '"pool":"default"', "@proxy.example:3128", f'"cluster.https_address":"{self.node.address}"'):
             self.assertIn(shown, text)
 

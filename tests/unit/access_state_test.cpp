@@ -300,48 +300,53 @@ events::listener_wish tenant_listener(const std::string& project) {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(a_quiet_project_resumes_after_another_has_flooded, flooded_world) {
-  BOOST_TEST(state::kept_in(state).first > last_of_shop);
-  const auto next = events::events_after(state, last_of_shop - 2, 2, tenant_listener("shop"));
+BOOST_AUTO_TEST_CASE(a_quiet_project_resumes_after_another_has_flooded) {
+  flooded_world w;
+  BOOST_TEST(state::kept_in(w.state).first > w.last_of_shop);
+  const auto next = events::events_after(w.state, w.last_of_shop - 2, 2, tenant_listener("shop"));
   BOOST_REQUIRE(next);
   BOOST_TEST(next->at(0).source == "/1.0/profiles/b?project=shop");
-  BOOST_TEST(next->at(1).number == last_of_shop);
-  BOOST_TEST(kept_bytes() <= history_bytes);
+  BOOST_TEST(next->at(1).number == w.last_of_shop);
+  BOOST_TEST(w.kept_bytes() <= history_bytes);
 }
 
-BOOST_FIXTURE_TEST_CASE(listeners_that_would_miss_events_must_accept_gaps, flooded_world) {
-  BOOST_TEST(!events::can_resume(state, tenant_listener("busy"), last_of_shop));
-  BOOST_TEST(!events::can_resume(state, {.all_projects = true}, last_of_shop));
+BOOST_AUTO_TEST_CASE(listeners_that_would_miss_events_must_accept_gaps) {
+  flooded_world w;
+  BOOST_TEST(!events::can_resume(w.state, tenant_listener("busy"), w.last_of_shop));
+  BOOST_TEST(!events::can_resume(w.state, {.all_projects = true}, w.last_of_shop));
   const auto all =
-      events::events_after(state, 0, 10'000, {.all_projects = true, .accepts_gaps = true});
-  BOOST_TEST(all->size() == state.all<event>().size());
-  BOOST_TEST(all->front().number == state::oldest_event(state));
+      events::events_after(w.state, 0, 10'000, {.all_projects = true, .accepts_gaps = true});
+  BOOST_TEST(all->size() == w.state.all<event>().size());
+  BOOST_TEST(all->front().number == state::oldest_event(w.state));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_project_loses_its_own_oldest_events_first, flooded_world) {
-  churn(shop, 1200);
-  drop_surplus();
-  BOOST_TEST(!events::can_resume(state, tenant_listener("shop"), last_of_shop));
-  BOOST_TEST(!state.all<event>(busy).empty());
-  BOOST_TEST(kept_bytes() <= history_bytes);
+BOOST_AUTO_TEST_CASE(a_project_loses_its_own_oldest_events_first) {
+  flooded_world w;
+  w.churn(w.shop, 1200);
+  w.drop_surplus();
+  BOOST_TEST(!events::can_resume(w.state, tenant_listener("shop"), w.last_of_shop));
+  BOOST_TEST(!w.state.all<event>(w.busy).empty());
+  BOOST_TEST(w.kept_bytes() <= history_bytes);
   std::uint64_t counted = 0;
-  for (const auto& share : state.all<event_share>()) counted += share.bytes;
-  BOOST_TEST(counted == kept_bytes());
+  for (const auto& share : w.state.all<event_share>()) counted += share.bytes;
+  BOOST_TEST(counted == w.kept_bytes());
 }
 
-BOOST_FIXTURE_TEST_CASE(reserved_events_expire, flooded_world) {
-  BOOST_REQUIRE(apply(set_config{{{"cluster.events_expiry", "1H"}}, {}}).done);
-  now_ms += 7'200'000;
-  drop_surplus();
-  BOOST_TEST(kept_bytes() == 0U);
+BOOST_AUTO_TEST_CASE(reserved_events_expire) {
+  flooded_world w;
+  BOOST_REQUIRE(w.apply(set_config{{{"cluster.events_expiry", "1H"}}, {}}).done);
+  w.now_ms += 7'200'000;
+  w.drop_surplus();
+  BOOST_TEST(w.kept_bytes() == 0U);
 }
 
-BOOST_FIXTURE_TEST_CASE(reserved_events_are_deleted_with_their_project, flooded_world) {
-  churn(shop, 1200);
-  BOOST_REQUIRE(!state.all<event>(busy).empty());
-  BOOST_REQUIRE(apply(erase_object{{table::project, {}, {busy.value}}, {}}).done);
-  BOOST_TEST(state.all<event>(busy).empty());
-  BOOST_TEST(!state.row<event_share>({}, {busy.value}));
+BOOST_AUTO_TEST_CASE(reserved_events_are_deleted_with_their_project) {
+  flooded_world w;
+  w.churn(w.shop, 1200);
+  BOOST_REQUIRE(!w.state.all<event>(w.busy).empty());
+  BOOST_REQUIRE(w.apply(erase_object{{table::project, {}, {w.busy.value}}, {}}).done);
+  BOOST_TEST(w.state.all<event>(w.busy).empty());
+  BOOST_TEST(!w.state.row<event_share>({}, {w.busy.value}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

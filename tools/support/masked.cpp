@@ -3,6 +3,7 @@
 #include "http/config/server_keys.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "schemas/keys/instance_key_table.hpp"
 
 #include <simdjson.h>
 
@@ -55,6 +56,8 @@ std::string text_in(const dom::object& of, std::string_view field) {
 bool is_harmless(std::string_view table, std::string_view kind, const std::string& key) {
   if (table == "devices" ? key == "type" : table == "server" && http::is_address_key(key))
     return true;
+  if (const auto* row = table == "instance" ? find_key(instance_state_keys(), key) : nullptr)
+    return row->value_is == secrecy::harmless;
   for (const auto& known : http::all_key_tables())
     if (known.of == table && (kind.empty() || known.kind == kind)) {
       const auto* row = find_key(known.keys, key);

@@ -86,13 +86,13 @@ std::vector<zone_server::served_zone> zone_server::read_zones(const acting_membe
   std::set<std::string> key_names;
   for (auto& row : rows) {
     auto settings = state::parse_zone(row);
-    auto problem = settings ? std::string{} : settings.error().detail;
+    auto why = settings ? std::string{} : settings.error().detail;
     if (settings)
       for (const auto& name : state::key_names_of(*settings))
         if (!key_names.insert(name).second)
-          problem = "the TSIG key name " + in_quotes(name) + " is in use; rename the peer";
-    if (!problem.empty()) unreadable_[key_of(row)] = zone_left_out(row, problem);
-    if (!problem.empty() || settings->peers.empty()) continue;
+          why = "the TSIG key name " + in_quotes(name) + " is in use; rename the peer";
+    if (!why.empty()) unreadable_[key_of(row)] = zone_left_out(row, why);
+    if (!why.empty() || settings->peers.empty()) continue;
     read_input(me, row);
     zones.push_back({std::move(row), *std::move(settings)});
   }
@@ -176,8 +176,8 @@ status zone_server::follow(const acting_member& me) {
       published_at = std::chrono::steady_clock::now();
     }
     has_new_files = write_zone(me, *zone) || has_new_files;
-    if (const auto& problem = states_.at(zone->row.head.id).problem; !problem.empty())
-      unreadable_[key_of(zone->row)] = problem;
+    if (const auto& why = states_.at(zone->row.head.id).problem; !why.empty())
+      unreadable_[key_of(zone->row)] = why;
   }
   auto published = publish(address, zones, has_new_files);
   for (const auto& file : fs::directory_iterator(folder_, failed))

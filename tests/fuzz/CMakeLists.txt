@@ -1,4 +1,4 @@
-# Five targets. Built with the preset `fuzz` (clang) libFuzzer drives them; everywhere else they replay
+# Six targets. Built with the preset `fuzz` (clang) libFuzzer drives them; everywhere else they replay
 # what is in the corpus. CMAKE_CXX_FLAGS of that preset instruments all code.
 function(muster_fuzz target)
   cmake_parse_arguments(ARG "" "" "LINKS" ${ARGN})
@@ -17,4 +17,5 @@ muster_fuzz(stored_entries LINKS muster_codec muster_storage)
 muster_fuzz(snapshot_stream LINKS muster_storage)
 muster_fuzz(request_heads LINKS muster_http_server)
 muster_fuzz(documents LINKS muster_image_files muster_instances_core)
+muster_fuzz(network_values LINKS muster_records)
 muster_executable(fuzz-seeds SOURCES seeds_main.cpp LINKS muster_codec muster_storage)

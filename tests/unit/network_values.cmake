@@ -1,0 +1,1 @@
+muster_test(network_values_test SOURCES ${CMAKE_CURRENT_LIST_DIR}/network_values_test.cpp LINKS muster_networks_core muster_instances_core)

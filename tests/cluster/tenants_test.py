@@ -170,6 +170,19 @@ class Tenants(unittest.TestCase):
             client.done("DELETE", f"/1.0/profiles/{name}?project=faulty")
         self.assertEqual(warnings(), [])
 
+    def test_an_application_gets_its_replica_once_its_image_exists(self):
+        client = self.node.tls(*self.tenant("waiting"))
+        client.done("POST", "/1.0/profiles?project=waiting", {
+            "name": "web", "config": {"application.replicas": "1", "application.image": "later"}})
+
+        def open_warnings():
+            return [w for w in client.get("/1.0/warnings?project=waiting&recursion=1").metadata if w["status"] != "resolved"]
+
+        wait_for(open_warnings)
+        self.admin.done("POST", "/1.0/images/aliases", {"name": "later", "target": self.image})
+        wait_for(lambda: [i["status"] for i in client.get("/1.0/instances?project=waiting&recursion=1").metadata] == ["Running"])
+        wait_for(lambda: not open_warnings())
+
     def test_a_restricted_metrics_certificate_reads_only_its_projects(self):
         self.tenant("scraped")
         self.launch("visible", "scraped")
@@ -189,6 +202,17 @@ class Tenants(unittest.TestCase):
         self.assertEqual(sharing.get("/1.0/network-acls/web?project=sharing").status, 200)
         self.assertEqual(sharing.get("/1.0/network-acls/web/log?project=sharing").status, 403)
         self.assertEqual(owning.get("/1.0/network-acls/web/log?project=owning").status, 200)
+
+    def test_listings_name_the_users_of_acls_and_address_sets(self):
+        client = self.node.tls(*self.tenant("listing", {"features.networks": "true"}))
+        client.done("POST", "/1.0/network-address-sets?project=listing", {"name": "office", "addresses": ["192.0.2.1"]})
+        client.done("POST", "/1.0/network-acls?project=listing", {"name": "db"})
+        client.done("POST", "/1.0/network-acls?project=listing", {
+            "name": "app", "ingress": [{"action": "allow", "source": "192.0.2.2, $office"}, {"action": "allow", "source": "db"}]})
+        app = ["/1.0/network-acls/app?project=listing"]
+        for kind, users in (("network-acls", {"db": app, "app": []}), ("network-address-sets", {"office": app})):
+            listed = client.get(f"/1.0/{kind}?project=listing&recursion=1").metadata
+            self.assertEqual({one["name"]: one["used_by"] for one in listed}, users)
 
     def test_a_browser_on_the_allowed_origin_is_let_in(self):
         client = self.node.tls(*self.tenant("dashboard"))

@@ -301,7 +301,7 @@ events::listener_wish tenant_listener(const std::string& project) {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(a_quiet_project_resumes_after_another_has_flooded) {
-  flooded_world w;
+  const flooded_world w;
   BOOST_TEST(state::kept_in(w.state).first > w.last_of_shop);
   const auto next = events::events_after(w.state, w.last_of_shop - 2, 2, tenant_listener("shop"));
   BOOST_REQUIRE(next);
@@ -311,7 +311,7 @@ BOOST_AUTO_TEST_CASE(a_quiet_project_resumes_after_another_has_flooded) {
 }
 
 BOOST_AUTO_TEST_CASE(listeners_that_would_miss_events_must_accept_gaps) {
-  flooded_world w;
+  const flooded_world w;
   BOOST_TEST(!events::can_resume(w.state, tenant_listener("busy"), w.last_of_shop));
   BOOST_TEST(!events::can_resume(w.state, {.all_projects = true}, w.last_of_shop));
   const auto all =

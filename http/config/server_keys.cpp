@@ -3,6 +3,8 @@
 #include "actors/workflows/images/remote/web_proxy.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/net/address.hpp"
+#include "schemas/net/names.hpp"
 #include "storage/images/image_writer.hpp"
 
 #include <algorithm>
@@ -168,12 +170,21 @@ verdict ip_addresses(std::string& value) {
   return std::nullopt;
 }
 
+/// Empty, a name, or an IP address with optional brackets and interface: [fe80::1%eth0].
+bool is_listen_host(std::string_view host) {
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  if (const auto mark = host.find('%'); mark != std::string_view::npos)
+    return net::address::parse(host.substr(0, mark)) &&
+           net::interface_name::parse(host.substr(mark + 1));
+  return host.empty() || net::address::parse(host) || net::dns_name::parse(host);
+}
+
 /// HOST[:PORT], [HOST]:PORT, :PORT.
 verdict address(std::string& value) {
   const auto colon = value.rfind(':');
   const bool has_port = colon != std::string::npos && value.find(']', colon) == std::string::npos &&
                         (value.starts_with('[') || value.find(':') == colon);
-  if (value.find_first_of(" \t/\"'") != std::string::npos ||
+  if (!is_listen_host(std::string_view(value).substr(0, has_port ? colon : value.size())) ||
       value.size() > limits::address_bytes_max)
     return "Not an address: \"" + value + "\"";
   if (!has_port) return std::nullopt;

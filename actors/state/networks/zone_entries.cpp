@@ -106,6 +106,12 @@ bool is_domain_name(std::string_view name) {
   return true;
 }
 
+bool has_several_caa_values(const zone_entry& e) {
+  constexpr std::size_t flags_tag_and_value = 3;
+  return e.type == "CAA" &&
+         words_in(e.value).value_or(std::vector<word>{}).size() > flags_tag_and_value;
+}
+
 result<std::string> entry_text(const zone_entry& e) {
   const auto bad = [](const std::string& why) {
     return fail(errc::bad_request, "Bad zone record entry: " + why);

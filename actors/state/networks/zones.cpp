@@ -222,6 +222,8 @@ status check_expanded_record(const state_view& s, const zone_record& r) {
   const auto origin = z ? net::zone_name::parse(z->name) : std::nullopt;
   if (!origin) return fail(errc::not_found, "Network zone not found");
   if (const auto name = record_name_in(*origin, r); !name) return name.error();
+  if (std::any_of(r.entries.begin(), r.entries.end(), has_several_caa_values))
+    return bad_zone("Bad zone record entry: a CAA entry has one value; put it in quotes");
   for (const auto& e : r.entries)
     if (e.ttl > zone_ttl_max)
       return bad_zone("Bad zone record entry: the TTL exceeds " + std::to_string(zone_ttl_max) +

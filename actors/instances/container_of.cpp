@@ -168,7 +168,11 @@ void add_filter(const state_view& state, const instance& row, const string_map& 
                 const string_map& leases, nic& n) {
   if (n.type != "veth") return;
   const auto on = find_network(state, row.head.project, n.link);
-  if (on && n.mtu.empty()) n.bridge_mtu = decimal_in(on->config, "bridge.mtu");
+  if (on && n.mtu.empty()) {
+    n.bridge_mtu = decimal_in(on->config, "bridge.mtu");
+    // A tap does not know its former value, so it could not tell that the key was unset.
+    if (n.bridge_mtu.empty() && is_machine(row)) n.bridge_mtu = "1500";
+  }
   const bool has_acls = on && has_own_acls(state, device);
   const auto is_on = [&](const char* key) {
     return has_acls || units::is_true(value_in(device, key));

@@ -5,7 +5,7 @@ import socket
 import struct
 
 from clients import run_in
-from hosts import LINK, OUTSIDE, HostsTest
+from hosts import LINK, OUTSIDE, Container, HostsTest
 from loopback import wait_for
 
 FILTERED = {"ipv4.address": "10.20.0.10", "security.ipv4_filtering": "true"}
@@ -57,6 +57,30 @@ class NicRules(HostsTest):
         self.n1.run("nft", "flush", "ruleset")
         self.n1.start().wait_ready(60)
         self.eventually(lambda: (self.chains(), self.outside.reaches(f"{LINK}.1", 8080)), (["fwd.a.eth0", "in.a.eth0"], "a"))
+
+    def test_a_virtual_machine_has_routes_and_gets_its_rules_back(self):
+        bridge = self.bridge()
+        self.overlay()
+        self.api.done("POST", "/1.0/instances", {
+            "name": "a", "type": "virtual-machine", "source": {"type": "none"}, "config": {"limits.memory": "256MiB", "security.secureboot": "false"},
+            "devices": {"eth0": {"type": "nic", "network": "br0", "host_name": "tap0", **FILTERED},
+                        "eth1": {"type": "nic", "network": "lan", "ipv4.address": "10.7.0.10"},
+                        "eth2": {"type": "nic", "nictype": "routed", "parent": "eth0", "ipv4.address": f"{LINK}.77"},
+                        "web": {"type": "proxy", "nat": "true", "listen": f"tcp:{LINK}.1:8080", "connect": "tcp:10.20.0.10:80"}}})
+        machine = Container(self.cluster, "a", "default")
+        self.addCleanup(machine.delete)
+        machine.change_state("start")
+        routed = {route["dst"] for namespace in self.n1.namespaces() for route in namespace.ip("route")}
+        self.assertLessEqual({"10.7.0.10", f"{LINK}.77"}, routed)
+        observe = lambda: (self.chains(), "8080" in self.n1.run("nft", "list", "ruleset"), len(self.n1.ip("neigh", "show", "proxy")))
+        for damage in ("list tables", "flush ruleset"):
+            self.n1.run("nft", damage)
+            self.eventually(observe, (["fwd.a.eth0", "in.a.eth0"], True, 1))
+        for value, mtu in (("1300", 1300), ("", 1500)):
+            self.api.done("PATCH", bridge, {"config": {"bridge.mtu": value}})
+            self.eventually(lambda: link_of(self.n1, "tap0")["mtu"], mtu)
+        machine.change_state("stop")
+        self.assertEqual(observe(), ([], False, 0))
 
     def test_a_udp_flow_ends_with_its_proxy_device(self):
         self.bridge()

@@ -1,6 +1,7 @@
 #include "tools/daemon.hpp"
 
 #include "actors/images/requirements.hpp"
+#include "actors/networks/model_builder.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/volumes/server_folders.hpp"
 #include "actors/workflows/applications/application_keeper.hpp"
@@ -8,6 +9,7 @@
 #include "actors/workflows/images/remote/registry.hpp"
 #include "actors/workflows/members/evacuation.hpp"
 #include "actors/workflows/members/rebalancing.hpp"
+#include "actors/workflows/networks/in_force.hpp"
 #include "actors/workflows/placement/loads.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/vaults/vault_runs.hpp"
@@ -142,13 +144,8 @@ void daemon::show_changes(const row_changes& changes) {
     has_new_settings_ = true;
   if (touches(changes, table::member) && is_ready_) settle_syslog();
   if (touches(changes, table::token) && api_) api_->follow_tokens();
-  constexpr table on_networks[]{
-      table::network,       table::network_acl,  table::address_set,     table::network_lease,
-      table::load_balancer, table::instance,     table::network_forward, table::profile,
-      table::member,        table::network_zone, table::zone_record,     table::member_standing};
-  if (networks_ && std::any_of(std::begin(on_networks), std::end(on_networks),
-                               [&](table one) { return touches(changes, one); }))
-    caf::anon_send(networks_, networks::follow{});
+  if (const auto scope = networks_ ? networks::scope_of(changes) : std::nullopt)
+    caf::anon_send(networks_, networks::follow{*scope});
   if (!touches(changes, table::storage_pool) && !touches(changes, table::network) &&
       !touches(changes, table::leftover) && !touches(changes, table::member))
     return;
@@ -208,26 +205,34 @@ void daemon::spawn_keeper() {
 }
 
 void daemon::spawn_networks() {
-  networks::networks_settings n;
+  networks::member_access n;
   n.data_dir = with_.data_dir;
   n.acting = [this] {  // what is in force is not undone by older records
     const auto r = node_->now();
     return r && !(*r)->may_have_gone_back() ? node_->acting() : std::nullopt;
   };
+  n.readable = [this] { return node_->wait_readable(); };
+  n.has_leader = [this] {
+    const auto r = node_->now();
+    return r && (*r)->has_leader();
+  };
+  n.is_removed = [this] { return node_->why_removed().has_value(); };
   n.write = [this](command_body body) {
     return node_->write(std::move(body), {}, "networks",
                         node::clock::now() + limits::write_deadline);
   };
   n.log = log_of(log_part::keeper);
   n.is_online = [this](member_id id) { return node_->online().contains(id); };
-  networks_ = system_.spawn<caf::detached>(networks::networks_actor, std::move(n));
+  networks_ = system_.spawn<caf::detached>(networks::networks_actor,
+                                           networks::networks_settings{std::move(n)});
 }
 
 /// Waits until what the records say now is in force here. False: a warning about what is not could
 /// not be written. None: it has not looked in time.
-std::optional<bool> daemon::follow_networks() {
+std::optional<bool> daemon::follow_networks(const networks::follow_scope& scope,
+                                            bool reports_host) {
   const auto done = std::make_shared<std::promise<bool>>();
-  caf::anon_send(networks_, networks::follow{done});
+  caf::anon_send(networks_, networks::follow{scope, done, reports_host});
   auto followed = done->get_future();
   if (followed.wait_for(limits::parts_deadline) != std::future_status::ready) return std::nullopt;
   return followed.get();
@@ -237,10 +242,19 @@ std::optional<bool> daemon::follow_networks() {
 status daemon::wait_for_rules() {
   if (has_rules_) return ok();
   if (auto current = node_->wait_readable(); !current) return current;
-  if (!follow_networks() || !node_->acting())
+  if (!follow_networks({}, false) || !node_->acting())
     return fail(errc::unavailable, "the networks of this member are not in their places yet");
   has_rules_ = true;
   return ok();
+}
+
+/// An instance with ACLs of its own, or an isolated one on a shared network, must not send or
+/// receive anything before the rules know its NICs.
+status daemon::wait_for_nic_rules(const instance& row) {
+  if (!networks::needs_rules_before_start(*node_->local_view(), row)) return ok();
+  if (!follow_networks(networks::follow_scope::of(row.head.project, false), false).value_or(false))
+    return fail(errc::unavailable, "The network rules for its NICs were not loaded in time");
+  return workflows::check_rules_here(*node_->local_view(), node_->self(), row);
 }
 
 /// The actors that keep what lies on this server's disk as the records want it.
@@ -296,6 +310,7 @@ void daemon::spawn_keepers() {
     auto fits = images::check_requirements(row.config, expand(s, row).config, has_cgroup_v1);
     return fits ? fence->admit(s, row) : fits;
   };
+  k.await_nic_rules = [this](const instance& row) { return wait_for_nic_rules(row); };
   k.snapshot_volume = [this](const volume& v, const volume_snapshot& made) {
     return workflows::snapshot_volume(*work_, {{}, "schedule"}, v, made);
   };
@@ -323,7 +338,9 @@ void daemon::spawn_workflows() {
                           [this](const state_view& s, const workflows::placement_request& about) {
                             return api_->scripts().choose(s, about);
                           },
-                          [this] { return follow_networks().value_or(false); }});
+                          [this](const networks::follow_scope& scope) {
+                            return follow_networks(scope, true).value_or(false);
+                          }});
   refresher_ = system_.spawn<caf::detached>(workflows::image_refresher,
                                             workflows::refresher_of(*work_, stop_member));
 }

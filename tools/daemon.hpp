@@ -74,7 +74,8 @@ private:
       const std::vector<std::pair<member_id, std::string>>& targets) const;
   void spawn_keeper();
   void spawn_networks();
-  std::optional<bool> follow_networks();
+  std::optional<bool> follow_networks(const networks::follow_scope& scope, bool reports_host);
+  status wait_for_nic_rules(const instance& row);
   status wait_for_rules();
   void settle_folders();
   void settle_syslog();

@@ -4,7 +4,7 @@ muster_library(muster_process SOURCES box/process.cpp box/fork_server.cpp LINKS 
 
 # Files and processes of containers, without liblxc.
 muster_library(muster_container_files
-  SOURCES container.cpp devices/device_changes.cpp devices/ends/host_end.cpp devices/ends/interfaces.cpp devices/ends/link_commands.cpp devices/reservations.cpp devices/vlans.cpp limits/disk_size.cpp container_files.cpp trash.cpp replicas/replica_store.cpp running.cpp limits/cgroups.cpp
+  SOURCES container.cpp devices/device_changes.cpp devices/ends/host_end.cpp devices/ends/interfaces.cpp devices/reservations.cpp devices/vlans.cpp limits/disk_size.cpp container_files.cpp trash.cpp replicas/replica_store.cpp running.cpp limits/cgroups.cpp
   LINKS muster_process muster_host_net muster_instances_core muster_files)
 
 # SFTP, whoever speaks it.

@@ -1,4 +1,5 @@
 #include "actors/instances/applications/addresses.hpp"
+#include "actors/instances/devices/ends/host_end.hpp"
 #include "actors/instances/devices/nic_filter.hpp"
 #include "actors/instances/devices/node_watch.hpp"
 #include "actors/instances/devices/vlans.hpp"
@@ -65,14 +66,9 @@ std::string address_for(const std::string& seed) {
 }
 
 /// Other end of an interface for which nobody has chosen one.
-std::string host_name_for(const state_view& state, const std::string& hwaddr,
-                          const std::string& seed) {
+std::string host_name_for(const state_view& state, const std::string& uuid, const nic& n) {
   const auto config = state.only<server_config>().value_or(server_config{}).config;
-  if (value_in(config, "instances.nic.host_name") != "mac")
-    return "veth" + sha256_hex(seed).substr(8, 8);
-  auto digits = text_rules::lower(hwaddr);
-  std::erase(digits, ':');
-  return "inc" + digits.substr(2);  // an interface has 15 letters
+  return made_up_host_name(uuid, n, value_in(config, "instances.nic.host_name") == "mac");
 }
 
 /// `ip` and liblxc would read a number with leading zeros as octal.
@@ -114,7 +110,7 @@ std::vector<nic> nics_of(const state_view& state, const device_map& devices,
     if (n.hwaddr.empty() && n.type != "phys") n.hwaddr = address_for(seed + "/" + name);
     if (n.type == "veth") n.host_name = value_in(device, "host_name");
     if ((n.type == "veth" || n.type == routed_type) && n.host_name.empty())
-      n.host_name = host_name_for(state, n.hwaddr, seed + "/" + name);
+      n.host_name = host_name_for(state, seed, n);
     if (n.type == wire_type) n.host_name = "c" + sha256_hex(seed + "/" + name).substr(0, 12);
     if (n.type == wire_type)
       if (const auto address =

@@ -29,6 +29,8 @@ struct instances_settings {
   std::function<void(const std::string&)> log;
   /// Before an instance starts: whether it may run on this member now.
   std::function<status(const state_view&, const instance&)> admit;
+  /// When a starting instance has its addresses: waits until the rules for its NICs are in force.
+  std::function<status(const instance&)> await_nic_rules = [](const instance&) { return ok(); };
   /// Whether the member that has the volume has files of that uuid for it. Blocks.
   std::function<status(const state_view&, const volume&, const std::string& uuid)> has_files;
   /// Blocks.

@@ -255,6 +255,7 @@ private:
     hold_volumes();
     keep_before_start(*me);
     if (auto has = take_addresses(); !has) return has;
+    if (auto ruled = with_.await_nic_rules(row_); !ruled) return ruled;
     auto started = driver().start(box_);
     if (started && box_.is_machine)
       note(with_, *me, "Virtual machines are emulated", {}, machines::check_kvm());

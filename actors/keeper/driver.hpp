@@ -12,7 +12,7 @@
 /// What storage drivers and network types have in common. Each is a value in a table.
 namespace muster::keeper {
 
-/// A pool or network that this server is to have, or to have no more.
+/// A pool that this server is to have, or to have no more.
 struct wish {
   std::string data_dir;
   std::string name;
@@ -24,7 +24,6 @@ struct wish {
   bool has_mark = false;              ///< it was marked before: see pool_places.hpp
   bool is_in_use = false;             ///< the records have something that lies in it here
   std::vector<std::string> others{};  ///< names of all other pools
-  std::uint64_t number = 0;           ///< of its record: no other has it
   [[nodiscard]] std::string value(const std::string& key, const std::string& otherwise = {}) const {
     const auto at = config.find(key);
     return at == config.end() || at->second.empty() ? otherwise : at->second;
@@ -33,7 +32,7 @@ struct wish {
 
 using any_number = std::function<std::uint64_t()>;
 
-/// `make` and `remove` run programs: each call blocks, and can be repeated. The others are pure.
+/// The configuration of a storage driver or a network type. Pure.
 struct driver {
   std::string_view name;  ///< as users write it
   std::vector<config_key> keys;
@@ -45,11 +44,6 @@ struct driver {
   std::function<status(const string_map& before, const string_map& config)> check =
       [](const auto&...) { return ok(); };
   std::uint32_t since_level = 0;  ///< clusters below it have members that do not know it
-  /// Keys that `make` may choose: one that is unset stays as it was chosen.
-  std::vector<std::string_view> chosen{};
-  /// Makes, or makes sure of, or changes. Gives the member's keys that were chosen here.
-  std::function<result<string_map>(const wish&)> make;
-  std::function<status(const wish&)> remove;
 };
 
 /// Null: this build knows none of that name.

@@ -2,12 +2,9 @@
 
 #include "actors/instances/container.hpp"
 #include "actors/keeper/pools/pool_places.hpp"
-#include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/network_places.hpp"
 #include "schemas/projects.hpp"
-#include "schemas/tunnel_keys.hpp"
 
 #include <caf/event_based_actor.hpp>
 #include <caf/send.hpp>
@@ -24,19 +21,11 @@ constexpr auto look_every = std::chrono::seconds(3);
 constexpr unsigned looks_a_try = 3;  ///< at what has failed, and what takes programs to look at
 constexpr auto first_try_after = std::chrono::milliseconds(500);
 constexpr auto absent_least = std::chrono::minutes(1);
-constexpr auto told_again_after = std::chrono::minutes(1);
 
 /// @errors errc::refused: a newer build has made the row
-result<const driver*> driver_of(const keeper_settings& with, const object& row) {
-  const bool is_pool = table_of(row) == table::storage_pool;
-  const driver* known = nullptr;
-  if (is_pool)
-    known = find_driver(with.pools, kind_of(row));
-  else
-    known = find_driver(with.networks, kind_of(row));
-  if (known) return known;
-  return fail(errc::refused, "this version of the server knows no " +
-                                 std::string(is_pool ? "storage driver" : "network type") + " \"" +
+result<const pool_driver*> driver_of(const keeper_settings& with, const object& row) {
+  if (const auto* known = find_driver(with.pools, kind_of(row))) return known;
+  return fail(errc::refused, "this version of the server knows no storage driver \"" +
                                  std::string(kind_of(row)) + "\"");
 }
 
@@ -46,12 +35,6 @@ string_map config_on(const object& row, member_id self) {
   if (const auto own = parts.find(self); own != parts.end())
     for (const auto& [key, value] : own->second.config) all[key] = value;
   return all;
-}
-
-/// A server that was restored from a backup has another one than its records say.
-bool has_other_key(const string_map& chosen, const string_map& reported) {
-  const auto own = chosen.find(public_tunnel_key);
-  return own != chosen.end() && own->second != value_in(reported, public_tunnel_key);
 }
 
 /// One look, with what it needs at hand.
@@ -65,63 +48,20 @@ public:
     for (const auto& t : plan(now)) carry_out(t, now);
   }
 
-  /// Somebody else has changed it, or ended its DHCP server: containers have no addresses then.
-  void mend_networks() {
-    for (const auto& row : view_.all<network>()) {
-      const auto key = key_of(row);
-      const auto made = state_.made->all().find(key);
-      const auto* type = find_driver(with_.networks, row.type);
-      if (!type || row.across.is_pending || state_.failed.contains(key) ||
-          made == state_.made->all().end() || made->second.cluster != cluster_ ||
-          spread_of(made->second.row)->version < row.across.version)
-        continue;
-      const auto missing = type->missing(wish_of(row));
-      if (missing.empty()) continue;
-      with_.log("network " + row.name + ": " + missing + "; it is made again");
-      make(row);
-      if (state_.failed.contains(key)) continue;  // that is told by another warning
-      const auto now = std::chrono::steady_clock::now();
-      const auto [told, is_first] = state_.mended.try_emplace(key, now);
-      if (!is_first && now - told->second < told_again_after) continue;
-      told->second = now;
-      write(raise_warning{state::mended_network, self_, key, missing + "; it was made again",
-                          severity::low});
-      write(settle_warning{state::mended_network, self_, key});
-    }
-  }
-
-  /// Others make firewalls when they like.
-  void note_firewalls() {
-    for (const auto& [key, m] : state_.made->all()) {
-      const auto* type =
-          key.where == table::network ? find_driver(with_.networks, kind_of(m.row)) : nullptr;
-      const auto subnet = config_of(m.row).find("ipv4.address");
-      if (!type || subnet == config_of(m.row).end() || subnet->second == "none") continue;
-      const auto why = type->kept_from(std::string(name_of(m.row)));
-      if (why.empty() == !state::is_raised(view_, traffic_dropped, self_, key)) continue;
-      if (why.empty())
-        write(settle_warning{traffic_dropped, self_, key});
-      else
-        write(raise_warning{traffic_dropped, self_, key, why, severity::moderate});
-    }
-  }
-
 private:
   /// What is lost is written again at a later look.
   void write(command_body what) {
     if (auto said = with_.write(std::move(what)); !said)
-      with_.log("a report on pools and networks was not taken: " + said.error().detail);
+      with_.log("a report on pools was not taken: " + said.error().detail);
   }
 
   situation situation_now(bool is_first) {
     situation now;
     now.self = self_;
     now.is_first = is_first;
-    each_spread(view_, [&](const object& row) {
-      now.wanted.push_back(row);
-      return true;
-    });
-    now.left = view_.all<leftover>();
+    for (const auto& pool : view_.all<storage_pool>()) now.wanted.emplace_back(pool);
+    for (const auto& left : view_.all<leftover>())
+      if (left.of.where == table::storage_pool) now.left.push_back(left);
     for (const auto& [key, m] : state_.made->all()) {
       now.made[key] = spread_of(m.row)->version;
       if (m.cluster != cluster_) now.strange.insert(key);
@@ -154,14 +94,11 @@ private:
   }
 
   wish wish_of(const object& row) const {
-    const auto* n = std::get_if<network>(&row);
-    wish w{with_.data_dir, n ? place_name(*n) : std::string(name_of(row)), config_on(row, self_),
-           std::nullopt, false};
+    wish w{with_.data_dir, std::string(name_of(row)), config_on(row, self_), std::nullopt, false};
     w.cluster = cluster_;
-    w.number = key_of(row).id.value;
     w.server = view_.row<member>({}, {self_.value}).value_or(member{}).name;
     w.has_mark = state_.made->has_mark(key_of(row));
-    w.is_in_use = table_of(row) == table::storage_pool && holds_something(row);
+    w.is_in_use = holds_something(row);
     for (const auto& pool : view_.all<storage_pool>())
       if (pool.name != w.name) w.others.push_back(pool.name);
     const auto& reported = spread_of(row)->parts;
@@ -172,10 +109,8 @@ private:
     if (before != state_.made->all().end() && spread_of(before->second.row)->version != 0) {
       const auto& parts = spread_of(before->second.row)->parts;
       w.before = config_on(before->second.row, parts.empty() ? self_ : parts.begin()->first);
-      // Where a pool lies is chosen here, and perhaps not reported yet. Of networks nothing is: a
-      // key that is missing was unset.
-      if (const auto* of = find_driver(with_.pools, kind_of(row));
-          of && table_of(row) == table::storage_pool)
+      // Where a pool lies is chosen here, and perhaps not reported yet.
+      if (const auto* of = find_driver(with_.pools, kind_of(row)))
         for (const auto key : of->chosen)
           if (const auto at = w.before->find(std::string(key)); at != w.before->end())
             w.config.insert(*at);
@@ -214,44 +149,24 @@ private:
     return state_.made->keep(m);
   }
 
-  /// It was made under another name.
-  status follow_name(const object& row) {
-    const auto before = state_.made->all().find(key_of(row));
-    const auto* type =
-        table_of(row) == table::network ? find_driver(with_.networks, kind_of(row)) : nullptr;
-    if (!type || before == state_.made->all().end() || name_of(before->second.row) == name_of(row))
-      return ok();
-    const auto old = wish_of(before->second.row);
-    if (auto named = type->rename(old, wish_of(row)); !named) return named;
-    if (auto gone = type->remove(old); !gone) return gone;
-    auto renamed = before->second;
-    std::get<network>(renamed.row).name = name_of(row);
-    return state_.made->keep(renamed);
-  }
-
   void make(const object& row) {
     const auto key = key_of(row);
     const auto version = spread_of(row)->version;
     const auto how = driver_of(with_, row);
     auto chosen = how ? begin(row) : result<string_map>(how.error());
     const auto w = wish_of(row);
-    if (auto named = chosen ? follow_name(row) : ok(); !named) chosen = named.error();
     if (chosen) chosen = (*how)->make(w);
     fault_point("keeper.after_make");
-    if (key.where == table::storage_pool) {
-      const auto place = pool_place(with_.data_dir, std::string(name_of(row)));
-      with_.told_pool(std::string(name_of(row)), chosen ? ok() : status(chosen.error()),
-                      is_mount_point(place));
-    }
+    const auto place = pool_place(with_.data_dir, w.name);
+    with_.told_pool(w.name, chosen ? ok() : status(chosen.error()), is_mount_point(place));
     if (chosen)
       if (auto kept = keep(row, version, *chosen); !kept) chosen = kept.error();
-    if (chosen && key.where == table::storage_pool)
-      (void)state_.made->note_mark(key, is_apart(pool_place(with_.data_dir, w.name))).ok();
+    if (chosen) (void)state_.made->note_mark(key, is_apart(place)).ok();
     const auto& parts = spread_of(row)->parts;
     const auto part = parts.find(self_);
     if (chosen) {
       if (is_due(*spread_of(row), self_) || part == parts.end() ||
-          part->second.state != part_state::created || has_other_key(*chosen, part->second.config))
+          part->second.state != part_state::created)
         report(key, version, part_state::created, {}, *chosen);
       return;
     }
@@ -266,7 +181,7 @@ private:
     const auto& m = state_.made->all().at(key);
     const auto how = driver_of(with_, m.row);
     auto w = wish_of(m.row);
-    const bool is_strange_pool = key.where == table::storage_pool && m.cluster != cluster_;
+    const bool is_strange_pool = m.cluster != cluster_;
     // Containers that were put aside with their cluster lie over images in its pools.
     const bool stays = is_strange_pool && instances::has_containers_aside(with_.data_dir);
     const auto gone = how && !stays ? (*how)->remove(w) : ok();
@@ -321,15 +236,13 @@ void look_once(self_pointer self, bool again) {
   state.looked_in = as(*me);
   look now(state, *me);
   now.run(is_first);
-  now.mend_networks();
-  if (again) now.note_firewalls();
   if (is_first) state.with->told_ready();
 }
 
 }  // namespace
 
 keeper_handle::behavior_type keeper_actor(self_pointer self, keeper_settings with) {
-  self->state.made = std::make_unique<made_files>(with.data_dir);
+  self->state.made = std::make_unique<made_files>(with.data_dir, table::storage_pool);
   self->state.with = std::make_shared<const keeper_settings>(std::move(with));
   self->send(self, look_now{true});
   return {[=](const look_now& m) {

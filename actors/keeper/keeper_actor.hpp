@@ -1,7 +1,6 @@
 #pragma once
 #include "actors/keeper/keeper_core.hpp"
 #include "actors/keeper/made_files.hpp"
-#include "actors/keeper/networks/network_driver.hpp"
 #include "actors/keeper/pools/pool_driver.hpp"
 #include "schemas/acting_member.hpp"
 #include "schemas/commands.hpp"
@@ -28,7 +27,6 @@ struct keeper_settings {
   std::function<void(const std::string& pool, const status& in_place, bool is_mounted)> told_pool;
   std::function<void(const std::string&)> log;
   std::vector<pool_driver> pools = pool_drivers();
-  std::vector<network_driver> networks = network_drivers();
 };
 
 struct look_now {
@@ -42,16 +40,12 @@ struct keeper_state {
   std::unique_ptr<made_files> made;
   std::map<row_key, std::uint64_t> failed;
   std::map<row_key, std::chrono::steady_clock::time_point> absent_since;
-  std::map<row_key, std::chrono::steady_clock::time_point> mended;  ///< when that was told
   std::string looked_in;  ///< cluster and member of the first look
   unsigned looks = 0;     ///< by the clock
   static inline const char* name = "keeper";
 };
 
-/// Type of the warning that another firewall drops what containers on a bridge send.
-constexpr const char* traffic_dropped = "Network traffic is dropped by a firewall";
-
-/// Keeps pools and networks of this server as the records want them. Detached: it runs programs.
+/// Keeps the pools of this server as the records want them. Detached: it runs programs.
 keeper_handle::behavior_type keeper_actor(keeper_handle::stateful_pointer<keeper_state> self,
                                           keeper_settings with);
 

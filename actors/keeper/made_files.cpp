@@ -13,14 +13,15 @@ constexpr const char* marked = ".marked";
 
 }  // namespace
 
-made_files::made_files(const std::string& data_dir) : folder_(data_dir + "/made") {
+made_files::made_files(const std::string& data_dir, table where) : folder_(data_dir + "/made") {
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(folder_, ignored)) {
     auto content = storage::read_file(entry.path(), 8u << 20);
     const auto line = content ? content->find('\n') : std::string::npos;
     if (line == std::string::npos) continue;
     auto row = codec::decode_row(std::string_view(*content).substr(line + 1));
-    if (row) all_.insert_or_assign(key_of(*row), made{content->substr(0, line), *row});
+    if (row && table_of(*row) == where)
+      all_.insert_or_assign(key_of(*row), made{content->substr(0, line), *row});
   }
 }
 

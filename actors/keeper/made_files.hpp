@@ -17,7 +17,8 @@ struct made {
 /// state says.
 class made_files {
 public:
-  explicit made_files(const std::string& data_dir);
+  /// @param where storage_pool or network: each has its own owner
+  made_files(const std::string& data_dir, table where);
   [[nodiscard]] const std::map<row_key, made>& all() const { return all_; }
   status keep(const made& what);
   void forget(const row_key& key);

@@ -1,152 +1,231 @@
 #include "actors/networks/networks_actor.hpp"
 
-#include "actors/instances/container.hpp"
-#include "actors/networks/warning_types.hpp"
-#include "actors/state/networks/acls.hpp"
-#include "actors/state/spreads/warnings.hpp"
-#include "schemas/basic/units.hpp"
-#include "schemas/network_kinds.hpp"
-#include "schemas/network_places.hpp"
-#include "schemas/projects.hpp"
+#include "actors/host/net/firewall_watch.hpp"
+#include "actors/networks/host/host_job.hpp"
+#include "actors/networks/job_queue.hpp"
+#include "actors/networks/network_job.hpp"
 
+#include <caf/actor_cast.hpp>
 #include <caf/event_based_actor.hpp>
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
-#include <algorithm>
-#include <sys/stat.h>
+#include <thread>
 #include <unistd.h>
 
 namespace muster::networks {
 
 namespace {
 
-using network_self = networks_handle::stateful_pointer<networks_state>;
-constexpr auto changes_together = std::chrono::milliseconds(5);
-constexpr auto look_every = std::chrono::seconds(3);
-constexpr auto first_try_after = std::chrono::milliseconds(50);
+constexpr auto changes_collected_for = std::chrono::milliseconds(5);
+constexpr auto check_period = std::chrono::seconds(3);
+constexpr auto period_until_confirmed = std::chrono::milliseconds(250);
 
-/// Says it once: a warning, and a line of the log. Gives whether the records have it.
-bool tell(networks_state& state, const acting_member& me, const problem& what,
-          const std::string& why) {
-  const auto& with = *state.with;
-  const auto& [type, about] = what;
-  const bool is_raised = state::is_raised(*me.view, type, me.self, about);
-  if (why.empty()) {
-    state.said.erase(what);
-    return !is_raised || with.write(settle_warning{std::string(type), me.self, about}).ok();
+constexpr row_key host_key{table::member, {}, {}};
+constexpr row_key zones_key{table::network_zone, {}, {}};
+constexpr row_key quorum_key{table::cluster, {}, {}};
+
+/// Waits for a quorum to confirm the records, so that no other job has to.
+class quorum_job final : public job {
+public:
+  explicit quorum_job(const member_access& access) : access_(access) {}
+  job_result run(const job_request&) override {
+    const bool is_confirmed = access_.acting() && access_.readable() && access_.acting();
+    return {.has_run = true, .is_finished = is_confirmed};
   }
-  const bool is_new = std::exchange(state.said[what], why) != why;
-  if (is_new) with.log(std::string(type) + ": " + why);
-  return (is_raised && !is_new) ||
-         with.write(raise_warning{std::string(type), me.self, about, why, severity::high}).ok();
-}
 
-/// Where a rule or a default is logged.
-std::map<log_place, std::uint64_t> places_with_logs(const acting_member& me,
-                                                    const std::string& data_dir) {
-  const auto is_logged = [&](const network& n) {
-    const auto has = [](const std::vector<acl_rule>& rules) {
-      return std::any_of(rules.begin(), rules.end(),
-                         [](const acl_rule& r) { return r.state == "logged"; });
-    };
-    const auto acls = me.view->all<network_acl>(state::home_of_acls(*me.view, n));
-    return units::is_true(value_in(n.config, "security.acls.default.ingress.logged")) ||
-           units::is_true(value_in(n.config, "security.acls.default.egress.logged")) ||
-           std::any_of(acls.begin(), acls.end(),
-                       [&](const network_acl& a) { return has(a.ingress) || has(a.egress); });
-  };
-  std::map<log_place, std::uint64_t> all;
-  for (const auto& n : me.view->all<network>()) {
-    const auto kind = kind_of_network(n.type);
-    if (!kind.has_names || n.across.is_pending || !is_logged(n)) continue;
-    const auto router =
-        kind.is_cluster_wide ? instances::router_of(data_dir, place_name(n)) : std::string{};
-    struct stat about {};
-    if (!router.empty() && ::stat(router.c_str(), &about) != 0) continue;
-    all[{router, state::home_of_acls(*me.view, n)}] = about.st_ino;
-  }
-  return all;
-}
+private:
+  const member_access& access_;
+};
 
-/// Has everything follow the records. Gives what could not be done, and what was looked at.
-std::map<problem, std::string> follow_records(networks_state& state, const acting_member& me,
-                                              bool is_whole) {
-  std::map<problem, std::string> wrong;
-  const row_key here{table::member, {}, {me.self.value}};
-  const auto note = [&](std::string_view type, const row_key& about, const status& how) {
-    wrong[{type, about}] = how ? std::string{} : how.error().detail;
-  };
-  auto failed = state.bridges->follow(me);
-  failed.merge(state.meshes->follow(me));
-  for (const auto& n : me.view->all<network>())
-    for (const char* type : {rules_missing, doors_missing}) wrong[{type, key_of(n)}];
-  for (const auto& [about, why] : state.meshes->unanswered()) wrong[{doors_missing, about}] = why;
-  for (const auto& [about, why] : failed) wrong[{rules_missing, about}] = why;
-  for (const auto& [what, why] : state.said)
-    if (what.second.where == table::instance) wrong[what];
-  for (const auto& [about, why] : state.device_rules->reconcile(me))
-    wrong[{rules_missing, about}] = why;
-  const auto places = state.places->follow(me, is_whole);
-  if (is_whole) {
-    note(routes_missing, here, places);
-    note(zones_missing, here, state.zones->follow(me));
-    for (const auto& w : me.view->all<warning>())  // its zone can be mended, or gone
-      if (w.type == zones_missing) wrong[{zones_missing, w.about}];
-    for (const auto& [zone, why] : state.zones->unreadable()) wrong[{zones_missing, zone}] = why;
-  }
-  state.log->listen_in(places_with_logs(me, state.with->data_dir));
-  return wrong;
-}
-
-/// @param is_whole not only what has changed: others may have changed what was made. Gives whether
-/// warnings name all that is not in force.
-bool look(network_self self, bool is_whole) {
-  auto& state = self->state;
-  const auto me = state.with->acting();
-  if (!me) return false;  // a join or a replay is not complete
-  auto wrong =
-      ::geteuid() == 0 ? follow_records(state, *me, is_whole) : std::map<problem, std::string>{};
-  for (const auto& [id, why] : state.meshes->ways())  // one that is off is told by others
-    if (why.empty() || state.with->is_online(id))
-      wrong[{way_missing, {table::member, {}, {id.value}}}] = why;
-  for (const auto& [what, why] : state.said)
-    if (what.second.where == table::network) wrong[what];  // it can be gone
-  // Without a quorum the first one fails, and the others would wait in vain.
-  const bool is_told = std::all_of(wrong.begin(), wrong.end(), [&](const auto& one) {
-    return tell(state, *me, one.first, one.second);
-  });
-  state.is_ready = true;
-  return is_told;
+/// Threads must not keep the actor alive: its state waits for them.
+template <class Message>
+void send_to(const caf::actor_addr& actor, Message message) {
+  if (const auto handle = caf::actor_cast<networks_handle>(actor))
+    caf::anon_send(handle, std::move(message));
 }
 
 }  // namespace
 
-networks_handle::behavior_type networks_actor(network_self self, networks_settings with) {
-  self->state.meshes = std::make_unique<mesh_follower>(
-      with.data_dir, [to = networks_handle(self)] { caf::anon_send(to, follow{}); });
-  self->state.places = std::make_unique<instance_places>(with.data_dir);
-  self->state.device_rules = std::make_unique<instance_rules>(with.data_dir);
-  self->state.zones = std::make_unique<zone_server>(with.data_dir);
-  self->state.log = std::make_unique<acl_log>(with.data_dir);
-  self->state.bridges = std::make_unique<bridge_follower>(with.data_dir);
-  self->state.with = std::make_shared<const networks_settings>(std::move(with));
-  self->send(self, follow_now{true});
-  return {[=](const follow& m) {
-            if (m.done) {
-              m.done->set_value(look(self, true));
-            } else if (!std::exchange(self->state.is_due, true)) {
-              self->delayed_send(self, changes_together, follow_now{});
-            }
+class job_scheduler {
+public:
+  job_scheduler(networks_settings with, const caf::actor_addr& actor)
+      : with_(std::move(with)),
+        actor_(actor),
+        built_(with_.access.data_dir),
+        encryption_(with_.access.data_dir),
+        health_(health_file(with_.access.data_dir), [actor] { send_to(actor, follow{}); }) {}
+  job_scheduler(const job_scheduler&) = delete;
+  job_scheduler& operator=(const job_scheduler&) = delete;
+  ~job_scheduler() {
+    for (auto& [key, worker] : workers_) worker.join();
+  }
+
+  [[nodiscard]] bool is_confirmed() const { return is_confirmed_; }
+
+  void on_follow(const follow& message) {
+    const bool has_new_keys = find_networks(message.scope.is_everything || message.done);
+    if (message.done) is_confirmed_ = acts_as_member_;
+    const auto waiter = message.done ? ++last_waiter_ : 0;
+    bool has_jobs = false;
+    for (const auto& key : queue_.keys()) {
+      if (key == quorum_key || (key == zones_key && !message.scope.has_zones) ||
+          (key.where == table::network && !message.scope.includes(key)))
+        continue;
+      queue_.request(key, {.has_new_records = true, .reports_host = message.reports_host}, waiter);
+      has_jobs = true;
+    }
+    if (message.done && has_jobs) waiters_[waiter] = message.done;
+    if (message.done && !has_jobs) message.done->set_value(true);
+    if (has_new_keys) watch_firewall();
+  }
+
+  /// Only bridges, which belong to no project, and the host have rules in the host's ruleset.
+  void on_firewall_changed() {
+    for (const auto& key : queue_.keys())
+      if (key == host_key || (key.where == table::network && !key.project)) queue_.request(key, {});
+  }
+
+  void on_period() {
+    if (find_networks(true)) watch_firewall();
+    if (!is_confirmed_ && acts_as_member_) queue_.request(quorum_key, {});
+    // Before the confirmation, periods are short and most of them only ask for it.
+    constexpr unsigned short_periods = check_period / period_until_confirmed;
+    if (is_confirmed_ || unconfirmed_periods_++ % short_periods == 0) queue_.request_periodic();
+  }
+
+  void on_done(const job_done& done) {
+    if (const auto worker = workers_.extract(done.key)) worker.mapped().join();
+    const auto& result = done.result;
+    for (const auto& [id, is_reported] : queue_.finish(done.key, result))
+      waiters_.extract(id).mapped()->set_value(is_reported);
+    if (!queue_.contains(done.key)) jobs_.erase(done.key);
+    if (done.key == quorum_key && result.is_finished && !std::exchange(is_confirmed_, true))
+      on_follow({});
+    if (done.key.where != table::network) return;
+    if ((result.has_new_links || result.is_finished) && queue_.contains(host_key))
+      queue_.request(host_key, {.is_periodic = true});
+    if (result.has_run || result.is_finished) watch_backends(done.key, result);
+  }
+
+  void start_due() {
+    for (auto& [key, request] : queue_.start_due()) {
+      request.is_confirmed = is_confirmed_;
+      request.may_write = is_confirmed_ && (request.is_awaited || with_.access.has_leader());
+      auto work = [actor = actor_, key = key, request = request, to_run = &job_for(key)] {
+        send_to(actor, job_done{key, to_run->run(request)});
+      };
+      if (with_.is_simulated)
+        work();
+      else
+        workers_[key] = std::thread(std::move(work));
+    }
+  }
+
+private:
+  job& job_for(const row_key& key) {
+    auto& one = jobs_[key];
+    if (one) return *one;
+    if (key == quorum_key)
+      one = std::make_unique<quorum_job>(with_.access);
+    else if (key == host_key)
+      one = make_host_job(with_.access, encryption_);
+    else if (key == zones_key)
+      one = make_zones_job(with_.access);
+    else
+      one = make_network_job({with_.access, with_.drivers, built_, encryption_, health_}, key);
+    return *one;
+  }
+
+  /// Adds a job for each network that is wanted, built or to be removed. Returns whether there is
+  /// a new one.
+  bool find_networks(bool may_have_changed) {
+    if (!may_have_changed) return false;
+    const auto me = with_.access.acting();
+    acts_as_member_ = me.has_value();
+    auto keys = built_.keys();
+    if (me) {
+      // A server that joins a cluster, or is reset, has new records.
+      const auto identity = std::pair(me->cluster, me->self);
+      if (std::exchange(identity_, identity) != identity) is_confirmed_ = false;
+      me->view->each(table::network, std::nullopt, [&](const object& row) {
+        keys.push_back(key_of(row));
+        return true;
+      });
+      for (const auto& left : me->view->all<leftover>())
+        if (left.on == me->self && left.of.where == table::network) keys.push_back(left.of);
+    }
+    const bool has_networks = !keys.empty();
+    if (!with_.is_simulated) keys.insert(keys.end(), {host_key, zones_key});
+    std::erase_if(keys, [&](const row_key& key) { return queue_.contains(key); });
+    for (const auto& key : keys) queue_.request(key, {.has_new_records = true});
+    return has_networks && !keys.empty();
+  }
+
+  void watch_firewall() {
+    if (!firewall_ && !with_.is_simulated && ::geteuid() == 0)
+      firewall_.emplace([actor = actor_] { send_to(actor, firewall_changed{}); });
+  }
+
+  void watch_backends(const row_key& key, const job_result& result) {
+    if (result.checks.empty()
+            ? checks_.erase(key) == 0
+            : std::exchange(checks_[key], {result.router, result.checks}).second == result.checks)
+      return;
+    std::map<std::string, std::vector<backend_check>> by_router;
+    for (const auto& [network, checks] : checks_) by_router.insert(checks);
+    health_.watch(by_router);
+  }
+
+  const networks_settings with_;
+  const caf::actor_addr actor_;
+  built_networks built_;
+  wireguard encryption_;
+  health_watch health_;
+  std::optional<host_net::firewall_watch> firewall_;
+  job_queue queue_;
+  std::map<row_key, std::unique_ptr<job>> jobs_;
+  std::map<row_key, std::thread> workers_;
+  std::map<job_queue::waiter_id, std::shared_ptr<std::promise<bool>>> waiters_;
+  job_queue::waiter_id last_waiter_ = 0;
+  std::map<row_key, std::pair<std::string, std::vector<backend_check>>> checks_;
+  std::pair<std::string, member_id> identity_;
+  bool acts_as_member_ = false;
+  bool is_confirmed_ = false;
+  unsigned unconfirmed_periods_ = 0;
+};
+
+networks_handle::behavior_type networks_actor(
+    networks_handle::stateful_pointer<networks_state> self, networks_settings with) {
+  self->state.scheduler = std::make_shared<job_scheduler>(std::move(with), self->address());
+  self->send(self, start_jobs{true});
+  const auto start_soon = [self] {
+    if (!std::exchange(self->state.is_start_due, true))
+      self->delayed_send(self, changes_collected_for, start_jobs{});
+  };
+  return {[=](const follow& message) {
+            self->state.scheduler->on_follow(message);
+            message.done ? self->state.scheduler->start_due() : start_soon();
           },
-          [=](const follow_now& m) {
-            if (!m.again) self->state.is_due = false;
-            look(self, m.again);
-            if (!m.again) return;
-            if (self->state.is_ready)
-              self->delayed_send(self, look_every, follow_now{true});
-            else
-              self->delayed_send(self, first_try_after, follow_now{true});
+          [=](const firewall_changed&) {
+            self->state.scheduler->on_firewall_changed();
+            start_soon();
+          },
+          [=](const start_jobs& message) {
+            auto& scheduler = *self->state.scheduler;
+            if (message.is_periodic) {
+              scheduler.on_period();
+              const std::chrono::milliseconds period =
+                  scheduler.is_confirmed() ? check_period : period_until_confirmed;
+              self->delayed_send(self, period, start_jobs{true});
+            } else {
+              self->state.is_start_due = false;
+            }
+            scheduler.start_due();
+          },
+          [=](const job_done& done) {
+            self->state.scheduler->on_done(done);
+            self->state.scheduler->start_due();
           }};
 }
 

@@ -1,65 +1,58 @@
 #pragma once
-#include "actors/networks/bridge_follower.hpp"
-#include "actors/networks/instance_places.hpp"
-#include "actors/networks/instance_rules.hpp"
-#include "actors/networks/logs/acl_log.hpp"
-#include "actors/networks/mesh_follower.hpp"
-#include "actors/networks/zones/zone_server.hpp"
-#include "schemas/commands.hpp"
+#include "actors/networks/drivers/network_driver.hpp"
+#include "actors/networks/follow_scope.hpp"
+#include "actors/networks/job.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_actor.hpp>
 
-#include <functional>
 #include <future>
-#include <map>
-#include <memory>
 
-/// What passes on the networks of this server. The keeper makes them; this has rules, ways in and
-/// ways to other members follow the records.
+/// Builds, checks and tears down the networks of this member. The actor only schedules: each
+/// network, the host and the zones are jobs that run on workers and report back by message.
 namespace muster::networks {
 
 struct networks_settings {
-  std::string data_dir;
-  std::function<std::optional<acting_member>()> acting;
-  std::function<result<outcome>(command_body)> write;
-  std::function<void(const std::string&)> log;
-  std::function<bool(member_id)> is_online;
+  member_access access;
+  std::vector<network_driver> drivers = network_drivers();
+  /// Tests of the scheduling run jobs on the actor's thread, and leave the host and zones alone.
+  bool is_simulated = false;
 };
 
-/// The records have changed. Somebody may wait until what they say then is in force, and is told
-/// whether warnings name all that is not.
+/// The records have changed. A waiter must have read current records itself. It is answered when
+/// the jobs in the scope have run, with whether warnings name everything that is not in force.
 struct follow {
+  follow_scope scope{};
   std::shared_ptr<std::promise<bool>> done{};
+  bool reports_host = false;
 };
-struct follow_now {
-  bool again = false;  ///< by the clock: others may have changed what was made
+struct firewall_changed {};
+struct start_jobs {
+  bool is_periodic = false;
+};
+struct job_done {
+  row_key key;
+  job_result result;
 };
 
-using networks_handle = caf::typed_actor<caf::reacts_to<follow>, caf::reacts_to<follow_now>>;
+using networks_handle = caf::typed_actor<caf::reacts_to<follow>, caf::reacts_to<firewall_changed>,
+                                         caf::reacts_to<start_jobs>, caf::reacts_to<job_done>>;
 
-/// A type of warnings, and what it is about.
-using problem = std::pair<std::string_view, row_key>;
+class job_scheduler;
 
 struct networks_state {
-  std::shared_ptr<const networks_settings> with;
-  std::unique_ptr<bridge_follower> bridges;
-  std::unique_ptr<mesh_follower> meshes;
-  std::unique_ptr<instance_places> places;
-  std::unique_ptr<instance_rules> device_rules;
-  std::unique_ptr<acl_log> log;
-  std::unique_ptr<zone_server> zones;
-  std::map<problem, std::string> said;  ///< what is wrong, as it was told last
-  bool is_due = false;                  ///< a look is on its way
-  bool is_ready = false;
+  std::shared_ptr<job_scheduler> scheduler;
+  bool is_start_due = false;  ///< a `start_jobs` is on its way
   static inline const char* name = "networks";
 };
 
-/// Detached: it runs programs.
+/// Detached: when it ends, it waits for its workers.
 networks_handle::behavior_type networks_actor(
     networks_handle::stateful_pointer<networks_state> self, networks_settings with);
 
 }  // namespace muster::networks
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::follow)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::follow_now)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::firewall_changed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::start_jobs)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::job_done)

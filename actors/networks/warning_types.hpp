@@ -1,16 +1,20 @@
 #pragma once
 
-/// Types of warnings about what passes on networks.
+/// The types of the warnings about networks.
 namespace muster::networks {
 
-/// Of a network.
+/// About a network.
 constexpr const char* rules_missing = "Network rules are not in force";
+/// Begins the message of `rules_missing` if the firewall rules themselves are not loaded.
+constexpr const char* load_failure = "Failed to load the firewall rules: ";
 constexpr const char* doors_missing = "Addresses of forwards are not answered";
-/// Of a member that is online.
+constexpr const char* traffic_dropped = "Network traffic is dropped by a firewall";
+constexpr const char* invalid_stored_value = "Network has an invalid stored value";
+/// About another member that is online.
 constexpr const char* way_missing = "Networks do not reach a member";
-/// Of this member.
+/// About this member.
 constexpr const char* routes_missing = "Routes to instances are missing";
-/// Of one zone, or of this member for all.
+/// About one zone, or about this member for all zones.
 constexpr const char* zones_missing = "Network zones are not answered";
 
 }  // namespace muster::networks

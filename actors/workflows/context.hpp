@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/images/fetcher.hpp"
 #include "actors/instances/instances_actor.hpp"
+#include "actors/networks/follow_scope.hpp"
 #include "actors/node/node.hpp"
 #include "actors/scheduler/scheduler_actor.hpp"
 #include "actors/workflows/caller.hpp"
@@ -27,7 +28,7 @@ struct services {
   /// `instances.placement.scriptlet`: the member that it sets; none: it leaves the choice.
   std::function<result<member_id>(const state_view&, const placement_request&)> choose_by_script;
   /// Blocks until networks here are what the records say, or have warnings. False: not in time.
-  std::function<bool()> follow_networks;
+  std::function<bool(const networks::follow_scope&)> follow_networks;
 };
 
 /// What the cluster does when somebody, or its leader, wants something: workflows are functions on
@@ -94,8 +95,11 @@ public:
   void seen_everywhere() const;
   /// The same, and rules, forwards and ways of networks are in force there and here. Blocks.
   /// Gives names of members that are online and have not confirmed it: see networks/in_force.hpp.
-  [[nodiscard]] std::vector<std::string> networks_follow() const;
-  [[nodiscard]] bool follow_networks_here() const { return with_.follow_networks(); }
+  [[nodiscard]] std::vector<std::string> networks_follow(
+      const networks::follow_scope& scope = {}) const;
+  [[nodiscard]] bool follow_networks_here(const networks::follow_scope& scope = {}) const {
+    return with_.follow_networks(scope);
+  }
   /// Waits until no role is on the move and every member that is online shows them so. Blocks.
   void roles_rest() const;
   /// On the leader: whether they rest, within a second.
@@ -107,7 +111,8 @@ private:
   /// Until the leader answers `target` with 200, or `here` is true on it. False: there is none.
   bool ask_leader(const std::string& target, const std::function<bool()>& here,
                   clock::time_point deadline) const;
-  [[nodiscard]] std::map<std::string, std::string> ask_until_answered(const char* target) const;
+  [[nodiscard]] std::map<std::string, std::string> ask_until_answered(
+      const std::string& target) const;
 
   const services with_;
   mutable hearing heard_;

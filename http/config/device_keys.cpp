@@ -3,7 +3,7 @@
 #include "actors/instances/devices/ends/host_end.hpp"
 #include "actors/instances/devices/proxy_address.hpp"
 #include "actors/instances/limits/rates.hpp"
-#include "actors/keeper/networks/bridge.hpp"
+#include "actors/networks/drivers/network_keys.hpp"
 #include "actors/state/restrictions/ties.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -263,9 +263,9 @@ constexpr config_key nic_table[] = {
     {"queue.tx.length", values::count, acts, harmless, allowed, "Length of the transmit queue"},
     {"security.acls", values::any, acts, harmless, allowed,
      "ACLs with rules for it; on a bridge they turn on MAC and IP filtering"},
-    {"security.acls.default.egress.action", keeper::network_values::verdict, acts, harmless,
+    {"security.acls.default.egress.action", networks::network_values::verdict, acts, harmless,
      allowed, "What becomes of what no rule says anything about, on the way out"},
-    {"security.acls.default.ingress.action", keeper::network_values::verdict, acts, harmless,
+    {"security.acls.default.ingress.action", networks::network_values::verdict, acts, harmless,
      allowed, "The same on the way in"},
     {"security.ipv4_filtering", values::flag, acts, harmless, allowed,
      "Whether it may send under its own IPv4 addresses only, on a bridge", "false"},
@@ -273,7 +273,7 @@ constexpr config_key nic_table[] = {
      "false"},
     {"security.mac_filtering", values::flag, acts, harmless, allowed,
      "Whether it may send under its own MAC address only, on a bridge", "false"},
-    {"vlan", keeper::network_values::vlan, acts, harmless, guarded,
+    {"vlan", networks::network_values::vlan, acts, harmless, guarded,
      "VLAN of its bridge or parent that it is in, 1 to 4094"}};
 
 std::vector<config_key> nic_keys() { return {std::begin(nic_table), std::end(nic_table)}; }

@@ -1,7 +1,6 @@
 #include "http/config/keys.hpp"
 
 #include "actors/instances/trees/snapshot_names.hpp"
-#include "actors/keeper/networks/addresses.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "http/config/device_keys.hpp"
 #include "http/config/instance_keys.hpp"
@@ -13,6 +12,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/keys/instance_key_table.hpp"
+#include "schemas/net/network_config.hpp"
 #include "schemas/replica_wish.hpp"
 
 #include <algorithm>
@@ -24,9 +24,7 @@ bool values::is_mode(std::string_view value) {
          value.find_first_not_of("01234567") == std::string_view::npos;
 }
 
-bool values::is_ipv4(std::string_view value) {
-  return keeper::parse_address(std::string(value)).has_value();
-}
+bool values::is_ipv4(std::string_view value) { return net::parse_address4(value).has_value(); }
 bool values::is_snapshot_pattern(std::string_view value) {
   const auto name = instances::next_snapshot_name(std::string(value), {}, 0);
   return name && state::rules_of(table::instance_snapshot).check_name(*name).ok();

@@ -308,6 +308,10 @@ constexpr server_key server_table[] = {
      "random"},
     {"instances.placement.scriptlet", text, "string", acts, secret, denied,
      "Starlark script that chooses members for instances", ""},
+    {"network.firewall_rules", boolean, "bool", acts, harmless, denied,
+     "Whether members append rules for networks of type ovn to other firewalls' chains that drop "
+     "by default",
+     "true"},
     {"network.ovs.connection", text, "string", none, harmless, denied,
      "Address of the Open vSwitch database", "unix:/run/openvswitch/db.sock", true},
     {"storage.backups_volume", volume, "string", acts, harmless, denied,

@@ -1,7 +1,7 @@
 #include "http/config/spread_keys.hpp"
 
-#include "actors/keeper/networks/network_driver.hpp"
 #include "actors/keeper/pools/pool_driver.hpp"
+#include "actors/networks/drivers/network_driver.hpp"
 #include "http/config/volume_keys.hpp"
 #include "schemas/basic/limits.hpp"
 
@@ -21,7 +21,7 @@ std::vector<const keeper::driver*> drivers_of(const spread_noun& n) {
   const auto add = [&](const auto& of) {
     for (const auto& d : of) all.push_back(&d);
   };
-  n.where == table::storage_pool ? add(keeper::pool_drivers()) : add(keeper::network_drivers());
+  n.where == table::storage_pool ? add(keeper::pool_drivers()) : add(networks::network_drivers());
   return all;
 }
 

@@ -1,5 +1,5 @@
 #include "actors/keeper/keeper_core.hpp"
-#include "actors/keeper/networks/network_driver.hpp"
+#include "actors/networks/drivers/network_driver.hpp"
 #include "actors/keeper/pools/pool_driver.hpp"
 #include "schemas/network_kinds.hpp"
 
@@ -125,8 +125,8 @@ BOOST_AUTO_TEST_CASE(what_was_made_for_another_cluster_goes) {
 }
 
 BOOST_AUTO_TEST_CASE(the_log_knows_each_type_of_network) {
-  BOOST_TEST(network_drivers().size() == network_kinds.size());
-  for (const auto& d : network_drivers()) {
+  BOOST_TEST(networks::network_drivers().size() == network_kinds.size());
+  for (const auto& d : networks::network_drivers()) {
     const auto kind = kind_of_network(d.name);
     BOOST_TEST(!kind.nictype.empty(), d.name);
     const auto has_parent = [](const config_key& k) { return k.name == "parent"; };

@@ -36,6 +36,7 @@ link link_from(const netlink_reply& reply) {
   read.kind = info.text(IFLA_INFO_KIND);
   read.alias = values.text(IFLA_IFALIAS);
   read.master = values.number(IFLA_MASTER);
+  read.peer = values.number(IFLA_LINK);
   read.mtu = values.number(IFLA_MTU);
   read.queue_length = values.number(IFLA_TXQLEN);
   read.hwaddr = values.mac(IFLA_ADDRESS);
@@ -57,6 +58,18 @@ std::optional<link_address> address_from(const netlink_reply& reply) {
 
 result<std::vector<link>> links(const netns& where) {
   return dump<link>(where, NETLINK_ROUTE, {RTM_GETLINK, NLM_F_DUMP, ifinfomsg{}}, link_from);
+}
+
+result<std::optional<link>> link_named(const netns& where, const std::string& name) {
+  netlink_request request(RTM_GETLINK, 0, ifinfomsg{});
+  request.add_text(IFLA_IFNAME, name);
+  std::optional<link> found;
+  const auto asked =
+      netlink_socket(where, NETLINK_ROUTE).ask(request, [&](const netlink_reply& reply) {
+        found = link_from(reply);
+      });
+  if (!asked && asked.error().code != errc::not_found) return asked.error();
+  return found;
 }
 
 const link* find_link(const std::vector<link>& all, std::string_view name) {

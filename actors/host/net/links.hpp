@@ -11,6 +11,7 @@ struct link {
   std::string kind;  ///< "bridge", "veth", "vxlan" and so on; empty for hardware
   std::string alias;
   unsigned master = 0;  ///< index of the bridge that the interface is a port of
+  unsigned peer = 0;    ///< index of the other end of a veth pair, in the namespace of that end
   unsigned mtu = 0;
   unsigned queue_length = 0;
   std::optional<net::mac_address> hwaddr;
@@ -30,6 +31,8 @@ struct link_address {
 };
 
 result<std::vector<link>> links(const netns& where);
+/// One interface, without reading all others; no value if it does not exist.
+result<std::optional<link>> link_named(const netns& where, const std::string& name);
 /// Null if no interface has the name.
 const link* find_link(const std::vector<link>& all, std::string_view name);
 result<std::vector<link_address>> addresses(const netns& where);

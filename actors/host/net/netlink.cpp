@@ -15,9 +15,9 @@ constexpr timeval reply_timeout{5, 0};
 constexpr std::size_t aligned(std::size_t size) { return (size + 3) & ~std::size_t{3}; }
 
 failure netlink_failure(int code) {
-  const auto kind = code == ENOENT  ? errc::not_found
-                    : code == EINTR ? errc::changed
-                                    : errc::refused;
+  const auto kind = code == ENOENT || code == ENODEV ? errc::not_found
+                    : code == EINTR                  ? errc::changed
+                                                     : errc::refused;
   return fail(kind, std::string("A netlink request failed: ") + std::strerror(code));
 }
 

@@ -22,6 +22,9 @@ constexpr std::pair<std::string_view, std::uint8_t> table_families[]{
     {"inet", NFPROTO_INET},     {"ip", NFPROTO_IPV4}, {"ip6", NFPROTO_IPV6},
     {"bridge", NFPROTO_BRIDGE}, {"arp", NFPROTO_ARP}, {"netdev", NFPROTO_NETDEV}};
 
+constexpr std::chrono::milliseconds retry_delay_min{100};
+constexpr std::chrono::milliseconds retry_delay_max{60'000};
+
 netlink_request nftables_request(unsigned message, unsigned flags, std::string_view family = {}) {
   nfgenmsg header{};
   for (const auto& [name, number] : table_families)
@@ -72,23 +75,29 @@ firewall_rule rule_from(const netlink_reply& reply) {
           std::string(values.bytes(NFTA_RULE_EXPRESSIONS))};
 }
 
+bool is_in_part(const ruleset_part& part, std::string_view name) {
+  return part.suffix.empty() || name.substr(std::min(name.find('.'), name.size())) == part.suffix;
+}
+
 result<std::vector<firewall_chain>> chains_of(const ruleset_part& part) {
   auto chains = firewall_chains(part.where);
   if (chains)
     std::erase_if(*chains, [&](const firewall_chain& chain) {
-      return chain.table != part.table || !chain.name.ends_with(part.suffix);
+      return chain.table != part.table || !is_in_part(part, chain.name);
     });
   return chains;
 }
 
-/// Named sets only: an anonymous set cannot change without its rule.
-result<std::vector<std::string>> set_names_of(const ruleset_part& part) {
+/// An anonymous set cannot change without its rule.
+result<std::vector<std::string>> set_names_of(const ruleset_part& part,
+                                              bool with_anonymous = false) {
   auto request = nftables_request(NFT_MSG_GETSET, NLM_F_DUMP, part.table.family);
   request.add_text(NFTA_SET_TABLE, part.table.name);
   return dump_nftables<std::string>(part.where, request, [&](const netlink_reply& reply) {
     const auto name = reply.values.text(NFTA_SET_NAME);
     const bool is_named = (reply.values.big_endian(NFTA_SET_FLAGS) & NFT_SET_ANONYMOUS) == 0;
-    return is_named && name.ends_with(part.suffix) ? std::optional(name) : std::nullopt;
+    return (is_named || with_anonymous) && is_in_part(part, name) ? std::optional(name)
+                                                                  : std::nullopt;
   });
 }
 
@@ -153,6 +162,24 @@ result<std::vector<firewall_rule>> firewall_rules(const netns& where, const tabl
   return dump_nftables<firewall_rule>(where, request, rule_from);
 }
 
+result<bool> names_interface(const netns& where, const table_name& table, const std::string& name) {
+  const auto has_name = [&](const std::string& bytes) {
+    return bytes.find(name + '\0') != std::string::npos;
+  };
+  const auto rules = firewall_rules(where, table);
+  if (!rules) return rules.error();
+  for (const auto& rule : *rules)
+    if (has_name(rule.expressions)) return true;
+  const auto sets = set_names_of({where, table}, true);
+  if (!sets) return sets.error();
+  for (const auto& set : *sets) {
+    const auto elements = elements_of({where, table}, set);
+    if (!elements) return elements.error();
+    if (has_name(*elements)) return true;
+  }
+  return false;
+}
+
 result<std::string> digest_of(const ruleset_part& part) {
   const auto chains = chains_of(part);
   if (!chains) return chains.error();
@@ -205,8 +232,16 @@ result<maintained_ruleset::outcome> maintained_ruleset::reconcile(const ruleset_
     generation_ = *generation;
     if (*digest == digest_) return outcome::unchanged;
   }
+  const auto now = std::chrono::steady_clock::now();
+  const bool has_failed = failed_ && failed_->definition == definition;
+  if (has_failed && now < failed_->retry_at) return failed_->why;
   auto loaded = load(part, definition);
-  if (!loaded) return loaded.error();
+  if (!loaded) {
+    const auto delay = has_failed ? std::min(2 * failed_->delay, retry_delay_max) : retry_delay_min;
+    failed_ = {definition, loaded.error(), delay, std::chrono::steady_clock::now() + delay};
+    return loaded.error();
+  }
+  failed_.reset();
   return is_known ? outcome::repaired : *loaded ? outcome::updated : outcome::unchanged;
 }
 

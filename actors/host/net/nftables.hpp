@@ -1,6 +1,7 @@
 #pragma once
 #include "actors/host/net/netns.hpp"
 
+#include <chrono>
 #include <optional>
 #include <vector>
 
@@ -39,11 +40,15 @@ result<std::vector<firewall_chain>> firewall_chains(const netns& where);
 result<std::vector<firewall_rule>> firewall_rules(const netns& where, const table_name& table,
                                                   const std::string& chain = {});
 
+/// Whether a rule or a set of the table has the name of the interface.
+result<bool> names_interface(const netns& where, const table_name& table, const std::string& name);
+
 /// The objects of a table that one owner maintains.
 struct ruleset_part {
   netns where;
   table_name table;
-  /// Selects the chains and sets whose names end with the suffix; empty: the whole table.
+  /// Selects the chains and sets whose names, from their first dot on, are the suffix. Empty: the
+  /// whole table.
   std::string suffix{};
 };
 /// A hash of the part's chains, rules and set elements; empty if it has none.
@@ -56,13 +61,22 @@ class maintained_ruleset {
 public:
   enum class outcome : unsigned char { unchanged, updated, repaired };
   /// Replaces the part if `definition` is new, or if somebody else has changed the part. Costs one
-  /// netlink request while the ruleset has not changed.
+  /// netlink request while the ruleset has not changed. A definition that fails to load is tried
+  /// again less and less often.
   /// @param definition commands that create the part; empty: the part must not exist
   result<outcome> reconcile(const ruleset_part& part, const std::string& definition);
 
 private:
   result<bool> load(const ruleset_part& part, const std::string& definition);
 
+  struct failed_load {
+    std::string definition;
+    failure why;
+    std::chrono::milliseconds delay;
+    std::chrono::steady_clock::time_point retry_at;
+  };
+
+  std::optional<failed_load> failed_;
   std::optional<std::string> definition_;
   std::string digest_;
   std::uint32_t generation_ = 0;

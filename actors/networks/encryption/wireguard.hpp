@@ -1,36 +1,34 @@
 #pragma once
-#include "actors/networks/rules/mesh_ways.hpp"
-#include "schemas/acting_member.hpp"
-#include "schemas/basic/result.hpp"
+#include "actors/host/net/netns.hpp"
+#include "actors/networks/rules/network_model.hpp"
 
-#include <chrono>
+#include <mutex>
 
 namespace muster::networks {
 
-/// The encrypted way to other members: a network namespace whose only interface is WireGuard's.
-/// Tunnels that are made there can neither send nor be sent anything in the clear, whatever fails.
-/// It goes on while this process does not run. For one thread.
+/// The encrypted path to the other members: a network namespace whose only interface is
+/// WireGuard's. A tunnel that is created there can neither send nor receive anything in the clear,
+/// whatever fails. It keeps working while musterd is stopped. All encrypted networks share it, so
+/// it is thread-safe.
 class wireguard {
 public:
   explicit wireguard(std::string data_dir);
-  /// The file by which it is entered.
-  [[nodiscard]] std::string space() const { return folder_ + "/space"; }
-  /// Cheap if all is as it was. @errors errc::refused
-  status open(const acting_member& me, const std::vector<mesh_peer>& members,
-              const mesh_peer& here);
-  /// No network is encrypted any more: removes what was made, also by an earlier run.
-  void close();
+  [[nodiscard]] host_net::netns space() const { return host_net::netns(directory_ + "/space"); }
+  /// Cheap if nothing has changed. @errors errc::refused
+  status open(const std::string& cluster, const network_model& model);
+  /// Removes the namespace, also that of an earlier run, unless `is_needed` returns true.
+  status close(const std::function<bool()>& is_needed);
 
 private:
-  status make_space() const;
-  status make_interface() const;
-  status tell(const std::string& text, const mesh_peer& here) const;
+  [[nodiscard]] status create_interface() const;
+  [[nodiscard]] status configure(const std::string& text, const state::member_host& self) const;
 
+  std::mutex lock_;
   std::string data_dir_;
-  std::string folder_;
-  std::string name_;  ///< of the interface: several members can share a host
-  std::string told_;
-  std::chrono::steady_clock::time_point looked_at_{};
+  std::string directory_;
+  std::string name_;  ///< of the interface; several members can share a host
+  std::string configured_;
+  log_index configured_at_{};  ///< of the records
 };
 
 }  // namespace muster::networks

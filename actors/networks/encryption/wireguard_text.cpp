@@ -1,53 +1,50 @@
 #include "actors/networks/encryption/wireguard_text.hpp"
 
+#include "actors/networks/rules/overlay_addresses.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/projects.hpp"
 #include "schemas/tunnel_keys.hpp"
 
 namespace muster::networks {
 
 namespace {
 
-/// Empty: it has told none yet.
+bool is_base64_key(std::string_view key) {
+  constexpr std::size_t key_length = 44;
+  return key.size() == key_length &&
+         key.find_first_not_of(
+             "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=") == key.npos;
+}
+
+/// Empty if the member has not reported a key yet.
 std::string public_key_of(const std::vector<network>& networks, member_id of) {
-  for (const auto& n : networks) {
-    const auto part = n.across.parts.find(of);
-    if (!is_encrypted(n) || part == n.across.parts.end()) continue;
-    if (auto key = value_in(part->second.config, public_tunnel_key); !key.empty()) return key;
+  for (const auto& row : networks) {
+    const auto part = row.across.parts.find(of);
+    if (!is_encrypted(row) || part == row.across.parts.end()) continue;
+    if (auto key = value_in(part->second.config, public_tunnel_key); is_base64_key(key)) return key;
   }
   return {};
 }
 
 }  // namespace
 
-bool is_encrypted(const network& n) { return units::is_true(value_in(n.config, encryption_key)); }
-
-unsigned wireguard_port(const mesh_peer& of) {
-  constexpr unsigned last = 65535;
-  return of.port == last ? last - 1 : of.port + 1;
-}
-
-mesh_peer within_wireguard(mesh_peer of) {
-  of.address =
-      "10.0." + std::to_string(of.id.value >> 8 & 0xff) + "." + std::to_string(of.id.value & 0xff);
-  return of;
+bool is_encrypted(const network& row) {
+  return units::is_true(value_in(row.config, encryption_key));
 }
 
 std::string wireguard_text(const std::vector<network>& networks,
-                           const std::vector<mesh_peer>& members, const mesh_peer& here,
-                           const std::string& secret) {
+                           const std::vector<state::member_host>& hosts,
+                           const state::member_host& self, const std::string& secret) {
   auto text = "[Interface]\nPrivateKey = " + secret +
-              "\nListenPort = " + std::to_string(wireguard_port(here)) + "\n";
-  for (const auto& m : members) {
-    const auto key = public_key_of(networks, m.id);
-    if (m.id == here.id || key.empty()) continue;
-    const auto host = m.address.find(':') == std::string::npos ? m.address : "[" + m.address + "]";
-    text += "[Peer]\nPublicKey = " + key + "\nEndpoint = " + host + ":" +
-            std::to_string(wireguard_port(m)) + "\nAllowedIPs = " + within_wireguard(m).address +
-            "/32\n";
-    // A server that has restarted greets the others at once: they would use its old session for 15
-    // s.
-    text += "PersistentKeepalive = 25\n";
+              "\nListenPort = " + std::to_string(self.wireguard_port()) + "\n";
+  for (const auto& host : hosts) {
+    const auto key = public_key_of(networks, host.id);
+    if (host.id == self.id || key.empty() || !host.tunnel_address) continue;
+    const state::port_target endpoint{*host.tunnel_address, host.wireguard_port()};
+    // With the keepalive, a member that has rebooted greets the others at once. They would
+    // otherwise use its old session for 15 seconds.
+    text += "[Peer]\nPublicKey = " + key + "\nEndpoint = " + endpoint.text() +
+            "\nAllowedIPs = " + net::prefix::of(wireguard_address(host.id)).text() +
+            "\nPersistentKeepalive = 25\n";
   }
   return text;
 }

@@ -1,17 +1,14 @@
 #pragma once
-#include "actors/networks/rules/mesh_ways.hpp"
+#include "actors/networks/rules/network_model.hpp"
 
-/// What WireGuard is told of the members. Pure.
+/// The configuration of WireGuard. Pure.
 namespace muster::networks {
 
-bool is_encrypted(const network& n);
-/// UDP: beside that of plain tunnels.
-unsigned wireguard_port(const mesh_peer& of);
-/// The member as tunnels know it that lie within WireGuard.
-mesh_peer within_wireguard(mesh_peer of);
-/// For `wg syncconf`: all other members that have told their keys.
+bool is_encrypted(const network& row);
+/// The input of `wg syncconf`, with all other members that have reported their keys.
+/// @param networks all networks: a member reports its key with each encrypted one
 std::string wireguard_text(const std::vector<network>& networks,
-                           const std::vector<mesh_peer>& members, const mesh_peer& here,
-                           const std::string& secret);
+                           const std::vector<state::member_host>& hosts,
+                           const state::member_host& self, const std::string& secret);
 
 }  // namespace muster::networks

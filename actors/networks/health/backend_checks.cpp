@@ -1,10 +1,11 @@
 #include "actors/networks/health/backend_checks.hpp"
 
-#include "actors/networks/rules/doors.hpp"
+#include "actors/state/networks/port_mappings.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace muster::networks {
 
@@ -24,11 +25,18 @@ backend_check quick_check(std::size_t members) {
 }  // namespace
 
 std::string text_of(const backend_check& c) {
-  return c.protocol + " " + text_of(door_target{c.address, std::to_string(c.port)});
+  const auto address = net::address::parse(c.address).value_or(net::address{});
+  return c.protocol + " " + state::port_target{address, c.port}.text();
+}
+
+bool is_health_checked(const load_balancer& balancer) {
+  return units::is_true(value_in(balancer.config, "healthcheck")) ||
+         std::any_of(balancer.backends.begin(), balancer.backends.end(), names_application);
 }
 
 std::vector<backend_check> checks_of(const state_view& s, const network& n) {
   std::vector<backend_check> all;
+  std::set<std::string> seen;
   for (const auto& b : s.all<load_balancer>(project_id{n.head.id.value})) {
     const bool is_asked = units::is_true(value_in(b.config, "healthcheck"));
     const bool has_replicas = std::any_of(b.backends.begin(), b.backends.end(), names_application);
@@ -42,15 +50,15 @@ std::vector<backend_check> checks_of(const state_view& s, const network& n) {
     one.successes = static_cast<unsigned>(set("success_count", 3));
     one.failures = static_cast<unsigned>(set("failure_count", 3));
     if (!is_asked) one = quick_check(s.all<member>().size());
-    for (const auto& p : doors_of(with_replicas(s, b)))
-      for (const auto& to : p.targets) {
-        if (has_replicas) one.among = b.name + " " + p.protocol + " " + p.ports;
-        one.protocol = p.protocol;
-        one.address = to.address;
-        one.port = static_cast<unsigned>(units::number(to.port).value_or(0));
-        if (std::none_of(all.begin(), all.end(),
-                         [&](const backend_check& c) { return text_of(c) == text_of(one); }))
-          all.push_back(one);
+    const auto published = state::parse_published(with_replicas(s, b), true);
+    if (!published) continue;  // the network's model reports it
+    for (const auto& mapping : published->ports)
+      for (const auto& target : mapping.targets) {
+        one.protocol = net::text_of(mapping.protocol);
+        if (has_replicas) one.among = b.name + " " + one.protocol + " " + mapping.listen.text();
+        one.address = target.address.text();
+        one.port = target.port;
+        if (seen.insert(text_of(one)).second) all.push_back(one);
       }
   }
   return all;

@@ -25,6 +25,8 @@ struct backend_check {
 /// "tcp 10.7.0.5:80"
 std::string text_of(const backend_check& c);
 
+/// Whether the load balancer has `healthcheck`, or an application as a backend.
+bool is_health_checked(const load_balancer& balancer);
 /// Of load balancers with `healthcheck` or with applications, each once.
 std::vector<backend_check> checks_of(const state_view& s, const network& n);
 

@@ -1,7 +1,7 @@
 #include "actors/networks/logs/acl_log.hpp"
 
 #include "actors/networks/logs/packet_line.hpp"
-#include "actors/networks/rules/matches.hpp"
+#include "actors/networks/rules/nft_text.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 
@@ -52,7 +52,7 @@ bool tell_kernel(int to, std::uint16_t attribute, const Value& value) {
       static_cast<std::uint32_t>(NLMSG_LENGTH(sizeof m.about) + NLA_ALIGN(a.nla_len));
   m.head.nlmsg_type = NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_CONFIG;
   m.head.nlmsg_flags = NLM_F_REQUEST;
-  m.about.res_id = htons(log_group);
+  m.about.res_id = htons(nft::log_group);
   return ::send(to, &m, m.head.nlmsg_len, 0) >= 0;
 }
 

@@ -1,10 +1,8 @@
 #include "actors/networks/rules/bridge_rules.hpp"
 
-#include "actors/networks/rules/forward_rules.hpp"
-#include "actors/networks/rules/matches.hpp"
-#include "actors/state/networks/acls.hpp"
-#include "schemas/basic/ip_text.hpp"
-#include "schemas/basic/units.hpp"
+#include "actors/networks/rules/acl_compiler.hpp"
+#include "actors/networks/rules/nft_text.hpp"
+#include "actors/networks/rules/service_rules.hpp"
 
 #include <algorithm>
 
@@ -12,145 +10,175 @@ namespace muster::networks {
 
 namespace {
 
-enum class purpose : unsigned char { acls, forwards, routing };
+/// One bit of the packet mark carries "from an isolated NIC" from the bridge to the IP layer.
+constexpr const char* isolated_bit = "0x04000000";
+constexpr const char* without_isolated_bit = "0xfbffffff";
+constexpr const char* established = "ct state established,related accept\n";
 
-/// Chains of a bridge. Those that jump come first, so that they can go.
-struct own_chain {
-  purpose what_for;
-  const char* name;
-  const char* hook;  ///< null: others jump to it
-};
-constexpr own_chain chains[]{
-    {purpose::acls, "aclin", "filter hook input priority filter"},
-    {purpose::acls, "aclout", "filter hook output priority filter"},
-    {purpose::acls, "aclfwd", "filter hook forward priority filter"},
-    {purpose::acls, "acl", nullptr},
-    {purpose::forwards, "fwdprert", "nat hook prerouting priority dstnat"},
-    {purpose::forwards, "fwdout", "nat hook output priority -100"},
-    {purpose::forwards, "fwdpstrt", "nat hook postrouting priority srcnat"},
-    {purpose::routing, "fwd", "filter hook forward priority filter"}};
+struct bridge_writer {
+  const network_model& model;
+  std::string suffix = "." + model.row.name;
+  std::string name = nft::quoted(model.row.name);
+  std::string from = "iifname " + name + " ";
+  std::string to = "oifname " + name + " ";
 
-/// What containers cannot do without: addresses, names, and errors on the way.
-std::string always(const std::string& chain, const std::string& on) {
-  if (chain == "aclin")
-    return on + "tcp dport 53 accept\n" + on + "udp dport { 53, 67, 547 } accept\n" + on +
-           "icmp type { 3, 11, 12 } accept\n" + on +
+  /// Instances always reach DHCP and DNS at the gateway, and exchange ICMP errors with it.
+  [[nodiscard]] std::string to_gateway() const {
+    return from + "tcp dport 53 accept\n" + from + "udp dport { 53, 67, 547 } accept\n" + from +
+           "icmp type { 3, 11, 12 } accept\n" + from +
            "icmpv6 type { 1-4, 130-133, 135, 136, 143 } accept\n";
-  if (chain == "aclout")  // dnsmasq looks by ping whether an address is taken
-    return on + "tcp sport 53 accept\n" + on + "udp sport { 53, 67, 547 } accept\n" + on +
-           "icmp type { 3, 11, 12 } accept\n" + on +
-           "icmpv6 type { 1-4, 128, 130-132, 134-136, 143 } accept\n";
-  return {};
-}
-
-/// ACLs on the bridge, and on other bridges of the project: their names mean the containers there.
-meanings names_on(const state_view& s, const network& bridge, project_id home) {
-  const auto ranges_of = [](const network& n) {
-    std::vector<std::string> all;
-    for (const char* key : {"ipv4.address", "ipv6.address"})
-      if (const auto address = value_in(n.config, key); ip_text::parse(address))
-        all.push_back(ip_text::range_of(address));
-    return all;
-  };
-  meanings names;
-  std::map<std::string, std::vector<std::string>> by_acl;
-  for (const auto& n : s.all<network>()) {
-    if (state::home_of_acls(s, n) != home) continue;
-    const auto ranges = ranges_of(n);
-    for (const auto& acl : units::words(value_in(n.config, "security.acls")))
-      by_acl[acl].insert(by_acl[acl].end(), ranges.begin(), ranges.end());
   }
-  for (const auto& [acl, ranges] : by_acl) names[acl] = meaning_of(ranges);
-  names["@internal"] = meaning_of(ranges_of(bridge));
-  add_sets(names, s.all<address_set>(home));
-  return names;
-}
+  [[nodiscard]] std::string from_gateway() const {
+    return to + "tcp sport 53 accept\n" + to + "udp sport { 53, 67, 547 } accept\n" + to +
+           "icmp type { 3, 11, 12 } accept\n" + to +
+           "icmpv6 type { 1-4, 128, 130-132, 134-136, 143 } accept\n";
+  }
 
-std::string default_rule(const network& bridge, bool is_ingress) {
-  const std::string key =
-      std::string("security.acls.default.") + (is_ingress ? "ingress" : "egress") + ".";
-  auto action = value_in(bridge.config, key + "action");
-  if (action.empty()) action = "reject";
-  const bool is_logged = units::is_true(value_in(bridge.config, key + "logged"));
-  return (is_ingress ? "oifname \"" : "iifname \"") + bridge.name + "\"" +
-         (is_logged ? log_of_default(is_ingress, action) : "") + " " +
-         (action.starts_with("allow") ? "accept" : action) + "\n";
-}
+  [[nodiscard]] std::string acl_chains() const {
+    const acl_dialect dialect{.suffix = suffix, .to_network = to, .orders_by_both_defaults = true};
+    const auto compiled = compile_acls(model, dialect);
+    if (compiled.empty()) return {};
+    const auto ingress_default = network_default(model, dialect, direction::ingress) + "\n";
+    const auto evaluate = [&](const std::string& match, const char* which) {
+      return match + "jump " + which + suffix + "\n" + match + "jump acl" + suffix + "\n";
+    };
+    const auto discovery = from + to + "icmpv6 type { 130-133, 135, 136, 143 } accept\n";
+    return compiled +
+           nft::chain("acl" + suffix, {},
+                      from + network_default(model, dialect, direction::egress) + "\n" + to +
+                          ingress_default) +
+           nft::chain("aclin" + suffix, "filter hook input priority filter",
+                      established + to_gateway() + evaluate(from, "egress")) +
+           nft::chain("aclout" + suffix, "filter hook output priority filter",
+                      established + from_gateway() + evaluate(to, "ingress")) +
+           nft::chain("aclfwd" + suffix, "filter hook forward priority filter",
+                      established + discovery + evaluate(from, "egress") +
+                          evaluate("iifname != " + name + " " + to, "ingress")) +
+           // Between two ports, the receiver decides after the sender has.
+           nft::chain("aclport" + suffix, "filter hook forward priority filter + 1",
+                      established + discovery + from + to + "jump ingress" + suffix + "\n" + from +
+                          to + ingress_default);
+  }
 
-/// Who lets everything out by default has rules that allow before those that do not.
-bool is_open(const network& bridge) {
-  return value_in(bridge.config, "security.acls.default.ingress.action").starts_with("allow") &&
-         value_in(bridge.config, "security.acls.default.egress.action").starts_with("allow");
-}
+  [[nodiscard]] std::string isolated_interfaces() const {
+    std::set<std::string> names;
+    for (const auto& port : model.ports)
+      if (port.is_isolated && port.owner == model.self)
+        for (const auto& interface : port.interfaces) names.insert(nft::quoted(interface.text()));
+    return nft::one_or_set({names.begin(), names.end()});
+  }
 
-std::string acl_text(const state_view& s, const network& bridge) {
-  const auto home = state::home_of_acls(s, bridge);
-  std::vector<network_acl> acls;
-  for (const auto& name : units::words(value_in(bridge.config, "security.acls")))
-    if (auto acl = s.by_name<network_acl>(home, name)) acls.push_back(*std::move(acl));
-  if (value_in(bridge.config, "security.acls").empty()) return {};
-  const auto& b = bridge.name;
-  const auto from = "iifname \"" + b + "\" ";
-  const auto to = "oifname \"" + b + "\" ";
-  const auto jump = "jump acl." + b + "\n";
-  const auto names = names_on(s, bridge, home);
-  std::string text =
-      "table inet incus {\nchain acl." + b + " {\nct state established,related accept\n";
-  for (const auto& r : in_order(acls, is_open(bridge)))
-    for (const auto& match : matches_of(*r.rule, names))
-      text += (r.at.is_ingress ? to : from) + match.text + log_of(r.at, *r.rule) + " " +
-              std::string(r.verdict) + "\n";
-  text += default_rule(bridge, false) + default_rule(bridge, true) + "}\n";
-  text += "chain aclin." + b + " {\n" + always("aclin", from) + from + jump + "}\n";
-  text += "chain aclout." + b + " {\n" + always("aclout", to) + to + jump + "}\n";
-  // Between two containers each packet is in the chain once. They find each other first.
-  text += "chain aclfwd." + b + " {\n" + from + to +
-          "icmpv6 type { 130-133, 135, 136, 143 } accept\n" + from + jump + "iifname != \"" + b +
-          "\" " + to + jump + "}\n}\n";
-  return text;
-}
+  [[nodiscard]] std::string isolation_chains() const {
+    if (isolated_interfaces().empty()) return {};
+    const auto only_isolated = "iifname != " + name + " accept\nmeta mark & " + isolated_bit +
+                               " == 0 accept\nmeta mark set meta mark & " + without_isolated_bit +
+                               "\n" + established;
+    std::string ping;
+    for (const auto* one : {&model.config.ipv4, &model.config.ipv6})
+      if (one->gateway)
+        ping += nft::family_word(one->gateway->host.family) + " daddr " +
+                one->gateway->host.text() + " meta l4proto { icmp, ipv6-icmp } accept\n";
+    return nft::chain("isoin" + suffix, "filter hook input priority filter - 1",
+                      only_isolated + to_gateway() + ping + "reject\n") +
+           nft::chain("isofwd" + suffix, "filter hook forward priority filter - 1",
+                      only_isolated + to + "accept\nct status dnat accept\n" +
+                          isolation_rules(model.protect, "reject"));
+  }
 
-/// A network that is not routed talks with the server only.
-std::string routing_text(const network& bridge) {
-  std::string rules;
-  const auto& b = bridge.name;
-  for (const auto& [key, family] : {std::pair{"ipv4.routing", "ipv4"}, {"ipv6.routing", "ipv6"}})
-    if (!units::flag(value_in(bridge.config, key)).value_or(true))
-      rules += "meta nfproto " + std::string(family) + " iifname \"" + b + "\" oifname != \"" + b +
-               "\" reject\nmeta nfproto " + family + " iifname != \"" + b + "\" oifname \"" + b +
-               "\" reject\n";
-  return rules.empty() ? rules : "table inet incus {\nchain fwd." + b + " {\n" + rules + "}\n}\n";
-}
+  /// An instance that connects to its own forward must get the replies through the host.
+  static std::string hairpin_rules(const state::published_address& published) {
+    const auto family = nft::family_word(published.listen.family);
+    const auto match = [&](const net::address& target, bool has_snat) {
+      return (has_snat ? "" : family + " saddr " + target.text() + " ") + family + " daddr " +
+             target.text() + " ";
+    };
+    std::vector<std::pair<std::string, net::port_range>> lines;
+    for (const auto& mapping : published.ports) {
+      const auto& target = mapping.targets.front();
+      const auto start = match(target.address, mapping.has_snat) + net::text_of(mapping.protocol);
+      const auto ports = target.port == 0 ? mapping.listen : net::port_range{target.port, target.port};
+      if (!lines.empty() && lines.back().first == start && target.port != 0 &&
+          lines.back().second.last + 1 == ports.first)
+        lines.back().second.last = ports.last;
+      else
+        lines.emplace_back(start, ports);
+    }
+    std::map<std::string, std::vector<net::port_range>> by_target;
+    std::string rules;
+    constexpr std::size_t single_lines_max = 32;
+    for (const auto& [start, ports] : lines) {
+      if (lines.size() > single_lines_max)
+        by_target[start].push_back(ports);
+      else
+        rules += start + " dport " + ports.text() + " masquerade\n";
+    }
+    for (const auto& [start, ports] : by_target)
+      rules += start + " dport " + nft::ports(ports) + " masquerade\n";
+    if (published.default_target) rules += match(*published.default_target, false) + "masquerade\n";
+    return rules;
+  }
+
+  [[nodiscard]] std::string forward_chains() const {
+    std::string translations;
+    std::string hairpins;
+    for (const auto& service : model.services) {
+      const auto& listen = service.published.listen;
+      translations += translation_rules(
+          service.published, nft::family_word(listen.family) + " daddr " + listen.text() + " ");
+      hairpins += hairpin_rules(service.published);
+    }
+    if (translations.empty()) return {};
+    return nft::chain("fwdprert" + suffix, "nat hook prerouting priority dstnat", translations) +
+           nft::chain("fwdout" + suffix, "nat hook output priority -100", translations) +
+           nft::chain("fwdpstrt" + suffix, "nat hook postrouting priority srcnat", hairpins);
+  }
+
+  /// A family that is not routed reaches the host only.
+  [[nodiscard]] std::string routing_chain() const {
+    std::string rules;
+    for (const int family : {4, 6}) {
+      if (model.config.family(family).is_routed) continue;
+      const auto match = "meta nfproto ipv" + std::to_string(family) + " ";
+      rules += match + from + "oifname != " + name + " reject\n" + match + "iifname != " + name +
+               " " + to + "reject\n";
+    }
+    return rules.empty() ? rules
+                         : nft::chain("fwd" + suffix, "filter hook forward priority filter", rules);
+  }
+
+  [[nodiscard]] std::string nat_table(int number) const {
+    const auto& config = model.config.family(number);
+    if (!config.gateway || !config.has_nat) return {};
+    const auto family = nft::family_word(number);
+    const auto subnet = config.gateway->subnet().text();
+    const auto rule = family + " saddr " + subnet + " " + family + " daddr != " + subnet +
+                      (config.nat_address ? " snat to " + config.nat_address->text() : " masquerade");
+    return nft::table(family + " muster_" + model.row.name,
+                      nft::chain("outgoing", "nat hook postrouting priority srcnat", rule + "\n"));
+  }
+
+  [[nodiscard]] std::string ports_table() const {
+    const auto interfaces = isolated_interfaces();
+    if (interfaces.empty()) return {};
+    return nft::table(
+        "bridge muster_" + model.row.name,
+        nft::chain("isolated", "filter hook prerouting priority filter",
+                   "iifname " + interfaces + " meta mark set meta mark | " + isolated_bit + "\n"));
+  }
+};
 
 }  // namespace
 
-std::string without_rules(const std::string& bridge) {
-  std::string made;
-  std::string emptied;
-  std::string gone;
-  for (const auto& c : chains) {
-    const auto chain = "chain inet incus " + std::string(c.name) + "." + bridge;
-    made += "add " + chain +
-            (c.hook ? " { type " + std::string(c.hook) + "; policy accept; }\n" : "\n");
-    emptied += "flush " + chain + "\n";
-    gone += "delete " + chain + "\n";
-  }
-  return "add table inet incus\n" + made + emptied + gone;
+std::map<bridge_table, std::string> bridge_rules(const network_model& model) {
+  const bridge_writer writer{model};
+  return {{bridge_table::filter,
+           nft::table("inet incus", writer.acl_chains() + writer.isolation_chains() +
+                                        writer.forward_chains() + writer.routing_chain())},
+          {bridge_table::nat4, writer.nat_table(4)},
+          {bridge_table::nat6, writer.nat_table(6)},
+          {bridge_table::ports, writer.ports_table()}};
 }
 
-std::string bridge_rules(const state_view& s, const network& bridge, member_id here) {
-  std::string text = without_rules(bridge.name);
-  for (const auto& [what_for, rules] : {std::pair{purpose::acls, acl_text(s, bridge)},
-                                        {purpose::forwards, forward_rules(s, bridge, here)},
-                                        {purpose::routing, routing_text(bridge)}}) {
-    if (rules.empty()) continue;
-    for (const auto& c : chains)
-      if (c.what_for == what_for && c.hook)
-        text += "add chain inet incus " + std::string(c.name) + "." + bridge.name + " { type " +
-                c.hook + "; policy accept; }\n";
-    text += rules;
-  }
-  return text;
-}
+bool has_acls(const network_model& model) { return !model.acls.empty(); }
 
 }  // namespace muster::networks

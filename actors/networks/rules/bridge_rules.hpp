@@ -1,14 +1,20 @@
 #pragma once
-#include "schemas/state_view.hpp"
+#include "actors/networks/rules/network_model.hpp"
 
-/// What the server's firewall does for bridges. Its table and chains are called as Incus calls
-/// them. Pure.
+/// The host's firewall rules for one bridge. Table and chain names are those of Incus. Pure.
 namespace muster::networks {
 
-/// For `nft -f`, all or nothing: the chains of a bridge become what the records say, or go.
-/// @param here the member, for forwards that it alone has
-std::string bridge_rules(const state_view& s, const network& bridge, member_id here);
-/// All chains of a bridge go.
-std::string without_rules(const std::string& bridge);
+/// The tables that a bridge has objects in.
+enum class bridge_table : unsigned char {
+  filter,  ///< "inet incus", shared by all bridges: ACLs, isolation, forwards and routing
+  nat4,    ///< "ip muster_NAME"
+  nat6,    ///< "ip6 muster_NAME"
+  ports,   ///< "bridge muster_NAME": marks the packets of isolated NICs
+};
+
+/// The commands that create the bridge's objects in each table; empty where it has none.
+std::map<bridge_table, std::string> bridge_rules(const network_model& model);
+/// Whether the firewall has to see the packets between two ports of the bridge.
+bool has_acls(const network_model& model);
 
 }  // namespace muster::networks

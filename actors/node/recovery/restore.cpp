@@ -81,7 +81,7 @@ std::vector<member_key> own_keys(const state_view& state, member_id of) {
 /// place.
 status note_made(const std::string& data_dir, const state_view& state, const storage::identity& who,
                  const std::vector<member_key>& keys) {
-  keeper::made_files files(data_dir);
+  keeper::made_files files(data_dir, table::storage_pool);
   for (const auto& k : keys) {
     if (k.where != table::storage_pool || k.key != "source") continue;
     keeper::made made{who.cluster_uuid, *state.by_name<storage_pool>({}, k.name)};

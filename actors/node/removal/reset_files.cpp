@@ -1,7 +1,9 @@
 #include "actors/node/removal/reset_files.hpp"
 
+#include "actors/host/net/daemon_program.hpp"
 #include "actors/instances/running.hpp"
 #include "actors/instances/trash.hpp"
+#include "actors/networks/paths.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/identity.hpp"
@@ -85,6 +87,10 @@ status let_go(const std::string& data_dir, aside what) {
     return fail(errc::refused, "containers run from " + data_dir + ": " +
                                    instances::names_of(running) +
                                    ". Their files would be moved away below them: stop them first");
+  // The members that remain take over the shared addresses.
+  if (auto stopped = host_net::daemon_program(networks::keepalived_pid_file(data_dir)).stop();
+      !stopped)
+    return stopped;
   return instances::unmount_below(what == aside::everything ? data_dir
                                                             : at(data_dir, "containers"));
 }

@@ -1,5 +1,6 @@
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/networks/network_changes.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/codec/levels.hpp"
 
@@ -44,8 +45,9 @@ outcome handle(transaction& tx, const requestor& who, const raise_level& b) {
   auto row = tx.only<cluster>();
   if (!row || b.level <= row->level) return done();
   if (row->level < levels::sixth && b.level >= levels::sixth) forget_orphaned_warnings(tx);
-  row->level = b.level;
+  const auto before = std::exchange(row->level, b.level);
   tx.put(*row);
+  if (before < levels::sixth && b.level >= levels::sixth) migrate_networks(tx);
   if (b.level >= levels::second) tx.number_events();
   event e;
   e.action = "cluster-level-raised";

@@ -2,6 +2,7 @@
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/log_rules.hpp"
+#include "actors/state/networks/network_changes.hpp"
 #include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules/rules.hpp"
@@ -190,6 +191,7 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
       !may)
     return refuse(may.error());
   tx.put(*row);
+  follow_network_change(tx, nullptr, *row);
   emit_for(tx, who, *row, "restored", {{"snapshot", from->name}});
   return done(row->head.id);
 }

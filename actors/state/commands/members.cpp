@@ -2,6 +2,7 @@
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/commands/removal.hpp"
+#include "actors/state/networks/network_changes.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "actors/state/spreads/spreads.hpp"
 #include "schemas/codec/levels.hpp"
@@ -96,6 +97,7 @@ outcome handle(transaction& tx, const requestor& who, const bootstrap& b) {
   row.level = b.level;
   tx.put(row);
   if (b.level >= levels::second) tx.number_events();
+  if (b.level >= levels::sixth) migrate_networks(tx);
   server_config config;
   config.head.id = {1};
   tx.put(config);

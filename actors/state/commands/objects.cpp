@@ -2,6 +2,7 @@
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/commands/removal.hpp"
+#include "actors/state/networks/network_changes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/ties.hpp"
 #include "actors/state/rules/first_level.hpp"
@@ -100,6 +101,7 @@ status check_said(transaction& tx, const object& row, bool is_new) {
 status check_brought(transaction& tx, const requestor& who, const object* old, const object& next) {
   if (tx.level() < levels::second) return ok();
   if (auto may = check_wish(tx, who, old, next); !may) return may;
+  if (auto may = check_network_change(tx, who, old, next); !may) return may;
   return tx.level() >= levels::third ? check_disks(tx, old, next) : ok();
 }
 
@@ -133,7 +135,7 @@ outcome handle(transaction& tx, const requestor& who, const create_object& b) {
     cancel_older(tx, *t);
     if (t->kind == token_kind::join) emit_token(tx, who);
   }
-  head.id = tx.next_object();
+  if (auto numbered = number_row(tx, nullptr, row); !numbered) return refuse(numbered.error());
   if (auto* i = std::get_if<instance>(&row)) {  // a copy has what its source had
     i->holders.clear();
     i->seeded.clear();
@@ -162,9 +164,11 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
     if (auto may = rules.may_replace(tx, *old, next); !may) return refuse(may.error());
   head_of(next) = head_of(*old);
   if (auto may = check_brought(tx, who, old.get(), next); !may) return refuse(may.error());
+  if (auto numbered = number_row(tx, old.get(), next); !numbered) return refuse(numbered.error());
   settle_spread(tx, old.get(), next);
   if (std::holds_alternative<project>(next)) settle_default_profile(tx, old.get(), next);
   tx.put(next);
+  follow_network_change(tx, old.get(), next);
   if (const auto verb = verb_of(old.get(), next); !verb.empty()) emit_for(tx, who, next, verb);
   return done(key.id);
 }
@@ -176,6 +180,7 @@ outcome handle(transaction& tx, const requestor& who, const erase_object& b) {
   const auto& rules = rules_at(tx.level(), b.key.where);
   if (rules.may_erase)
     if (auto may = rules.may_erase(tx, *row); !may) return refuse(may.error());
+  if (auto may = check_network_deletion(tx, who, *row); !may) return refuse(may.error());
   emit_for(tx, who, *row, "deleted");
   erase_dependents(tx, *row);
   leave_over(tx, *row);

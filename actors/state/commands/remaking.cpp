@@ -1,5 +1,6 @@
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/networks/network_changes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "actors/state/spreads/warnings.hpp"
@@ -134,6 +135,7 @@ outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
     tx.add(next);
   } else {
     tx.put(next);
+    follow_network_change(tx, nullptr, next);
   }
   if (b.replaces_kept || where != b.key.project) replace_snapshots(tx, next, std::move(kept));
   const std::string old_name(name_of(*old));

@@ -1,10 +1,10 @@
 #include "actors/state/networks/acls.hpp"
 
-#include "actors/state/networks/ports.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/net/ports.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -105,7 +105,7 @@ struct rule_check {
     if (r.protocol.starts_with("icmp"))
       return wrong(std::string(name) + " cannot be used with " + in_quotes(r.protocol) +
                    " protocol");
-    const auto ports = parse_ports(value);
+    const auto ports = net::parse_ports(value, net::number_syntax::lenient);
     return ports ? ok()
                  : status(wrong("Invalid " + std::string(name) + ": " + ports.error().detail));
   }
@@ -180,6 +180,7 @@ status check_set(const state_view&, const object& row) {
   const auto bad = [](const std::string& why) { return wrong("Invalid addresses: " + why); };
   if (all.size() > addresses_max)
     return bad("there are more than " + std::to_string(addresses_max) + ": use CIDR notation");
+  std::set<std::string_view> seen;
   for (std::size_t i = 0; i < all.size(); ++i) {
     const auto at = " at index " + std::to_string(i);
     const auto is = ip_text::parse(all[i]);
@@ -194,8 +195,7 @@ status check_set(const state_view&, const object& row) {
         return bad("IP range " + in_quotes(all[i]) +
                    " contains more than 256 addresses, use CIDR notation instead");
     }
-    if (std::find(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(i), all[i]) !=
-        all.begin() + static_cast<std::ptrdiff_t>(i))
+    if (!seen.insert(all[i]).second)
       return bad("Duplicate address " + in_quotes(all[i]) + " found" + at);
   }
   return ok();

@@ -1,12 +1,12 @@
 #include "actors/state/networks/forwards.hpp"
 
-#include "actors/state/networks/ports.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/net/ports.hpp"
 #include "schemas/network_kinds.hpp"
 
 #include <algorithm>
@@ -20,6 +20,11 @@ namespace {
 failure unfit(std::string text) { return fail(errc::bad_request, std::move(text)); }
 
 constexpr std::size_t ports_max = 1000;
+
+/// As every level reads a list; port_mappings.hpp has the stricter check of level 11.
+result<std::vector<net::port_range>> ports_in(const std::string& text) {
+  return net::parse_ports(text, net::number_syntax::lenient);
+}
 
 /// The network of a forward or load balancer, and what is asked of targets there.
 struct listener_check {
@@ -45,20 +50,21 @@ struct listener_check {
   }
 
   /// Ports that a row of it listens at, each once over all rows. @param number of the row
-  [[nodiscard]] result<std::vector<port_span>> ports(std::set<std::string>& taken,
-                                                     const std::string& protocol,
-                                                     const std::string& text,
-                                                     std::size_t number) const {
+  [[nodiscard]] result<std::vector<net::port_range>> ports(std::set<std::string>& taken,
+                                                           const std::string& protocol,
+                                                           const std::string& text,
+                                                           std::size_t number) const {
     const auto at = " in port specification " + std::to_string(number);
     if (protocol != "tcp" && protocol != "udp")
       return unfit("Invalid port protocol" + at + ", protocol must be one of: tcp, udp");
-    auto all = parse_ports(text);
+    auto all = ports_in(text);
     if (!all) return unfit("Invalid listen port" + at + ": " + all.error().detail);
     if (all->empty()) return unfit("Missing listen port" + at);
-    for (const auto port : each_of(*all))
-      if (!taken.insert(protocol + std::to_string(port)).second)
-        return unfit("Duplicate listen port " + std::to_string(port) + " for protocol " +
-                     in_quotes(protocol) + at);
+    for (const auto& part : *all)
+      for (auto port = part.first; port <= part.last; ++port)
+        if (!taken.insert(protocol + std::to_string(port)).second)
+          return unfit("Duplicate listen port " + std::to_string(port) + " for protocol " +
+                       in_quotes(protocol) + at);
     return all;
   }
 };
@@ -136,7 +142,7 @@ status check_forward(const state_view& s, const object& row) {
       return good;
     if (p.target_address == value_in(f.config, "target_address"))
       return unfit("Target address is same as default target address" + at);
-    const auto targets = parse_ports(p.target_port);
+    const auto targets = ports_in(p.target_port);
     if (!targets) return unfit("Invalid target port" + at + ": " + targets.error().detail);
     const auto count = count_of(*targets);
     if (count > 1 && count != count_of(*listens))
@@ -176,7 +182,7 @@ status check_backends(const state_view& s, const listener_check& of, const load_
                               "backend " + in_quotes(one.name) + " target address");
         !good && !(takes_applications && names_application(one)))
       return good;
-    if (auto ports = parse_ports(one.target_port); !ports)
+    if (auto ports = ports_in(one.target_port); !ports)
       return unfit("Invalid target port for backend " + in_quotes(one.name) + ": " +
                    ports.error().detail);
   }
@@ -192,19 +198,20 @@ status check_balancer(const state_view& s, const object& row) {
   if (b.backends.size() > ports_max || b.ports.size() > ports_max)
     return unfit("There are too many ports or backends");
   if (auto good = check_backends(s, *of, b); !good) return good;
+  std::map<std::string, std::uint64_t> port_counts;
+  for (const auto& one : b.backends) port_counts[one.name] = count_of(*ports_in(one.target_port));
   std::set<std::string> taken;
   for (std::size_t i = 0; i < b.ports.size(); ++i) {
     const auto& p = b.ports[i];
     const auto at = " in port specification " + std::to_string(i);
     const auto listens = of->ports(taken, p.protocol, p.listen_port, i);
     if (!listens) return listens.error();
+    const auto listen_count = count_of(*listens);
     for (const auto& name : p.backends) {
-      const auto to = std::find_if(b.backends.begin(), b.backends.end(),
-                                   [&](const balancer_backend& one) { return one.name == name; });
-      if (to == b.backends.end())
+      const auto to = port_counts.find(name);
+      if (to == port_counts.end())
         return unfit("Invalid target backend name " + in_quotes(name) + at);
-      const auto count = count_of(*parse_ports(to->target_port));
-      if (count > 1 && count != count_of(*listens))
+      if (to->second > 1 && to->second != listen_count)
         return unfit("Mismatch of listen port(s) and target port(s) count for backend " +
                      in_quotes(name) + at);
     }

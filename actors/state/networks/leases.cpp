@@ -1,6 +1,7 @@
 #include "actors/state/networks/leases.hpp"
 
 #include "actors/state/commands/handlers.hpp"
+#include "actors/state/networks/network_users.hpp"
 #include "actors/state/restrictions/ties.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/ip_text.hpp"
@@ -32,11 +33,12 @@ struct lease_wish {
 std::vector<lease_wish> wishes_of(const state_view& s, const instance& of) {
   std::vector<lease_wish> all;
   const auto devices = expand(s, of).devices;
-  const bool asks_no_dhcp =
-      is_application(of.config) && s.only<cluster>().value_or(cluster{}).level >= levels::fifth;
+  const auto level = s.only<cluster>().value_or(cluster{}).level;
+  const bool asks_no_dhcp = is_application(of.config) && level >= levels::fifth;
   for (const auto& [name, device] : devices) {
     if (value_in(device, "type") != "nic") continue;
-    const bool is_filtered = units::is_true(value_in(device, "security.ipv4_filtering"));
+    const bool is_filtered = units::is_true(value_in(device, "security.ipv4_filtering")) ||
+                             (level >= levels::sixth && has_own_policy(device));
     auto on = find_network(s, of.head.project, link_of(device));
     if (!on || (!kind_of_network(on->type).is_cluster_wide && !is_filtered && !asks_no_dhcp))
       continue;
@@ -107,6 +109,20 @@ bool has_leases(const state_view& s, const instance& of) {
            return std::any_of(has.begin(), has.end(),
                               [&](const network_lease& l) { return fits(l, w); });
          });
+}
+
+void release_unused_leases(transaction& tx, const instance& of) {
+  const auto leases = tx.referring<network_lease>(by_id(table::instance, of.head.id));
+  if (leases.empty()) return;
+  const auto wants = wishes_of(tx, of);
+  for (const auto& lease : leases) {
+    // A running instance uses its address until it takes the next one.
+    const auto is_used = [&](const lease_wish& w) {
+      return fits(lease, w) || (of.status != instance_status::stopped && lease.device == w.device &&
+                                lease.head.project.value == w.on.head.id.value);
+    };
+    if (std::none_of(wants.begin(), wants.end(), is_used)) tx.erase(key_of(lease));
+  }
 }
 
 string_map leases_of(const state_view& s, const instance& of) {

@@ -11,6 +11,8 @@ inline constexpr const char* lent_key = "volatile.ipv4.lent";
 
 /// Whether each interface of the instance has the lease that its configuration asks for.
 bool has_leases(const state_view& s, const instance& of);
+/// Erases the leases of NICs that the instance no longer has, or that now ask for another address.
+void release_unused_leases(transaction& tx, const instance& of);
 /// What interfaces have, by their device.
 string_map leases_of(const state_view& s, const instance& of);
 /// What DNS calls the instance on the network: where projects share one, theirs comes behind.

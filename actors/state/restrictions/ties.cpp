@@ -1,7 +1,9 @@
 #include "actors/state/restrictions/ties.hpp"
 
 #include "actors/state/networks/acls.hpp"
+#include "actors/state/networks/host_conflicts.hpp"
 #include "actors/state/networks/network_checks.hpp"
+#include "actors/state/networks/network_users.hpp"
 #include "actors/state/restrictions/told.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -146,6 +148,11 @@ status check_dns_name(const state_view& s, const tied& i, const string_map& devi
 /// Rules for an interface are there, and its network can have some for each.
 status check_rules_of(const state_view& s, const tied& i, const std::string& name,
                       const string_map& device) {
+  if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) {
+    auto good = check_nic_on_network(s, i.row, device);
+    if (good) good = check_device_on_hosts(s, i.row, device);
+    return good ? ok() : status(bad_device(name, good.error().detail));
+  }
   const auto acls = value_in(device, "security.acls");
   if (acls.empty() || s.only<cluster>().value_or(cluster{}).level < levels::fourth) return ok();
   const auto on = find_network(s, i.row.head.project, value_in(device, "network"));

@@ -96,7 +96,7 @@ status retire_replica(const context& ctx, const caller& by, const instance& i) {
   if (auto may = check_protection(*s, i); !may) return may;
   if (auto noted = edit_config(ctx, by, key_of(i), {{replica_leaves_key, "true"}}); !noted)
     return noted;
-  (void)ctx.networks_follow();
+  (void)ctx.networks_follow(networks::follow_scope::of(i.head.project, false));
   if (i.status == instance_status::running) std::this_thread::sleep_for(for_requests_under_way);
   return have_settled(ctx, by, i);
 }

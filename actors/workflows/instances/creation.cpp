@@ -137,8 +137,9 @@ status follow_rules(const context& ctx, const row_key& key) {
   for (const auto& on : state->all<network>())
     if (has_any([&](const instances::nic& n) { return n.link == place_name(on); }))
       about.push_back(key_of(on));
-  return check_in_force(ctx, about,
-                        has_any(is_wire) ? ctx.networks_follow() : networks_follow_here(ctx));
+  const auto scope = networks::follow_scope::of(key.project, true);
+  return check_in_force(
+      ctx, about, has_any(is_wire) ? ctx.networks_follow(scope) : networks_follow_here(ctx, scope));
 }
 
 }  // namespace
@@ -151,7 +152,7 @@ status reach_running(const context& ctx, const caller& by, const instance& befor
     if (before.devices != written.devices &&
         !instances::container_of(*ctx.server().local_view(), written, ctx.server().data_dir())
              .reservations.empty())
-      (void)networks_follow_here(ctx);
+      (void)networks_follow_here(ctx, networks::follow_scope::of(key.project, true));
     return ok();
   }
   const auto view = [&ctx] { return ctx.server().local_view(); };

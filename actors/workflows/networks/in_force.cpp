@@ -2,6 +2,11 @@
 
 #include "actors/networks/warning_types.hpp"
 #include "actors/state/networks/acls.hpp"
+#include "actors/state/restrictions/ties.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/projects.hpp"
 
 #include <algorithm>
 
@@ -14,6 +19,10 @@ bool is_about(const state_view& s, const warning& w, const row_key& changed) {
   const bool is_of_rules = w.type == networks::rules_missing;
   const bool is_of_zones = w.type == networks::zones_missing;
   const bool is_of_holder = w.about.id.value == changed.project.value;
+  // The host's own table serves all overlay networks.
+  if (is_of_rules && w.about.where == table::member)
+    return changed.where == table::network || changed.where == table::network_forward ||
+           changed.where == table::load_balancer;
   switch (changed.where) {
     case table::network_forward:
     case table::load_balancer:
@@ -71,9 +80,32 @@ status check_in_force(const context& ctx, const std::vector<row_key>& about,
                                  ", which goes on trying: " + why);
 }
 
-std::vector<std::string> networks_follow_here(const context& ctx) {
-  if (ctx.follow_networks_here()) return {};
+std::vector<std::string> networks_follow_here(const context& ctx,
+                                              const networks::follow_scope& scope) {
+  if (ctx.follow_networks_here(scope)) return {};
   return {ctx.server().name()};
+}
+
+void refresh_host_reports(const context& ctx) {
+  if (ctx.server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::sixth &&
+      ctx.server().wait_readable())
+    (void)ctx.networks_follow(networks::follow_scope::of({}, false));
+}
+
+status check_rules_here(const state_view& s, member_id self, const instance& row) {
+  const auto devices = expand(s, row).devices;
+  for (const auto& w : s.all<warning>()) {
+    if (w.type != networks::rules_missing || w.location != self ||
+        w.status == warning_status::resolved || !w.message.starts_with(networks::load_failure))
+      continue;
+    for (const auto& [name, device] : devices)
+      if (const auto on = find_network(s, row.head.project, state::link_of(device));
+          on && key_of(*on) == w.about)
+        return fail(errc::refused, "The rules of network " + in_quotes(on->name) +
+                                       " would not apply to device " + in_quotes(name) + ". " +
+                                       w.message);
+  }
+  return ok();
 }
 
 }  // namespace muster::workflows

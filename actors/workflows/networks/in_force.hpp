@@ -15,6 +15,12 @@ result<string_map> failed_on(const context& ctx, const std::vector<row_key>& abo
 status check_in_force(const context& ctx, const std::vector<row_key>& about,
                       const std::vector<std::string>& silent);
 /// As `context::networks_follow`, of this member alone.
-std::vector<std::string> networks_follow_here(const context& ctx);
+std::vector<std::string> networks_follow_here(const context& ctx,
+                                              const networks::follow_scope& scope = {});
+/// Has the online members report their hosts' addresses, routes and ports, which apply is about to
+/// check a change against. A member that does not answer is judged by its last report.
+void refresh_host_reports(const context& ctx);
+/// Fails if this member could not load the rules of one of the instance's networks.
+status check_rules_here(const state_view& s, member_id self, const instance& row);
 
 }  // namespace muster::workflows

@@ -67,12 +67,12 @@ bool context::wait_until_applied(log_index index) const {
   return now && (*now)->wait_until_applied(index, clock::now() + answer_within);
 }
 
-std::vector<std::string> context::networks_follow() const {
-  auto here = std::async(std::launch::async, [this] { return follow_networks_here(); });
+std::vector<std::string> context::networks_follow(const networks::follow_scope& scope) const {
+  auto here = std::async(std::launch::async, [&] { return follow_networks_here(scope); });
   std::vector<std::string> silent;
   // Members of an earlier version have nothing that follows.
   if (server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::fourth)
-    for (const auto& [name, said] : ask_until_answered(networks_current))
+    for (const auto& [name, said] : ask_until_answered(networks_current + query_of(scope)))
       if (said.find(R"("metadata":true)") == std::string::npos) silent.push_back(name);
   if (!here.get()) silent.push_back(server().name());
   return silent;
@@ -80,8 +80,8 @@ std::vector<std::string> context::networks_follow() const {
 
 /// Of every other member that is online. What each says, by its name; empty: it has
 /// not answered in time.
-std::map<std::string, std::string> context::ask_until_answered(const char* target) const {
-  const bool takes_work = std::string_view(target) == networks_current;
+std::map<std::string, std::string> context::ask_until_answered(const std::string& target) const {
+  const bool takes_work = target.starts_with(networks_current);
   const auto begun = clock::now();
   const auto deadline = begun + (takes_work ? limits::parts_deadline : limits::seen_deadline);
   auto waiting = others_online(*server().local_view());

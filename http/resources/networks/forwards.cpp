@@ -1,9 +1,11 @@
 #include "actors/instances/container.hpp"
 #include "actors/networks/health/health_watch.hpp"
-#include "actors/networks/rules/doors.hpp"
+#include "actors/state/networks/host_reports.hpp"
+#include "actors/state/networks/port_mappings.hpp"
 #include "http/resources/networks/named_objects.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/network_places.hpp"
 #include "schemas/projects.hpp"
@@ -13,10 +15,25 @@ namespace muster::http {
 
 namespace {
 
+/// Restricted clients get here only for projects with networks of their own. These may also use the
+/// shared networks, whose forwards are not theirs to see.
 result<object_place> place_of_network(const state_view& s, const request& r) {
   const auto n = find_network(s, api::project_of(s, r, ""), r.found.at("name"));
-  if (!n) return fail(errc::not_found, "Network not found");
+  const auto may = api::access_of(r);
+  const bool is_restricted = may != access::full && may != access::member;
+  if (!n || (is_restricted && !n->head.project)) return fail(errc::not_found, "Network not found");
+  if (is_restricted && s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return fail(
+        errc::forbidden,
+        "Restricted clients can use forwards and load balancers once all members are upgraded");
   return object_place{{n->head.id.value}, n->head.project};
+}
+
+/// The online members that answer for the listen address.
+void write_holders(json_writer& w, const state_view& s, const std::string& listen) {
+  const auto address = net::address::parse(listen);
+  w.field("held_by", address ? state::holders_of(state::member_hosts(s), *address)
+                             : std::vector<std::string>{});
 }
 
 void write_ports(json_writer& w, const network_forward& f) {
@@ -36,11 +53,14 @@ void read_ports(const json_object& body, network_forward& f) {
                        one.text("target_port"), one.text("description"), one.flag("snat")});
 }
 
-/// On a bridge it is at the member that was asked, whose address leads there.
-status settle_forward(api& a, const request&, const state_view& s, network_forward& f) {
+/// A forward on a bridge belongs to one member: the target, or else the member that was asked.
+status settle_forward(api& a, const request& r, const state_view& s, network_forward& f) {
   const auto n = s.row<network>(f.home, {f.head.project.value});
-  if (n && !kind_of_network(n->type).is_cluster_wide && a.server().is_clustered())
-    f.location = a.server().self();
+  if (!n || kind_of_network(n->type).is_cluster_wide || !a.server().is_clustered()) return ok();
+  const auto target = r.parameter("target");
+  const auto named = s.by_name<member>({}, target);
+  if (!target.empty() && !named) return fail(errc::not_found, "Cluster member not found");
+  f.location = named ? named->id() : a.server().self();
   return ok();
 }
 
@@ -55,6 +75,7 @@ const object_kind<network_forward> forward_kind{
         [](json_writer& w, const state_view& s, const network_forward& f, const caller&) {
           const auto at = s.row<member>({}, {f.location.value});
           w.field("location", at ? at->name : "");
+          write_holders(w, s, f.name);
         },
     .settle = settle_forward};
 
@@ -91,8 +112,9 @@ const object_kind<load_balancer> balancer_kind{
     .place = place_of_network,
     .write = write_balancer,
     .read = read_balancer,
-    .write_more = [](json_writer& w, const state_view&, const load_balancer&, const caller&) {
+    .write_more = [](json_writer& w, const state_view& s, const load_balancer& b, const caller&) {
       w.field("location", "");
+      write_holders(w, s, b.name);
     }};
 
 /// Whether backends answer, as this member sees it.
@@ -108,7 +130,8 @@ response show_health(api& a, const request& r, const state_view& s) {
   const auto found = networks::health_in(networks::health_file(data_dir));
   const auto router = instances::router_of(data_dir, place_name(*n));
   const auto whole = with_replicas(s, *b);
-  const auto ports = networks::doors_of(whole);
+  const auto published = state::parse_published(whole, networks::is_health_checked(*b));
+  if (!published) return error(published.error());
   const bool has_replicas = std::any_of(b->backends.begin(), b->backends.end(), names_application);
   for (const auto& one : whole.backends) {
     if (!has_replicas && !units::is_true(value_in(b->config, "healthcheck"))) break;
@@ -117,12 +140,13 @@ response show_health(api& a, const request& r, const state_view& s) {
         .field("address", one.target_address)
         .key("ports")
         .begin_array();
-    for (const auto& p : ports)
+    for (const auto& p : published->ports)
       for (const auto& to : p.targets) {
-        if (to.address != one.target_address) continue;
-        const auto is = found.find({router, p.protocol + " " + networks::text_of(to)});
-        w.begin_object().field("protocol", p.protocol);
-        w.field("port", static_cast<std::int64_t>(units::number(to.port).value_or(0)));
+        if (to.address != net::address::parse(one.target_address)) continue;
+        const auto protocol = net::text_of(p.protocol);
+        const auto is = found.find({router, protocol + " " + to.text()});
+        w.begin_object().field("protocol", protocol);
+        w.field("port", static_cast<std::int64_t>(to.port));
         w.field("status", is == found.end() ? "unknown" : is->second).end_object();
       }
     w.end_array().end_object();

@@ -42,6 +42,20 @@ inline result<object_place> place_in_project(const state_view& s, const request&
                : fail(errc::not_found, "Project not found");
 }
 
+template <class Row>
+constexpr bool has_listen_address =
+    Row::where == table::network_forward || Row::where == table::load_balancer;
+
+/// A change waits for the networks of its own project, and for the zones only if it is about one.
+template <class Row>
+networks::follow_scope scope_of_change(const Row& row) {
+  const bool is_of_zones = Row::where == table::network_zone || Row::where == table::zone_record;
+  if constexpr (requires { row.home; })
+    return networks::follow_scope::of(row.home, is_of_zones);
+  else
+    return networks::follow_scope::of(row.head.project, is_of_zones);
+}
+
 /// The answer once the change is in force on every member that is online.
 template <class Row>
 response once_followed(api& a, const Row& row, response done) {
@@ -50,7 +64,8 @@ response once_followed(api& a, const Row& row, response done) {
     give([&a, row, done] {
       const auto now = a.server().local_view()->by_name<Row>(row.head.project,
                                                              row.name);  // a new one has its number
-      return as_followed(a, key_of(now.value_or(row)), a.work().networks_follow(), done);
+      return as_followed(a, key_of(now.value_or(row)),
+                         a.work().networks_follow(scope_of_change(row)), done);
     });
   };
   return answer;
@@ -139,6 +154,7 @@ response create(api& a, const object_kind<Row>& k, const request& r) {
   row.name = body->text(k.key);
   if (auto good = take_fields(k, *body, row, false); !good) return error(good.error());
   if (row.name.empty()) return error(400, "No name provided");
+  if (has_listen_address<Row>) workflows::refresh_host_reports(a.work());
   return a.changing(r, [&a, &k, row](const request& q, const state_view& s) -> api::change {
     const auto at = k.place(s, q);
     if (!at) return error(at.error());
@@ -155,6 +171,7 @@ template <class Row>
 response change(api& a, const object_kind<Row>& k, const request& r) {
   const auto body = std::make_shared<result<json_object>>(json_object::parse(r.body));
   if (r.method != "DELETE" && !*body) return error(body->error());
+  if (has_listen_address<Row> && r.method != "DELETE") workflows::refresh_host_reports(a.work());
   const auto how = [&a, &k, body](const request& q, const state_view& s) -> api::change {
     const auto at = k.place(s, q);
     if (!at) return error(at.error());

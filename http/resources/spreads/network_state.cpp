@@ -1,4 +1,5 @@
-#include "actors/keeper/networks/network_driver.hpp"
+#include "actors/networks/drivers/network_driver.hpp"
+#include "actors/state/networks/host_reports.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/spreads/leases.hpp"
@@ -41,8 +42,23 @@ void write_bridge(json_writer& w, const std::string& name) {
   w.end_array().end_object();
 }
 
+/// The members that hold the listen addresses of the network, separated by commas.
+std::string chassis_of(const state_view& s, const network& n) {
+  const auto hosts = state::member_hosts(s);
+  std::set<std::string> holders;
+  for (const auto where : {table::network_forward, table::load_balancer})
+    s.each(where, project_id{n.head.id.value}, [&](const object& row) {
+      if (const auto listen = net::address::parse(name_of(row)))
+        for (auto& name : state::holders_of(hosts, *listen)) holders.insert(std::move(name));
+      return true;
+    });
+  std::string names;
+  for (const auto& name : holders) names += (names.empty() ? "" : ",") + name;
+  return names;
+}
+
 /// Of one that is the same on all members: as its gateway is everywhere.
-std::string state_of_all(const network& n) {
+std::string state_of_all(const state_view& s, const network& n) {
   json_writer w;
   w.begin_object().key("addresses").begin_array();
   for (const auto& [key, family] : {std::pair{"ipv4.address", "inet"}, {"ipv6.address", "inet6"}}) {
@@ -63,9 +79,8 @@ std::string state_of_all(const network& n) {
   const auto mtu = units::number(value_in(n.config, "bridge.mtu")).value_or(0);
   w.field("mtu", mtu).field("state", "up").field("type", "broadcast");
   for (const char* none : {"bond", "bridge", "vlan"}) w.key(none).null();
-  w.key("ovn").begin_object();
-  for (const char* text :
-       {"chassis", "logical_router", "logical_switch", "uplink_ipv4", "uplink_ipv6"})
+  w.key("ovn").begin_object().field("chassis", chassis_of(s, n));
+  for (const char* text : {"logical_router", "logical_switch", "uplink_ipv4", "uplink_ipv6"})
     w.field(text, "");
   return w.end_object().end_object().take();
 }
@@ -86,7 +101,7 @@ response show_state(api& a, const request& r, const state_view& s) {
     if (!m) return error(404, "Cluster member not found");
     if (m->id() != a.server().self()) return a.forward(r, *m);
   }
-  if (n && kind_of_network(n->type).is_cluster_wide) return sync(state_of_all(*n));
+  if (n && kind_of_network(n->type).is_cluster_wide) return sync(state_of_all(s, *n));
   const auto all = host::interfaces_of(::getpid());
   const auto interface = n ? interface_of(*n, a.server().self()) : name;  // of the server itself
   const auto at = all.find(interface);
@@ -104,8 +119,8 @@ response show_state(api& a, const request& r, const state_view& s) {
 }
 
 /// Null: its addresses are given out by others.
-const keeper::network_driver* lender_of(const network& n) {
-  const auto* d = keeper::find_driver(keeper::network_drivers(), n.type);
+const networks::network_driver* lender_of(const network& n) {
+  const auto* d = keeper::find_driver(networks::network_drivers(), n.type);
   return d && d->leases ? d : nullptr;
 }
 
@@ -195,10 +210,11 @@ void add_network_state_routes(router& routes, api& a) {
                  "network, or use one network with ACLs");
   });
   // Whether networks here have followed what was written when it was asked.
-  routes.add("GET", "/internal/networks/current", [&a](const request&, const captures&) {
+  routes.add("GET", "/internal/networks/current", [&a](const request& r, const captures&) {
     auto current = a.server().wait_readable();
     if (!current) return error(current.error());
-    return sync(a.work().follow_networks_here() ? "true" : "false");
+    const auto scope = networks::scope_in_query(r.parameter("scope"), r.parameter("zones"));
+    return sync(a.work().follow_networks_here(scope) ? "true" : "false");
   });
   routes.add("GET", "/internal/networks/{name}/leases", [&a](const request& r, const captures& c) {
     return show_own_leases(a, r, c.at("name"));

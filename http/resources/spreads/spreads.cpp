@@ -1,6 +1,6 @@
 #include "actors/host/net_interfaces.hpp"
-#include "actors/keeper/networks/bridge.hpp"
 #include "actors/keeper/pools/pool_driver.hpp"
+#include "actors/networks/drivers/host_settings.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -11,6 +11,9 @@
 #include "http/resources/spreads/spread_json.hpp"
 #include "http/resources/spreads/spread_wishes.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/net/network_config.hpp"
+#include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/tunnel_keys.hpp"
 
@@ -108,7 +111,8 @@ response after_members(api& a, const request& r, const spread_noun& n, const std
     for (const auto& m : *list) missing.insert(m.name);
   warn(a, r, *of, name, last.absent);
   if (n.where == table::network) {
-    auto silent = last.is_done ? a.work().networks_follow() : std::vector<std::string>{};
+    const auto scope = networks::follow_scope::of(of->project, true);
+    auto silent = last.is_done ? a.work().networks_follow(scope) : std::vector<std::string>{};
     for (const auto& m : last.late) silent.push_back(m.name);
     if (auto is = workflows::check_in_force(a.work(), {*of}, silent); !is) return error(is.error());
   }
@@ -143,7 +147,21 @@ result<spread_wish> read_wish(api& a, const spread_noun& n, const request& r) {
   w.self = a.server().self();
   w.is_whole = r.method == "PUT";
   if (auto good = body->good(); !good) return good.error();
+  if (!value_in(w.config, net::isolation_key).empty() &&
+      a.server().local_view()->only<cluster>().value_or(cluster{}).level < levels::sixth)
+    return fail(
+        errc::unavailable,
+        "Members of an earlier version do not enforce security.isolation: upgrade them first");
   return w;
+}
+
+/// Whether the change can give the members a new route.
+bool may_add_routes(const spread_wish& w, bool is_new) {
+  if (w.noun->where != table::network) return false;
+  if (is_new) return kind_of_network(w.kind).has_names;
+  return w.is_whole || std::any_of(w.config.begin(), w.config.end(), [](const auto& item) {
+           return item.first.starts_with("ipv") || item.first == "network";
+         });
 }
 
 /// A pool that the asked member cannot make stays pending: no other member begins with it.
@@ -172,13 +190,14 @@ response create(api& a, const spread_noun& n, const request& r) {
   // is known.
   if (w.kind == "bridge" && !w.config.contains("ipv4.address") &&
       !w.config.contains("bridge.external_interfaces") && !w.config.contains("bridge.mtu") &&
-      !is_clustered(*view) && keeper::forwards_v6())
+      !is_clustered(*view) && networks::forwards_ipv6())
     w.config.try_emplace("ipv6.address", "auto");
   if (w.name.empty()) return error(400, "No name provided");
   if (auto good = check_kind(n, w.kind); !good) return error(good.error());
   if (w.target.empty())
     if (auto good = check_keys(n, w.kind, w.name, w.config); !good) return error(good.error());
   if (auto good = check_own_source(a, w); !good) return error(good.error());
+  if (may_add_routes(w, true)) workflows::refresh_host_reports(a.work());
   return a.changing(r, [&a, &n, w](const request& q, const state_view& s) -> api::change {
     const auto level = s.only<cluster>().value_or(cluster{}).level;
     if (auto known = check_known(n, w.kind, level); !known) return error(known.error());
@@ -220,6 +239,8 @@ bool is_shown(const state_view& s, const request& r, const caller& who, const ob
 response change(api& a, const spread_noun& n, const request& r) {
   auto wish = r.method == "DELETE" ? result<spread_wish>(spread_wish{}) : read_wish(a, n, r);
   if (!wish) return error(wish.error());
+  if (r.method != "DELETE" && may_add_routes(*wish, false))
+    workflows::refresh_host_reports(a.work());
   return a.changing(r, [&a, &n, w = *wish](const request& q, const state_view& s) -> api::change {
     const auto row = find_spread(s, n, q.found.at("name"), home_of_asked(s, q, n));
     if (!row || !is_shown(s, q, a.caller_of(q), *row)) return missing(n);

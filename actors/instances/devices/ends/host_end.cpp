@@ -1,6 +1,7 @@
 #include "actors/instances/devices/ends/host_end.hpp"
 
 #include "actors/instances/devices/ends/interfaces.hpp"
+#include "schemas/basic/text_rules.hpp"
 #include "storage/disk/sha256.hpp"
 
 #include <chrono>
@@ -41,6 +42,18 @@ bool is_named_by_address(const std::string& host_name) {
 std::string first_name(const std::string& uuid, const nic& n) {
   return is_named_here(n.host_name) ? n.host_name
                                     : "veth" + sha256_hex(end_mark(uuid, n)).substr(0, 8);
+}
+
+std::string made_up_host_name(const std::string& uuid, const nic& n, bool by_address) {
+  if (!by_address) return "veth" + sha256_hex(uuid + "/" + n.device).substr(8, 8);
+  auto digits = text_rules::lower(n.hwaddr);
+  std::erase(digits, ':');
+  return "inc" + digits.substr(2);  // an interface name has at most 15 characters
+}
+
+std::set<std::string> possible_host_names(const std::string& uuid, const nic& n) {
+  return {n.host_name, first_name(uuid, n), made_up_host_name(uuid, n, false),
+          made_up_host_name(uuid, n, true)};
 }
 
 bool is_own_end(const std::string& uuid, const nic& n) {

@@ -1,9 +1,9 @@
 #include "actors/workflows/images/remote/web_proxy.hpp"
 
-#include "actors/keeper/networks/addresses.hpp"
 #include "actors/node/secrets.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/net/address.hpp"
 
 #include <algorithm>
 
@@ -25,9 +25,9 @@ bool is_here(const std::string& host) {
 
 /// `example.org` also stands for what is below it, `.example.org` only for that.
 bool is_meant(const std::string& host, const std::string& word) {
-  if (const auto net = keeper::parse_subnet(word)) {
-    const auto address = keeper::parse_address(host);
-    return address && net->holds(*address);
+  if (const auto subnet = net::prefix::parse(word)) {
+    const auto address = net::address::parse(host);
+    return address && subnet->addresses().contains(*address);
   }
   return word == "*" || host == word || host.ends_with(word.starts_with('.') ? word : "." + word);
 }
@@ -53,7 +53,7 @@ std::optional<tls::http_proxy> read_proxy(std::string_view url) {
 
 std::optional<tls::http_proxy> proxy_for(const web_proxy& all, const std::string& host_port) {
   const auto host = tls::split_address(host_port).first;
-  const auto ignored = units::list(keeper::without_spaces(all.ignored));
+  const auto ignored = units::words(all.ignored);
   const auto is_direct = [&](const std::string& word) { return is_meant(host, word); };
   if (all.url.empty() || is_here(host) || std::any_of(ignored.begin(), ignored.end(), is_direct))
     return std::nullopt;

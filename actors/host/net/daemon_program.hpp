@@ -1,0 +1,27 @@
+#pragma once
+#include "actors/host/net/programs.hpp"
+
+namespace muster::host_net {
+
+/// A program that detaches itself and outlives musterd, such as dnsmasq or keepalived. It is found
+/// by its pid file, whose path must be part of its command line.
+class daemon_program {
+public:
+  explicit daemon_program(std::string pid_file) : pid_file_(std::move(pid_file)) {}
+
+  /// 0: the program does not run.
+  [[nodiscard]] pid_t pid() const;
+  /// Whether the program runs with exactly this command line in this namespace.
+  [[nodiscard]] bool runs_as(const netns& where, const arguments& command) const;
+  /// Returns when the program has written its pid file.
+  status start(const netns& where, const arguments& command) const;
+  /// Sends SIGHUP.
+  void reload() const;
+  /// Returns when the program has ended, and has therefore closed its sockets.
+  status stop() const;
+
+private:
+  std::string pid_file_;
+};
+
+}  // namespace muster::host_net

@@ -1,0 +1,28 @@
+#pragma once
+#include "storage/disk/descriptor.hpp"
+
+#include <functional>
+#include <thread>
+
+namespace muster::host_net {
+
+/// Reports every change of the host's nftables ruleset, from a thread of its own. Changes in quick
+/// succession are reported together.
+class firewall_watch {
+public:
+  /// @param on_change must not block
+  explicit firewall_watch(std::function<void()> on_change);
+  firewall_watch(const firewall_watch&) = delete;
+  firewall_watch& operator=(const firewall_watch&) = delete;
+  ~firewall_watch();
+
+private:
+  void listen() const;
+
+  std::function<void()> on_change_;
+  storage::descriptor changes_;
+  storage::descriptor stop_;
+  std::thread listener_;
+};
+
+}  // namespace muster::host_net

@@ -1,0 +1,161 @@
+#include "actors/host/net/nftables.hpp"
+#include "actors/networks/drivers/bridge_link.hpp"
+#include "actors/networks/drivers/dhcp.hpp"
+#include "actors/networks/drivers/host_settings.hpp"
+#include "actors/networks/drivers/network_keys.hpp"
+#include "actors/networks/drivers/stale_connections.hpp"
+#include "actors/networks/rules/bridge_rules.hpp"
+#include "actors/networks/rules/dnsmasq_arguments.hpp"
+#include "actors/networks/warning_types.hpp"
+
+#include <unistd.h>
+
+/// A Linux bridge on each member, with the same subnet on all of them.
+namespace muster::networks {
+
+namespace {
+
+host_net::ruleset_part part_of(bridge_table which, const std::string& bridge) {
+  if (which == bridge_table::filter) return {{}, {"inet", "incus"}, "." + bridge};
+  const char* family = which == bridge_table::nat4   ? "ip"
+                       : which == bridge_table::nat6 ? "ip6"
+                                                     : "bridge";
+  return {{}, {family, "muster_" + bridge}};
+}
+
+/// Names a chain of another firewall that drops by default, and whose table ignores the bridge.
+result<std::string> blocking_chain(const std::string& bridge) {
+  const auto chains = host_net::firewall_chains({});
+  if (!chains) return chains.error();
+  for (const auto& chain : *chains) {
+    if (!chain.drops_by_default || chain.attached_to == host_net::firewall_chain::hook::other)
+      continue;
+    const auto is_named = host_net::names_interface({}, chain.table, bridge);
+    if (!is_named) return is_named.error();
+    if (!*is_named)
+      return "The chain " + chain.name + " of the firewall (table " + chain.table.family + " " +
+             chain.table.name + ") drops what it does not know, and no rule there names " + bridge +
+             ": containers on it may get no address, or reach nobody";
+  }
+  return std::string{};
+}
+
+class bridge_reconciler final : public network_reconciler {
+public:
+  explicit bridge_reconciler(std::string data_dir) : data_dir_(std::move(data_dir)) {}
+
+  [[nodiscard]] bool exists(const network& row) const override {
+    const auto found = bridge_link(data_dir_, row.name).find();
+    return found && found->has_value();
+  }
+
+  network_outcome reconcile(const network_task& task) override {
+    if (::geteuid() != 0)
+      return {fail(errc::refused, "a bridge needs root: this server runs as an ordinary user")};
+    const auto& row = task.model.row;
+    const auto name = net::interface_name::parse(row.name);
+    if (!name) return {fail(errc::refused, "The name of the network is no interface name")};
+    const bridge_link link(data_dir_, row.name);
+    if (auto renamed = follow_rename(task, link); !renamed) return {renamed};
+    const auto before = link.find();
+    if (!before) return {before.error()};
+    network_outcome outcome;
+    outcome.in_force = reconcile_rules(task);  // before the bridge carries anything
+    outcome.built = build(task, link, *name, outcome.missing);
+    if (!outcome.built && !*before &&
+        !task.previous)  // leave nothing of a network that never worked
+      if (auto undone = remove(row); !undone) outcome.in_force = undone;
+    if (auto checked = check_other_firewalls(task.model); !checked && outcome.in_force)
+      outcome.in_force = checked;
+    outcome.blocked_by_firewall = blocked_;
+    return outcome;
+  }
+
+  status remove(const network& built) override {
+    if (::geteuid() != 0) return ok();  // it was never built
+    const bridge_link link(data_dir_, built.name);
+    if (auto gone = link.remove(); !gone) return gone;
+    // The chains in the shared table may belong to a foreign bridge of this name.
+    if (link.find())
+      for (const auto which :
+           {bridge_table::filter, bridge_table::nat4, bridge_table::nat6, bridge_table::ports})
+        if (auto gone = host_net::maintained_ruleset().reconcile(part_of(which, built.name), {});
+            !gone)
+          return gone.error();
+    rulesets_.clear();
+    if (auto forgotten = connections_.forget({}, {}); !forgotten) return forgotten;
+    return dhcp_server(data_dir_, built.name).remove();
+  }
+
+private:
+  status follow_rename(const network_task& task, const bridge_link& next) {
+    if (!task.previous || task.previous->name == task.model.row.name) return ok();
+    auto renamed = bridge_link(data_dir_, task.previous->name).rename_to(next);
+    return renamed ? remove(*task.previous) : renamed;
+  }
+
+  status reconcile_rules(const network_task& task) {
+    if (task.is_model_new || definitions_.empty()) definitions_ = bridge_rules(task.model);
+    status all = ok();
+    for (const auto& [which, definition] : definitions_)
+      if (auto done = rulesets_[which].reconcile(part_of(which, task.model.row.name), definition);
+          !done)
+        all = fail(done.error().code, load_failure + done.error().detail);
+    return all ? connections_.forget({}, task.model) : all;
+  }
+
+  status build(const network_task& task, const bridge_link& link, const net::interface_name& name,
+               std::string& missing) const {
+    const auto& config = task.model.config;
+    auto done = link.reconcile(task, missing);
+    const bool forwards = config.ipv4.has_nat || !task.model.services.empty();
+    if (done && config.ipv4.gateway && forwards) done = enable_ipv4_forwarding();
+    if (done && config.ipv6.gateway) done = enable_ipv6_forwarding();
+    if (!done) return done;
+    const dhcp_server dhcp(data_dir_, name.text());
+    const auto arguments = bridge_dnsmasq_arguments(name, config);
+    if (missing.empty() && !arguments.empty() && !dhcp.is_running())
+      missing = "its DHCP server had ended";
+    return dhcp.reconcile({}, arguments, config.raw_dnsmasq);
+  }
+
+  status check_other_firewalls(const network_model& model) {
+    if (!model.config.ipv4.gateway) {
+      blocked_.clear();
+      checked_generation_.reset();
+      return ok();
+    }
+    const auto generation = host_net::ruleset_generation({});
+    if (!generation) return generation.error();
+    if (checked_generation_ == *generation) return ok();
+    const auto chain = blocking_chain(model.row.name);
+    if (!chain) return chain.error();
+    blocked_ = *chain;
+    checked_generation_ = *generation;
+    return ok();
+  }
+
+  std::string data_dir_;
+  std::map<bridge_table, std::string> definitions_;
+  std::map<bridge_table, host_net::maintained_ruleset> rulesets_;
+  stale_connections connections_;
+  std::optional<std::uint32_t> checked_generation_;
+  std::string blocked_;
+};
+
+}  // namespace
+
+network_driver bridge_driver() {
+  network_driver d;
+  d.name = "bridge";
+  d.keys = bridge_keys();
+  d.fill = fill_bridge;
+  d.check = check_bridge;
+  d.create = [](const std::string& data_dir, wireguard&) {
+    return std::make_unique<bridge_reconciler>(data_dir);
+  };
+  d.leases = leases_on;
+  return d;
+}
+
+}  // namespace muster::networks

@@ -1,0 +1,99 @@
+#include "actors/networks/drivers/network_keys.hpp"
+
+namespace muster::networks {
+
+namespace {
+
+bool is_native(std::string_view v) { return v == "native"; }
+bool is_options(std::string_view v) { return v.size() <= 16384; }
+bool is_dns_mode(std::string_view v) { return v == "managed" || v == "dynamic" || v == "none"; }
+
+using namespace key_columns;
+constexpr config_key bridge_key_table[] = {
+    {"ipv4.address", network_values::gateway4, acts, harmless, denied,
+     "Address of the bridge with the length of its prefix, auto or none", "auto"},
+    {"ipv4.nat", values::flag, acts, harmless, denied,
+     "Whether NAT is used; a new network with the address auto has true", "false"},
+    {"ipv4.dhcp", values::flag, acts, harmless, denied, "Whether instances get addresses by DHCP",
+     "true"},
+    {"ipv4.dhcp.gateway", network_values::address4, acts, harmless, denied,
+     "Gateway, if it is not the bridge"},
+    {"ipv4.dhcp.ranges", network_values::dhcp_ranges, acts, harmless, denied,
+     "Addresses that DHCP may give: FIRST-LAST, several with commas"},
+    {"ipv4.dhcp.routes", network_values::dhcp_routes, acts, harmless, denied,
+     "Further routes that DHCP tells: SUBNET,GATEWAY, several with commas"},
+    {"ipv4.dhcp.expiry", network_values::lease_time, acts, harmless, denied,
+     "How long an address is lent: a number with s, m, h, d or w, or infinite", "1h"},
+    {"ipv6.address", network_values::gateway6, acts, harmless, denied,
+     "Address of the bridge with the length of its prefix, auto or none", "none"},
+    {"ipv6.dhcp", values::flag, acts, harmless, denied, "Whether DHCPv6 tells the name servers",
+     "true"},
+    {"ipv6.nat", values::flag, acts, harmless, denied,
+     "Whether NAT is used; a new network with the address auto has true", "false"},
+    {"bridge.mtu", values::mtu, acts, harmless, denied, "MTU", "1500"},
+    {"bridge.hwaddr", values::mac, acts, harmless, denied, "MAC address"},
+    {"bridge.external_interfaces", network_values::interface_names, acts, harmless, denied,
+     "Interfaces of the server that are ports of the bridge"},
+    {"dns.domain", network_values::dns_name, acts, harmless, denied, "Domain of its instances",
+     "incus"},
+    {"dns.mode",
+     {"string", is_dns_mode},
+     acts,
+     harmless,
+     denied,
+     "managed: DNS knows instances by their names; dynamic: by those that they send; none: no "
+     "DNS",
+     "managed"},
+    {"dns.nameservers", network_values::addresses, acts, harmless, denied,
+     "Name servers, if it is not the bridge"},
+    {"dns.search", network_values::dns_names, acts, harmless, denied, "Search domains"},
+    {"ipv4.nat.address", network_values::address4, acts, harmless, denied,
+     "Address of the server that NAT uses"},
+    {"ipv6.nat.address", network_values::address6, acts, harmless, denied, "The same for IPv6"},
+    {"ipv4.routes", network_values::routes, acts, harmless, denied,
+     "Further ranges that lead to the bridge, with commas: 198.51.100.0/24"},
+    {"ipv6.routes", network_values::routes, acts, harmless, denied, "The same for IPv6"},
+    {"bridge.driver",
+     {"string", is_native},
+     acts,
+     harmless,
+     denied,
+     "native: the kernel's own",
+     "native"},
+    {"ipv4.routing", values::flag, acts, harmless, denied,
+     "Whether IPv4 passes between the bridge and others", "true"},
+    {"ipv6.routing", values::flag, acts, harmless, denied,
+     "Whether IPv6 passes between the bridge and others", "true"},
+    {"ipv6.dhcp.stateful", values::flag, acts, harmless, denied,
+     "Whether DHCPv6 also gives addresses", "false"},
+    {"raw.dnsmasq",
+     {"string", is_options},
+     acts,
+     secret,
+     denied,
+     "Further lines for the configuration of dnsmasq"}};
+
+}  // namespace
+
+std::vector<config_key> bridge_keys() {
+  std::vector<config_key> all(std::begin(bridge_key_table), std::end(bridge_key_table));
+  for (const auto& key : common_network_keys()) all.push_back(key);
+  return all;
+}
+
+status check_bridge(const string_map& before, const string_map& config) {
+  constexpr unsigned ipv6_mtu_min = 1280;
+  const auto old = net::parse_network_config(before);
+  const auto next = net::parse_network_config(config);
+  if ((old.mtu != next.mtu || old.ipv6.gateway != next.ipv6.gateway) && next.ipv6.gateway &&
+      next.mtu.value_or(ipv6_mtu_min) < ipv6_mtu_min)
+    return fail(errc::bad_request, "The minimum MTU for an IPv6 network is 1280");
+  return check_dhcp_ranges(before, config);
+}
+
+void fill_bridge(const state_view& state, string_map& config, const keeper::any_number& random) {
+  if (auto& v6 = config["ipv6.address"]; v6.empty()) v6 = "none";
+  choose_subnets(state, config, random);
+}
+
+}  // namespace muster::networks

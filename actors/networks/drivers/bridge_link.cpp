@@ -1,0 +1,246 @@
+#include "actors/networks/drivers/bridge_link.hpp"
+
+#include "actors/host/net/programs.hpp"
+#include "actors/instances/container_files.hpp"
+#include "actors/instances/devices/ends/host_end.hpp"
+#include "actors/instances/devices/fit.hpp"
+#include "actors/instances/devices/vlans.hpp"
+#include "actors/networks/drivers/host_settings.hpp"
+#include "actors/networks/paths.hpp"
+#include "actors/networks/rules/bridge_rules.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/relations/identities.hpp"
+#include "storage/disk/sha256.hpp"
+#include "storage/identity.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <net/if.h>
+#include <sstream>
+
+namespace muster::networks {
+
+namespace {
+
+constexpr unsigned default_bridge_mtu = 1500;
+
+/// The same after every reboot. A bridge without an address of its own would take that of a port.
+std::string default_hwaddr(const network_task& task) {
+  const auto& hosts = task.model.hosts;
+  const auto self = std::find_if(hosts.begin(), hosts.end(),
+                                 [&](const auto& host) { return host.id == task.model.self; });
+  const auto hash = sha256_hex(task.cluster + "/" + (self == hosts.end() ? "" : self->name) + "/" +
+                               task.model.row.name);
+  return made_up_addresses + hash.substr(0, 2) + ":" + hash.substr(2, 2) + ":" + hash.substr(4, 2);
+}
+
+net::network_config previous_config(const network_task& task) {
+  return net::parse_network_config(task.previous ? task.previous->config : string_map{});
+}
+
+/// An interface that becomes a port no longer answers at its own addresses.
+status check_not_cluster_link(const network_task& task, const host_net::link& port) {
+  const auto addresses = host_net::addresses({});
+  if (!addresses) return addresses.error();
+  for (const auto& [index, address] : *addresses)
+    for (const auto& host : task.model.hosts)
+      if (index == port.index && host.id == task.model.self && host.tunnel_address == address.host)
+        return fail(errc::refused, "External interface " + in_quotes(port.name) +
+                                       " has the cluster address of this member: use another "
+                                       "interface, or a network of type macvlan");
+  return ok();
+}
+
+}  // namespace
+
+bridge_link::bridge_link(std::string data_dir, std::string name)
+    : data_dir_(std::move(data_dir)), name_(std::move(name)) {}
+
+result<std::optional<host_net::link>> bridge_link::find() const {
+  auto found = host_net::link_named({}, name_);
+  if (found && *found && (*found)->alias != interface_mark(data_dir_))
+    return fail(errc::refused, "Network interface " + in_quotes(name_) + " already exists");
+  return found;
+}
+
+/// The file says what may be in the kernel: it is written before an addition and after a removal.
+bridge_link::additions bridge_link::recorded() const {
+  additions added;
+  const auto text = storage::read_file(network_directory(data_dir_, name_) + "/added");
+  std::istringstream words(text ? *text : std::string{});
+  for (std::string word; words >> word;) {
+    if (const auto address = net::prefix::parse(word)) added.addresses.insert(*address);
+    if (const auto port = net::interface_name::parse(word)) added.ports.insert(*port);
+  }
+  return added;
+}
+
+status bridge_link::record(const additions& added) const {
+  if (added == recorded()) return ok();
+  std::string text;
+  for (const auto& address : added.addresses) text += address.text() + "\n";
+  for (const auto& port : added.ports) text += port.text() + "\n";
+  const auto directory = network_directory(data_dir_, name_);
+  std::error_code failed;
+  std::filesystem::create_directories(directory, failed);
+  return storage::write_passing_file(directory + "/added", text);
+}
+
+std::set<net::prefix> bridge_link::own_addresses() const { return recorded().addresses; }
+
+/// The bridge gets its name last: after a crash, one without the mark would count as foreign.
+status bridge_link::create(const network_task& task) const {
+  const auto mark = interface_mark(data_dir_);
+  const auto unmarked = "mu" + sha256_hex(mark + name_).substr(0, 10);
+  host_net::batch commands;
+  if (::if_nametoindex(unmarked.c_str()) != 0) commands.add({"link", "del", "dev", unmarked});
+  commands.add({"link", "add", "dev", unmarked, "address", default_hwaddr(task), "type", "bridge"});
+  // Until its MTU is changed once, a bridge follows the smallest MTU of its ports.
+  commands.add({"link", "set", "dev", unmarked, "alias", mark, "mtu",
+                std::to_string(default_bridge_mtu + 1)});
+  commands.add({"link", "set", "dev", unmarked, "mtu", std::to_string(default_bridge_mtu)});
+  commands.add({"link", "set", "dev", unmarked, "name", name_});
+  return commands.run({});
+}
+
+/// The host takes no address from what an instance advertises.
+status bridge_link::set_properties(const network_task& task, const host_net::link& bridge) const {
+  const auto& config = task.model.config;
+  if (host_net::has_ipv6())
+    for (const auto& [key, value] : {std::pair{"/accept_ra", "0"}, std::pair{"/autoconf", "0"},
+                                     std::pair{"/disable_ipv6", config.ipv6.gateway ? "0" : "1"}})
+      if (auto set = host_net::set_sysctl({}, "ipv6/conf/" + name_ + key, value); !set) return set;
+  host_net::batch commands;
+  const auto set = [&](host_net::arguments what) {
+    what.insert(what.begin(), {"link", "set", "dev", name_});
+    commands.add(what);
+  };
+  if (const bool filters = has_acls(task.model); filters != bridge.passes_bridged_to_firewall) {
+    if (auto loaded = filters ? load_bridge_netfilter() : ok(); !loaded) return loaded;
+    set({"type", "bridge", "nf_call_iptables", filters ? "1" : "0", "nf_call_ip6tables",
+         filters ? "1" : "0"});
+  }
+  if (const auto mtu = config.mtu.value_or(default_bridge_mtu); mtu != bridge.mtu)
+    set({"mtu", std::to_string(mtu)});
+  // Bridges of the first release keep the address that they have until it is configured.
+  const bool needs_default =
+      previous_config(task).hwaddr || (task.previous && task.previous->name != name_);
+  const auto hwaddr = config.hwaddr   ? config.hwaddr
+                      : needs_default ? net::mac_address::parse(default_hwaddr(task))
+                                      : bridge.hwaddr;
+  if (hwaddr != bridge.hwaddr) set({"address", hwaddr->text()});
+  if (!bridge.is_up) set({"up"});
+  return commands.run({});
+}
+
+status bridge_link::set_ports(const network_task& task, const host_net::link& bridge,
+                              const additions& added) const {
+  const auto& wanted = task.model.config.external_interfaces;
+  host_net::batch commands;
+  for (const auto& name : added.ports) {
+    const auto port = host_net::link_named({}, name.text());
+    if (!port) return port.error();
+    const bool is_wanted = std::find(wanted.begin(), wanted.end(), name) != wanted.end();
+    const bool is_port = *port && (*port)->master == bridge.index;
+    if (is_wanted && !*port)
+      return fail(errc::refused, "External interface " + in_quotes(name.text()) + " not found");
+    if (is_port && !is_wanted) commands.add({"link", "set", "dev", name.text(), "nomaster"});
+    if (is_port || !is_wanted) continue;
+    if (auto free = check_not_cluster_link(task, **port); !free) return free;
+    commands.add({"link", "set", "dev", name.text(), "master", name_, "up"});
+  }
+  return commands.run({});
+}
+
+status bridge_link::set_addresses(const network_task& task, const host_net::link& bridge,
+                                  const additions& added, std::string& missing) const {
+  const auto all = host_net::addresses({});
+  if (!all) return all.error();
+  const auto& config = task.model.config;
+  host_net::batch commands;
+  host_net::batch new_addresses;
+  for (const auto& address : added.addresses) {
+    const bool is_wanted = config.family(address.host.family).gateway == address;
+    const bool is_there = std::any_of(all->begin(), all->end(), [&](const auto& one) {
+      return one.link_index == bridge.index && one.value == address;
+    });
+    if (is_there && !is_wanted) commands.add({"addr", "del", address.text(), "dev", name_});
+    if (is_there || !is_wanted) continue;
+    host_net::arguments add{"addr", "add", address.text(), "dev", name_};
+    if (!address.host.is_v4()) add.emplace_back("nodad");  // a bridge without ports hears no answer
+    new_addresses.add(add);
+    if (missing.empty()) missing = "its address " + address.text() + " was gone";
+  }
+  auto removed = commands.run({});
+  return removed ? new_addresses.run({}) : removed;
+}
+
+/// Running instances lose their place on a bridge that somebody deletes.
+status bridge_link::reconnect_instances() const {
+  status all = ok();
+  std::error_code none;
+  for (const auto& entry : std::filesystem::directory_iterator(data_dir_ + "/containers", none)) {
+    const auto text = storage::read_file(entry.path().string() + instances::devices_name);
+    const auto devices = text ? instances::decode_wish(*text) : text.error();
+    const auto identity = instances::load_container_identity(entry.path());
+    if (!devices || !identity) continue;
+    for (const auto& nic : devices->what.nics) {
+      if (nic.link != name_ || ::if_nametoindex(nic.host_name.c_str()) == 0 ||
+          !instances::is_own_end(identity->instance, nic))
+        continue;
+      auto joined = instances::prepare_vlan(nic);
+      if (joined)
+        joined = host_net::run({}, {"ip", "link", "set", "dev", nic.host_name, "master", name_});
+      if (joined) joined = instances::join_vlan(nic);
+      if (!joined) all = joined;
+    }
+  }
+  return all;
+}
+
+status bridge_link::reconcile(const network_task& task, std::string& missing) const {
+  auto bridge = find();
+  const bool is_new = bridge && !*bridge;
+  if (is_new) {
+    missing = "it was gone";
+    if (auto created = create(task); !created) return created;
+    bridge = find();
+  }
+  if (!bridge) return bridge.error();
+  if (!*bridge) return fail(errc::refused, "The bridge " + name_ + " was deleted meanwhile");
+  if (!is_new && !(*bridge)->is_up) missing = "it was down";
+  const auto additions_of = [](const net::network_config& config, additions to) {
+    for (const auto* one : {&config.ipv4, &config.ipv6})
+      if (one->gateway) to.addresses.insert(*one->gateway);
+    to.ports.insert(config.external_interfaces.begin(), config.external_interfaces.end());
+    return to;
+  };
+  const auto added =
+      additions_of(task.model.config, additions_of(previous_config(task), recorded()));
+  auto done = record(added);
+  if (done) done = set_properties(task, **bridge);
+  if (done) done = set_addresses(task, **bridge, added, missing);
+  if (done && is_new) done = reconnect_instances();
+  if (done) done = set_ports(task, **bridge, added);
+  return done ? record(additions_of(task.model.config, {})) : done;
+}
+
+status bridge_link::rename_to(const bridge_link& next) const {
+  const auto bridge = find();
+  if (!bridge || !*bridge) return ok();  // there is nothing of ours to rename
+  auto renamed = host_net::run({}, {"ip", "link", "set", "dev", name_, "down"});
+  if (renamed) renamed = host_net::run({}, {"ip", "link", "set", "dev", name_, "name", next.name_});
+  if (renamed) return next.record(recorded());
+  if (auto up = host_net::run({}, {"ip", "link", "set", "dev", name_, "up"}); !up) return up;
+  return fail(errc::refused, "the bridge is still called " + name_ + " (" + renamed.error().detail +
+                                 "): choose another name");
+}
+
+status bridge_link::remove() const {
+  const auto bridge = host_net::link_named({}, name_);
+  if (!bridge) return bridge.error();
+  if (!*bridge || (*bridge)->alias != interface_mark(data_dir_)) return ok();
+  return host_net::run({}, {"ip", "link", "del", "dev", name_});
+}
+
+}  // namespace muster::networks

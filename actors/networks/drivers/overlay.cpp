@@ -1,0 +1,164 @@
+#include "actors/host/net/nftables.hpp"
+#include "actors/instances/box/process.hpp"
+#include "actors/instances/container.hpp"
+#include "actors/networks/drivers/dhcp.hpp"
+#include "actors/networks/drivers/dns_relay.hpp"
+#include "actors/networks/drivers/network_keys.hpp"
+#include "actors/networks/drivers/overlay_router.hpp"
+#include "actors/networks/drivers/stale_connections.hpp"
+#include "actors/networks/encryption/key_pair.hpp"
+#include "actors/networks/encryption/wireguard.hpp"
+#include "actors/networks/paths.hpp"
+#include "actors/networks/rules/dnsmasq_arguments.hpp"
+#include "actors/networks/rules/router_rules.hpp"
+#include "actors/networks/warning_types.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/network_places.hpp"
+#include "schemas/tunnel_keys.hpp"
+
+#include <unistd.h>
+
+/// The network type "ovn": one network over all members. It needs no OVN, and has the name because
+/// tools know it.
+namespace muster::networks {
+
+namespace {
+
+/// Keeps the first failure. A step that fails does not keep independent steps from running.
+void keep_first(status& all, status next) {
+  if (all) all = std::move(next);
+}
+
+class overlay_reconciler final : public network_reconciler {
+public:
+  overlay_reconciler(std::string data_dir, wireguard& encryption)
+      : data_dir_(std::move(data_dir)), encryption_(encryption) {}
+
+  [[nodiscard]] bool exists(const network& row) const override { return space_of(row).exists(); }
+
+  network_outcome reconcile(const network_task& task) override {
+    if (::geteuid() != 0)
+      return {fail(errc::refused, "a network needs root: this server runs as an ordinary user")};
+    // Without it, an address that another NIC had is not given out until that lease ends.
+    if (!instances::has_program("dhcp_release"))
+      return {
+          fail(errc::refused,
+               "the program dhcp_release is missing: install the Debian package dnsmasq-utils")};
+    const overlay_router router{data_dir_, task.model, space_of(task.model.row)};
+    network_outcome outcome;
+    if (!router.space.exists()) {
+      outcome.missing = "its router was gone";
+      routes_.clear();
+      if (auto created = router.space.create(); !created) return {created};
+    }
+    outcome.in_force = reconcile_rules(task, router);  // before the router forwards anything
+    if (!outcome.in_force && !has_had_rules(router)) {
+      outcome.built = outcome.in_force;
+      return outcome;
+    }
+    outcome.built = reconcile_gateway(router);
+    keep_first(outcome.built, reconcile_uplink(router));
+    keep_first(outcome.in_force, connect_members(task, router));
+    keep_first(outcome.in_force, reconcile_routes(router, routes_));
+    keep_first(outcome.in_force, reconcile_host_routes(router));
+    keep_first(outcome.built, serve_names(router, outcome.missing));
+    if (!task.model.config.is_encrypted) return outcome;
+    const auto keys = key_pair_of(data_dir_, task.cluster);
+    if (keys) outcome.member_config = {{public_tunnel_key, keys->shown}};
+    if (!keys) keep_first(outcome.built, keys.error());
+    return outcome;
+  }
+
+  /// The interfaces go first, because the kernel destroys a namespace some time after its last use.
+  status remove(const network& built) override {
+    if (::geteuid() != 0) return ok();  // it was never built
+    const auto space = space_of(built);
+    if (space.exists()) {
+      const auto links = host_net::links(space);
+      if (!links) return links.error();
+      host_net::batch commands;
+      for (const char* name : {"tun0", "out0", "gw0"})
+        if (host_net::find_link(*links, name)) commands.add({"link", "del", "dev", name});
+      if (auto gone = commands.run(space); !gone) return gone;
+      space.remove();
+    }
+    auto stopped = dns_relay(network_directory(data_dir_, place_name(built))).stop();
+    return stopped ? dhcp_server(data_dir_, place_name(built)).remove() : stopped;
+  }
+
+private:
+  [[nodiscard]] host_net::netns space_of(const network& row) const {
+    return host_net::netns(instances::router_of(data_dir_, place_name(row)));
+  }
+
+  static bool has_had_rules(const overlay_router& router) {
+    const auto chains = host_net::firewall_chains(router.space);
+    return chains && !chains->empty();
+  }
+
+  status reconcile_rules(const network_task& task, const overlay_router& router) {
+    if (task.is_model_new || definition_.empty()) definition_ = router_rules(task.model);
+    const auto loaded = ruleset_.reconcile({router.space, {"inet", "muster"}}, definition_);
+    if (!loaded) return fail(loaded.error().code, load_failure + loaded.error().detail);
+    return connections_.forget(router.space, task.model);
+  }
+
+  /// A member that cannot encrypt neither sends nor receives packets of an encrypted network.
+  status connect_members(const network_task& task, const overlay_router& router) {
+    if (!task.model.config.is_encrypted || tunnel_peers(task.model).empty())
+      return reconcile_tunnel(router, {});
+    auto done = remove_plain_tunnel(router);
+    if (done) done = encryption_.open(task.cluster, task.model);
+    if (encryption_.space().exists())
+      keep_first(done, reconcile_tunnel(router, encryption_.space()));
+    return done;
+  }
+
+  status serve_names(const overlay_router& router, std::string& missing) const {
+    const auto& model = router.model;
+    const auto place = place_name(model.row);
+    const dhcp_server dhcp(data_dir_, place);
+    if (missing.empty() && !dhcp.is_running()) missing = "its DHCP server had ended";
+    if (auto written = dhcp.set_names(overlay_names(model)); !written) return written;
+    const auto link =
+        model.config.has_uplink ? std::optional(uplink_of(data_dir_, model.row)) : std::nullopt;
+    const auto upstream = dns_relay(network_directory(data_dir_, place)).reconcile(link);
+    auto arguments = router_dnsmasq_arguments(model.config);
+    if (upstream) arguments.insert(arguments.end(), upstream->begin(), upstream->end());
+    arguments.push_back("--addn-hosts=" + dhcp.names_file());
+    auto served = dhcp.reconcile(router.space, arguments);
+    return served && !upstream ? upstream.error() : served;
+  }
+
+  std::string data_dir_;
+  wireguard& encryption_;
+  std::string definition_;
+  host_net::maintained_ruleset ruleset_;
+  stale_connections connections_;
+  std::set<host_net::route> routes_;
+};
+
+/// Only the addresses that the log has given out: dnsmasq also remembers deleted instances.
+std::vector<lease> overlay_leases(const std::string& data_dir, const network& row) {
+  auto all = leases_on(data_dir, row);
+  std::erase_if(all, [](const lease& one) { return std::string_view(one.type) == "dynamic"; });
+  return all;
+}
+
+}  // namespace
+
+network_driver overlay_driver() {
+  network_driver d;
+  d.name = "ovn";
+  d.keys = overlay_keys();
+  d.fill = fill_overlay;
+  d.check = check_overlay;
+  d.since_level = levels::fourth;
+  d.create = [](const std::string& data_dir, wireguard& encryption) {
+    return std::make_unique<overlay_reconciler>(data_dir, encryption);
+  };
+  d.leases = overlay_leases;
+  return d;
+}
+
+}  // namespace muster::networks

@@ -1,0 +1,95 @@
+#include "actors/networks/drivers/network_keys.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/relations/identities.hpp"
+#include "schemas/tunnel_keys.hpp"
+
+namespace muster::networks {
+
+namespace {
+
+/// What a packet of 1500 bytes has room for, inside a tunnel over IPv4 or IPv6.
+constexpr const char* usual_mtu = "1430";
+constexpr const char* encrypted_mtu = "1350";
+
+bool is_mtu_of_tunnel(std::string_view v) {
+  constexpr std::uint64_t least = 1280;
+  constexpr std::uint64_t most = 16384;
+  return units::number(v, most).value_or(0) >= least;
+}
+bool is_name_mode(std::string_view v) { return values::is_one_of(v, {"managed", "none"}); }
+bool is_no_uplink(std::string_view v) { return v == "none"; }
+
+using namespace key_columns;
+constexpr config_key ovn_table[] = {
+    {"network",
+     {"string", is_no_uplink},
+     acts,
+     harmless,
+     allowed,
+     "none: there is no way out. Unset, each server's own way is taken"},
+    {"ipv4.address", network_values::gateway4, acts, harmless, allowed,
+     "Address of the gateway with the length of its prefix, auto or none", "auto"},
+    {"ipv4.dhcp", values::flag, acts, harmless, allowed,
+     "Whether instances get their addresses by DHCP", "true"},
+    {"ipv4.dhcp.expiry", network_values::lease_time, acts, harmless, allowed,
+     "How long an address is lent", "1h"},
+    {"ipv4.dhcp.gateway", network_values::dhcp_gateway, acts, harmless, allowed,
+     "Gateway that DHCP tells, if it is another; none: none"},
+    {"ipv4.dhcp.ranges", network_values::dhcp_ranges, acts, harmless, allowed,
+     "Addresses for instances: FIRST-LAST, several with commas"},
+    {"ipv4.dhcp.routes", network_values::dhcp_routes, acts, harmless, allowed,
+     "Further routes that DHCP tells: SUBNET,GATEWAY, several with commas"},
+    {"ipv4.nat", values::flag, acts, harmless, allowed,
+     "Whether NAT is used; a new network with the address auto has true", "false"},
+    {"ipv6.address", network_values::gateway6, acts, harmless, allowed,
+     "Address of the gateway with the length of its prefix, auto or none", "auto"},
+    {"ipv6.nat", values::flag, acts, harmless, allowed,
+     "Whether NAT is used; a new network with the address auto has true", "false"},
+    {"bridge.hwaddr", values::mac, acts, harmless, allowed, "MAC address of the gateway"},
+    {"bridge.mtu",
+     {"integer", is_mtu_of_tunnel},
+     acts,
+     harmless,
+     allowed,
+     "MTU: what a link between two members takes, less 70; with encryption less 150",
+     usual_mtu},
+    {"dns.domain", network_values::dns_name, acts, harmless, allowed, "Domain of its instances",
+     "incus"},
+    {"dns.mode", {"string", is_name_mode}, acts, harmless, allowed, "none: no names", "managed"},
+    {"dns.nameservers", network_values::addresses, acts, harmless, allowed,
+     "Name servers, if not the gateway"},
+    {"dns.search", network_values::dns_names, acts, harmless, allowed, "Search domains"},
+    {encryption_key, values::flag, acts, harmless, allowed,
+     "Whether WireGuard encrypts what passes between members", "false"}};
+
+}  // namespace
+
+std::vector<config_key> overlay_keys() {
+  std::vector<config_key> all(std::begin(ovn_table), std::end(ovn_table));
+  for (const auto& key : common_network_keys()) all.push_back(key);
+  return all;
+}
+
+status check_overlay(const string_map& before, const string_map& config) {
+  constexpr unsigned ipv6_length = 64;
+  const auto next = net::parse_network_config(config);
+  if (next.ipv6.gateway && next.ipv6.gateway->length != ipv6_length)
+    return fail(errc::bad_request, "IPv6 subnet must be a /64");
+  if (!next.ipv4.gateway && !next.dhcp_ranges.empty())
+    return fail(errc::bad_request,
+                R"("ipv4.dhcp.ranges" need "ipv4.address": change both together)");
+  return check_dhcp_ranges(before, config);
+}
+
+void fill_overlay(const state_view& state, string_map& config, const keeper::any_number& random) {
+  choose_subnets(state, config, random);
+  config.try_emplace("bridge.mtu",
+                     units::is_true(value_in(config, encryption_key)) ? encrypted_mtu : usual_mtu);
+  auto hwaddr = *net::mac_address::parse(std::string(made_up_addresses) + "00:00:00");
+  auto bits = random();
+  for (std::size_t i = 3; i < hwaddr.bytes.size(); ++i, bits >>= 8)
+    hwaddr.bytes[i] = static_cast<std::uint8_t>(bits);
+  config.try_emplace("bridge.hwaddr", hwaddr.text());
+}
+
+}  // namespace muster::networks

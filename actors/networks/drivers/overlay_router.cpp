@@ -1,0 +1,119 @@
+#include "actors/networks/drivers/overlay_router.hpp"
+
+#include "actors/networks/rules/dnsmasq_arguments.hpp"
+
+#include <algorithm>
+
+namespace muster::networks {
+
+namespace {
+
+bool is_kernel_address(const host_net::link& on, const net::address& address) {
+  return net::reserved_use(net::range::of(address)) == "loopback" ||
+         (on.hwaddr && address == net::eui64(*net::prefix::parse("fe80::/64"), *on.hwaddr));
+}
+
+status enable_routing(const host_net::netns& space) {
+  return space.enter([]() -> status {
+    for (const auto& [name, value] :
+         {std::pair{"ipv4/ip_forward", "1"}, std::pair{"ipv4/conf/all/rp_filter", "0"},
+          std::pair{"ipv4/conf/default/rp_filter", "0"}, std::pair{"ipv6/conf/all/forwarding", "1"},
+          std::pair{"ipv6/conf/default/accept_dad", "0"}}) {
+      if (std::string_view(name).starts_with("ipv6") && !host_net::has_ipv6()) continue;
+      if (auto set = host_net::set_sysctl({}, name, value); !set) return set;
+    }
+    return ok();
+  });
+}
+
+/// A bridge that never gets a port carries the gateway's addresses.
+status set_gateway_link(const overlay_router& router) {
+  const auto loopback = host_net::link_named(router.space, "lo");
+  const auto gateway = host_net::link_named(router.space, "gw0");
+  if (!loopback || !gateway) return loopback ? gateway.error() : loopback.error();
+  const auto& config = router.model.config;
+  const auto mtu = config.mtu.value_or(default_overlay_mtu);
+  host_net::batch commands;
+  if (*loopback && !(*loopback)->is_up) commands.add({"link", "set", "dev", "lo", "up"});
+  if (!*gateway) commands.add({"link", "add", "dev", "gw0", "type", "bridge"});
+  const bool has_other_hwaddr = config.hwaddr && (!*gateway || (*gateway)->hwaddr != config.hwaddr);
+  if (has_other_hwaddr) {  // it gets its new link-local address when it comes up
+    commands.add({"link", "set", "dev", "gw0", "down"});
+    commands.add({"link", "set", "dev", "gw0", "address", config.hwaddr->text()});
+  }
+  if (!*gateway || has_other_hwaddr || !(*gateway)->is_up || (*gateway)->mtu != mtu)
+    commands.add({"link", "set", "dev", "gw0", "mtu", std::to_string(mtu), "up"});
+  return commands.run(router.space);
+}
+
+}  // namespace
+
+void set_addresses(host_net::batch& commands, const std::vector<host_net::link_address>& actual,
+                   const host_net::link& on, const std::vector<net::prefix>& wanted,
+                   const host_net::arguments& options) {
+  std::set<net::prefix> present;
+  for (const auto& [index, address] : actual) {
+    if (index != on.index || is_kernel_address(on, address.host)) continue;
+    if (std::find(wanted.begin(), wanted.end(), address) != wanted.end())
+      present.insert(address);
+    else
+      commands.add({"addr", "del", address.text(), "dev", on.name});
+  }
+  for (const auto& address : wanted) {
+    if (present.contains(address) || (!address.host.is_v4() && !host_net::has_ipv6())) continue;
+    host_net::arguments add{"addr", "replace", address.text(), "dev", on.name};
+    if (!address.host.is_v4()) add.emplace_back("nodad");
+    if (net::reserved_use(address.addresses()).empty())
+      add.insert(add.end(), options.begin(), options.end());
+    commands.add(add);
+  }
+}
+
+status reconcile_gateway(const overlay_router& router) {
+  if (auto enabled = enable_routing(router.space); !enabled) return enabled;
+  if (auto there = set_gateway_link(router); !there) return there;
+  const auto gateway = host_net::link_named(router.space, "gw0");
+  const auto addresses = host_net::addresses(router.space);
+  if (!gateway || !addresses) return gateway ? addresses.error() : gateway.error();
+  if (!*gateway) return fail(errc::refused, "The gateway's interface was deleted meanwhile");
+  const auto& config = router.model.config;
+  std::vector<net::prefix> wanted;
+  if (config.ipv4.gateway) wanted.push_back(*config.ipv4.gateway);
+  if (config.ipv6.gateway)
+    wanted.insert(wanted.end(), {*config.ipv6.gateway, *net::prefix::parse("fe80::1/64")});
+  host_net::batch commands;
+  set_addresses(commands, *addresses, **gateway, wanted, {"noprefixroute"});
+  return commands.run(router.space);
+}
+
+status reconcile_routes(const overlay_router& router, std::set<host_net::route>& applied) {
+  const auto out = host_net::link_named(router.space, "out0");
+  const auto tunnel = host_net::link_named(router.space, "tun0");
+  if (!out || !tunnel) return out ? tunnel.error() : out.error();
+  const router_links indexes{*out ? (*out)->index : 0, *tunnel ? (*tunnel)->index : 0};
+  const auto wanted = router_routes(router.model, uplink_of(router.data_dir, router.model.row),
+                                    indexes, host_net::has_ipv6());
+  const auto is_of_nic = [&](const host_net::route& one) {
+    return one.link_index != 0 && one.link_index != indexes.uplink &&
+           one.link_index != indexes.tunnel;
+  };
+  status done = ok();
+  // A starting instance can replace a route that is about to be deleted.
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto actual = host_net::routes(router.space);
+    if (!actual) return actual.error();
+    const auto changes = compare_routes(*actual, wanted, applied, is_of_nic);
+    host_net::batch commands;
+    for (const auto& one : changes.to_replace)
+      commands.add(host_net::route_command("replace", one, "out0"));
+    for (const auto& one : changes.to_delete)
+      commands.add(
+          host_net::route_command("del", one, one.link_index == indexes.uplink ? "out0" : "tun0"));
+    done = commands.run(router.space);
+    if (done) break;
+  }
+  if (done) applied = {wanted.begin(), wanted.end()};
+  return done;
+}
+
+}  // namespace muster::networks

@@ -1,0 +1,37 @@
+#pragma once
+#include "actors/host/net/links.hpp"
+#include "actors/networks/rules/router_routes.hpp"
+
+/// The parts of an overlay network's router, a network namespace on each member. Each NIC has a
+/// veth pair of its own to the router and sees an ordinary subnet, because the router answers ARP
+/// for everybody. So every packet is routed, and passes the router's firewall.
+namespace muster::networks {
+
+struct overlay_router {
+  const std::string& data_dir;
+  const network_model& model;
+  host_net::netns space;
+};
+
+/// Forwarding, and the interface "gw0" with the gateway's addresses.
+status reconcile_gateway(const overlay_router& router);
+/// The veth pair "out0" to the host, with its addresses. Without an uplink, the pair is deleted.
+status reconcile_uplink(const overlay_router& router);
+/// The host's routes into the uplink. A route that muster did not add is never replaced.
+status reconcile_host_routes(const overlay_router& router);
+/// The VXLAN interface "tun0" and the entries for the other members. It is deleted if there is no
+/// other member. @param carrier where the tunnel's packets travel: the host, or WireGuard's
+/// namespace
+status reconcile_tunnel(const overlay_router& router, const host_net::netns& carrier);
+/// Deletes the tunnel unless it is encrypted.
+status remove_plain_tunnel(const overlay_router& router);
+/// @param applied the routes of the last call; it is updated
+status reconcile_routes(const overlay_router& router, std::set<host_net::route>& applied);
+
+/// Adds the commands that give the interface exactly these addresses, apart from those that the
+/// kernel assigns itself.
+void set_addresses(host_net::batch& commands, const std::vector<host_net::link_address>& actual,
+                   const host_net::link& on, const std::vector<net::prefix>& wanted,
+                   const host_net::arguments& options = {});
+
+}  // namespace muster::networks

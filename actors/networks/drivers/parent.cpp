@@ -1,0 +1,49 @@
+#include "actors/networks/drivers/network_driver.hpp"
+#include "actors/networks/drivers/network_keys.hpp"
+
+#include <net/if.h>
+
+/// Networks that use an interface of the host, and create nothing there.
+namespace muster::networks {
+
+namespace {
+
+class parent_reconciler final : public network_reconciler {
+public:
+  [[nodiscard]] bool exists(const network&) const override { return false; }
+  status remove(const network&) override { return ok(); }
+
+  /// A running instance may have taken the parent, so it is checked only until it was found.
+  network_outcome reconcile(const network_task& task) override {
+    const auto& row = task.model.row;
+    if (checked_version_ == row.across.version) return {};
+    const auto own = row.across.parts.find(task.model.self);
+    auto parent = own == row.across.parts.end() ? "" : value_in(own->second.config, "parent");
+    if (parent.empty()) parent = value_in(row.config, "parent");
+    if (parent.empty()) return {fail(errc::refused, "Missing required \"parent\" key")};
+    if (::if_nametoindex(parent.c_str()) == 0)
+      return {fail(errc::refused, "Parent interface \"" + parent + "\" not found")};
+    checked_version_ = row.across.version;
+    return {};
+  }
+
+private:
+  std::uint64_t checked_version_ = 0;
+};
+
+network_driver with_parent(std::string_view name) {
+  using namespace key_columns;
+  network_driver d;
+  d.name = name;
+  d.keys = {{"parent", network_values::interface_name, acts, harmless, denied, "Interface of the server"},
+            {"vlan", network_values::vlan, acts, harmless, denied, "VLAN on it, 1 to 4094"}};
+  d.create = [](const std::string&, wireguard&) { return std::make_unique<parent_reconciler>(); };
+  return d;
+}
+
+}  // namespace
+
+network_driver physical_driver() { return with_parent("physical"); }
+network_driver macvlan_driver() { return with_parent("macvlan"); }
+
+}  // namespace muster::networks

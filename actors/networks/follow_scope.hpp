@@ -1,0 +1,33 @@
+#pragma once
+#include "schemas/row_changes.hpp"
+
+#include <set>
+
+namespace muster::networks {
+
+/// The networks that a change can affect. The host and the shared networks are always included, so
+/// a tenant waits for these and for its own networks, but never for another tenant's.
+struct follow_scope {
+  bool is_everything = true;
+  std::set<std::uint64_t> ids{};  ///< of projects and networks
+  bool has_zones = true;
+
+  static follow_scope of(project_id project, bool with_zones) {
+    return {false, {project.value}, with_zones};
+  }
+  [[nodiscard]] bool includes(const row_key& network) const {
+    return is_everything || !network.project || ids.contains(network.project.value) ||
+           ids.contains(network.id.value);
+  }
+};
+
+/// The query by which another member is asked to follow a scope of one project, or everything.
+/// Members of an earlier release ignore it.
+std::string query_of(const follow_scope& scope);
+/// The reverse, from the parameters "scope" and "zones".
+follow_scope scope_in_query(std::string_view project, std::string_view zones);
+
+/// No value if the changes affect no network.
+std::optional<follow_scope> scope_of(const row_changes& changes);
+
+}  // namespace muster::networks

@@ -1,0 +1,223 @@
+#include "actors/networks/host/host_job.hpp"
+
+#include "actors/instances/container.hpp"
+#include "actors/networks/encryption/wireguard.hpp"
+#include "actors/networks/encryption/wireguard_text.hpp"
+#include "actors/networks/host/instance_places.hpp"
+#include "actors/networks/host/overlay_host.hpp"
+#include "actors/networks/host/tunnel_watch.hpp"
+#include "actors/networks/instance_rules.hpp"
+#include "actors/networks/logs/acl_log.hpp"
+#include "actors/networks/rules/dnsmasq_arguments.hpp"
+#include "actors/networks/warning_types.hpp"
+#include "actors/networks/zones/zone_server.hpp"
+#include "actors/state/networks/acls.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/network_kinds.hpp"
+#include "schemas/network_places.hpp"
+
+#include <algorithm>
+#include <unistd.h>
+
+namespace muster::networks {
+
+namespace {
+
+constexpr auto name_resolved_every = std::chrono::seconds(30);
+
+bool is_host_warning(const warning& stored) {
+  return stored.type == doors_missing || stored.type == way_missing ||
+         stored.type == routes_missing ||
+         (stored.type == rules_missing && stored.about.where != table::network);
+}
+
+bool has_logged_rule(const state_view& s, project_id home) {
+  bool is_found = false;
+  s.each(table::network_acl, home, [&](const object& row) {
+    const auto& acl = std::get<network_acl>(row);
+    for (const auto* rules : {&acl.ingress, &acl.egress})
+      for (const auto& rule : *rules) is_found = is_found || rule.state == "logged";
+    return !is_found;
+  });
+  return is_found;
+}
+
+class host_job final : public job {
+public:
+  host_job(const member_access& access, wireguard& encryption)
+      : access_(access),
+        encryption_(encryption),
+        overlays_(access.data_dir),
+        places_(access.data_dir),
+        instance_rules_(access.data_dir),
+        log_(access.data_dir) {}
+
+  job_result run(const job_request& request) override {
+    const auto me = access_.acting();
+    if (!me) return access_.is_removed() && ::geteuid() == 0 ? tear_down() : job_result{};
+    auto networks = me->view->all<network>();
+    std::erase_if(networks, [](const network& row) {
+      return row.across.is_pending || !kind_of_network(row.type).has_names;
+    });
+    warning_set found;
+    bool is_reported = true;
+    if (::geteuid() == 0) {
+      is_reported = reconcile_host(*me, request, networks, found);
+      follow_instances(*me, request, found);
+      log_.listen_in(places_with_logs(*me, networks));
+    }
+    is_reported =
+        is_reported && warnings_.report(access_, *me, request.may_write, is_host_warning, found);
+    return {.has_run = true, .is_reported = is_reported};
+  }
+
+private:
+  [[nodiscard]] host_net::netns router_of(const network& row) const {
+    return host_net::netns(instances::router_of(access_.data_dir, place_name(row)));
+  }
+
+  job_result tear_down() {
+    log_.listen_in({});
+    auto done = overlays_.remove();
+    if (done) done = encryption_.close([] { return false; });
+    if (!done) access_.log("Failed to release the networks of the cluster: " + done.error().detail);
+    return {.has_run = true, .has_failed = !done};
+  }
+
+  /// Returns whether the host's report is in the records.
+  bool reconcile_host(const acting_member& me, const job_request& request,
+                      const std::vector<network>& networks, warning_set& found) {
+    std::vector<network> overlays;
+    for (const auto& row : networks)
+      if (kind_of_network(row.type).is_cluster_wide &&
+          (request.is_confirmed || router_of(row).exists()))
+        overlays.push_back(row);
+    const bool reports = request.is_confirmed && (request.reports_host || !networks.empty()) &&
+                         me.view->only<cluster>()->level >= levels::sixth;
+    const auto host = reports || !overlays.empty() ? host_links::read() : host_links{};
+    const row_key here{table::member, {}, {me.self.value}};
+    if (!host) {
+      found[{rules_missing, here}] = host.error().detail;
+      return true;
+    }
+    overlays_.reconcile(me, overlays, *host, found);
+    // Asked again under WireGuard's lock: a network may have been encrypted since this view.
+    const auto closed = encryption_.close([&] {
+      const auto now = access_.acting();
+      const auto all = now ? now->view->all<network>() : std::vector<network>{};
+      return !now || std::any_of(all.begin(), all.end(), is_encrypted);
+    });
+    if (!closed) found[{rules_missing, here}] = closed.error().detail;
+    probe_tunnels(me, overlays, found);
+    return !reports || report_host_of(me, request.may_write, found);
+  }
+
+  /// The interfaces are read again, because keepalived may just have released an address.
+  bool report_host_of(const acting_member& me, bool may_write, warning_set& found) {
+    const auto stored = me.view->row<host_report>({}, {me.self.value});
+    const auto now = std::chrono::steady_clock::now();
+    const bool resolves = !stored || now >= resolve_at_;
+    if (resolves) resolve_at_ = now + name_resolved_every;
+    const auto host = host_links::read();
+    auto report = host ? survey_host(access_.data_dir, me, *host, overlays_.shared(), resolves)
+                       : host.error();
+    if (!report) {
+      found[{routes_missing, {table::member, {}, {me.self.value}}}] =
+          "Failed to read the host's addresses and routes: " + report.error().detail;
+      return true;
+    }
+    report->head = stored ? stored->head : record_head{};
+    report->head.id = {me.self.value};
+    return stored == *report || (may_write && access_.write(report_host{*report}));
+  }
+
+  void probe_tunnels(const acting_member& me, const std::vector<network>& overlays,
+                     warning_set& found) {
+    tunnel_probes probes;  // the tunnels of all networks take one of two paths
+    for (const auto& row : overlays)
+      if (router_of(row).exists())
+        probes.try_emplace(
+            is_encrypted(row),
+            tunnel_probe{router_of(row),
+                         net::parse_network_config(row.config).mtu.value_or(default_overlay_mtu)});
+    tunnels_.look(
+        probes, probes.empty() ? std::vector<state::member_host>{} : state::member_hosts(*me.view),
+        me.self);
+    for (const auto& [id, why] : tunnels_.found())
+      if (access_.is_online(id)) found[{way_missing, {table::member, {}, {id.value}}}] = why;
+  }
+
+  void follow_instances(const acting_member& me, const job_request& request, warning_set& found) {
+    if (const auto routed = places_.follow(me, request.is_periodic || request.is_awaited); !routed)
+      found[{routes_missing, {table::member, {}, {me.self.value}}}] = routed.error().detail;
+    for (const auto& [instance, why] : instance_rules_.reconcile(me))
+      found[{rules_missing, instance}] = why;
+  }
+
+  /// The namespaces in which a rule or a default action may log.
+  std::map<log_place, std::uint64_t> places_with_logs(const acting_member& me,
+                                                      const std::vector<network>& networks) {
+    std::map<log_place, std::uint64_t> places;
+    std::map<project_id, bool> has_logged_rules;
+    for (const auto& row : networks) {
+      const auto home = state::home_of_acls(*me.view, row);
+      const auto [known, is_new] = has_logged_rules.try_emplace(home);
+      if (is_new) known->second = has_logged_rule(*me.view, home);
+      if (!known->second &&
+          !units::is_true(value_in(row.config, "security.acls.default.ingress.logged")) &&
+          !units::is_true(value_in(row.config, "security.acls.default.egress.logged")))
+        continue;
+      const auto space =
+          kind_of_network(row.type).is_cluster_wide ? router_of(row) : host_net::netns{};
+      if (space.exists()) places[{space.file(), home}] = space.file().empty() ? 0 : space.inode();
+    }
+    return places;
+  }
+
+  const member_access& access_;
+  wireguard& encryption_;
+  overlay_host overlays_;
+  instance_places places_;
+  instance_rules instance_rules_;
+  acl_log log_;
+  tunnel_watch tunnels_;
+  warning_reporter warnings_;
+  std::chrono::steady_clock::time_point resolve_at_{};
+};
+
+class zones_job final : public job {
+public:
+  explicit zones_job(const member_access& access) : access_(access), server_(access.data_dir) {}
+
+  job_result run(const job_request& request) override {
+    const auto me = access_.acting();
+    if (!me && access_.is_removed()) server_.stop();
+    if (!me) return {};
+    if (!request.is_periodic && !request.is_awaited) return {.has_run = true, .is_reported = true};
+    warning_set found;
+    if (const auto served = ::geteuid() == 0 ? server_.follow(*me) : ok(); !served)
+      found[{zones_missing, {table::member, {}, {me->self.value}}}] = served.error().detail;
+    for (const auto& [zone, why] : server_.unreadable()) found[{zones_missing, zone}] = why;
+    const auto is_own = [](const warning& stored) { return stored.type == zones_missing; };
+    return {.has_run = true,
+            .is_reported = warnings_.report(access_, *me, request.may_write, is_own, found)};
+  }
+
+private:
+  const member_access& access_;
+  zone_server server_;
+  warning_reporter warnings_;
+};
+
+}  // namespace
+
+std::unique_ptr<job> make_host_job(const member_access& access, wireguard& encryption) {
+  return std::make_unique<host_job>(access, encryption);
+}
+
+std::unique_ptr<job> make_zones_job(const member_access& access) {
+  return std::make_unique<zones_job>(access);
+}
+
+}  // namespace muster::networks

@@ -1,0 +1,40 @@
+#pragma once
+#include "actors/host/net/nftables.hpp"
+#include "actors/networks/host/host_survey.hpp"
+#include "actors/networks/host/other_firewalls.hpp"
+#include "actors/networks/job.hpp"
+#include "actors/networks/rules/host_rules.hpp"
+
+#include <chrono>
+
+namespace muster::networks {
+
+/// What the host does for all overlay networks together: its firewall table, rules in other
+/// firewalls, and shared addresses. For one thread at a time.
+class overlay_host {
+public:
+  explicit overlay_host(std::string data_dir);
+  /// @param overlays those that this member serves; empty: everything is removed
+  /// @param found gets what is not in force
+  void reconcile(const acting_member& me, const std::vector<network>& overlays,
+                 const host_links& host, warning_set& found);
+  /// For a member that was removed from its cluster.
+  status remove();
+  [[nodiscard]] const shared_addresses& shared() const { return shared_; }
+
+private:
+  status apply(const std::string& chains, const host_model& model,
+               const firewall_openings& openings);
+  status forget_stale_connections(const host_model& model);
+  void find_double_holders(const acting_member& me, const host_model& model, const host_links& host,
+                           std::map<net::address, std::string>& problems);
+
+  std::string data_dir_;
+  host_net::maintained_ruleset ruleset_;
+  other_firewalls others_;
+  shared_addresses shared_;
+  std::vector<network_service> translated_;  ///< what the table leads to the uplinks
+  std::map<net::address, std::chrono::steady_clock::time_point> held_twice_since_;
+};
+
+}  // namespace muster::networks

@@ -1,0 +1,49 @@
+#pragma once
+#include "actors/host/net/daemon_program.hpp"
+#include "actors/host/net/links.hpp"
+#include "actors/networks/rules/keepalived_config.hpp"
+#include "actors/state/networks/host_reports.hpp"
+
+#include <set>
+
+namespace muster::networks {
+
+/// The host's interfaces and addresses at one moment.
+struct host_links {
+  std::vector<host_net::link> links;
+  std::vector<host_net::link_address> addresses;
+  static result<host_links> read();
+  [[nodiscard]] const host_net::link* by_index(unsigned index) const;
+};
+
+/// Has keepalived assign the listen addresses that no member owns to one of the candidates: the
+/// members with the role ovn-chassis, or all members if none has it. For one thread at a time.
+class shared_addresses {
+public:
+  struct task {
+    member_id self;
+    const std::vector<state::member_host>& hosts;
+    std::set<net::address> addresses;
+    unsigned router_id = 0;  ///< 0: the cluster has members of an earlier release
+  };
+  explicit shared_addresses(const std::string& data_dir);
+
+  /// Returns why this member cannot answer for an address.
+  std::map<net::address, std::string> reconcile(const task& wanted, const host_links& host);
+  /// Stops keepalived and releases all addresses.
+  status release();
+  /// Whether keepalived has added this address of the host.
+  [[nodiscard]] bool is_shared(const net::prefix& address) const;
+
+private:
+  status apply(const std::string& config);
+  [[nodiscard]] status delete_leftovers(const std::set<net::address>& kept, bool may_wait) const;
+
+  std::string directory_;
+  std::string pid_file_;
+  host_net::daemon_program keepalived_;
+  std::set<net::address> configured_;  ///< what keepalived may have added
+  std::string loaded_;                 ///< the configuration that it has read
+};
+
+}  // namespace muster::networks

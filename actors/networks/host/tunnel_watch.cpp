@@ -1,0 +1,76 @@
+#include "actors/networks/host/tunnel_watch.hpp"
+
+#include "actors/host/net/programs.hpp"
+#include "actors/instances/box/process.hpp"
+#include "actors/networks/rules/overlay_addresses.hpp"
+
+namespace muster::networks {
+
+namespace {
+
+using namespace std::chrono_literals;
+constexpr auto round_every = 15s;
+constexpr std::uint64_t headers = 28;  ///< of IPv4 and ICMP
+
+/// Three tries, of which one has to succeed.
+bool is_answered(const host_net::netns& router, const net::address& address, std::uint64_t bytes) {
+  return host_net::run(router, {"ping", "-q", "-c", "3", "-i", "0.2", "-W", "1", "-M", "do", "-s",
+                                std::to_string(bytes), address.text()})
+      .ok();
+}
+
+std::string wrong_with(const tunnel_probe& by, const state::member_host& p, bool is_within) {
+  const auto& [router, mtu] = by;
+  const auto address = hop_address(p.id, 4);
+  constexpr std::uint64_t small = 56;
+  if (is_answered(router, address, mtu - headers)) return {};
+  const bool takes_small = is_answered(router, address, small);
+  if (takes_small && is_answered(router, address, mtu - headers)) return {};  // it has just come
+  if (takes_small)
+    return "packets of " + std::to_string(mtu) +
+           " bytes are lost on the way: set bridge.mtu of the networks to " +
+           (is_within ? "150" : "70") + " less than the MTU of the links between members";
+  return "no answer comes by UDP from " + p.tunnel_address->text() + ", port " +
+         std::to_string(is_within ? p.wireguard_port() : p.port) +
+         ": a firewall between the members has to let it pass, in both directions";
+}
+
+}  // namespace
+
+tunnel_watch::~tunnel_watch() {
+  ends_ = true;
+  if (round_.joinable()) round_.join();
+}
+
+void tunnel_watch::look(const tunnel_probes& by, const std::vector<state::member_host>& members,
+                        member_id self) {
+  if (by.empty()) {  // no way is needed
+    const std::lock_guard guard(lock_);
+    for (auto& [id, why] : found_) why.clear();
+    return;
+  }
+  const auto now = std::chrono::steady_clock::now();
+  if (is_busy_ || now - last_ < round_every || !instances::has_program("ping")) return;
+  last_ = now;
+  is_busy_ = true;
+  if (round_.joinable()) round_.join();
+  round_ = std::thread([this, by, members, self] {
+    std::map<member_id, std::string> all;
+    for (const auto& p : members)
+      for (const auto& [is_within, probe] : by)
+        if (!ends_ && p.id != self && p.tunnel_address && all[p.id].empty())
+          all[p.id] = wrong_with(probe, p, is_within);
+    {
+      const std::lock_guard guard(lock_);
+      found_ = std::move(all);
+    }
+    is_busy_ = false;
+  });
+}
+
+std::map<member_id, std::string> tunnel_watch::found() const {
+  const std::lock_guard guard(lock_);
+  return found_;
+}
+
+}  // namespace muster::networks

@@ -1,0 +1,288 @@
+#include "actors/networks/model_builder.hpp"
+
+#include "actors/instances/devices/ends/host_end.hpp"
+#include "actors/instances/instances_actor.hpp"
+#include "actors/networks/encryption/wireguard_text.hpp"
+#include "actors/networks/health/backend_checks.hpp"
+#include "actors/networks/rules/overlay_addresses.hpp"
+#include "actors/state/networks/acls.hpp"
+#include "actors/state/networks/leases.hpp"
+#include "actors/state/networks/network_users.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/restrictions/ties.hpp"
+#include "schemas/applications.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/network_kinds.hpp"
+#include "schemas/projects.hpp"
+
+#include <algorithm>
+
+namespace muster::networks {
+
+namespace {
+
+/// @param inherited of the network, if `config` is a NIC's
+acl_policy policy_of(const string_map& config, acl_policy inherited) {
+  for (auto& name : units::words(value_in(config, "security.acls")))
+    inherited.acls.insert(std::move(name));
+  for (const auto& [direction, otherwise] :
+       {std::pair{"ingress", &inherited.ingress}, std::pair{"egress", &inherited.egress}}) {
+    const auto key = std::string("security.acls.default.") + direction;
+    if (const auto action = state::parse_acl_action(value_in(config, key + ".action")))
+      *otherwise = {*action, otherwise->is_logged, true};
+    otherwise->is_logged =
+        units::flag(value_in(config, key + ".logged")).value_or(otherwise->is_logged);
+  }
+  return inherited;
+}
+
+bool is_in_restricted_project(const state_view& s, const instance& row) {
+  const auto owner = s.row<project>({}, {row.head.project.value});
+  return owner && state::is_restricted(*owner);
+}
+
+class model_builder {
+public:
+  model_builder(const state_view& s, const network& row, member_id self)
+      : s_(s), is_overlay_(kind_of_network(row.type).is_cluster_wide) {
+    model_.row = row;
+    model_.self = self;
+    auto config = row.config;
+    if (const auto own = row.across.parts.find(self); own != row.across.parts.end())
+      for (const auto& [key, value] : own->second.config) config[key] = value;
+    model_.config = net::parse_network_config(config);
+    model_.problems = model_.config.problems;
+  }
+
+  network_model build(const std::set<std::string>& offline_backends) && {
+    if (!kind_of_network(model_.row.type).has_names) return std::move(model_);
+    model_.hosts = state::member_hosts(s_);
+    model_.applied = s_.applied();
+    if (model_.config.is_encrypted) model_.encrypted_networks = s_.all<network>();
+    std::erase_if(model_.encrypted_networks, std::not_fn(is_encrypted));
+    model_.has_older_members = s_.only<cluster>().value_or(cluster{}).level < levels::sixth;
+    model_.policy = policy_of(model_.row.config, {});
+    model_.isolated = state::isolation_of(s_, model_.row);
+    add_ports();
+    add_acls();
+    add_services(offline_backends);
+    if (model_.isolated == state::isolation::everybody ||
+        std::any_of(model_.ports.begin(), model_.ports.end(),
+                    [](const network_port& port) { return port.is_isolated; }))
+      add_protected_addresses();
+    return std::move(model_);
+  }
+
+private:
+  void add_ports() {
+    std::map<std::pair<object_id, std::string>, std::string> leases;
+    for (const auto& lease : s_.all<network_lease>(project_id{model_.row.head.id.value}))
+      leases[{lease.holder, lease.device}] = lease.name;
+    state::each_instance_on(s_, model_.row, [&](const instance& user, const device_map& devices) {
+      const bool is_isolated = model_.isolated == state::isolation::restricted_projects
+                                   ? is_in_restricted_project(s_, user)
+                                   : model_.isolated == state::isolation::everybody;
+      const auto has_policy = [](const auto& device) {
+        return state::has_own_policy(device.second);
+      };
+      // A bridge needs to know only the NICs that its rules treat differently.
+      if (!is_overlay_ && !is_isolated && std::none_of(devices.begin(), devices.end(), has_policy))
+        return;
+      for (const auto& nic :
+           instances::nics_of(s_, devices, user.uuid, user.owner, user.head.project)) {
+        auto port = port_of(user, devices.at(nic.device), nic, leases[{user.head.id, nic.device}]);
+        port.is_isolated = is_isolated;
+        model_.ports.push_back(std::move(port));
+      }
+    });
+  }
+
+  network_port port_of(const instance& user, const string_map& device, const instances::nic& nic,
+                       const std::string& lease) {
+    network_port port;
+    port.owner = user.owner;
+    port.name = net::dns_name::parse(state::name_on(s_, model_.row, user));
+    const auto names =
+        is_overlay_ ? std::set{nic.host_name} : instances::possible_host_names(user.uuid, nic);
+    for (const auto& name : names)
+      if (const auto parsed = net::interface_name::parse(name)) port.interfaces.push_back(*parsed);
+    const auto fixed4 = is_overlay_ ? std::string{} : value_in(device, "ipv4.address");
+    if (const auto v4 = net::parse_address4(lease.empty() ? fixed4 : lease))
+      port.addresses.push_back(*v4);
+    const auto hwaddr = net::mac_address::parse(nic.hwaddr);
+    const auto& gateway6 = model_.config.ipv6.gateway;
+    const auto fixed6 = net::parse_address6(value_in(device, "ipv6.address"));
+    if (fixed6 && (!is_overlay_ || (gateway6 && gateway6->addresses().contains(*fixed6))))
+      port.addresses.push_back(*fixed6);
+    else if (gateway6 && hwaddr)
+      port.addresses.push_back(net::eui64(*gateway6, *hwaddr));
+    if (!is_overlay_ && hwaddr)
+      port.addresses.push_back(net::eui64(*net::prefix::parse("fe80::/64"), *hwaddr));
+    for (const std::string key :
+         {"ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external"})
+      for (const auto& item : units::words(value_in(device, key))) {
+        const auto route = net::prefix::parse_route(item);
+        if (route) port.routes.push_back(route->subnet());
+        if (route && key.ends_with(".external")) port.external_routes.push_back(route->subnet());
+        if (!route)
+          model_.problems.push_back("The route " + in_quotes(item) + " of instance " +
+                                    in_quotes(user.name) + " is not valid, and is ignored.");
+      }
+    port.policy = policy_of(device, model_.policy);
+    if (port.policy.acls.empty()) port.policy = model_.policy;
+    return port;
+  }
+
+  void add_acls() {
+    auto names = model_.policy.acls;
+    for (const auto& port : model_.ports)
+      names.insert(port.policy.acls.begin(), port.policy.acls.end());
+    const auto home = state::home_of_acls(s_, model_.row);
+    auto subjects = names;
+    subjects.insert("@internal");
+    for (const auto& name : names) {
+      const auto row = s_.by_name<network_acl>(home, name);
+      auto parsed = row ? state::parse_acl(*row) : fail(errc::not_found, "It does not exist");
+      auto& known = model_.acls[name];
+      if (!parsed) {
+        model_.problems.push_back("Network ACL " + in_quotes(name) +
+                                  " rejects all traffic until it is corrected. " +
+                                  parsed.error().detail + ".");
+        continue;
+      }
+      for (const auto* rules : {&parsed->ingress, &parsed->egress})
+        for (const auto& rule : *rules)
+          for (const auto* side : {&rule.source, &rule.destination})
+            subjects.insert(side->names.begin(), side->names.end());
+      known = *std::move(parsed);
+    }
+    if (names.empty()) return;
+    for (const auto& subject : subjects) model_.subjects[subject] = addresses_of(subject, home);
+  }
+
+  /// The name of an ACL means the NICs that have it. On a bridge it also means the subnets of the
+  /// networks that have it.
+  [[nodiscard]] std::vector<net::range> addresses_of(const std::string& subject,
+                                                     project_id home) const {
+    std::vector<net::range> ranges;
+    const auto add_subnets = [&](const net::network_config& config) {
+      for (const auto& subnet : config.subnets()) ranges.push_back(subnet.addresses());
+    };
+    if (subject.starts_with('@')) {
+      add_subnets(model_.config);
+    } else if (subject.starts_with('$')) {
+      const auto set = s_.by_name<address_set>(home, subject.substr(1)).value_or(address_set{});
+      for (const auto& item : set.addresses)
+        if (const auto one = net::range::parse(item)) ranges.push_back(*one);
+    } else {
+      for (const auto& port : model_.ports)
+        if (port.policy.acls.contains(subject))
+          for (const auto& one : port.ranges()) ranges.push_back(one);
+      for (const auto& other : is_overlay_ ? std::vector<network>{} : s_.all<network>(project_id{}))
+        if (policy_of(other.config, {}).acls.contains(subject))
+          add_subnets(net::parse_network_config(other.config));
+    }
+    return ranges;
+  }
+
+  void add_service(const object& row, result<state::published_address> parsed) {
+    if (!parsed) return model_.problems.push_back(parsed.error().detail + ": it is ignored.");
+    const auto inner = inner_address(row, parsed->listen.family);
+    model_.services.push_back({*std::move(parsed), inner});
+  }
+
+  void add_services(const std::set<std::string>& offline_backends) {
+    const project_id within{model_.row.head.id.value};
+    for (const auto& forward : s_.all<network_forward>(within))
+      if (!forward.location || forward.location == model_.self)
+        add_service(forward, state::parse_published(forward));
+    for (const auto& balancer : s_.all<load_balancer>(within)) {
+      auto parsed =
+          state::parse_published(with_replicas(s_, balancer), is_health_checked(balancer));
+      if (parsed) {
+        for (auto& mapping : parsed->ports)
+          std::erase_if(mapping.targets, [&](const state::port_target& target) {
+            return offline_backends.contains(net::text_of(mapping.protocol) + " " + target.text());
+          });
+        std::erase_if(parsed->ports, [](const auto& mapping) { return mapping.targets.empty(); });
+      }
+      add_service(balancer, std::move(parsed));
+    }
+  }
+
+  void add_protected_addresses() {
+    auto& [ranges, exceptions] = model_.protect;
+    for (const char* internal : {"169.254.0.0/16", "fd6d:7573::/48"})
+      ranges.push_back(*net::range::parse(internal));
+    std::set<net::address> of_members;
+    for (const auto& host : model_.hosts)
+      for (const auto& own : host.addresses) of_members.insert(own.host);
+    for (const auto& address : of_members) ranges.push_back(net::range::of(address));
+    const auto& own = model_.row.head;
+    for (const auto& other : s_.all<network>()) {
+      if (other.head.id != own.id && (!own.project || other.head.project != own.project))
+        for (const auto& subnet : net::host_routes_of(other)) ranges.push_back(subnet.addresses());
+      if (!is_overlay_) continue;  // the host has translated the address before a bridge's rules
+      each_listen_address(
+          s_, other, [&](const net::address& listen) { return of_members.contains(listen); },
+          [&to = exceptions](const network_service& service, bool is_own) {
+            if (is_own) to.push_back(service.published);
+          });
+    }
+  }
+
+  const state_view& s_;
+  bool is_overlay_;
+  network_model model_;
+};
+
+}  // namespace
+
+network_model build_model(const state_view& s, const network& row, member_id self,
+                          const std::set<std::string>& offline_backends) {
+  return model_builder(s, row, self).build(offline_backends);
+}
+
+void each_listen_address(const state_view& s, const network& overlay,
+                         const std::function<bool(const net::address&)>& is_own,
+                         const std::function<void(const network_service&, bool is_own)>& visit) {
+  if (!kind_of_network(overlay.type).is_cluster_wide) return;
+  const project_id within{overlay.head.id.value};
+  for (auto forward : s.all<network_forward>(within)) {
+    const auto listen = net::address::parse(forward.name);
+    const bool is_on_member = listen && is_own(*listen);
+    if (!is_on_member) forward.ports.clear();
+    if (const auto parsed = state::parse_published(forward))
+      visit({*parsed, inner_address(forward, parsed->listen.family)}, is_on_member);
+  }
+  for (const auto& balancer : s.all<load_balancer>(within)) {
+    const auto listen = net::address::parse(balancer.name);
+    if (!listen) continue;
+    state::published_address published{*listen, {}};
+    const bool is_on_member = is_own(*listen);
+    for (const auto& port : is_on_member ? balancer.ports : std::vector<balancer_port>{}) {
+      const auto protocol = net::parse_transport(port.protocol);
+      const auto ranges = net::parse_ports(port.listen_port, net::number_syntax::lenient);
+      if (!protocol || !ranges) continue;  // the network's model reports it
+      for (const auto& range : *ranges) published.ports.push_back({*protocol, range, {}});
+    }
+    visit({published, inner_address(balancer, listen->family)}, is_on_member);
+  }
+}
+
+bool needs_rules_before_start(const state_view& s, const instance& row) {
+  const auto devices = expand(s, row).devices;
+  return std::any_of(devices.begin(), devices.end(), [&](const auto& named) {
+    const auto& device = named.second;
+    if (value_in(device, "type") != "nic") return false;
+    if (state::has_own_policy(device)) return true;
+    const auto on = find_network(s, row.head.project, state::link_of(device));
+    return on && state::isolation_of(s, *on) == state::isolation::restricted_projects &&
+           is_in_restricted_project(s, row);
+  });
+}
+
+}  // namespace muster::networks

@@ -1,0 +1,20 @@
+#pragma once
+#include "actors/networks/rules/network_model.hpp"
+
+/// Reads the records into the typed model of a network.
+namespace muster::networks {
+
+/// @param offline_backends targets that load balancers leave out, as `text_of(backend_check)`
+network_model build_model(const state_view& s, const network& row, member_id self,
+                          const std::set<std::string>& offline_backends = {});
+
+/// Calls `visit` with each forward and load balancer of an overlay network. `is_own` tells which
+/// listen addresses belong to a member: only of these the ports are read.
+void each_listen_address(const state_view& s, const network& overlay,
+                         const std::function<bool(const net::address&)>& is_own,
+                         const std::function<void(const network_service&, bool is_own)>& visit);
+
+/// Whether the instance must not start before the rules of its networks know its NICs.
+bool needs_rules_before_start(const state_view& s, const instance& row);
+
+}  // namespace muster::networks

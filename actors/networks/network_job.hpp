@@ -1,0 +1,41 @@
+#pragma once
+#include "actors/keeper/made_files.hpp"
+#include "actors/networks/drivers/network_driver.hpp"
+#include "actors/networks/encryption/wireguard.hpp"
+#include "actors/networks/health/health_watch.hpp"
+#include "actors/networks/job.hpp"
+
+#include <mutex>
+
+namespace muster::networks {
+
+/// The networks that this member has built, whatever the records say. Thread-safe.
+class built_networks {
+public:
+  explicit built_networks(const std::string& data_dir) : files_(data_dir, table::network) {}
+  [[nodiscard]] std::vector<row_key> keys() const;
+  [[nodiscard]] std::optional<keeper::made> find(const row_key& key) const;
+  /// Whether another network that was built here has the name of this one.
+  [[nodiscard]] bool has_namesake(const network& row) const;
+  status store(const keeper::made& built);
+  void forget(const row_key& key);
+
+private:
+  mutable std::mutex lock_;
+  keeper::made_files files_;
+};
+
+/// What the jobs of all networks share. It outlives them.
+struct network_context {
+  const member_access& access;
+  const std::vector<network_driver>& drivers;
+  built_networks& built;
+  wireguard& encryption;
+  health_watch& health;
+};
+
+/// Builds one network, keeps it as the records say, reports on it, and removes it when the records
+/// say that it was deleted.
+std::unique_ptr<job> make_network_job(const network_context& context, const row_key& key);
+
+}  // namespace muster::networks

@@ -1,0 +1,15 @@
+#pragma once
+#include <string>
+
+/// Where the files of networks are, below the data directory.
+namespace muster::networks {
+
+/// @param place the network's name on this member: see schemas/network_places.hpp
+inline std::string network_directory(const std::string& data_dir, const std::string& place) {
+  return data_dir + "/networks/" + place;
+}
+inline std::string keepalived_pid_file(const std::string& data_dir) {
+  return data_dir + "/networks/chassis.pid";
+}
+
+}  // namespace muster::networks

@@ -1,0 +1,116 @@
+#include "actors/networks/rules/dnsmasq_arguments.hpp"
+
+namespace muster::networks {
+
+namespace {
+
+using argument_list = std::vector<std::string>;
+
+/// Options are forced, because many clients do not ask for them.
+void add_option(argument_list& to, const std::string& option, const std::string& values) {
+  if (!values.empty()) to.push_back("--dhcp-option-force=" + option + values);
+}
+
+std::string name_servers_of(const net::network_config& config, int family) {
+  std::string servers;
+  for (const auto& server : config.name_servers)
+    if (server.family == family)
+      servers += "," + (server.is_v4() ? server.text() : "[" + server.text() + "]");
+  return servers;
+}
+
+void add_dhcp4_options(argument_list& to, const net::network_config& config) {
+  if (!config.announces_gateway) to.emplace_back("--dhcp-option=3");
+  add_option(to, "3", config.dhcp_gateway ? "," + config.dhcp_gateway->text() : "");
+  std::string domains;
+  for (const auto& domain : config.search_domains) domains += "," + domain.text();
+  add_option(to, "119", domains);
+  std::string routes;
+  for (const auto& [destination, gateway] : config.dhcp_routes)
+    routes += "," + destination.text() + "," + gateway.text();
+  add_option(to, "121", routes);
+  add_option(to, "6", name_servers_of(config, 4));
+}
+
+/// Instances derive their addresses from router advertisements, unless DHCPv6 is stateful.
+void add_bridge_ipv6(argument_list& to, const net::interface_name& bridge,
+                     const net::network_config& config) {
+  const auto& gateway = *config.ipv6.gateway;
+  to.emplace_back("--enable-ra");
+  if (config.ipv6.has_dhcp && config.has_stateful_dhcp6)
+    to.push_back("--dhcp-range=" + gateway.addresses().first.plus(2).text() + "," +
+                 gateway.addresses().last.text() + "," + std::to_string(gateway.length) + ",1h");
+  else
+    to.push_back("--dhcp-range=::,constructor:" + bridge.text() +
+                 (config.ipv6.has_dhcp ? ",ra-stateless,ra-names" : ",ra-only"));
+  add_option(to, "option6:dns-server", name_servers_of(config, 6));
+}
+
+}  // namespace
+
+argument_list bridge_dnsmasq_arguments(const net::interface_name& bridge,
+                                       const net::network_config& config) {
+  argument_list all;
+  if (config.ipv4.gateway && config.ipv4.has_dhcp) {
+    auto ranges = config.dhcp_ranges;
+    if (ranges.empty()) ranges.push_back(net::default_dhcp_range(*config.ipv4.gateway));
+    for (const auto& [first, last] : ranges)
+      all.push_back("--dhcp-range=" + first.text() + "," + last.text() + "," +
+                    config.dhcp_expiry.text());
+    add_dhcp4_options(all, config);
+  }
+  if (config.ipv6.gateway) add_bridge_ipv6(all, bridge, config);
+  if (all.empty()) return all;
+  all.push_back("--interface=" + bridge.text());
+  const auto& domain = config.domain.text();
+  if (config.names == net::dns_mode::none)
+    all.emplace_back("--port=0");
+  else
+    all.insert(all.end(), {"--domain=" + domain, "--local=/" + domain + "/",
+                           "--interface-name=_gateway." + domain + "," + bridge.text()});
+  return all;
+}
+
+/// All traffic is routed, so the IPv6 prefix is announced as off-link.
+argument_list router_dnsmasq_arguments(const net::network_config& config) {
+  argument_list all{"--interface=g*", "--interface=c*", "--bridge-interface=gw0,c*"};
+  const auto mtu = std::to_string(config.mtu.value_or(default_overlay_mtu));
+  if (const auto& gateway = config.ipv4.gateway; gateway && config.ipv4.has_dhcp) {
+    all.push_back("--dhcp-range=" + gateway->subnet().host.text() + ",static," +
+                  gateway->netmask().text() + "," + config.dhcp_expiry.text());
+    add_option(all, "26", "," + mtu);
+    add_dhcp4_options(all, config);
+  }
+  if (const auto& gateway = config.ipv6.gateway) {
+    all.insert(all.end(),
+               {"--enable-ra",
+                "--dhcp-range=" + gateway->subnet().host.text() + ",ra-stateless,off-link,64",
+                "--ra-param=gw0,mtu:" + mtu + ",60"});
+    if (const auto servers = name_servers_of(config, 6); !servers.empty())
+      add_option(all, "option6:dns-server", servers);
+    else
+      all.push_back("--dhcp-option=option6:dns-server,[" + gateway->host.text() + "]");
+  }
+  const auto& domain = config.domain.text();
+  // dnsmasq always resolves the names of its leases. Without names, they go into a reserved domain.
+  if (config.names == net::dns_mode::none)
+    all.insert(all.end(), {"--dhcp-fqdn", "--domain=invalid", "--dhcp-option=15," + domain});
+  else
+    all.push_back("--domain=" + domain);
+  all.insert(all.end(),
+             {"--local=/" + domain + "/", "--domain-needed", "--bogus-priv", "--expand-hosts"});
+  return all;
+}
+
+std::string overlay_names(const network_model& model) {
+  std::string lines = "\n";
+  if (model.config.names == net::dns_mode::none) return lines;
+  for (const auto* one : {&model.config.ipv4, &model.config.ipv6})
+    if (one->gateway) lines += one->gateway->host.text() + " _gateway\n";
+  for (const auto& port : model.ports)
+    for (const auto& address : port.addresses)
+      if (port.name) lines += address.text() + " " + port.name->text() + "\n";
+  return lines;
+}
+
+}  // namespace muster::networks

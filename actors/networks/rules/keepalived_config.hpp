@@ -1,0 +1,25 @@
+#pragma once
+#include "schemas/net/address.hpp"
+#include "schemas/net/names.hpp"
+
+/// The configuration of keepalived, which moves shared addresses to another member when their
+/// holder is lost. It does so without musterd. Pure.
+namespace muster::networks {
+
+/// The shared addresses of one family on one link.
+struct vrrp_instance {
+  net::interface_name interface;
+  net::address source;              ///< this member's address on the link
+  std::vector<net::address> peers;  ///< of the other candidates; empty: multicast
+  std::vector<net::address> addresses;
+  /// IPv6 addresses that follow an IPv4 instance, as members of an earlier release expect.
+  std::vector<net::address> followers{};
+};
+
+/// @param rank of this member among the candidates: the first takes an address that nobody has
+std::string keepalived_config(const std::vector<vrrp_instance>& instances, unsigned router_id,
+                              std::size_t rank);
+/// The shared addresses in such a configuration, also in one of an earlier release.
+std::vector<net::address> addresses_in_config(const std::string& text);
+
+}  // namespace muster::networks

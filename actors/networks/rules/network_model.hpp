@@ -1,0 +1,83 @@
+#pragma once
+#include "actors/state/networks/acl_rules.hpp"
+#include "actors/state/networks/host_reports.hpp"
+#include "actors/state/networks/isolation.hpp"
+#include "actors/state/networks/port_mappings.hpp"
+#include "schemas/net/network_config.hpp"
+
+/// Everything that the records say about one bridge or overlay network, as typed values. Rules,
+/// routes and generated files are written from this model alone. Pure.
+namespace muster::networks {
+
+/// What happens to a connection that no rule matches.
+struct default_action {
+  state::acl_action action = state::acl_action::reject;
+  bool is_logged = false;
+  bool is_configured = false;
+  auto operator<=>(const default_action&) const = default;
+};
+
+/// The ACLs of a network, or of a NIC together with those of its network. Without ACLs, all
+/// traffic passes.
+struct acl_policy {
+  std::set<std::string> acls;
+  default_action ingress;
+  default_action egress;
+  bool operator==(const acl_policy&) const = default;
+  bool operator<(const acl_policy& other) const {
+    return std::tie(acls, ingress, egress) < std::tie(other.acls, other.ingress, other.egress);
+  }
+};
+
+/// A NIC on the network.
+struct network_port {
+  member_id owner;
+  std::optional<net::dns_name> name;  ///< not set: the instance's name is no DNS name
+  /// The host-side interface, by every name that it may have.
+  std::vector<net::interface_name> interfaces;
+  std::vector<net::address> addresses;
+  std::vector<net::prefix> routes;           ///< further subnets that lead to the NIC
+  std::vector<net::prefix> external_routes;  ///< those of them that the host routes, too
+  acl_policy policy;
+  bool is_isolated = false;
+
+  /// The addresses and the routes.
+  [[nodiscard]] std::vector<net::range> ranges() const;
+};
+
+/// A forward or load balancer of the network.
+struct network_service {
+  state::published_address published;
+  net::address inner;  ///< overlay networks: stands for the listen address on the uplink
+  bool operator==(const network_service&) const = default;
+};
+
+/// What an isolated NIC cannot connect to.
+struct protected_addresses {
+  std::vector<net::range> ranges;
+  /// Forwarded ports at the members' own addresses, which stay reachable.
+  std::vector<state::published_address> exceptions;
+};
+
+struct network_model {
+  network row;
+  net::network_config config;
+  member_id self;
+  log_index applied;  ///< of the records
+  std::vector<state::member_host> hosts;
+  std::vector<network> encrypted_networks;  ///< if this network is one: they have the members' keys
+  std::vector<network_port> ports;
+  acl_policy policy;
+  /// The ACLs that the policies name. One without a value is missing or does not parse.
+  std::map<std::string, std::optional<state::parsed_acl>> acls;
+  /// The addresses of the names in those ACLs: "$SET", "@internal" and the names of ACLs.
+  std::map<std::string, std::vector<net::range>> subjects;
+  std::vector<network_service> services;
+  state::isolation isolated = state::isolation::nobody;
+  protected_addresses protect;
+  /// Members of an earlier release do not check what arrives through the tunnel.
+  bool has_older_members = false;
+  std::vector<std::string> problems;  ///< stored values that do not parse
+};
+
+}  // namespace muster::networks

@@ -1,0 +1,47 @@
+#pragma once
+#include "schemas/net/address.hpp"
+#include "schemas/records.hpp"
+
+/// The internal names and addresses of overlay networks. Nothing outside the members sees them.
+/// Pure.
+namespace muster::networks {
+
+/// The veth pair between the host and a network's router.
+struct uplink {
+  std::string host_name;  ///< the router's end is "out0"
+  net::prefix host4;
+  net::prefix router4;
+  net::prefix host6;
+  net::prefix router6;
+  [[nodiscard]] const net::prefix& host(int family) const { return family == 4 ? host4 : host6; }
+  [[nodiscard]] const net::prefix& router(int family) const {
+    return family == 4 ? router4 : router6;
+  }
+};
+/// The data directory shifts all slots alike, so that members that share a host rarely collide.
+uplink uplink_of(const std::string& data_dir, const network& overlay);
+/// The subnet of all uplink addresses of a family.
+net::prefix uplink_subnet(int family);
+
+/// The address that stands for a forward or load balancer between the host and the router.
+net::address inner_address(const object& published, int family);
+net::prefix inner_subnet(int family);
+
+/// The MAC address of a member's end of the tunnels.
+net::mac_address tunnel_mac(member_id of);
+/// The address of a member's router in the tunnels, the same for all networks.
+net::address hop_address(member_id of, int family);
+net::prefix hop_subnet4();
+/// The id of the kernel's next hop object for a member.
+unsigned next_hop_id(member_id of, int family);
+/// The connection mark, and the routing table, by which replies return through a member.
+unsigned return_mark(member_id of);
+unsigned return_table(member_id of);
+constexpr unsigned return_mark_mask = 0xffff0000;
+/// The address of a member inside WireGuard.
+net::address wireguard_address(member_id of);
+
+/// The host's DNS relay listens at this port of an uplink: see drivers/dns_relay.hpp.
+constexpr unsigned dns_relay_port = 28053;
+
+}  // namespace muster::networks

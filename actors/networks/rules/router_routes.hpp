@@ -1,0 +1,35 @@
+#pragma once
+#include "actors/host/net/routes.hpp"
+#include "actors/networks/rules/network_model.hpp"
+#include "actors/networks/rules/overlay_addresses.hpp"
+
+/// The routes of an overlay network's router, and how to get there from the kernel's. Pure.
+namespace muster::networks {
+
+constexpr unsigned route_protocol = 186;  ///< marks the routes that muster adds
+
+/// The interface indexes that routes refer to; 0: the router does not have the interface.
+struct router_links {
+  unsigned uplink = 0;
+  unsigned tunnel = 0;
+};
+
+/// The members that this member has a tunnel to.
+std::vector<const state::member_host*> tunnel_peers(const network_model& model);
+
+/// All routes but those to the NICs of this member, which are added with their interfaces.
+std::vector<host_net::route> router_routes(const network_model& model, const uplink& link,
+                                           const router_links& indexes, bool has_ipv6);
+
+struct route_changes {
+  std::vector<host_net::route> to_delete;
+  std::vector<host_net::route> to_replace;
+};
+/// @param is_of_nic whether a route leads to a NIC of this member. Such a route is replaced only by
+/// a route that is not among `applied`: the instance may have arrived before its record.
+route_changes compare_routes(const std::vector<host_net::route>& actual,
+                             const std::vector<host_net::route>& wanted,
+                             const std::set<host_net::route>& applied,
+                             const std::function<bool(const host_net::route&)>& is_of_nic);
+
+}  // namespace muster::networks

@@ -1,0 +1,151 @@
+#include "actors/networks/rules/router_rules.hpp"
+
+#include "actors/networks/rules/acl_compiler.hpp"
+#include "actors/networks/rules/nft_text.hpp"
+#include "actors/networks/rules/overlay_addresses.hpp"
+#include "actors/networks/rules/service_rules.hpp"
+
+namespace muster::networks {
+
+namespace {
+
+constexpr const char* refused_mark = "0xffff";
+
+std::string verdict_chains() {
+  const auto refuse = std::string("ct mark set ct mark | ") + refused_mark + "\n";
+  return nft::chain("do_drop", {}, refuse + "drop\n") +
+         nft::chain("do_reject", {},
+                    refuse +
+                        "meta l4proto tcp reject with tcp reset\n"
+                        "meta nfproto ipv4 reject with icmp host-unreachable\n"
+                        "reject with icmpv6 admin-prohibited\n");
+}
+
+/// A NIC sends only from addresses that are routed to it, and the router offers only DHCP and DNS.
+std::string guard_chains() {
+  return nft::chain("guard", "filter hook prerouting priority raw",
+                    "iifname != \"c*\" accept\n"
+                    "ip saddr 0.0.0.0 udp dport 67 accept\n"
+                    "ip6 saddr :: accept\n"
+                    "fib saddr . iif oif missing drop\n") +
+         nft::chain("input", "filter hook input priority filter",
+                    "ct state established,related accept\n"
+                    "meta l4proto { icmp, ipv6-icmp } accept\n"
+                    "iifname \"c*\" meta l4proto { tcp, udp } th dport { 53, 67, 547 } accept\n"
+                    "iifname != \"lo\" goto do_reject\n");
+}
+
+/// Replies leave through the member by which the connection came, because only that member can
+/// undo its address translation.
+std::string return_path_chains(const network_model& model) {
+  std::string chains;
+  std::string members;
+  for (const auto& host : model.hosts) {
+    if (host.id == model.self) continue;
+    const auto name = "from" + std::to_string(host.id.value);
+    chains += nft::chain(
+        name, {}, "ct mark set ct mark & 0xffff | " + std::to_string(return_mark(host.id)) + "\n");
+    members += (members.empty() ? "" : ", ") + tunnel_mac(host.id).text() + " : goto " + name;
+  }
+  if (members.empty()) return {};
+  return chains +
+         nft::chain("return_path", "filter hook prerouting priority mangle",
+                    "iifname \"tun0\" ct direction original ether saddr vmap { " + members +
+                        " }\niifname \"c*\" ct direction reply meta mark set ct mark & 0xffff0000\n");
+}
+
+std::string nat_chains(const network_model& model) {
+  std::string chains;
+  std::string incoming;
+  unsigned count = 0;
+  for (const auto& [published, inner] : model.services) {
+    const auto family = nft::family_word(inner.family);
+    const auto name = "service" + std::to_string(count++);
+    chains += nft::chain(name, {}, translation_rules(published, {}));
+    for (const auto& address : {published.listen, inner})
+      incoming += family + " daddr " + address.text() + " goto " + name + "\n";
+  }
+  std::string outgoing;
+  for (const auto* one : {&model.config.ipv4, &model.config.ipv6}) {
+    if (!one->gateway) continue;
+    const auto family = nft::family_word(one->gateway->host.family);
+    const auto source = family + " saddr " + one->gateway->subnet().text();
+    if (one->has_nat) outgoing += "oifname \"out0\" " + source + " masquerade\n";
+    if (!incoming.empty())  // a NIC that connects to a forward gets the replies through the router
+      outgoing += "iifname \"c*\" oifname \"c*\" ct status dnat " + source + " snat " + family +
+                  " to " + one->gateway->host.text() + "\n";
+  }
+  if (!incoming.empty())
+    chains += nft::chain("incoming", "nat hook prerouting priority dstnat", incoming);
+  return chains + nft::chain("outgoing", "nat hook postrouting priority srcnat", outgoing);
+}
+
+/// The match for packets that isolated NICs send to the uplink; empty if no NIC is isolated.
+std::string from_isolated(const network_model& model) {
+  std::vector<std::string> interfaces;
+  if (model.isolated == state::isolation::everybody) return "oifname \"out0\" ";
+  for (const auto& port : model.ports)
+    if (port.is_isolated)
+      for (const auto& name : port.interfaces) interfaces.push_back(nft::quoted(name.text()));
+  return interfaces.empty() ? "" : "oifname \"out0\" iifname " + nft::one_or_set(interfaces) + " ";
+}
+
+/// A number from 1 to 65534 that differs for different rules, but for a chance of 1 in 65534.
+std::string version_of(const std::string& rules) {
+  constexpr std::size_t versions = 65534;
+  return std::to_string(1 + std::hash<std::string>{}(rules) % versions);
+}
+
+std::string filter_chains(const network_model& model) {
+  const acl_dialect dialect{.suffix = {},
+                            .drop = "goto do_drop",
+                            .reject = "goto do_reject",
+                            .to_network = "oifname != \"out0\" ",
+                            .selects_by_interface = true};
+  const auto acls = compile_acls(model, dialect);
+  auto objects = acls;
+  std::string sender;
+  if (const auto isolated = from_isolated(model); !isolated.empty()) {
+    objects += nft::chain("isolation", {}, isolation_rules(model.protect, dialect.reject));
+    sender += isolated + "jump isolation\n";
+  }
+  const std::string to_nic = model.has_older_members ? dialect.to_network : "oifname \"c*\" ";
+  std::string receiver;
+  if (!acls.empty()) {
+    sender += "iifname \"c*\" jump egress\niifname \"c*\" " +
+              network_default(model, dialect, direction::egress) + "\n";
+    // Health checks come from the routers of the other members.
+    receiver = "iifname \"tun0\" ip saddr " + hop_subnet4().text() + " accept\n" + to_nic +
+               "jump ingress\n" + to_nic + network_default(model, dialect, direction::ingress) + "\n";
+  }
+  const auto version = version_of(objects + sender + receiver);
+  const auto is_allowed = "ct mark & 0xffff == " + version + " accept\n";
+  const auto remember = "ct mark set ct mark & 0xffff0000 | " + version + "\n";
+  const std::string replies = "ct direction reply accept\nct state related accept\n";
+  // The reply to a connection of another member's NIC may enter here, and is unknown to this router.
+  const std::string transit = "iifname \"out0\" oifname \"tun0\" ct state invalid ";
+  const auto first =
+      "iifname \"tun0\" oifname \"tun0\" drop\n"  // two members that do not agree yet
+      + is_allowed + "iifname \"out0\" ip saddr " + hop_subnet4().text() + " drop\n" + transit +
+      (model.has_older_members && !acls.empty() ? "drop\n" : "accept\n") +
+      "ct state invalid drop\nct direction reply ct mark & 0xffff == " + refused_mark + " drop\n" +
+      replies +
+      "iifname \"out0\" oifname \"out0\" goto do_reject\n"  // a port that is not forwarded
+      "oifname \"out0\" ct state new tcp flags & (syn | ack) != syn drop\n" +
+      sender;
+  if (acls.empty())
+    return objects + nft::chain("sender", "filter hook forward priority filter", first + remember);
+  const auto decided = is_allowed + "ct state invalid accept\n" + replies;
+  return objects + nft::chain("sender", "filter hook forward priority filter", first) +
+         nft::chain("receiver", "filter hook forward priority filter + 1", decided + receiver) +
+         nft::chain("allowed", "filter hook forward priority filter + 2", decided + remember);
+}
+
+}  // namespace
+
+std::string router_rules(const network_model& model) {
+  return nft::table("inet muster", verdict_chains() + guard_chains() + return_path_chains(model) +
+                                       nat_chains(model) + filter_chains(model));
+}
+
+}  // namespace muster::networks

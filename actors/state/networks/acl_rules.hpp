@@ -1,0 +1,55 @@
+#pragma once
+#include "schemas/net/address.hpp"
+#include "schemas/net/ports.hpp"
+#include "schemas/state_view.hpp"
+
+#include <set>
+
+/// ACL rules as typed values, and the limits on their size. Pure.
+namespace muster::state {
+
+/// In the order in which rules count.
+enum class acl_action : unsigned char { drop, reject, allow };
+/// Reads "allow-stateless" as `allow`.
+std::optional<acl_action> parse_acl_action(std::string_view text);
+
+/// The source or the destination of a rule: any of the listed subjects.
+struct acl_subjects {
+  std::vector<net::range> addresses;  ///< merged
+  std::set<std::string> names;        ///< "$SET", "@internal", "@external" or the name of an ACL
+  [[nodiscard]] bool is_any() const { return addresses.empty() && names.empty(); }
+};
+
+enum class acl_protocol : unsigned char { any, tcp, udp, icmp4, icmp6 };
+
+struct parsed_rule {
+  acl_action action = acl_action::reject;
+  bool is_enabled = true;
+  bool is_logged = false;
+  bool is_stateless = false;
+  acl_subjects source;
+  acl_subjects destination;
+  acl_protocol protocol = acl_protocol::any;
+  std::vector<net::port_range> source_ports;  ///< merged; empty: any
+  std::vector<net::port_range> destination_ports;
+  std::optional<unsigned> icmp_type;
+  std::optional<unsigned> icmp_code;
+};
+
+struct parsed_acl {
+  std::vector<parsed_rule> ingress;
+  std::vector<parsed_rule> egress;
+};
+
+/// Does not check that the named sets and ACLs exist. @errors errc::bad_request names the rule
+result<parsed_acl> parse_acl(const network_acl& acl);
+
+constexpr std::size_t rule_names_max = 64;             ///< of one source or destination
+constexpr std::size_t acl_items_max = 16'384;          ///< subjects and port ranges of one ACL
+constexpr std::size_t project_acl_items_max = 65'536;  ///< with the addresses of sets
+
+/// Checks the syntax and the size of a new or changed ACL or address set.
+/// @errors errc::bad_request
+status check_acl_limits(const state_view& s, const object* old, const object& next);
+
+}  // namespace muster::state

@@ -1,0 +1,209 @@
+#include "actors/state/networks/host_conflicts.hpp"
+
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/net/network_config.hpp"
+#include "schemas/network_kinds.hpp"
+#include "schemas/projects.hpp"
+
+#include <algorithm>
+
+namespace muster::state {
+
+namespace {
+
+template <class Value>
+bool is_among(const std::vector<Value>& values, const Value& one) {
+  return std::find(values.begin(), values.end(), one) != values.end();
+}
+
+/// Why routing the addresses elsewhere would cut a member off; empty if it would not.
+std::string address_conflict(const std::vector<member_host>& hosts, const net::range& addresses) {
+  for (const auto& host : hosts) {
+    for (const auto& own : host.addresses)
+      if (addresses.contains(own.host)) return "an address of member " + in_quotes(host.name);
+    for (const auto& gateway : host.gateways)
+      if (addresses.contains(gateway)) return "a gateway of member " + in_quotes(host.name);
+  }
+  return {};
+}
+
+/// Two bridges may have the same subnet, as in Incus.
+status check_other_networks(const state_view& s, const network& next, const net::prefix& subnet) {
+  for (const auto& other : s.all<network>()) {
+    if (other.head.id == next.head.id || (!kind_of_network(other.type).is_cluster_wide &&
+                                          !kind_of_network(next.type).is_cluster_wide))
+      continue;
+    for (const auto& theirs : net::host_routes_of(other))
+      if (theirs.addresses().overlaps(subnet.addresses()))
+        return fail(errc::bad_request, "External subnet " + in_quotes(subnet.text()) +
+                                           " overlaps with another network or NIC");
+  }
+  return ok();
+}
+
+/// Why nobody may claim the address on a link of the members; empty if it is free or a member's.
+std::string listen_conflict(const std::vector<member_host>& hosts, const net::address& listen) {
+  if (const auto use = net::reserved_use(net::range::of(listen)); !use.empty())
+    return "it is a " + std::string(use) + " address";
+  for (const auto& host : hosts)
+    if (host.has_address(listen)) return {};
+  for (const auto& host : hosts) {
+    if (is_among(host.gateways, listen)) return "it is a gateway of member " + in_quotes(host.name);
+    for (const auto& own : host.addresses) {
+      const auto link = own.addresses();
+      if (own.length + 1 < listen.bit_count() &&
+          (listen == link.first || (listen.is_v4() && listen == link.last)))
+        return "it is the network or broadcast address of " + own.subnet().text();
+    }
+  }
+  return {};
+}
+
+/// Why the ports cannot be taken from the host; empty if they are free.
+std::string port_conflict(const member_host& host, const net::address& listen,
+                          net::transport protocol, const net::port_range& ports) {
+  for (const auto& taken : host.listeners)
+    if (taken.protocol == protocol && ports.contains(taken.port) &&
+        taken.address.value_or(listen) == listen)
+      return "member " + in_quotes(host.name) + " uses " + net::text_of(protocol) + " port " +
+             std::to_string(taken.port) + " for " + taken.use + ": choose another port";
+  return {};
+}
+
+std::string own_address_conflict(const member_host& host, const published_address* old,
+                                 const published_address& next) {
+  if (next.default_target && !(old && old->default_target))
+    return "it belongs to member " + in_quotes(host.name) +
+           ", which cannot give up all its ports: add single ports instead of target_address";
+  const auto was_forwarded = [&](const port_mapping& mapping) {
+    return old && std::any_of(old->ports.begin(), old->ports.end(), [&](const port_mapping& was) {
+             return was.protocol == mapping.protocol && was.listen == mapping.listen;
+           });
+  };
+  for (const auto& mapping : next.ports)
+    if (auto why = port_conflict(host, next.listen, mapping.protocol, mapping.listen);
+        !why.empty() && !was_forwarded(mapping))
+      return why;
+  return {};
+}
+
+/// Another spelling of an IPv6 address is the same address.
+bool is_published_elsewhere(const state_view& s, const net::address& listen) {
+  bool is_taken = false;
+  for (const auto where : {table::network_forward, table::load_balancer})
+    s.each(where, std::nullopt, [&](const object& row) {
+      is_taken = is_taken || net::address::parse(name_of(row)) == listen;
+      return !is_taken;
+    });
+  return is_taken;
+}
+
+bool is_in_other_network(const state_view& s, const network& on, const net::address& listen) {
+  for (const auto& other : s.all<network>())
+    for (const auto& subnet : net::host_routes_of(other))
+      if (other.head.id != on.head.id && subnet.addresses().contains(listen) &&
+          (on.head.project || other.head.project))
+        return true;
+  return false;
+}
+
+status check_proxy_ports(const state_view& s, const string_map& device) {
+  const auto listen = value_in(device, "listen");
+  const auto first = listen.find(':');
+  const auto protocol = net::parse_transport(listen.substr(0, first));
+  if (!protocol || first == std::string::npos) return ok();
+  const auto address = net::address::parse(host_part(listen.substr(first + 1)));
+  const auto ports =
+      net::parse_ports(listen.substr(listen.rfind(':') + 1), net::number_syntax::lenient);
+  if (!address || !ports) return ok();  // the key table has refused it
+  for (const auto& host : member_hosts(s))
+    for (const auto& part : host.has_address(*address) ? *ports : std::vector<net::port_range>{})
+      if (const auto why = port_conflict(host, *address, *protocol, part); !why.empty())
+        return fail(errc::bad_request, why);
+  return ok();
+}
+
+}  // namespace
+
+std::string route_conflict(const std::vector<member_host>& hosts, const net::prefix& subnet) {
+  const auto addresses = subnet.addresses();
+  if (auto what = address_conflict(hosts, addresses); !what.empty()) return "it contains " + what;
+  for (const auto& host : hosts) {
+    for (const auto& own : host.addresses)
+      if (own.addresses().overlaps(addresses))
+        return "it overlaps with a link of member " + in_quotes(host.name);
+    for (const auto& route : host.routes)
+      if (addresses.contains(route.addresses()))
+        return "member " + in_quotes(host.name) + " has a route to " + route.text();
+  }
+  return {};
+}
+
+status check_subnets(const state_view& s, const network* old, const network& next) {
+  const auto refused = [&](const net::prefix& subnet, const std::string& why) {
+    return fail(errc::bad_request, "Network " + in_quotes(next.name) + " cannot use the subnet " +
+                                       subnet.text() + ": " + why + ". Choose another subnet");
+  };
+  const auto had = net::parse_network_config(old ? old->config : string_map{}).subnets();
+  const auto routed_before = old ? net::host_routes_of(*old) : std::vector<net::prefix>{};
+  const auto routed = net::host_routes_of(next);
+  auto used = net::parse_network_config(next.config).subnets();
+  used.insert(used.end(), routed.begin(), routed.end());
+  for (const auto& subnet : used)
+    if (const auto use = net::reserved_use(subnet.addresses());
+        !use.empty() && !is_among(had, subnet) && !is_among(routed_before, subnet))
+      return refused(subnet, "it contains " + std::string(use) + " addresses");
+  if (routed == routed_before) return ok();
+  const auto hosts = member_hosts(s);
+  for (const auto& subnet : routed) {
+    if (is_among(routed_before, subnet)) continue;
+    if (const auto why = route_conflict(hosts, subnet); !why.empty()) return refused(subnet, why);
+    if (auto free = check_other_networks(s, next, subnet); !free) return free;
+  }
+  return ok();
+}
+
+status check_listen_address(const state_view& s, const network& on, const published_address* old,
+                            const published_address& next) {
+  const auto refused = [&](const std::string& why) {
+    return fail(errc::bad_request,
+                "Cannot use the listen address " + in_quotes(next.listen.text()) + ": " + why);
+  };
+  const auto hosts = member_hosts(s);
+  if (!old) {
+    if (const auto why = listen_conflict(hosts, next.listen); !why.empty()) return refused(why);
+    if (is_published_elsewhere(s, next.listen) || is_in_other_network(s, on, next.listen))
+      return fail(errc::conflict, "Listen address " + in_quotes(next.listen.text()) +
+                                      " overlaps with another network or NIC");
+  }
+  for (const auto& host : hosts)
+    if (host.has_address(next.listen))
+      if (const auto why = own_address_conflict(host, old, next); !why.empty()) return refused(why);
+  return ok();
+}
+
+status check_device_on_hosts(const state_view& s, const instance& of, const string_map& device) {
+  if (value_in(device, "type") == "proxy" && units::is_true(value_in(device, "nat")))
+    return check_proxy_ports(s, device);
+  if (value_in(device, "type") != "nic") return ok();
+  const auto on = find_network(s, of.head.project, value_in(device, "network"));
+  const bool is_on_overlay = on && kind_of_network(on->type).is_cluster_wide;
+  std::vector<std::string> keys;
+  for (const std::string family : {"ipv4", "ipv6"}) {
+    keys.push_back(family + ".routes.external");
+    if (!is_on_overlay) keys.push_back(family + ".routes");
+    if (value_in(device, "nictype") == "routed") keys.push_back(family + ".address");
+  }
+  for (const auto& key : keys)
+    for (const auto& item : units::words(value_in(device, key))) {
+      const auto addresses = net::range::parse(item);
+      const auto what = addresses ? address_conflict(member_hosts(s), *addresses) : std::string{};
+      if (!what.empty())
+        return fail(errc::bad_request, in_quotes(item) + " in " + key + " contains " + what +
+                                           ": choose another range");
+    }
+  return ok();
+}
+
+}  // namespace muster::state

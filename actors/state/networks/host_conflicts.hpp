@@ -1,0 +1,21 @@
+#pragma once
+#include "actors/state/networks/host_reports.hpp"
+#include "actors/state/networks/port_mappings.hpp"
+
+/// Checks that keep networks away from the addresses, routes and ports of the members. Pure.
+namespace muster::state {
+
+/// Why the members cannot route the subnet to a network; empty if they can.
+std::string route_conflict(const std::vector<member_host>& hosts, const net::prefix& subnet);
+
+/// Checks the subnets and routes that a change adds to a network. @errors errc::bad_request
+status check_subnets(const state_view& s, const network* old, const network& next);
+/// Checks the listen address and the ports that a change adds to a forward or load balancer.
+/// @errors errc::bad_request, errc::conflict
+status check_listen_address(const state_view& s, const network& on, const published_address* old,
+                            const published_address& next);
+/// Checks the host routes of a new or changed NIC, and the ports of a proxy device that uses NAT.
+/// @errors errc::bad_request
+status check_device_on_hosts(const state_view& s, const instance& of, const string_map& device);
+
+}  // namespace muster::state

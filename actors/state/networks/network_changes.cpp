@@ -1,0 +1,134 @@
+#include "actors/state/networks/network_changes.hpp"
+
+#include "actors/state/networks/acl_rules.hpp"
+#include "actors/state/networks/host_conflicts.hpp"
+#include "actors/state/networks/isolation.hpp"
+#include "actors/state/networks/leases.hpp"
+#include "actors/state/networks/network_checks.hpp"
+#include "actors/state/networks/network_numbers.hpp"
+#include "actors/state/networks/network_users.hpp"
+#include "actors/state/restrictions/principal.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/net/network_config.hpp"
+#include "schemas/projects.hpp"
+
+namespace muster::state {
+
+namespace {
+
+bool checks_hosts(const state_view& s) {
+  return s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
+}
+
+bool is_published(const object& row) {
+  return table_of(row) == table::network_forward || table_of(row) == table::load_balancer;
+}
+
+result<published_address> published_in(const object& row) {
+  const auto* forward = std::get_if<network_forward>(&row);
+  return forward ? parse_published(*forward) : parse_published(std::get<load_balancer>(row));
+}
+
+/// A restricted client publishes only on networks of its projects, within their subnets.
+status check_publisher(const state_view& s, const requestor& who, const object& row) {
+  if (!is_restricted_client(s, who)) return ok();
+  const auto owner = s.row<project>({}, {parent_of(row).project.value});
+  if (!owner)
+    return fail(errc::forbidden,
+                "A restricted client cannot change forwards and load balancers of shared networks");
+  const auto listen = ip_text::parse_one(name_of(row));
+  if (listen && may_have_outside(*owner, *listen)) return ok();
+  return fail(errc::forbidden, "Project " + in_quotes(owner->name) + " may not listen at " +
+                                   in_quotes(name_of(row)) +
+                                   ": choose an address within its restricted.networks.subnets");
+}
+
+status check_published(const state_view& s, const requestor& who, const object* old,
+                       const object& next) {
+  if (auto may = check_publisher(s, who, next); !may) return may;
+  if (auto fits = check_published_limits(s, old, next); !fits) return fits;
+  const auto parent = parent_of(next);
+  const auto on = s.row<network>(parent.project, parent.id);
+  const auto after = published_in(next);
+  if (!on) return fail(errc::not_found, "Network not found");
+  if (!after) return after.error();
+  const auto before = published_in(old ? *old : next);
+  return check_listen_address(s, *on, old && before ? &*before : nullptr, *after);
+}
+
+status check_network_count(const state_view& s, const network& next) {
+  const auto owner = s.row<project>({}, {next.head.project.value});
+  if (!owner || !is_restricted(*owner) || !value_in(owner->config, "limits.networks").empty() ||
+      s.all<network>(next.head.project).size() < project_networks_default)
+    return ok();
+  return fail(errc::bad_request, "Networks limit has been reached for project " +
+                                     in_quotes(owner->name) + ": without limits.networks it is " +
+                                     std::to_string(project_networks_default));
+}
+
+status check_uplink_stays(const state_view& s, const network& old, const network& next) {
+  const project_id within{next.head.id.value};
+  if (value_in(next.config, "network") != "none" || value_in(old.config, "network") == "none" ||
+      (s.all<network_forward>(within).empty() && s.all<load_balancer>(within).empty()))
+    return ok();
+  return fail(errc::bad_request, "Network " + in_quotes(next.name) +
+                                     " needs its uplink for its forwards and load balancers: "
+                                     "delete them before you set network=none");
+}
+
+status check_network_row(const state_view& s, const requestor& who, const network* old,
+                         const network& next) {
+  if (auto may = check_isolation_change(s, who, old, next); !may) return may;
+  if (auto free = check_subnets(s, old, next); !free) return free;
+  if (!old) return check_network_count(s, next);
+  if (auto stays = check_uplink_stays(s, *old, next); !stays) return stays;
+  return check_nics_follow(s, *old, next);
+}
+
+}  // namespace
+
+status check_network_change(const state_view& s, const requestor& who, const object* old,
+                            const object& next) {
+  const auto where = table_of(next);
+  const bool has_rules = where == table::network_acl || where == table::address_set;
+  if ((where != table::network && !has_rules && !is_published(next)) || !checks_hosts(s))
+    return ok();
+  if (has_rules) return check_acl_limits(s, old, next);
+  if (is_published(next)) return check_published(s, who, old, next);
+  return check_network_row(s, who, old ? &std::get<network>(*old) : nullptr,
+                           std::get<network>(next));
+}
+
+status check_network_deletion(const state_view& s, const requestor& who, const object& row) {
+  return is_published(row) && checks_hosts(s) ? check_publisher(s, who, row) : ok();
+}
+
+status number_row(transaction& tx, const object* old, object& next) {
+  auto& id = head_of(next).id;
+  if (!old) id = tx.next_object();
+  if (tx.level() < levels::sixth) return ok();
+  while (!old && table_of(next) == table::network && is_tunnel_id_taken(tx, id))
+    id = tx.next_object();
+  return allocate_numbers(tx, old, next);
+}
+
+void follow_network_change(transaction& tx, const object* old, const object& next) {
+  if (tx.level() < levels::sixth) return;
+  if (const auto* changed = std::get_if<network>(&next)) update_isolation_warning(tx, *changed);
+  std::vector<instance> users;
+  if (const auto* changed = std::get_if<instance>(&next)) users.push_back(*changed);
+  if (const auto* changed = std::get_if<profile>(&next);
+      changed && (!old || changed->devices != std::get<profile>(*old).devices))
+    each_user_of_profile(tx, *changed, [&](const instance& user) { users.push_back(user); });
+  for (const auto& user : users) release_unused_leases(tx, user);
+}
+
+void migrate_networks(transaction& tx) {
+  number_existing_objects(tx);
+  mark_networks_without_isolation(tx);
+  for (const auto& row : tx.all<instance>()) release_unused_leases(tx, row);
+}
+
+}  // namespace muster::state

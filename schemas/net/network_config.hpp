@@ -1,0 +1,94 @@
+#pragma once
+#include "schemas/net/address.hpp"
+#include "schemas/net/names.hpp"
+#include "schemas/spread_records.hpp"
+
+/// The configuration of a bridge or overlay network as typed values. The key tables validate with
+/// the same parsers, and the drivers use nothing else. Pure.
+namespace muster::net {
+
+inline constexpr const char* isolation_key = "security.isolation";
+
+/// A route that DHCP announces.
+struct dhcp_route {
+  prefix destination;
+  address gateway;
+  bool operator==(const dhcp_route&) const = default;
+};
+
+/// A DHCP lease time.
+struct lease_time {
+  unsigned count = 1;  ///< 0: infinite
+  char unit = 'h';     ///< one of "smhdw"
+  bool operator==(const lease_time&) const = default;
+  static std::optional<lease_time> parse(std::string_view text);
+  [[nodiscard]] std::string text() const;
+};
+
+/// The keys "ipv4.*" or "ipv6.*".
+struct family_config {
+  std::optional<prefix> gateway;  ///< not set: the network does not have this family
+  bool has_nat = false;
+  std::optional<address> nat_address;
+  bool has_dhcp = true;
+  bool is_routed = true;
+  std::vector<prefix> routes;
+  bool operator==(const family_config&) const = default;
+};
+
+enum class dns_mode : unsigned char { managed, dynamic, none };
+
+struct network_config {
+  family_config ipv4;
+  family_config ipv6;
+  std::vector<range> dhcp_ranges;
+  std::optional<address> dhcp_gateway;
+  bool announces_gateway = true;
+  std::vector<dhcp_route> dhcp_routes;
+  lease_time dhcp_expiry;
+  bool has_stateful_dhcp6 = false;
+  std::optional<unsigned> mtu;
+  std::optional<mac_address> hwaddr;
+  std::vector<interface_name> external_interfaces;
+  dns_name domain = *dns_name::parse("incus");
+  dns_mode names = dns_mode::managed;
+  std::vector<address> name_servers;
+  std::vector<dns_name> search_domains;
+  bool has_uplink = true;
+  bool is_encrypted = false;
+  std::string raw_dnsmasq;
+  /// One sentence for each stored value that does not parse, with what is used in its place.
+  std::vector<std::string> problems;
+  bool operator==(const network_config&) const = default;
+
+  [[nodiscard]] const family_config& family(int number) const { return number == 4 ? ipv4 : ipv6; }
+  /// The subnets of both families.
+  [[nodiscard]] std::vector<prefix> subnets() const;
+};
+
+/// Never fails: a value that an earlier release accepted affects only its own key.
+network_config parse_network_config(const string_map& config);
+
+/// The subnets for which members have a route to the network, and further routes of a bridge.
+std::vector<prefix> host_routes_of(const network& row);
+
+// Parsers of single values. Lists are separated by commas.
+std::optional<prefix> parse_gateway4(std::string_view text);
+std::optional<prefix> parse_gateway6(std::string_view text);
+std::optional<address> parse_address4(std::string_view text);
+std::optional<address> parse_address6(std::string_view text);
+std::optional<std::vector<address>> parse_addresses(std::string_view text);
+/// "FIRST-LAST" items.
+std::optional<std::vector<range>> parse_dhcp_ranges(std::string_view text);
+/// "SUBNET,GATEWAY" pairs.
+std::optional<std::vector<dhcp_route>> parse_dhcp_routes(std::string_view text);
+/// Addresses or subnets without host bits; the default route is refused.
+std::optional<std::vector<prefix>> parse_routes(std::string_view text);
+std::optional<std::vector<dns_name>> parse_dns_names(std::string_view text);
+/// Separated by commas or spaces.
+std::optional<std::vector<interface_name>> parse_interface_names(std::string_view text);
+
+/// The addresses that DHCP gives out when `ipv4.dhcp.ranges` is not set.
+range default_dhcp_range(const prefix& gateway);
+
+}  // namespace muster::net

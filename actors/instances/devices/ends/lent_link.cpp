@@ -60,7 +60,10 @@ result<std::string> name_inside(const lent_link& link, const netns& network) {
 /// By what it is called there.
 status bring(const std::string& name, const netns& network, const std::string& as) {
   if (auto down = set_interface(network, name, {"down"}); !down) return down;
-  return set_interface(network, name, {"name", as, "netns", std::to_string(::getpid())});
+  // This process is in the other namespace while `ip` runs, so its id cannot name the host's.
+  const storage::descriptor host(::open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
+  const auto host_file = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(host.fd);
+  return set_interface(network, name, {"name", as, "netns", host_file});
 }
 
 /// Out of the network that is held for it, if it is there still.

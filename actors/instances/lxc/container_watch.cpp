@@ -7,6 +7,7 @@
 #include "storage/identity.hpp"
 
 #include <filesystem>
+#include <fstream>
 #include <poll.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -15,6 +16,19 @@
 namespace muster::instances {
 
 namespace {
+
+/// Returns the monitor's child that is the first process of a PID namespace. Hooks are children of
+/// the monitor too, and run in the host's namespaces.
+std::optional<process_mark> container_init_of(pid_t monitor) {
+  const auto id = std::to_string(monitor);
+  std::ifstream children("/proc/" + id + "/task/" + id + "/children");
+  for (pid_t child = 0; children >> child;) {
+    std::ifstream status("/proc/" + std::to_string(child) + "/status");
+    for (std::string line; std::getline(status, line);)
+      if (line.starts_with("NSpid:") && line.ends_with("\t1")) return mark_of(child);
+  }
+  return std::nullopt;
+}
 
 /// Two changes of a folder within a tick of the kernel's clock leave the same time on it.
 constexpr std::int64_t tick_max_ns = 20'000'000;
@@ -98,7 +112,7 @@ std::shared_ptr<const container_watch::known> container_watch::read(
     return k;
   }
   if (!is_alive(run->init)) {  // it has restarted itself, or is about to, or ends
-    const auto next = child_of(run->monitor.pid);
+    const auto next = container_init_of(run->monitor.pid);
     k->is_restarting = !next;
     k->can_stay = false;
     if (!next) return k;

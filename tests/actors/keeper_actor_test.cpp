@@ -3,6 +3,7 @@
 #include "actors/state/apply.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/spread.hpp"
 #include "storage/rows/map_view.hpp"
 #include "tests/support/fake_drivers.hpp"
 
@@ -29,7 +30,6 @@ struct by_hand : caf::actor_system_config {
 /// is applied as the log would.
 struct kept_server {
   fake pools;
-  fake networks;
   storage::map_view state;
   bool is_member = true;
   bool takes_writes = true;
@@ -71,7 +71,6 @@ struct kept_server {
     };
     with.log = [](const std::string&) {};
     with.pools = {fake_pool(pools)};
-    with.networks = {fake_network(networks)};
     keeper_ = system_.spawn(keeper_actor, std::move(with));
   }
   void stop() {
@@ -138,14 +137,6 @@ storage_pool a_pool(const char* driver = "fake") {
   p.config["user.a"] = "1";
   p.across.parts[{1}].config["size"] = "5";
   return p;
-}
-
-network a_network() {
-  network n;
-  n.name = "net0";
-  n.type = "fake";
-  n.config["ipv4.address"] = "10.1.2.1/24";
-  return n;
 }
 
 using texts = std::vector<std::string>;
@@ -252,7 +243,6 @@ BOOST_AUTO_TEST_CASE(what_is_deleted_is_removed_and_a_refusal_is_told) {
 BOOST_AUTO_TEST_CASE(after_a_start_all_is_made_sure_of) {
   kept_server s;
   s.want(a_pool());
-  s.want(a_network());
   s.pass(seconds(1));
   s.stop();
   s.start();
@@ -260,7 +250,6 @@ BOOST_AUTO_TEST_CASE(after_a_start_all_is_made_sure_of) {
   BOOST_REQUIRE(s.pools.made.size() == 2U);
   BOOST_TEST(s.pools.made[1].was_made);
   BOOST_TEST(s.pools.made[1].before.has_value());
-  BOOST_TEST(s.networks.made.size() == 2U);
 }
 
 BOOST_AUTO_TEST_CASE(a_driver_of_a_newer_build_is_refused_with_its_name) {
@@ -270,33 +259,6 @@ BOOST_AUTO_TEST_CASE(a_driver_of_a_newer_build_is_refused_with_its_name) {
   BOOST_TEST(s.part_of<storage_pool>("p").reason ==
              "this version of the server knows no storage driver \"newer\"");
   BOOST_TEST(s.pools.made.empty());
-}
-
-BOOST_AUTO_TEST_CASE(a_network_that_others_have_changed_is_made_again) {
-  kept_server s;
-  s.want(a_network());
-  s.pass(seconds(10));
-  BOOST_TEST(s.networks.made.size() == 1U);
-  s.networks.missing = "it was gone";
-  s.look();
-  BOOST_TEST(s.networks.made.size() == 2U);
-  const auto all = s.state.all<warning>();
-  BOOST_REQUIRE(all.size() == 1U);
-  BOOST_TEST(all[0].type == state::mended_network);
-  BOOST_TEST(all[0].message == "it was gone; it was made again");
-  BOOST_CHECK(all[0].status == warning_status::resolved);
-}
-
-BOOST_AUTO_TEST_CASE(a_firewall_in_the_way_is_told_while_it_is_there) {
-  kept_server s;
-  s.networks.kept = "it drops";
-  s.want(a_network());
-  s.pass(seconds(1));
-  BOOST_TEST(s.warnings() == texts{std::string(traffic_dropped) + ": it drops"},
-             boost::test_tools::per_element());
-  s.networks.kept = "";
-  s.pass(seconds(9));
-  BOOST_TEST(s.warnings().empty());
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,82 +1,14 @@
 #include "actors/networks/health/backend_checks.hpp"
+#include "actors/networks/model_builder.hpp"
 #include "actors/networks/rules/bridge_rules.hpp"
-#include "actors/networks/rules/matches.hpp"
-#include "actors/networks/rules/mesh_ways.hpp"
+#include "actors/networks/rules/router_routes.hpp"
 #include "actors/networks/zones/zone_text.hpp"
 #include "actors/state/networks/zone_entries.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/codec/levels.hpp"
-#include "tests/unit/state_world.hpp"
+#include "tests/unit/network_world.hpp"
 
 using namespace muster;
-
-namespace {
-
-/// A cluster with a bridge "br0" and a network "lan" on all members.
-struct net_world : world {
-  project_id common;
-  object_id bridge;
-  object_id lan;
-
-  net_world() : world(cluster_of_one()) {
-    must(raise_level{levels::of_this_build});
-    common = {state.by_name<project>({}, "default")->head.id.value};
-    bridge = make("br0", "bridge", "10.0.0.1/24");
-    lan = make("lan", "ovn", "10.7.0.1/29");
-  }
-  object_id make(const char* name, const char* type, const char* address) {
-    network n;
-    n.name = name;
-    n.type = type;
-    n.config = {{"ipv4.address", address}, {"ipv6.address", "fd42::1/64"}};
-    return must(create_object{n});
-  }
-  object_id must(command_body body) {
-    const auto made = apply(std::move(body));
-    BOOST_REQUIRE_MESSAGE(made.done, made.why.detail);
-    return made.id;
-  }
-  std::string refused(command_body body) {
-    const auto made = apply(std::move(body));
-    BOOST_TEST(!made.done);
-    return made.why.detail;
-  }
-  [[nodiscard]] network_acl acl(const std::string& name, std::vector<acl_rule> ingress = {},
-                                std::vector<acl_rule> egress = {}) const {
-    network_acl a;
-    a.head.project = common;
-    a.name = name;
-    a.ingress = std::move(ingress);
-    a.egress = std::move(egress);
-    return a;
-  }
-  [[nodiscard]] instance on_lan(const std::string& name, string_map nic = {}) const {
-    auto i = an_instance(*this, name);
-    nic["type"] = "nic";
-    nic["network"] = "lan";
-    i.devices["eth0"] = std::move(nic);
-    return i;
-  }
-  std::string address_of(object_id holder) {
-    must(lease_addresses{{table::instance, common, holder}});
-    for (const auto& l : state.all<network_lease>())
-      if (l.holder == holder) return l.name;
-    return {};
-  }
-};
-
-acl_rule rule(std::string action, std::string source = {}, std::string protocol = {},
-              std::string port = {}) {
-  acl_rule r;
-  r.action = std::move(action);
-  r.source = std::move(source);
-  r.protocol = std::move(protocol);
-  r.destination_port = std::move(port);
-  r.state = "enabled";
-  return r;
-}
-
-}  // namespace
 
 BOOST_AUTO_TEST_SUITE(network_rules)
 
@@ -125,19 +57,27 @@ BOOST_AUTO_TEST_CASE(rules_come_in_the_order_in_which_they_count) {
   auto bridge = *w.state.row<network>({}, w.bridge);
   bridge.config["security.acls"] = "a";
   w.must(replace_object{bridge, {}});
-  const auto text = networks::bridge_rules(w.state, *w.state.row<network>({}, w.bridge), {1});
+  const auto rules_of = [&](const network& row) {
+    return networks::bridge_rules(networks::build_model(w.state, row, {1}))
+        .at(networks::bridge_table::filter);
+  };
+  const auto text = rules_of(*w.state.row<network>({}, w.bridge));
   std::size_t at = 0;
-  for (const char* part : {"oifname \"br0\"  ip saddr != { 10.0.0.0/24 }  drop",
-                           "oifname \"br0\"  ip saddr { 10.0.0.0/24 }  reject",
-                           "oifname \"br0\"  ip saddr { 10.1.0.0/16 }  tcp dport { 80 } accept",
-                           "oifname \"br0\"  ip6 saddr { fd00::/8 }  tcp dport { 80 } accept",
-                           "iifname \"br0\" reject", "oifname \"br0\" reject"}) {
+  for (const char* part :
+       {"set subject2.br0 {\ntype ipv4_addr\nflags interval\nelements = { 10.0.0.0/24 }",
+        "set subject5.br0 {\ntype ipv4_addr\nflags interval\nelements = { 10.0.0.0/24 }",
+        "chain rules0.br0 {\ntcp dport 80 ip saddr 10.1.0.0/16 accept\n"
+        "tcp dport 80 ip6 saddr fd00::/8 accept\n}",
+        "chain rules4.br0 {\nip saddr != @subject2.br0 drop\n",
+        "chain rules7.br0 {\nip saddr @subject5.br0 reject\n",
+        "chain ingress.br0 {\njump rules4.br0\njump rules7.br0\njump rules0.br0\n}",
+        "iifname \"br0\" reject", "oifname \"br0\" reject"}) {
     const auto next = text.find(part, at);
     BOOST_TEST(next != std::string::npos, part << " is not behind the one before in " << text);
     if (next != std::string::npos) at = next;
   }
   bridge.config.erase("security.acls");
-  BOOST_TEST(networks::bridge_rules(w.state, bridge, {1}) == networks::without_rules("br0"));
+  BOOST_TEST(rules_of(bridge) == "");
 }
 
 BOOST_AUTO_TEST_CASE(the_log_gives_each_address_to_one) {
@@ -164,20 +104,40 @@ BOOST_AUTO_TEST_CASE(the_log_gives_each_address_to_one) {
 }
 
 BOOST_AUTO_TEST_CASE(routes_change_by_what_is_new) {
-  std::vector<networks::mesh_card> cards(3);
-  cards[0] = {"a", "", "10.7.0.2", "fd42::2", {1}, {}};
-  cards[1] = {"b", "", "10.7.0.3", "", {2}, {}};
-  cards[2] = {"c", "", "10.7.0.4", "", {3}, {}};
-  const auto before = networks::ways_to(cards, {1});
-  BOOST_TEST(before.size() == 2U);
-  cards[1].owner = {3};
-  cards[2].owner = {1};
-  const auto changes = networks::changed_ways(before, networks::ways_to(cards, {1}));
-  BOOST_TEST(changes.gone == "route del 10.7.0.4/32 nhid 3 proto 186\n");
-  BOOST_TEST(changes.fresh == "route replace 10.7.0.3/32 nhid 3 proto 186\n");
-  const auto shown =
-      networks::ways_in("10.7.0.3 nhid 3 via 169.254.128.3 dev tun0 proto 186 onlink\n");
-  BOOST_TEST(networks::changed_ways(shown, networks::ways_to(cards, {1})).fresh.empty());
+  networks::network_model model;
+  model.self = {1};
+  for (std::uint32_t n = 1; n <= 3; ++n) {
+    auto& host = model.hosts.emplace_back();
+    host.id = {n};
+    host.tunnel_address = net::address::v4(n);
+    host.port = 8443;
+    auto& port = model.ports.emplace_back();
+    port.owner = {n};
+    port.addresses = {net::address::parse("10.7.0.1")->plus(n)};
+  }
+  constexpr unsigned nic_index = 9;
+  const auto wanted = [&] { return networks::router_routes(model, {}, {0, 5}, false); };
+  const auto changes_to = [&](const std::vector<host_net::route>& actual,
+                              const std::vector<host_net::route>& applied) {
+    const auto changes =
+        networks::compare_routes(actual, wanted(), {applied.begin(), applied.end()},
+                                 [](const auto& one) { return one.link_index == nic_index; });
+    std::string text;
+    for (const auto& one : changes.to_delete) text += "del " + one.destination.text() + "\n";
+    for (const auto& one : changes.to_replace)
+      text += "replace " + one.destination.text() + " nhid " + std::to_string(one.next_hop) + "\n";
+    return text;
+  };
+  const auto before = wanted();
+  BOOST_TEST(changes_to(before, before) == "");
+  // The instance has arrived here before its record: its route stays.
+  auto arrived = before;
+  arrived.back() = {.destination = before.back().destination, .link_index = nic_index};
+  BOOST_TEST(changes_to(arrived, before) == "");
+  BOOST_TEST(changes_to(arrived, {}) == "replace 10.7.0.4/32 nhid 3\n");
+  model.ports[1].owner = {3};
+  model.ports[2].owner = {1};
+  BOOST_TEST(changes_to(before, before) == "del 10.7.0.4/32\nreplace 10.7.0.3/32 nhid 3\n");
 }
 
 BOOST_AUTO_TEST_CASE(addresses_of_both_families) {

@@ -1,6 +1,4 @@
-#include "actors/keeper/networks/addresses.hpp"
-#include "actors/keeper/networks/chains.hpp"
-#include "actors/keeper/networks/dnsmasq.hpp"
+#include "actors/networks/rules/dnsmasq_arguments.hpp"
 #include "http/resources/spreads/spread_wishes.hpp"
 #include "storage/rows/map_view.hpp"
 
@@ -136,9 +134,9 @@ BOOST_AUTO_TEST_CASE(a_new_bridge_gets_a_subnet_that_is_free) {
   w.put(other);
   string_map config;
   fill_defaults(network_noun, "bridge", w.state, config, some_number);
-  const auto net = keeper::parse_subnet(config["ipv4.address"]);
-  BOOST_REQUIRE(net.has_value());
-  BOOST_TEST((net->address >> 16) != (10U << 8));
+  const auto gateway = net::parse_gateway4(config["ipv4.address"]);
+  BOOST_REQUIRE(gateway.has_value());
+  BOOST_TEST(!net::range::parse("10.0.0.0/16")->contains(gateway->host));
   BOOST_TEST(config["ipv4.nat"] == "true");
   BOOST_TEST(config["ipv6.address"] == "none");
   string_map asked{{"ipv4.address", "none"}, {"ipv6.address", "auto"}};
@@ -152,7 +150,8 @@ BOOST_AUTO_TEST_CASE(a_new_bridge_gets_a_subnet_that_is_free) {
 BOOST_AUTO_TEST_CASE(a_bridge_says_what_its_configuration_wants) {
   const auto said = [](string_map config) {
     std::string all;
-    for (const auto& word : keeper::dnsmasq_words({{}, "br0", std::move(config), {}, false}))
+    for (const auto& word : networks::bridge_dnsmasq_arguments(*net::interface_name::parse("br0"),
+                                                               net::parse_network_config(config)))
       all += word + " ";
     return all;
   };
@@ -181,49 +180,25 @@ BOOST_AUTO_TEST_CASE(a_bridge_says_what_its_configuration_wants) {
   BOOST_TEST(said({{"ipv4.address", "none"}, {"ipv6.address", "none"}}) == "");
 }
 
-BOOST_AUTO_TEST_CASE(chains_of_others_that_drop_are_known) {
-  const auto all = keeper::dropping_chains(R"(table ip filter {
-	chain FORWARD {
-		type filter hook forward priority filter; policy drop;
-	}
-	chain DOCKER-USER {
-	}
-	chain OUTPUT {
-		type filter hook output priority filter; policy drop;
-	}
-}
-table inet own {
-	chain input {
-		type filter hook input priority filter; policy accept;
-	}
-	chain late {
-		type filter hook input priority 10; policy drop;
-	}
-})");
-  const std::vector<keeper::chain> expected{{"ip", "filter", "FORWARD"}, {"inet", "own", "late"}};
-  BOOST_TEST((all == expected));
-  BOOST_TEST(keeper::dropping_chains("").empty());
-}
-
 BOOST_AUTO_TEST_CASE(ranges_of_addresses_are_read_whole_or_not) {
-  const auto two = keeper::parse_ranges("10.1.2.5-10.1.2.9, 10.1.2.20-10.1.2.29");
+  const auto two = net::parse_dhcp_ranges("10.1.2.5-10.1.2.9, 10.1.2.20-10.1.2.29");
   BOOST_REQUIRE(two.has_value());
   BOOST_TEST(two->size() == 2U);
   for (const char* bad :
        {"10.1.2.5", "10.1.2.9-10.1.2.5", "10.1.2.5-", "a-b", "10.1.2.5-10.1.2.9x"})
-    BOOST_TEST(!keeper::parse_ranges(bad).has_value(), bad);
+    BOOST_TEST(!net::parse_dhcp_ranges(bad).has_value(), bad);
 }
 
 BOOST_AUTO_TEST_CASE(dhcp_gives_out_all_but_the_bridge_itself) {
   const auto range = [](const char* text) {
-    const auto all = keeper::leases_of(*keeper::parse_subnet(text));
-    return keeper::dotted(all.first) + "-" + keeper::dotted(all.last);
+    const auto all = net::default_dhcp_range(*net::parse_gateway4(text));
+    return all.first.text() + "-" + all.last.text();
   };
   BOOST_TEST(range("10.1.2.1/24") == "10.1.2.2-10.1.2.254");
   BOOST_TEST(range("10.1.2.254/24") == "10.1.2.1-10.1.2.253");
   BOOST_TEST(range("10.1.2.1/30") == "10.1.2.2-10.1.2.2");
   for (const char* bad : {"10.1.2.1", "10.1.2.256/24", "10.1.2.1/31", "10.1.2.1/24x", ""})
-    BOOST_TEST(!keeper::parse_subnet(bad).has_value());
+    BOOST_TEST(!net::parse_gateway4(bad).has_value());
 }
 
 BOOST_AUTO_TEST_SUITE_END()

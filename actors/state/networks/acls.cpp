@@ -224,19 +224,6 @@ status may_rename_set(const state_view& s, const object& row, std::string_view) 
 failure taken_acl(std::string_view) { return wrong("The network ACL already exists"); }
 failure taken_set(std::string_view) { return wrong("The network address set already exists"); }
 
-bool names(const std::string& list, const std::string& name) {
-  const auto all = units::words(list);
-  return std::find(all.begin(), all.end(), name) != all.end();
-}
-
-bool has_rule_with(const network_acl& acl, const std::string& name) {
-  const auto has = [&](const acl_rule& r) {
-    return names(r.source, name) || names(r.destination, name);
-  };
-  return std::any_of(acl.ingress.begin(), acl.ingress.end(), has) ||
-         std::any_of(acl.egress.begin(), acl.egress.end(), has);
-}
-
 }  // namespace
 
 project_id home_of_acls(const state_view& s, const network& n) {
@@ -257,25 +244,24 @@ status check_acl_names(const state_view& s, project_id home, const std::string& 
 }
 
 std::vector<object> users_of_acl(const state_view& s, const network_acl& acl) {
-  std::vector<object> all;
-  for (const auto& n : s.all<network>())
-    if (home_of_acls(s, n) == acl.head.project &&
-        names(value_in(n.config, "security.acls"), acl.name))
-      all.emplace_back(n);
-  for (const auto& other : s.all<network_acl>(acl.head.project))
-    if (other.head.id != acl.head.id && has_rule_with(other, acl.name)) all.emplace_back(other);
   const target it{table::network_acl, acl.name};
-  for (const auto& i : s.referring<instance>(it))
-    if (home_of(s, i.head.project, "networks") == acl.head.project) all.emplace_back(i);
-  for (const auto& p : s.referring<profile>(it))
-    if (home_of(s, p.head.project, "networks") == acl.head.project) all.emplace_back(p);
+  const auto home = acl.head.project;
+  std::vector<object> all;
+  for (auto& n : s.referring<network>(it))
+    if (home_of_acls(s, n) == home) all.emplace_back(std::move(n));
+  for (const auto& key : s.referrers(it, table::network_acl, home))
+    if (key.id != acl.head.id) all.push_back(*s.get(key));
+  for (const auto from : {table::instance, table::profile})
+    for (const auto& key : s.referrers(it, from))
+      if (home_of(s, key.project, "networks") == home) all.push_back(*s.get(key));
   return all;
 }
 
 std::vector<object> users_of_set(const state_view& s, const address_set& set) {
   std::vector<object> all;
-  for (const auto& acl : s.all<network_acl>(set.head.project))
-    if (has_rule_with(acl, "$" + set.name)) all.emplace_back(acl);
+  for (const auto& key :
+       s.referrers({table::address_set, set.name}, table::network_acl, set.head.project))
+    all.push_back(*s.get(key));
   return all;
 }
 

@@ -59,29 +59,6 @@ void write_users(json_writer& w, const state_view& s, const std::vector<object>&
   w.field("used_by", who.seen_of(std::move(urls))).field("project", project_name(s, home));
 }
 
-/// Finds the users of an ACL by the index of references, so that a listing takes linear time.
-std::vector<object> indexed_users_of(const state_view& s, const network_acl& acl) {
-  const target it{table::network_acl, acl.name};
-  const auto home = acl.head.project;
-  std::vector<object> all;
-  for (auto& n : s.referring<network>(it))
-    if (state::home_of_acls(s, n) == home) all.emplace_back(std::move(n));
-  for (const auto& key : s.referrers(it, table::network_acl, home))
-    if (key.id != acl.head.id) all.push_back(*s.get(key));
-  for (const auto from : {table::instance, table::profile})
-    for (const auto& key : s.referrers(it, from))
-      if (home_of(s, key.project, "networks") == home) all.push_back(*s.get(key));
-  return all;
-}
-
-std::vector<object> indexed_users_of(const state_view& s, const address_set& set) {
-  std::vector<object> all;
-  for (const auto& key :
-       s.referrers({table::address_set, set.name}, table::network_acl, set.head.project))
-    all.push_back(*s.get(key));
-  return all;
-}
-
 result<object_place> place_of_rules(const state_view& s, const request& r) {
   return place_in_project(s, r, "networks");
 }
@@ -101,7 +78,7 @@ const object_kind<network_acl> acl_kind{
         },
     .write_more =
         [](json_writer& w, const state_view& s, const network_acl& acl, const caller& who) {
-          write_users(w, s, indexed_users_of(s, acl), acl.head.project, who);
+          write_users(w, s, state::users_of_acl(s, acl), acl.head.project, who);
         }};
 
 const object_kind<address_set> set_kind{
@@ -114,7 +91,7 @@ const object_kind<address_set> set_kind{
         },
     .write_more =
         [](json_writer& w, const state_view& s, const address_set& set, const caller& who) {
-          write_users(w, s, indexed_users_of(s, set), set.head.project, who);
+          write_users(w, s, state::users_of_set(s, set), set.head.project, who);
         }};
 
 /// @param is_whole also of other members

@@ -1,0 +1,238 @@
+#include "actors/networks/model_builder.hpp"
+#include "actors/networks/rules/router_rules.hpp"
+#include "actors/state/networks/network_numbers.hpp"
+#include "actors/state/spreads/warning_scope.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "tests/unit/network_world.hpp"
+
+using namespace muster;
+
+namespace {
+
+/// The member is on 192.0.2.0/24 behind 192.0.2.254, has a route to 198.51.100.0/24, and runs sshd.
+struct hosts_world : net_world {
+  explicit hosts_world(std::uint32_t level = levels::of_this_build) : net_world(level) {
+    host_report report;
+    report.head.id = {1};
+    report.addresses = {"192.0.2.1/24"};
+    report.routes = {"198.51.100.0/24"};
+    report.gateways = {"192.0.2.254"};
+    report.listeners = {"tcp 0.0.0.0 22"};
+    if (level >= levels::sixth) must(report_host{report});
+  }
+  [[nodiscard]] network row(object_id id, project_id in = {}) const {
+    return *state.row<network>(in, id);
+  }
+  static network overlay(const std::string& name, string_map config, project_id in = {}) {
+    network made;
+    made.head.project = in;
+    made.name = name;
+    made.type = "ovn";
+    made.config = std::move(config);
+    return made;
+  }
+  static network_forward forward(const network& on, const std::string& listen,
+                                 const std::string& protocol = {}, const std::string& port = {}) {
+    network_forward made;
+    made.head.project = {on.head.id.value};
+    made.home = on.head.project;
+    made.name = listen;
+    if (!protocol.empty()) made.ports = {{protocol, port, "10.7.0.2", {}, {}}};
+    return made;
+  }
+  /// Creates a restricted project with its own networks, and returns its client.
+  requestor add_tenant(project_id& id) {
+    project made;
+    made.name = "shop";
+    made.config = {{"features.networks", "true"},
+                   {"restricted", "true"},
+                   {"restricted.networks.uplinks", "any"},
+                   {"restricted.networks.subnets", "any:192.0.2.64/28"}};
+    id = {must(create_object{made}).value};
+    certificate client;
+    client.fingerprint = std::string(64, 'a');
+    client.restricted = true;
+    client.projects = {"shop"};
+    return {client.fingerprint,          "tls",   "192.0.2.9:1", principal_kind::restricted,
+            must(create_object{client}), {"shop"}};
+  }
+};
+
+bool has_text(const std::string& text, const char* part) { return text.find(part) != text.npos; }
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(networks_and_hosts)
+
+BOOST_AUTO_TEST_CASE(a_routed_subnet_that_conflicts_with_a_member_is_refused) {
+  hosts_world w;
+  for (const auto& [subnet, why] : {std::pair{"192.0.2.200/24", "an address of member \"n1\""},
+                                    {"192.0.2.253/30", "a gateway of member \"n1\""},
+                                    {"192.0.2.65/26", "a link of member \"n1\""},
+                                    {"198.51.0.1/16", "has a route to 198.51.100.0/24"},
+                                    {"10.0.0.129/25", "overlaps with another network"},
+                                    {"169.254.64.1/24", "link-local"}}) {
+    const auto said =
+        w.refused(create_object{hosts_world::overlay("new", {{"ipv4.address", subnet}})});
+    BOOST_TEST(has_text(said, why), said);
+  }
+  const auto hidden = w.must(create_object{
+      hosts_world::overlay("new", {{"ipv4.address", "192.0.2.200/24"}, {"ipv4.nat", "true"}})});
+  auto without_nat = w.row(hidden);
+  without_nat.config.erase("ipv4.nat");
+  BOOST_TEST(has_text(w.refused(replace_object{without_nat, {}}), "an address of member"));
+}
+
+BOOST_AUTO_TEST_CASE(a_listen_address_or_port_that_a_member_needs_is_refused) {
+  hosts_world w;
+  const auto lan = w.row(w.lan);
+  const std::pair<network_forward, const char*> refused[]{
+      {hosts_world::forward(lan, "127.0.0.1"), "loopback"},
+      {hosts_world::forward(lan, "224.0.0.18"), "multicast"},
+      {hosts_world::forward(lan, "192.0.2.254"), "gateway"},
+      {hosts_world::forward(lan, "192.0.2.255"), "broadcast"},
+      {hosts_world::forward(lan, "192.0.2.1", "tcp", "20-25"), "port 22 for a service"},
+      {hosts_world::forward(lan, "192.0.2.1", "tcp", "8443"), "the API"},
+      {hosts_world::forward(lan, "192.0.2.1", "udp", "8444"), "the encrypted tunnels"},
+      {hosts_world::forward(lan, "192.0.2.100", "tcp", "0120"), "leading zeros"}};
+  for (const auto& [forward, why] : refused) {
+    const auto said = w.refused(create_object{forward});
+    BOOST_TEST(has_text(said, why), said);
+  }
+  auto all_ports = hosts_world::forward(lan, "192.0.2.1");
+  all_ports.config = {{"target_address", "10.7.0.2"}};
+  BOOST_TEST(has_text(w.refused(create_object{all_ports}), "cannot give up all its ports"));
+  w.must(create_object{hosts_world::forward(lan, "192.0.2.1", "udp", "22")});
+  w.must(create_object{hosts_world::forward(lan, "192.0.2.100", "tcp", "22")});
+  w.must(create_object{hosts_world::forward(lan, "2001:db8::1")});
+  BOOST_TEST(
+      has_text(w.refused(create_object{hosts_world::forward(lan, "2001:DB8:0::1")}), "overlaps"));
+}
+
+BOOST_AUTO_TEST_CASE(a_tenant_publishes_only_within_its_subnets_and_stays_isolated) {
+  hosts_world w;
+  project_id shop;
+  const auto tenant = w.add_tenant(shop);
+  const auto as_tenant = [&](command_body body) { return w.apply(std::move(body), {}, tenant); };
+  const auto made = as_tenant(create_object{
+      hosts_world::overlay("own", {{"ipv4.address", "10.7.0.1/24"}, {"ipv4.nat", "true"}}, shop)});
+  BOOST_REQUIRE_MESSAGE(made.done, made.why.detail);
+  auto own = w.row(made.id, shop);
+  BOOST_CHECK(state::isolation_of(w.state, own) == state::isolation::everybody);
+  BOOST_TEST(as_tenant(create_object{hosts_world::forward(own, "192.0.2.65")}).done);
+  for (const auto& forward :
+       {hosts_world::forward(own, "192.0.2.100"), hosts_world::forward(w.row(w.lan), "192.0.2.66")})
+    BOOST_CHECK(as_tenant(create_object{forward}).why.code == errc::forbidden);
+  own.config["security.isolation"] = "false";
+  BOOST_CHECK(as_tenant(replace_object{own, {}}).why.code == errc::forbidden);
+  w.must(replace_object{own, {}});
+  BOOST_CHECK(state::isolation_of(w.state, w.row(made.id, shop)) == state::isolation::nobody);
+}
+
+BOOST_AUTO_TEST_CASE(the_upgrade_separates_colliding_uplinks_and_keeps_reachability) {
+  hosts_world w(levels::fifth);
+  auto numbers = *w.state.only<counters>();
+  numbers.next_object = w.lan.value + state::uplink_count;
+  row_changes aged;
+  aged.rows[key_of(numbers)] = std::make_shared<const object>(numbers);
+  w.state.write(aged, {w.index});
+  const auto twin = w.must(create_object{hosts_world::overlay("twin", {})});
+  const auto slot = state::uplink_slot(w.row(w.lan));
+  BOOST_TEST(state::uplink_slot(w.row(twin)) == slot);
+  w.must(raise_level{levels::sixth});
+  BOOST_TEST(state::uplink_slot(w.row(w.lan)) == slot);
+  BOOST_TEST(state::uplink_slot(w.row(twin)) != slot);
+  auto lan = w.row(w.lan);
+  BOOST_CHECK(state::isolation_of(w.state, lan) == state::isolation::nobody);
+  BOOST_TEST(state::is_raised(w.state, state::network_not_isolated, {}, key_of(lan)));
+  lan.config["security.isolation"] = "true";
+  w.must(replace_object{lan, {}});
+  BOOST_CHECK(state::isolation_of(w.state, w.row(w.lan)) == state::isolation::restricted_projects);
+  BOOST_TEST(!state::is_raised(w.state, state::network_not_isolated, {}, key_of(lan)));
+}
+
+BOOST_AUTO_TEST_CASE(invalid_stored_values_affect_only_their_own_object) {
+  hosts_world w(levels::fifth);
+  w.must(create_object{w.acl("octal", {rule("allow", "", "tcp", "0120")})});
+  const auto id = w.must(create_object{
+      hosts_world::overlay("old", {{"ipv4.address", "10.08.0.1/24"},
+                                   {"ipv6.address", "fd42:$(id)::1/64"},
+                                   {"security.acls", "octal"},
+                                   {"security.acls.default.ingress.action", "allow"}})});
+  w.must(raise_level{levels::sixth});
+  const auto model = networks::build_model(w.state, w.row(id), {1});
+  BOOST_TEST(model.config.ipv4.gateway->text() == "10.8.0.1/24");
+  BOOST_TEST(!model.config.ipv6.gateway.has_value());
+  BOOST_TEST(model.problems.size() == 3U);
+  const auto rules = networks::router_rules(model);
+  BOOST_TEST(has_text(rules, "oifname \"c*\" goto do_reject"), rules);
+  BOOST_TEST(!has_text(rules, "$("));
+  BOOST_TEST(networks::build_model(w.state, w.row(w.lan), {1}).problems.empty());
+  BOOST_TEST(has_text(w.refused(create_object{w.acl("new", {rule("allow", "", "tcp", "0120")})}),
+                      "leading zeros"));
+}
+
+BOOST_AUTO_TEST_CASE(rules_grow_linearly_with_the_sets_that_they_name) {
+  const auto size_with = [](unsigned count) {
+    hosts_world w;
+    std::string names;
+    for (unsigned n = 0; n < count; ++n) {
+      address_set set;
+      set.head.project = w.common;
+      set.name = "s" + std::to_string(n);
+      set.addresses = {net::address::v4(0x0a800000 + n).text()};
+      w.must(create_object{set});
+      names += (names.empty() ? "$" : ",$") + set.name;
+    }
+    auto both = rule("allow", names);
+    both.destination = names;
+    const auto created = w.apply(create_object{w.acl("a", {both})});
+    auto lan = w.row(w.lan);
+    lan.config["security.acls"] = "a";
+    return created.done ? networks::router_rules(networks::build_model(w.state, lan, {1})).size()
+                        : 0;
+  };
+  const auto small = size_with(16);
+  const auto large = size_with(state::rule_names_max);
+  BOOST_TEST(large > small);
+  BOOST_TEST(large < 4 * small);
+  BOOST_TEST(size_with(state::rule_names_max + 1) == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(an_acl_that_would_not_be_enforced_is_refused) {
+  hosts_world w;
+  project_id shop;
+  w.add_tenant(shop);
+  auto own = w.acl("own");
+  own.head.project = shop;
+  w.must(create_object{own});
+  w.must(create_object{w.acl("common")});
+  auto on_shared = w.on_lan("a", {{"security.acls", "own"}});
+  on_shared.head.project = shop;
+  BOOST_TEST(has_text(w.refused(create_object{on_shared}), "do not apply on the shared network"));
+  auto other = an_instance(w, "b");
+  other.devices["eth0"] = {
+      {"type", "nic"}, {"nictype", "macvlan"}, {"parent", "eth0"}, {"security.acls", "common"}};
+  BOOST_TEST(has_text(w.refused(create_object{other}), "needs a managed network"));
+  other.devices["eth0"] = {
+      {"type", "nic"}, {"network", "br0"}, {"vlan", "10"}, {"security.acls", "common"}};
+  BOOST_TEST(has_text(w.refused(create_object{other}), "VLANs"));
+  other.devices["eth0"].erase("vlan");
+  BOOST_TEST(w.address_of(w.must(create_object{other})) == "10.0.0.2");
+}
+
+BOOST_AUTO_TEST_CASE(leases_follow_the_configuration) {
+  hosts_world w;
+  const auto id = w.must(create_object{w.on_lan("a", {{"ipv4.address", "10.7.0.5"}})});
+  BOOST_TEST(w.address_of(id) == "10.7.0.5");
+  auto lan = w.row(w.lan);
+  lan.config["ipv4.address"] = "10.9.0.1/24";
+  BOOST_TEST(has_text(w.refused(replace_object{lan, {}}), "device \"eth0\" of instance \"a\""));
+  auto without_nic = *w.state.row<instance>(w.common, id);
+  without_nic.devices.clear();
+  w.must(replace_object{without_nic, {}});
+  BOOST_TEST(w.state.all<network_lease>().empty());
+  w.must(replace_object{lan, {}});
+}
+
+BOOST_AUTO_TEST_SUITE_END()

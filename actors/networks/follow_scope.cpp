@@ -15,15 +15,16 @@ follow_scope scope_in_query(std::string_view project, std::string_view zones) {
 }
 
 std::optional<follow_scope> scope_of(const row_changes& changes) {
+  // Forwards at a member's address are exceptions to the isolation of all networks.
   for (const auto where :
        {table::cluster, table::server_config, table::member, table::member_standing,
-        table::host_report, table::project, table::profile, table::network, table::leftover})
+        table::host_report, table::project, table::profile, table::network, table::leftover,
+        table::network_forward, table::load_balancer})
     if (touches(changes, where)) return follow_scope{};
   follow_scope scope{false, {}, false};
-  for (const auto where :
-       {table::instance, table::network_lease, table::network_zone, table::zone_record,
-        table::network_acl, table::address_set, table::network_forward, table::load_balancer}) {
-    // Leases, forwards and load balancers have their network's id in place of a project.
+  for (const auto where : {table::instance, table::network_lease, table::network_zone,
+                           table::zone_record, table::network_acl, table::address_set}) {
+    // Leases have their network's id in place of a project.
     for (auto at = changes.rows.lower_bound({where, {}, {}});
          at != changes.rows.end() && at->first.where == where; ++at)
       scope.ids.insert(at->first.project.value);

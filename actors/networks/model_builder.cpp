@@ -213,19 +213,41 @@ private:
     }
   }
 
+  /// A bridge's forward exists on one member. It is reached if that member has the address, or is
+  /// the one that the packet leaves from.
+  void add_bridge_exceptions(const network& bridge) {
+    if (kind_of_network(bridge.type).is_cluster_wide) return;
+    for (const auto& forward : s_.all<network_forward>(project_id{bridge.head.id.value})) {
+      const auto published = state::parse_published(forward);
+      const auto is_translated = [&](const state::member_host& host) {
+        return host.has_address(published->listen) &&
+               (!forward.location || forward.location == host.id ||
+                forward.location == model_.self);
+      };
+      if (published && std::any_of(model_.hosts.begin(), model_.hosts.end(), is_translated))
+        model_.protect.exceptions.push_back(*published);
+    }
+  }
+
   void add_protected_addresses() {
     auto& [ranges, exceptions] = model_.protect;
     for (const char* internal : {"169.254.0.0/16", "fd6d:7573::/48"})
       ranges.push_back(*net::range::parse(internal));
     std::set<net::address> of_members;
     for (const auto& host : model_.hosts)
-      for (const auto& own : host.addresses) of_members.insert(own.host);
-    for (const auto& address : of_members) ranges.push_back(net::range::of(address));
+      for (const auto& own : host.addresses) {
+        of_members.insert(own.host);
+        ranges.push_back(net::range::of(own.host));
+        if (own.length + 1 >= own.host.bit_count()) continue;
+        // A member also receives at its link's broadcast address, or its anycast address in IPv6.
+        const auto link = own.addresses();
+        ranges.push_back(net::range::of(own.host.is_v4() ? link.last : link.first));
+      }
     const auto& own = model_.row.head;
     for (const auto& other : s_.all<network>()) {
       if (other.head.id != own.id && (!own.project || other.head.project != own.project))
         for (const auto& subnet : net::host_routes_of(other)) ranges.push_back(subnet.addresses());
-      if (!is_overlay_) continue;  // the host has translated the address before a bridge's rules
+      add_bridge_exceptions(other);
       each_listen_address(
           s_, other, [&](const net::address& listen) { return of_members.contains(listen); },
           [&to = exceptions](const network_service& service, bool is_own) {

@@ -1,3 +1,4 @@
+#include "actors/networks/follow_scope.hpp"
 #include "actors/networks/model_builder.hpp"
 #include "actors/networks/rules/router_rules.hpp"
 #include "actors/state/networks/network_numbers.hpp"
@@ -127,6 +128,36 @@ BOOST_AUTO_TEST_CASE(a_tenant_publishes_only_within_its_subnets_and_stays_isolat
   BOOST_CHECK(as_tenant(replace_object{own, {}}).why.code == errc::forbidden);
   w.must(replace_object{own, {}});
   BOOST_CHECK(state::isolation_of(w.state, w.row(made.id, shop)) == state::isolation::nobody);
+}
+
+BOOST_AUTO_TEST_CASE(isolation_covers_broadcasts_and_spares_the_forwards_of_all_networks) {
+  hosts_world w;
+  project_id shop;
+  w.add_tenant(shop);
+  const auto own = w.must(create_object{
+      hosts_world::overlay("own", {{"ipv4.address", "10.9.0.1/24"}, {"ipv4.nat", "true"}}, shop)});
+  w.must(create_object{hosts_world::forward(w.row(w.lan), "192.0.2.100")});
+  auto on_bridge = hosts_world::forward(w.row(w.bridge), "192.0.2.1", "tcp", "8081");
+  on_bridge.ports[0].target_address = "10.0.0.2";
+  w.must(create_object{on_bridge});
+  BOOST_TEST(networks::scope_of(w.last)->includes({table::network, shop, own}));
+  const auto rules = networks::router_rules(networks::build_model(w.state, w.row(own, shop), {1}));
+  BOOST_TEST(
+      has_text(rules,
+               "ip daddr 192.0.2.1 tcp dport 8081 return\nip daddr { 10.0.0.0/24, 10.7.0.0/29, "
+               "169.254.0.0/16, 192.0.2.1, 192.0.2.255 } goto do_reject\n"),
+      rules);
+}
+
+BOOST_AUTO_TEST_CASE(a_subnet_may_not_cover_the_listen_address_of_another_project) {
+  hosts_world w;
+  project_id shop;
+  w.add_tenant(shop);
+  const auto own = w.must(create_object{
+      hosts_world::overlay("own", {{"ipv4.address", "10.9.0.1/24"}, {"ipv4.nat", "true"}}, shop)});
+  w.must(create_object{hosts_world::forward(w.row(own, shop), "203.0.113.70")});
+  const auto covering = hosts_world::overlay("new", {{"ipv4.address", "203.0.113.65/26"}});
+  BOOST_TEST(has_text(w.refused(create_object{covering}), "overlaps with another network"));
 }
 
 BOOST_AUTO_TEST_CASE(the_upgrade_separates_colliding_uplinks_and_keeps_reachability) {

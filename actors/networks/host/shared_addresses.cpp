@@ -45,6 +45,23 @@ std::optional<net::address> lowest_on_link(const state::member_host& host,
   return lowest;
 }
 
+/// For an address that is on none of this member's links. If it is on no member's link, a router
+/// sends it to any member, and nobody has to hold it.
+std::string why_unanswered(const shared_addresses::task& wanted,
+                           const std::vector<const state::member_host*>& candidates,
+                           const net::address& address) {
+  const auto is_on_link = [&](const state::member_host& host) {
+    return std::any_of(host.addresses.begin(), host.addresses.end(),
+                       [&](const net::prefix& own) { return own.addresses().contains(address); });
+  };
+  const auto able = std::find_if(wanted.hosts.begin(), wanted.hosts.end(), is_on_link);
+  if (able == wanted.hosts.end() || std::any_of(candidates.begin(), candidates.end(),
+                                                [&](const auto* one) { return is_on_link(*one); }))
+    return {};
+  return "No member with the role ovn-chassis is on the link of " + address.text() +
+         ": give that role to a member that is, such as " + able->name;
+}
+
 /// Members of an earlier release have one instance for each link, of IPv4.
 void join_ipv6_to_ipv4(std::vector<vrrp_instance>& instances) {
   for (auto& v6 : instances)
@@ -146,8 +163,8 @@ std::map<net::address, std::string> shared_addresses::reconcile(const task& want
     const auto name =
         own ? net::interface_name::parse(host.by_index(own->link_index)->name) : std::nullopt;
     if (!name) {
-      problems[address] = "this member is on no link where " + address.text() +
-                          " could be: give the members that are the role ovn-chassis";
+      if (auto why = why_unanswered(wanted, candidates, address); !why.empty())
+        problems[address] = std::move(why);
       continue;
     }
     const auto source = lowest_on_link(**self, own->value).value_or(own->value.host);

@@ -73,13 +73,19 @@ struct bridge_writer {
     const auto only_isolated = "iifname != " + name + " accept\nmeta mark & " + isolated_bit +
                                " == 0 accept\nmeta mark set meta mark & " + without_isolated_bit +
                                "\n" + established;
-    std::string ping;
+    // DHCP and neighbour discovery go to broadcast, multicast and link-local addresses.
+    std::vector<net::range> gateway;
+    for (const char* on_link : {"255.255.255.255", "fe80::/10", "ff02::/16"})
+      gateway.push_back(*net::range::parse(on_link));
     for (const auto* one : {&model.config.ipv4, &model.config.ipv6})
-      if (one->gateway)
-        ping += nft::family_word(one->gateway->host.family) + " daddr " +
-                one->gateway->host.text() + " meta l4proto { icmp, ipv6-icmp } accept\n";
+      if (one->gateway) gateway.push_back(net::range::of(one->gateway->host));
+    std::string only_gateway;
+    for (const int family : {4, 6})
+      only_gateway +=
+          nft::family_word(family) + " daddr != " + nft::addresses(gateway, family) + " reject\n";
     return nft::chain("isoin" + suffix, "filter hook input priority filter - 1",
-                      only_isolated + to_gateway() + ping + "reject\n") +
+                      only_isolated + only_gateway + to_gateway() +
+                          "meta l4proto { icmp, ipv6-icmp } accept\nreject\n") +
            nft::chain("isofwd" + suffix, "filter hook forward priority filter - 1",
                       only_isolated + to + "accept\nct status dnat accept\n" +
                           isolation_rules(model.protect, "reject"));
@@ -96,7 +102,8 @@ struct bridge_writer {
     for (const auto& mapping : published.ports) {
       const auto& target = mapping.targets.front();
       const auto start = match(target.address, mapping.has_snat) + net::text_of(mapping.protocol);
-      const auto ports = target.port == 0 ? mapping.listen : net::port_range{target.port, target.port};
+      const auto ports =
+          target.port == 0 ? mapping.listen : net::port_range{target.port, target.port};
       if (!lines.empty() && lines.back().first == start && target.port != 0 &&
           lines.back().second.last + 1 == ports.first)
         lines.back().second.last = ports.last;
@@ -151,8 +158,9 @@ struct bridge_writer {
     if (!config.gateway || !config.has_nat) return {};
     const auto family = nft::family_word(number);
     const auto subnet = config.gateway->subnet().text();
-    const auto rule = family + " saddr " + subnet + " " + family + " daddr != " + subnet +
-                      (config.nat_address ? " snat to " + config.nat_address->text() : " masquerade");
+    const auto rule =
+        family + " saddr " + subnet + " " + family + " daddr != " + subnet +
+        (config.nat_address ? " snat to " + config.nat_address->text() : " masquerade");
     return nft::table(family + " muster_" + model.row.name,
                       nft::chain("outgoing", "nat hook postrouting priority srcnat", rule + "\n"));
   }

@@ -28,16 +28,34 @@ std::string address_conflict(const std::vector<member_host>& hosts, const net::r
   return {};
 }
 
+/// The operator may publish an address of one shared network on another, but a project may not.
+bool has_listen_address_in(const state_view& s, const network& other, const network& next,
+                           const net::prefix& subnet) {
+  bool is_found = false;
+  if (!other.head.project && !next.head.project) return false;
+  for (const auto where : {table::network_forward, table::load_balancer})
+    s.each(where, project_id{other.head.id.value}, [&](const object& row) {
+      const auto listen = net::address::parse(name_of(row));
+      is_found = is_found || (listen && subnet.addresses().contains(*listen));
+      return !is_found;
+    });
+  return is_found;
+}
+
 /// Two bridges may have the same subnet, as in Incus.
 status check_other_networks(const state_view& s, const network& next, const net::prefix& subnet) {
   for (const auto& other : s.all<network>()) {
     if (other.head.id == next.head.id || (!kind_of_network(other.type).is_cluster_wide &&
                                           !kind_of_network(next.type).is_cluster_wide))
       continue;
-    for (const auto& theirs : net::host_routes_of(other))
-      if (theirs.addresses().overlaps(subnet.addresses()))
-        return fail(errc::bad_request, "External subnet " + in_quotes(subnet.text()) +
-                                           " overlaps with another network or NIC");
+    const auto theirs = net::host_routes_of(other);
+    const auto overlaps = [&](const net::prefix& one) {
+      return one.addresses().overlaps(subnet.addresses());
+    };
+    if (std::any_of(theirs.begin(), theirs.end(), overlaps) ||
+        has_listen_address_in(s, other, next, subnet))
+      return fail(errc::bad_request, "External subnet " + in_quotes(subnet.text()) +
+                                         " overlaps with another network or NIC");
   }
   return ok();
 }

@@ -16,6 +16,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::instances {
@@ -289,11 +290,28 @@ private:
     }
     return {};
   }
+  /// A running instance keeps the addresses that it has by DHCP when its NIC becomes filtered.
+  status note_held_addresses(const state_view& s) {
+    auto next = s.row<instance>(row_.head.project, row_.head.id);
+    if (!next || driver().pid_of(row_.head.id) == 0 || s.only<cluster>()->level < levels::sixth)
+      return ok();
+    std::string held;
+    for (const auto& r : container_of(s, *next, with_.data_dir).reservations)
+      if (const auto address =
+              value_in(lent_addresses(with_.data_dir, r.network), text_rules::lower(r.hwaddr));
+          r.address.empty() && !address.empty())
+        held += (held.empty() ? "" : ",") + address;
+    if (held.empty() || held == value_in(next->config, state::held_key)) return ok();
+    next->config[state::held_key] = row_.config[state::held_key] = held;
+    const auto noted = with_.write(replace_object{*next, next->head.modified}, {}, what_.trace);
+    return noted ? ok() : status(noted.error());
+  }
   /// Networks that are the same on all members give theirs by the log.
   status take_leases() {
     auto me = with_.acting();
     if (!me) return fail(errc::unavailable, "this server does not act as a member now");
     if (!state::has_leases(*me->view, row_)) {
+      if (auto noted = note_held_addresses(*me->view); !noted) return noted;
       const auto given = with_.write(lease_addresses{key_of(row_)}, what_.who, what_.trace);
       if (!given) return given.error();
       me = with_.acting();

@@ -89,7 +89,9 @@ private:
         return state::has_own_policy(device.second);
       };
       // A bridge needs to know only the NICs that its rules treat differently.
-      if (!is_overlay_ && !is_isolated && std::none_of(devices.begin(), devices.end(), has_policy))
+      const bool is_filtered_here = user.owner == model_.self && !model_.policy.acls.empty();
+      if (!is_overlay_ && !is_isolated && !is_filtered_here &&
+          std::none_of(devices.begin(), devices.end(), has_policy))
         return;
       for (const auto& nic :
            instances::nics_of(s_, devices, user.uuid, user.owner, user.head.project)) {
@@ -119,6 +121,8 @@ private:
       port.addresses.push_back(*fixed6);
     else if (gateway6 && hwaddr)
       port.addresses.push_back(net::eui64(*gateway6, *hwaddr));
+    if (is_overlay_ && fixed6 && gateway6 && hwaddr)
+      port.derived_address = net::eui64(*gateway6, *hwaddr);
     if (!is_overlay_ && hwaddr)
       port.addresses.push_back(net::eui64(*net::prefix::parse("fe80::/64"), *hwaddr));
     for (const std::string key :
@@ -179,7 +183,7 @@ private:
         if (const auto one = net::range::parse(item)) ranges.push_back(*one);
     } else {
       for (const auto& port : model_.ports)
-        if (port.policy.acls.contains(subject))
+        if (port.policy.acls.contains(subject) && (is_overlay_ || port.policy != model_.policy))
           for (const auto& one : port.ranges()) ranges.push_back(one);
       for (const auto& other : is_overlay_ ? std::vector<network>{} : s_.all<network>(project_id{}))
         if (policy_of(other.config, {}).acls.contains(subject))

@@ -232,9 +232,9 @@ private:
   /// Returns whether the records have this member's status of the network.
   bool report_status(const acting_member& me, const network& row, const network_outcome& outcome,
                      bool may_write) {
-    const auto why =
-        outcome.built ? std::string{}
-                      : outcome.built.error().detail.substr(0, log_rules::reason_bytes_max);
+    const auto why = outcome.built
+                         ? std::string{}
+                         : outcome.built.error().detail.substr(0, log_rules::reason_bytes_max);
     if (!why.empty() && why != logged_failure_)
       access().log("Failed to build network " + in_quotes(row.name) + ": " + why);
     logged_failure_ = why;

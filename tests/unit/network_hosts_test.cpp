@@ -252,6 +252,26 @@ BOOST_AUTO_TEST_CASE(an_acl_that_would_not_be_enforced_is_refused) {
   BOOST_TEST(w.address_of(w.must(create_object{other})) == "10.0.0.2");
 }
 
+BOOST_AUTO_TEST_CASE(a_tenant_neither_weakens_a_shared_network_nor_takes_a_derived_address) {
+  hosts_world w;
+  project_id shop;
+  const auto tenant = w.add_tenant(shop);
+  const auto create_with = [&](const char* key, const char* value) {
+    auto one = w.on_lan("a", {{key, value}});
+    one.head.project = shop;
+    return w.apply(create_object{one}, {}, tenant);
+  };
+  BOOST_CHECK(create_with("security.acls.default.egress.action", "allow").why.code ==
+              errc::forbidden);
+  BOOST_TEST(
+      has_text(create_with("ipv6.address", "fd42:7::1266:6aff:fe00:10").why.detail, "ff:fe"));
+  BOOST_TEST(create_with("ipv6.address", "fd42:7::55").done);
+  const auto model = networks::build_model(w.state, w.row(w.lan), {1});
+  BOOST_REQUIRE(model.ports.size() == 1U);
+  BOOST_TEST(model.ports[0].addresses.at(0).text() == "fd42:7::55");
+  BOOST_TEST(model.ports[0].derived_address.has_value());
+}
+
 BOOST_AUTO_TEST_CASE(leases_follow_the_configuration) {
   hosts_world w;
   const auto id = w.must(create_object{w.on_lan("a", {{"ipv4.address", "10.7.0.5"}})});

@@ -88,7 +88,7 @@ status check_bridge(const string_map& before, const string_map& config) {
   if ((old.mtu != next.mtu || old.ipv6.gateway != next.ipv6.gateway) && next.ipv6.gateway &&
       next.mtu.value_or(ipv6_mtu_min) < ipv6_mtu_min)
     return fail(errc::bad_request, "The minimum MTU for an IPv6 network is 1280");
-  return check_dhcp_ranges(before, config);
+  return check_dhcp(before, config);
 }
 
 void fill_bridge(const state_view& state, string_map& config, const keeper::any_number& random) {

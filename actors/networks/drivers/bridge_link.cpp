@@ -106,7 +106,14 @@ status bridge_link::create(const network_task& task) const {
 /// The host takes no address from what an instance advertises.
 status bridge_link::set_properties(const network_task& task, const host_net::link& bridge) const {
   const auto& config = task.model.config;
-  if (host_net::has_ipv6())
+  const auto mtu = config.mtu.value_or(default_bridge_mtu);
+  if (mtu != bridge.mtu)
+    if (auto set =
+            host_net::run({}, {"ip", "link", "set", "dev", name_, "mtu", std::to_string(mtu)});
+        !set)
+      return set;
+  constexpr unsigned ipv6_mtu_min = 1280;  // below it, an interface has no IPv6 settings
+  if (host_net::has_ipv6() && mtu >= ipv6_mtu_min)
     for (const auto& [key, value] : {std::pair{"/accept_ra", "0"}, std::pair{"/autoconf", "0"},
                                      std::pair{"/disable_ipv6", config.ipv6.gateway ? "0" : "1"}})
       if (auto set = host_net::set_sysctl({}, "ipv6/conf/" + name_ + key, value); !set) return set;
@@ -120,8 +127,6 @@ status bridge_link::set_properties(const network_task& task, const host_net::lin
     set({"type", "bridge", "nf_call_iptables", filters ? "1" : "0", "nf_call_ip6tables",
          filters ? "1" : "0"});
   }
-  if (const auto mtu = config.mtu.value_or(default_bridge_mtu); mtu != bridge.mtu)
-    set({"mtu", std::to_string(mtu)});
   // Bridges of the first release keep the address that they have until it is configured.
   const bool needs_default =
       previous_config(task).hwaddr || (task.previous && task.previous->name != name_);

@@ -82,7 +82,10 @@ status dhcp_server::reconcile(const host_net::netns& where, const host_net::argu
   test.push_back("--conf-file=" + raw_file + ".next");
   if (auto written = storage::write_passing_file(raw_file + ".next", raw_lines); !written)
     return written;
-  if (auto valid = host_net::run(where, test); !valid) return valid;
+  if (auto valid = host_net::run(where, test); !valid) {
+    ::unlink((raw_file + ".next").c_str());
+    return valid;
+  }
   if (auto stopped = program_.stop(); !stopped) return stopped;
   if (::rename((raw_file + ".next").c_str(), raw_file.c_str()) != 0)
     return fail(errc::refused, "Failed to replace " + raw_file);

@@ -69,6 +69,21 @@ net::prefix random_subnet6(std::uint64_t random) {
   return gateway;
 }
 
+/// The key whose list does not fit into the 255 bytes of a DHCP option; null if all fit.
+const char* oversized_option(const net::network_config& config) {
+  constexpr std::size_t option_bytes_max = 255;
+  std::size_t search = 0;
+  std::size_t routes = 0;
+  std::size_t servers = 0;
+  for (const auto& domain : config.search_domains) search += domain.text().size() + 2;
+  for (const auto& route : config.dhcp_routes) routes += 5 + (route.destination.length + 7) / 8;
+  for (const auto& server : config.name_servers) servers += server.is_v4() ? 4U : 0U;
+  return search > option_bytes_max    ? "dns.search"
+         : routes > option_bytes_max  ? "ipv4.dhcp.routes"
+         : servers > option_bytes_max ? "dns.nameservers"
+                                      : nullptr;
+}
+
 }  // namespace
 
 bool network_values::is_verdict(std::string_view value) {
@@ -97,9 +112,14 @@ void choose_subnets(const state_view& state, string_map& config, const keeper::a
   }
 }
 
-status check_dhcp_ranges(const string_map& before, const string_map& config) {
+status check_dhcp(const string_map& before, const string_map& config) {
   const auto old = net::parse_network_config(before);
   const auto next = net::parse_network_config(config);
+  if (const char* key = oversized_option(next);
+      key && value_in(before, key) != value_in(config, key))
+    return fail(errc::bad_request,
+                std::string("The list in ") + key +
+                    " does not fit into the 255 bytes of a DHCP option: shorten it");
   if (!next.ipv4.gateway ||
       (old.dhcp_ranges == next.dhcp_ranges && old.ipv4.gateway == next.ipv4.gateway))
     return ok();

@@ -48,7 +48,7 @@ std::vector<config_key> common_network_keys();
 /// Replaces "auto" by a subnet that no network and no member uses, and turns on NAT for it.
 void choose_subnets(const state_view& state, string_map& config, const keeper::any_number& random);
 /// @errors errc::bad_request
-status check_dhcp_ranges(const string_map& before, const string_map& config);
+status check_dhcp(const string_map& before, const string_map& config);
 
 std::vector<config_key> bridge_keys();
 void fill_bridge(const state_view& state, string_map& config, const keeper::any_number& random);

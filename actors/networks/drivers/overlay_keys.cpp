@@ -78,7 +78,7 @@ status check_overlay(const string_map& before, const string_map& config) {
   if (!next.ipv4.gateway && !next.dhcp_ranges.empty())
     return fail(errc::bad_request,
                 R"("ipv4.dhcp.ranges" need "ipv4.address": change both together)");
-  return check_dhcp_ranges(before, config);
+  return check_dhcp(before, config);
 }
 
 void fill_overlay(const state_view& state, string_map& config, const keeper::any_number& random) {

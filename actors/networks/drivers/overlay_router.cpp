@@ -46,6 +46,36 @@ status set_gateway_link(const overlay_router& router) {
   return commands.run(router.space);
 }
 
+/// A NIC gets its routes when it is plugged in. Those that were lost since are added again.
+status restore_nic_routes(const overlay_router& router,
+                          const std::vector<host_net::route>& actual) {
+  std::set<net::prefix> routed;
+  for (const auto& one : actual)
+    if (one.table == host_net::main_table && !one.is_unreachable) routed.insert(one.destination);
+  const auto mtu = std::to_string(router.model.config.mtu.value_or(default_overlay_mtu));
+  host_net::batch commands;
+  for (const auto& port : router.model.ports) {
+    if (port.owner != router.model.self || port.interfaces.empty()) continue;
+    const auto& name = port.interfaces.front().text();
+    std::vector<host_net::arguments> missing;
+    for (const auto& address : port.addresses) {
+      if (!address.is_v4() && !host_net::has_ipv6()) continue;
+      if (!routed.contains(net::prefix::of(address)))
+        missing.push_back({"route", "replace", address.text(), "dev", name, "mtu", mtu});
+      for (const auto& subnet : port.routes)
+        if (subnet.host.family == address.family && !routed.contains(subnet))
+          missing.push_back(
+              {"route", "replace", subnet.text(), "via", address.text(), "dev", name, "onlink"});
+    }
+    const auto link = missing.empty() ? std::optional<host_net::link>{}
+                                      : host_net::link_named(router.space, name);
+    if (!link) return link.error();
+    if (!*link || !(*link)->is_up) continue;  // the instance does not run
+    for (const auto& command : missing) commands.add(command);
+  }
+  return commands.run(router.space);
+}
+
 }  // namespace
 
 void set_addresses(host_net::batch& commands, const std::vector<host_net::link_address>& actual,
@@ -98,7 +128,7 @@ status reconcile_routes(const overlay_router& router, std::set<host_net::route>&
            one.link_index != indexes.tunnel;
   };
   status done = ok();
-  // A starting instance can replace a route that is about to be deleted.
+  // An instance that starts or stops meanwhile can make a command fail.
   for (int attempt = 0; attempt < 2; ++attempt) {
     const auto actual = host_net::routes(router.space);
     if (!actual) return actual.error();
@@ -110,6 +140,7 @@ status reconcile_routes(const overlay_router& router, std::set<host_net::route>&
       commands.add(
           host_net::route_command("del", one, one.link_index == indexes.uplink ? "out0" : "tun0"));
     done = commands.run(router.space);
+    if (done) done = restore_nic_routes(router, *actual);
     if (done) break;
   }
   if (done) applied = {wanted.begin(), wanted.end()};

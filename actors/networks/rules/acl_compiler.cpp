@@ -30,8 +30,8 @@ std::string verdict_of(acl_action action, const acl_dialect& dialect) {
 /// The prefix is what logs/packet_line.hpp reads.
 std::string log_statement(const std::string& acl, direction which, const std::string& number,
                           const std::string& action) {
-  return "log prefix \"" + acl + " " + name_of(which) + " " + number + " " + action +
-         " \" group " + std::to_string(nft::log_group) + " ";
+  return "log prefix \"" + acl + " " + name_of(which) + " " + number + " " + action + " \" group " +
+         std::to_string(nft::log_group) + " ";
 }
 
 bool is_readable(const network_model& model, const acl_policy& policy) {
@@ -78,10 +78,11 @@ public:
     for (const auto which : {direction::egress, direction::ingress}) {
       std::string rules;
       for (const auto& [policy, ports] : classes) {
-        const auto own = add_chain("nics", policy_rules(policy, which) +
-                                               default_statements(model_, policy, dialect_, which) +
-                                               "\n");
-        for (const auto& selector : selectors(ports, which)) rules += selector + "goto " + own + "\n";
+        const auto own =
+            add_chain("nics", policy_rules(policy, which) +
+                                  default_statements(model_, policy, dialect_, which) + "\n");
+        for (const auto& selector : selectors(ports, which))
+          rules += selector + "goto " + own + "\n";
       }
       rules += policy_rules(model_.policy, which);
       chains_ += nft::chain(name_of(which) + dialect_.suffix, {}, rules);
@@ -162,9 +163,10 @@ private:
                             bool may_log) {
     const auto& parsed = *model_.acls.at(acl);
     const auto& rules = which == direction::egress ? parsed.egress : parsed.ingress;
-    may_log = may_log && std::any_of(rules.begin(), rules.end(), [&](const state::parsed_rule& one) {
-                return one.is_logged && one.action == action;
-              });
+    may_log =
+        may_log && std::any_of(rules.begin(), rules.end(), [&](const state::parsed_rule& one) {
+          return one.is_logged && one.action == action;
+        });
     const auto [known, is_new] = jumps_.try_emplace({acl, which, action, may_log});
     if (!is_new) return known->second;
     std::string lines;
@@ -173,7 +175,8 @@ private:
       if (!rule.is_enabled || rule.action != action) continue;
       const auto log = log_statement(acl, which, std::to_string(i),
                                      rule.is_stateless ? "allow-stateless" : name_of(action));
-      lines += rule_lines(rule, (may_log && rule.is_logged ? log : "") + verdict_of(action, dialect_));
+      lines +=
+          rule_lines(rule, (may_log && rule.is_logged ? log : "") + verdict_of(action, dialect_));
     }
     if (!lines.empty()) known->second = "jump " + add_chain("rules", lines) + "\n";
     return known->second;
@@ -185,7 +188,8 @@ private:
     if (invitations_) return *invitations_;
     std::string lines;
     for (const auto& [acl, parsed] : model_.acls) {
-      const auto jump = parsed ? jump_to_rules(acl, direction::ingress, acl_action::allow, false) : "";
+      const auto jump =
+          parsed ? jump_to_rules(acl, direction::ingress, acl_action::allow, false) : "";
       if (jump.empty()) continue;
       if (model_.policy.acls.contains(acl)) {
         lines += dialect_.to_network + jump;
@@ -252,6 +256,7 @@ std::vector<net::range> network_port::ranges() const {
   std::vector<net::range> all;
   all.reserve(addresses.size() + routes.size());
   for (const auto& address : addresses) all.push_back(net::range::of(address));
+  if (derived_address) all.push_back(net::range::of(*derived_address));
   for (const auto& route : routes) all.push_back(route.addresses());
   return all;
 }

@@ -60,16 +60,17 @@ struct bridge_writer {
                           to + ingress_default);
   }
 
-  [[nodiscard]] std::string isolated_interfaces() const {
+  /// The host ends of this member's NICs.
+  [[nodiscard]] std::string interfaces(bool only_isolated) const {
     std::set<std::string> names;
     for (const auto& port : model.ports)
-      if (port.is_isolated && port.owner == model.self)
+      if (port.owner == model.self && (port.is_isolated || !only_isolated))
         for (const auto& interface : port.interfaces) names.insert(nft::quoted(interface.text()));
     return nft::one_or_set({names.begin(), names.end()});
   }
 
   [[nodiscard]] std::string isolation_chains() const {
-    if (isolated_interfaces().empty()) return {};
+    if (interfaces(true).empty()) return {};
     const auto only_isolated = "iifname != " + name + " accept\nmeta mark & " + isolated_bit +
                                " == 0 accept\nmeta mark set meta mark & " + without_isolated_bit +
                                "\n" + established;
@@ -165,13 +166,16 @@ struct bridge_writer {
                       nft::chain("outgoing", "nat hook postrouting priority srcnat", rule + "\n"));
   }
 
+  /// The kernel does not pass tagged frames to the IP firewall, but a receiver accepts VLAN 0.
   [[nodiscard]] std::string ports_table() const {
-    const auto interfaces = isolated_interfaces();
-    if (interfaces.empty()) return {};
-    return nft::table(
-        "bridge muster_" + model.row.name,
-        nft::chain("isolated", "filter hook prerouting priority filter",
-                   "iifname " + interfaces + " meta mark set meta mark | " + isolated_bit + "\n"));
+    std::string rules;
+    if (const auto all = interfaces(false); !all.empty() && !model.policy.acls.empty())
+      rules += "iifname " + all + " ether type { 0x8100, 0x88a8 } drop\n";
+    if (const auto isolated = interfaces(true); !isolated.empty())
+      rules += "iifname " + isolated + " meta mark set meta mark | " + isolated_bit + "\n";
+    if (rules.empty()) return {};
+    return nft::table("bridge muster_" + model.row.name,
+                      nft::chain("ports", "filter hook prerouting priority filter", rules));
   }
 };
 

@@ -9,7 +9,7 @@ enum class bridge_table : unsigned char {
   filter,  ///< "inet incus", shared by all bridges: ACLs, isolation, forwards and routing
   nat4,    ///< "ip muster_NAME"
   nat6,    ///< "ip6 muster_NAME"
-  ports,   ///< "bridge muster_NAME": marks the packets of isolated NICs
+  ports,   ///< "bridge muster_NAME": marks the packets of isolated NICs, drops tagged frames
 };
 
 /// The commands that create the bridge's objects in each table; empty where it has none.

@@ -36,6 +36,9 @@ struct network_port {
   /// The host-side interface, by every name that it may have.
   std::vector<net::interface_name> interfaces;
   std::vector<net::address> addresses;
+  /// On an overlay, the derived IPv6 address of a NIC that has a fixed one. An instance that an
+  /// earlier release started uses it.
+  std::optional<net::address> derived_address;
   std::vector<net::prefix> routes;           ///< further subnets that lead to the NIC
   std::vector<net::prefix> external_routes;  ///< those of them that the host routes, too
   acl_policy policy;

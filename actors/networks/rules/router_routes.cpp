@@ -64,6 +64,8 @@ std::vector<route> router_routes(const network_model& model, const uplink& link,
     if (!reachable.contains(port.owner)) continue;
     for (const auto& address : port.addresses)
       all.push_back(through_member(net::prefix::of(address), port.owner));
+    if (port.derived_address)
+      all.push_back(through_member(net::prefix::of(*port.derived_address), port.owner));
     for (const auto& subnet : port.routes) all.push_back(through_member(subnet, port.owner));
   }
   std::set<decltype(route_key(route{}))> keys;

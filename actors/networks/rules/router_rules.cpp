@@ -49,9 +49,10 @@ std::string return_path_chains(const network_model& model) {
   }
   if (members.empty()) return {};
   return chains +
-         nft::chain("return_path", "filter hook prerouting priority mangle",
-                    "iifname \"tun0\" ct direction original ether saddr vmap { " + members +
-                        " }\niifname \"c*\" ct direction reply meta mark set ct mark & 0xffff0000\n");
+         nft::chain(
+             "return_path", "filter hook prerouting priority mangle",
+             "iifname \"tun0\" ct direction original ether saddr vmap { " + members +
+                 " }\niifname \"c*\" ct direction reply meta mark set ct mark & 0xffff0000\n");
 }
 
 std::string nat_chains(const network_model& model) {
@@ -116,13 +117,15 @@ std::string filter_chains(const network_model& model) {
               network_default(model, dialect, direction::egress) + "\n";
     // Health checks come from the routers of the other members.
     receiver = "iifname \"tun0\" ip saddr " + hop_subnet4().text() + " accept\n" + to_nic +
-               "jump ingress\n" + to_nic + network_default(model, dialect, direction::ingress) + "\n";
+               "jump ingress\n" + to_nic + network_default(model, dialect, direction::ingress) +
+               "\n";
   }
   const auto version = version_of(objects + sender + receiver);
   const auto is_allowed = "ct mark & 0xffff == " + version + " accept\n";
   const auto remember = "ct mark set ct mark & 0xffff0000 | " + version + "\n";
   const std::string replies = "ct direction reply accept\nct state related accept\n";
-  // The reply to a connection of another member's NIC may enter here, and is unknown to this router.
+  // The reply to a connection of another member's NIC may enter here, and is unknown to this
+  // router.
   const std::string transit = "iifname \"out0\" oifname \"tun0\" ct state invalid ";
   const auto first =
       "iifname \"tun0\" oifname \"tun0\" drop\n"  // two members that do not agree yet

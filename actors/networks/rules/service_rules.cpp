@@ -20,12 +20,13 @@ std::string dnat_statement(const std::string& family, const state::port_mapping&
                            const std::vector<state::port_target>& targets, std::size_t count,
                            std::size_t first) {
   if (count == 1) return "dnat " + family + " to " + targets.front().text();
-  const auto hash = "jhash " + family + " saddr . " + net::text_of(mapping.protocol) + " sport mod " +
-                    std::to_string(count) + " seed 1";
+  const auto hash = "jhash " + family + " saddr . " + net::text_of(mapping.protocol) +
+                    " sport mod " + std::to_string(count) + " seed 1";
   std::string choices;
   for (const auto& target : targets)
     choices += (choices.empty() ? "" : ", ") + std::to_string(first++) + " : " +
-               target.address.text() + (target.port == 0 ? "" : " . " + std::to_string(target.port));
+               target.address.text() +
+               (target.port == 0 ? "" : " . " + std::to_string(target.port));
   return "dnat " + family + " to " + hash + " map { " + choices + " }";
 }
 
@@ -63,8 +64,7 @@ std::string port_map_rule(const std::string& match, const std::string& family,
 
 }  // namespace
 
-std::string translation_rules(const state::published_address& published,
-                              const std::string& match) {
+std::string translation_rules(const state::published_address& published, const std::string& match) {
   const auto family = nft::family_word(published.listen.family);
   const auto& ports = published.ports;
   const bool has_map = static_cast<std::size_t>(std::count_if(ports.begin(), ports.end(),
@@ -102,10 +102,9 @@ std::string isolation_rules(const protected_addresses& protect, const std::strin
 std::vector<state::port_target> targets_for(const state::published_address& published,
                                             std::optional<net::transport> protocol, unsigned port) {
   std::vector<state::port_target> targets;
-  const auto mapping =
-      std::find_if(published.ports.begin(), published.ports.end(), [&](const auto& one) {
-        return one.protocol == protocol && one.listen.contains(port);
-      });
+  const auto mapping = std::find_if(
+      published.ports.begin(), published.ports.end(),
+      [&](const auto& one) { return one.protocol == protocol && one.listen.contains(port); });
   if (mapping != published.ports.end())
     targets = mapping->targets;
   else if (published.default_target)

@@ -24,6 +24,7 @@ struct lease_wish {
   std::string fixed;  ///< the one that it asks for; empty: any
   ip_text::span range{};
   std::vector<std::string> lent{};
+  std::vector<std::string> held{};
   [[nodiscard]] bool shuns(const std::string& address) const {
     return !kind_of_network(on.type).is_cluster_wide &&
            std::find(lent.begin(), lent.end(), address) != lent.end();
@@ -45,8 +46,9 @@ std::vector<lease_wish> wishes_of(const state_view& s, const instance& of) {
     const auto range = ip_text::parse(value_in(on->config, "ipv4.address"));
     const auto fixed = value_in(device, "ipv4.address");
     if (range && fixed != "none")
-      all.push_back(
-          {name, *std::move(on), fixed, *range, units::words(value_in(of.config, lent_key))});
+      all.push_back({name, *std::move(on), fixed, *range,
+                     units::words(value_in(of.config, lent_key)),
+                     units::words(level >= levels::sixth ? value_in(of.config, held_key) : "")});
   }
   return all;
 }
@@ -91,6 +93,9 @@ result<std::string> free_address(const state_view& s, const lease_wish& w) {
   const auto whole = value_in(w.on.config, "ipv4.address");
   const auto ranges = units::words(value_in(w.on.config, "ipv4.dhcp.ranges"));
   const bool has_own_server = !kind_of_network(w.on.type).is_cluster_wide;
+  for (const auto& held : has_own_server ? w.held : std::vector<std::string>{})
+    if (const auto one = ip_text::parse_one(held); one && ip_text::holds(w.range, *one))
+      if (auto address = free_in(s, w, held, {}); !address.empty()) return address;
   if (has_own_server && !ranges.empty())
     if (auto address = free_in(s, w, whole, ranges); !address.empty()) return address;
   for (const auto& range : ranges.empty() ? std::vector{whole} : ranges)

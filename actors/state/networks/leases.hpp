@@ -8,6 +8,9 @@ namespace muster::state {
 /// Note of an instance: addresses that the DHCP server of a bridge had lent to others where it was
 /// started. The log knows nothing of those leases.
 inline constexpr const char* lent_key = "volatile.ipv4.lent";
+/// Note of an instance: addresses that the DHCP server of a bridge had given to it when one of its
+/// NICs began to need a lease from the log. The lease is one of these if it is free.
+inline constexpr const char* held_key = "volatile.ipv4.held";
 
 /// Whether each interface of the instance has the lease that its configuration asks for.
 bool has_leases(const state_view& s, const instance& of);

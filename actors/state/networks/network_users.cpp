@@ -1,6 +1,8 @@
 #include "actors/state/networks/network_users.hpp"
 
 #include "actors/state/networks/acls.hpp"
+#include "actors/state/restrictions/principal.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/ties.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/expanded.hpp"
@@ -19,6 +21,21 @@ bool is_nic_on(const network& on, const string_map& device) {
   if (value_in(device, "type") != "nic" || link_of(device) != on.name) return false;
   return !value_in(device, "network").empty() || (value_in(device, "nictype") == "bridged" &&
                                                   kind_of_network(on.type).nictype == "bridged");
+}
+
+/// Null unless the row is an instance or a profile.
+const device_map* own_devices(const object& row) {
+  if (const auto* one = std::get_if<instance>(&row)) return &one->devices;
+  const auto* one = std::get_if<profile>(&row);
+  return one ? &one->devices : nullptr;
+}
+
+/// Whether the address may be the one that another NIC derives from its MAC address.
+bool may_be_derived_by_another(const net::prefix& subnet, const net::address& address,
+                               const string_map& nic) {
+  const auto own = net::mac_address::parse(value_in(nic, "hwaddr"));
+  return address.bytes[11] == 0xff && address.bytes[12] == 0xfe &&
+         (!own || net::eui64(subnet, *own) != address);
 }
 
 failure invalid_nic(std::string why) { return fail(errc::bad_request, std::move(why)); }
@@ -57,6 +74,12 @@ status check_overlay_address6(const state_view& s, const instance& of, const str
   if (!gateway || !gateway->addresses().contains(*address) || gateway->host == *address)
     return invalid_nic("Device IP address " + in_quotes(address->text()) +
                        " is the gateway's, or not within the subnet of its \"network\"");
+  const auto in = s.row<project>({}, {of.head.project.value});
+  if (!on.head.project && in && is_restricted(*in) &&
+      may_be_derived_by_another(*gateway, *address, nic))
+    return invalid_nic("IP address " + in_quotes(address->text()) +
+                       " has the form that NICs derive from their MAC address: choose one without "
+                       "ff:fe in its middle");
   bool is_taken = false;
   each_instance_on(s, on, [&](const instance& other, const device_map& nics) {
     for (const auto& [name, theirs] : nics)
@@ -119,6 +142,28 @@ status check_nic_on_network(const state_view& s, const instance& of, const strin
   if (auto good = check_nic_policy(s, of, nic, on); !good) return good;
   if (!on || !is_nic_on(*on, nic) || !kind_of_network(on->type).is_cluster_wide) return ok();
   return check_overlay_address6(s, of, nic, *on);
+}
+
+status check_nic_policy_author(const state_view& s, const requestor& who, const object* old,
+                               const object& next) {
+  const auto* before = old ? own_devices(*old) : nullptr;
+  const auto* devices = own_devices(next);
+  for (const auto& [name, nic] : devices ? *devices : device_map{}) {
+    if (!has_own_policy(nic) || !is_restricted_client(s, who)) continue;
+    const auto on = find_network(s, head_of(next).project, link_of(nic));
+    if (!on || on->head.project) continue;
+    const auto was = before && before->contains(name) && link_of(before->at(name)) == on->name
+                         ? before->at(name)
+                         : string_map{};
+    for (const auto& [key, value] : nic)
+      if (key.starts_with("security.acls") && value != value_in(was, key) &&
+          (key == "security.acls" ? !value_in(on->config, key).empty()
+                                  : value.starts_with("allow")))
+        return fail(errc::forbidden,
+                    "A restricted client cannot set " + key + " of device " + in_quotes(name) +
+                        ": it would weaken the ACLs of the shared network " + in_quotes(on->name));
+  }
+  return ok();
 }
 
 status check_nics_follow(const state_view& s, const network& old, const network& next) {

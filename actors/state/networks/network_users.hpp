@@ -15,6 +15,10 @@ bool has_own_policy(const string_map& nic);
 /// Checks the ACL and VLAN keys of a new or changed NIC, so that only ACLs that are enforced are
 /// accepted, and that its IPv6 address is free. @errors errc::bad_request
 status check_nic_on_network(const state_view& s, const instance& of, const string_map& nic);
+/// A restricted client must not weaken the operator's ACLs of a shared network by the keys of a
+/// NIC, in an instance or a profile. @errors errc::forbidden
+status check_nic_policy_author(const state_view& s, const requestor& who, const object* old,
+                               const object& next);
 /// Checks that a change of a network leaves its NICs valid. @errors errc::bad_request
 status check_nics_follow(const state_view& s, const network& old, const network& next);
 

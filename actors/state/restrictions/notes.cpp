@@ -19,6 +19,7 @@ constexpr std::pair<std::string_view, note> noted[]{
     {"cluster.group", note::of_itself},
     {"evacuate.", note::of_itself},
     {"healing.", note::of_itself},
+    {"ipv4.held", note::of_itself},
     {"ipv4.lent", note::of_itself},
     {"last_state.power", note::of_itself},
     {"placement", note::of_itself},

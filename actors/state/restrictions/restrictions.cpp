@@ -1,5 +1,6 @@
 #include "actors/state/restrictions/restrictions.hpp"
 
+#include "actors/state/networks/network_users.hpp"
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/quotas.hpp"
 #include "actors/state/restrictions/ties.hpp"
@@ -553,8 +554,10 @@ status check_wish(const state_view& s, const requestor& who, const object* old,
                   const object& next) {
   if (level_of(s) >= levels::third)
     if (auto tied = check_ties(s, old, next, who); !tied) return tied;
-  if (level_of(s) >= levels::sixth)
+  if (level_of(s) >= levels::sixth) {
     if (auto fits = check_quotas(s, old, next); !fits) return fits;
+    if (auto may = check_nic_policy_author(s, who, old, next); !may) return may;
+  }
   if (auto may = check_restrictions(s, old, next, who); !may) return may;
   return check_author(s, who, old, next);
 }

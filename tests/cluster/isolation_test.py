@@ -1,0 +1,132 @@
+"""Tenants are kept away from the members and from other projects, and ACLs hold for single NICs on a bridge."""
+import socket
+import struct
+
+from hosts import LINK, OUTSIDE, HostsTest
+from loopback import wait_for
+
+OWN = {"ipv4.address": "10.9.0.1/24", "ipv4.nat": "true"}
+
+
+class Isolation(HostsTest):
+    host_count = 2
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.n2 = cls.cluster[1]
+        cls.connect_tenant = staticmethod(cls.cluster.tenant("shop", {
+            "restricted.networks.uplinks": "any", "restricted.networks.subnets": f"any:{LINK}.64/28", "restricted.cluster.target": "allow"}))
+
+    def reached_by(self, container, private):
+        """The members' services, a container of the operator, a server outside, and the operator's forward."""
+        return [container.reaches(*target) for target in (
+            (f"{LINK}.1", 53), (f"{LINK}.1", 22), (f"{LINK}.2", 22), (private.address, 80), (OUTSIDE, 7000), (f"{LINK}.1", 8080))]
+
+    def test_a_tenant_reaches_only_what_is_public_until_the_operator_opens_its_network(self):
+        private_bridge = {"name": "private", "config": {"ipv4.address": "10.30.0.1/24", "ipv4.dhcp": "true", "dns.mode": "none"}}
+        self.create("/1.0/networks", private_bridge)
+        private = self.launch("private", self.n1, "private", ports=[8080, 80])
+        self.forward("private", f"{LINK}.1", [8080], private.address)
+        self.serve(self.n1, 22, 53)
+        self.serve(self.n2, 22)
+        self.serve(self.outside, 7000)
+        networks = {"own": self.create("/1.0/networks", {"name": "own", "config": OWN}, "shop"), "lan": self.overlay(),
+                    "br0": self.bridge({"dns.mode": "none"})}
+        for name, url in networks.items():
+            with self.subTest(network=name):
+                container = self.launch("on-" + name, self.n1, name, project="shop")
+                self.eventually(lambda: self.reached_by(container, private), [None, None, None, None, self.outside.name, "private"])
+                self.api.done("PATCH", url, {"config": {"security.isolation": "false"}})
+                self.assertEqual(self.reached_by(container, private), ["n1", "n1", "n2", "private", self.outside.name, "private"])
+        operators = self.launch("operators", self.n1, "private")
+        self.assertEqual(operators.reaches(f"{LINK}.2", 22), "n2")
+
+    def test_a_tenant_publishes_a_service_within_its_subnets(self):
+        self.overlay()
+        own = self.create("/1.0/networks", {"name": "own", "config": OWN}, "shop")
+        web = self.launch("web", self.n2, "own", ports=[80], project="shop")
+        tenant = self.connect_tenant()
+        publish = lambda network, last: tenant.ask("POST", f"/1.0/networks/{network}/forwards?project=shop", {
+            "listen_address": f"{LINK}.{last}", "config": {"target_address": web.address}}).status
+        url = f"/1.0/networks/own/forwards/{LINK}.65?project=shop"
+        self.delete_later(url)
+        self.assertEqual([publish("own", 100), publish("lan", 66), publish("own", 65)], [403, 404, 201])
+        self.eventually(lambda: self.outside.reaches(f"{LINK}.65", 80), "web")
+        holders = lambda: [host.name for host in self.cluster.hosts if f"{LINK}.65" in host.addresses()]
+        self.eventually(lambda: len(holders()) == 1 and tenant.get(url).metadata["held_by"] == holders(), True)
+        self.assertEqual([tenant.get("/1.0/networks/own/state?project=shop").metadata["ovn"]["chassis"]], holders())
+        self.assertEqual(tenant.ask("PATCH", own, {"config": {"security.isolation": "false"}}).status, 403)
+
+    def test_a_forward_on_a_bridge_is_created_on_its_target(self):
+        self.bridge()
+        url = f"/1.0/networks/br0/forwards/{LINK}.2"
+        self.delete_later(url)
+        self.api.done("POST", "/1.0/networks/br0/forwards?target=n2", {"listen_address": f"{LINK}.2"})
+        self.assertEqual(self.api.get(url).metadata["location"], "n2")
+
+
+class Rules(HostsTest):
+    def test_a_running_container_on_a_bridge_keeps_its_address_when_it_gets_an_acl(self):
+        self.acl("web", ingress=[80])
+        self.bridge()
+        a, b = self.launch("a", self.n1, "br0", ports=[22, 80]), self.launch("b", self.n1, "br0", ports=[22])
+        a.set_nic({"security.acls": "web"})
+        self.assertEqual([b.reaches(a.address, 80), b.reaches(a.address, 22), self.n1.reaches(a.address, 22), a.reaches(b.address, 22)],
+                         ["a", None, None, None])
+        self.assertEqual(self.n1.reaches(b.address, 22), "b")
+
+    def test_an_ingress_rule_overrides_only_an_unset_egress_default(self):
+        self.acl("web", ingress=[80], egress=[22])
+        for name, url in (("br0", self.bridge({"security.acls": "web"})), ("lan", self.overlay({"security.acls": "web"}))):
+            with self.subTest(network=name):
+                a, b = self.launch("a-" + name, self.n1, name), self.launch("b-" + name, self.n1, name, ports=[22, 80])
+                self.assertEqual([a.reaches(b.address, 80), a.reaches(b.address, 22)], [b.name, None])
+                self.api.done("PATCH", url, {"config": {"security.acls.default.egress.action": "reject"}})
+                self.assertIsNone(a.reaches(b.address, 80))
+
+    def test_a_tagged_frame_does_not_bypass_the_acls_of_a_bridge(self):
+        self.acl("shut")
+        url = self.bridge()
+        a, b = self.launch("a", self.n1, "br0"), self.launch("b", self.n1, "br0")
+        macs = b"".join(bytes.fromhex(one.ip("link", "show", "dev", "eth0")[0]["address"].replace(":", "")) for one in (b, a))
+
+        def arrives():
+            with b.open_socket(socket.AF_PACKET, socket.SOCK_RAW) as receiver, a.open_socket(socket.AF_PACKET, socket.SOCK_RAW) as sender:
+                receiver.bind(("eth0", 0x88b5))
+                receiver.settimeout(1)
+                sender.sendto(macs + struct.pack(">3H", 0x8100, 0, 0x88b5) + bytes(50), ("eth0", 0))
+                try:
+                    return bool(receiver.recv(2000))
+                except TimeoutError:
+                    return False
+        self.assertTrue(arrives())
+        self.api.done("PATCH", url, {"config": {"security.acls": "shut"}})
+        self.assertFalse(arrives())
+
+    def test_a_router_gets_its_routes_and_rules_back(self):
+        self.acl("web", ingress=[80])
+        self.overlay({"security.acls": "web"})
+        a, b = self.launch("a", self.n1, "lan"), self.launch("b", self.n1, "lan", ports=[22, 80])
+        router = self.n1.namespaces()[1]
+        router.run("ip", "route", "flush", "table", "main")
+        router.run("nft", "flush", "ruleset")
+        self.eventually(lambda: [a.reaches(b.address, 80), a.reaches(b.address, 22)], ["b", None])
+
+    def test_overlay_names_are_not_resolved_without_dns(self):
+        url = self.overlay()
+        a = self.launch("a", self.n1, "lan")
+        wait_for(lambda: a.address in a.resolve("10.7.0.1", "a.incus"))
+        self.api.done("PATCH", url, {"config": {"dns.mode": "none"}})
+        a.lease()
+        self.assertNotIn(a.address, str([a.resolve("10.7.0.1", name) for name in ("a.incus", "a")]))
+
+    def test_a_bridge_recovers_from_an_mtu_that_is_too_small_for_ipv6(self):
+        url = self.bridge({"bridge.mtu": "1200"})
+        self.api.done("PATCH", url, {"config": {"bridge.mtu": "9000"}})
+        self.assertEqual(self.n1.ip("link", "show", "dev", "br0")[0]["mtu"], 9000)
+
+    def test_a_list_that_does_not_fit_into_a_dhcp_option_is_refused(self):
+        domains = ",".join(f"{'x' * 50}{n}.test" for n in range(5))
+        refused = self.api.ask("PATCH", self.overlay(), {"config": {"dns.search": domains}})
+        self.assertEqual((refused.status, "255 bytes" in refused.json["error"]), (400, True))

@@ -57,7 +57,8 @@ public:
     model_.problems = model_.config.problems;
   }
 
-  network_model build(const std::set<std::string>& offline_backends) && {
+  network_model build(const std::set<std::string>& offline_backends,
+                      const std::set<std::string>& still_plugged) && {
     if (!kind_of_network(model_.row.type).has_names) return std::move(model_);
     model_.hosts = state::member_hosts(s_);
     model_.applied = s_.applied();
@@ -66,12 +67,13 @@ public:
     model_.has_older_members = s_.only<cluster>().value_or(cluster{}).level < levels::sixth;
     model_.policy = policy_of(model_.row.config, {});
     model_.isolated = state::isolation_of(s_, model_.row);
+    if (model_.isolated != state::isolation::nobody) removed_nics_ = still_plugged;
     add_ports();
+    model_.has_removed_nics = !removed_nics_.empty();
+    model_.isolated_interfaces.merge(removed_nics_);
     add_acls();
     add_services(offline_backends);
-    if (model_.isolated == state::isolation::everybody ||
-        std::any_of(model_.ports.begin(), model_.ports.end(),
-                    [](const network_port& port) { return port.is_isolated; }))
+    if (model_.isolated == state::isolation::everybody || !model_.isolated_interfaces.empty())
       add_protected_addresses();
     return std::move(model_);
   }
@@ -89,14 +91,19 @@ private:
         return state::has_own_policy(device.second);
       };
       // A bridge needs to know only the NICs that its rules treat differently.
-      const bool is_filtered_here = user.owner == model_.self && !model_.policy.acls.empty();
-      if (!is_overlay_ && !is_isolated && !is_filtered_here &&
+      const bool is_local = user.owner == model_.self;
+      const bool is_filtered_here =
+          is_local && (is_isolated || !model_.policy.acls.empty() || !removed_nics_.empty());
+      if (!is_overlay_ && !is_filtered_here &&
           std::none_of(devices.begin(), devices.end(), has_policy))
         return;
       for (const auto& nic :
            instances::nics_of(s_, devices, user.uuid, user.owner, user.head.project)) {
         auto port = port_of(user, devices.at(nic.device), nic, leases[{user.head.id, nic.device}]);
-        port.is_isolated = is_isolated;
+        for (const auto& interface : port.interfaces) {
+          removed_nics_.erase(interface.text());
+          if (is_local && is_isolated) model_.isolated_interfaces.insert(interface.text());
+        }
         model_.ports.push_back(std::move(port));
       }
     });
@@ -262,14 +269,16 @@ private:
 
   const state_view& s_;
   bool is_overlay_;
+  std::set<std::string> removed_nics_;  ///< interfaces that no NIC in the records has
   network_model model_;
 };
 
 }  // namespace
 
 network_model build_model(const state_view& s, const network& row, member_id self,
-                          const std::set<std::string>& offline_backends) {
-  return model_builder(s, row, self).build(offline_backends);
+                          const std::set<std::string>& offline_backends,
+                          const std::set<std::string>& still_plugged) {
+  return model_builder(s, row, self).build(offline_backends, still_plugged);
 }
 
 void each_listen_address(const state_view& s, const network& overlay,

@@ -5,8 +5,12 @@
 namespace muster::networks {
 
 /// @param offline_backends targets that load balancers leave out, as `text_of(backend_check)`
+/// @param still_plugged interfaces of NICs that were isolated. Those that have left the records
+/// stay
+///   isolated, because the instance's worker unplugs them later.
 network_model build_model(const state_view& s, const network& row, member_id self,
-                          const std::set<std::string>& offline_backends = {});
+                          const std::set<std::string>& offline_backends = {},
+                          const std::set<std::string>& still_plugged = {});
 
 /// Calls `visit` with each forward and load balancer of an overlay network. `is_own` tells which
 /// listen addresses belong to a member: only of these the ports are read.

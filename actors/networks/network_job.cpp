@@ -1,5 +1,6 @@
 #include "actors/networks/network_job.hpp"
 
+#include "actors/host/net/links.hpp"
 #include "actors/instances/container.hpp"
 #include "actors/instances/running.hpp"
 #include "actors/networks/model_builder.hpp"
@@ -153,14 +154,38 @@ private:
     return context_.built.store({me.cluster, row});
   }
 
+  /// The interfaces that the current model isolates and `next` does not, if they are still attached
+  /// to the network. An interface that cannot be read counts as attached.
+  [[nodiscard]] std::set<std::string> still_plugged(const network_model& next) const {
+    std::set<std::string> plugged;
+    if (!model_) return plugged;
+    const host_net::netns where(router_);
+    for (const auto& name : model_->isolated_interfaces) {
+      if (next.isolated_interfaces.contains(name)) continue;
+      const auto link = host_net::link_named(where, name);
+      if (link && !*link) continue;
+      if (link && router_.empty()) {
+        const auto bridge = host_net::link_named(where, next.row.name);
+        if (bridge && (!*bridge || (*bridge)->index != (*link)->master)) continue;
+      }
+      plugged.insert(name);
+    }
+    return plugged;
+  }
+
   /// Returns whether the model is new.
   bool update_model(const acting_member& me, const network& row) {
-    if (model_ && !has_new_records_ && model_->row == row) return false;
+    if (model_ && !has_new_records_ && !model_->has_removed_nics && model_->row == row)
+      return false;
     has_new_records_ = false;
     const bool is_overlay = kind_of_network(row.type).is_cluster_wide;
     router_ = is_overlay ? instances::router_of(access().data_dir, place_name(row)) : "";
     checks_ = checks_of(*me.view, row);
-    model_ = build_model(*me.view, row, me.self, context_.health.left_out(router_, checks_));
+    const auto offline = context_.health.left_out(router_, checks_);
+    auto model = build_model(*me.view, row, me.self, offline);
+    if (const auto plugged = still_plugged(model); !plugged.empty())
+      model = build_model(*me.view, row, me.self, offline, plugged);
+    model_ = std::move(model);
     // All routers have the same IPv6 address, so the answers would end at another member.
     std::set<std::string> local;
     for (const auto& port : model_->ports)

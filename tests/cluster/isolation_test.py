@@ -1,6 +1,10 @@
 """Tenants are kept away from the members and from other projects, and ACLs hold for single NICs on a bridge."""
+import contextlib
+import select
 import socket
 import struct
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 from hosts import LINK, OUTSIDE, HostsTest
 from loopback import wait_for
@@ -57,6 +61,23 @@ class Isolation(HostsTest):
         self.eventually(lambda: len(holders()) == 1 and tenant.get(url).metadata["held_by"] == holders(), True)
         self.assertEqual([tenant.get("/1.0/networks/own/state?project=shop").metadata["ovn"]["chassis"]], holders())
         self.assertEqual(tenant.ask("PATCH", own, {"config": {"security.isolation": "false"}}).status, 403)
+
+    def test_a_nic_stays_isolated_while_it_is_removed(self):
+        self.overlay()
+        self.bridge({"dns.mode": "none"})
+        for name in ("lan", "br0"):
+            with self.subTest(network=name), self.n2.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as service:
+                service.bind((f"{LINK}.2", 5000))
+                container = self.launch("leaves-" + name, self.n1, name, project="shop")
+                url = f"/1.0/instances/{container.name}?project=shop"
+                with container.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as sender, ThreadPoolExecutor(1) as pool:
+                    removal = pool.submit(self.api.done, "PUT", url, {**self.api.get(url).metadata, "devices": {}})
+                    while not removal.done():
+                        with contextlib.suppress(OSError):  # rejected, or the NIC is gone
+                            sender.sendto(b"x", (f"{LINK}.2", 5000))
+                        time.sleep(0.001)
+                    removal.result()
+                self.assertEqual(select.select([service], [], [], 0)[0], [])
 
     def test_a_forward_on_a_bridge_is_created_on_its_target(self):
         self.bridge()

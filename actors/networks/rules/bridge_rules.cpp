@@ -63,8 +63,9 @@ struct bridge_writer {
   /// The host ends of this member's NICs.
   [[nodiscard]] std::string interfaces(bool only_isolated) const {
     std::set<std::string> names;
+    for (const auto& isolated : model.isolated_interfaces) names.insert(nft::quoted(isolated));
     for (const auto& port : model.ports)
-      if (port.owner == model.self && (port.is_isolated || !only_isolated))
+      if (port.owner == model.self && !only_isolated)
         for (const auto& interface : port.interfaces) names.insert(nft::quoted(interface.text()));
     return nft::one_or_set({names.begin(), names.end()});
   }

@@ -42,7 +42,6 @@ struct network_port {
   std::vector<net::prefix> routes;           ///< further subnets that lead to the NIC
   std::vector<net::prefix> external_routes;  ///< those of them that the host routes, too
   acl_policy policy;
-  bool is_isolated = false;
 
   /// The addresses and the routes.
   [[nodiscard]] std::vector<net::range> ranges() const;
@@ -77,6 +76,10 @@ struct network_model {
   std::map<std::string, std::vector<net::range>> subjects;
   std::vector<network_service> services;
   state::isolation isolated = state::isolation::nobody;
+  /// The host ends of this member's isolated NICs.
+  std::set<std::string> isolated_interfaces;
+  /// Whether some of them belong to NICs that have left the records but are still plugged in.
+  bool has_removed_nics = false;
   protected_addresses protect;
   /// Members of an earlier release do not check what arrives through the tunnel.
   bool has_older_members = false;

@@ -85,9 +85,7 @@ std::string nat_chains(const network_model& model) {
 std::string from_isolated(const network_model& model) {
   std::vector<std::string> interfaces;
   if (model.isolated == state::isolation::everybody) return "oifname \"out0\" ";
-  for (const auto& port : model.ports)
-    if (port.is_isolated)
-      for (const auto& name : port.interfaces) interfaces.push_back(nft::quoted(name.text()));
+  for (const auto& name : model.isolated_interfaces) interfaces.push_back(nft::quoted(name));
   return interfaces.empty() ? "" : "oifname \"out0\" iifname " + nft::one_or_set(interfaces) + " ";
 }
 

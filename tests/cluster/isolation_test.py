@@ -28,7 +28,7 @@ class Isolation(HostsTest):
             (f"{LINK}.1", 53), (f"{LINK}.1", 22), (f"{LINK}.2", 22), (private.address, 80), (OUTSIDE, 7000), (f"{LINK}.1", 8080))]
 
     def test_a_tenant_reaches_only_what_is_public_until_the_operator_opens_its_network(self):
-        private_bridge = {"name": "private", "config": {"ipv4.address": "10.30.0.1/24", "ipv4.dhcp": "true", "dns.mode": "none"}}
+        private_bridge = {"name": "private", "config": {"ipv4.address": "10.30.0.1/24", "ipv4.nat": "true", "dns.mode": "none"}}
         self.create("/1.0/networks", private_bridge)
         private = self.launch("private", self.n1, "private", ports=[8080, 80])
         self.forward("private", f"{LINK}.1", [8080], private.address)

@@ -79,7 +79,8 @@ std::string warnings_of(const json_object& seen) {
   const auto all = list(seen, "warnings");
   for (const auto& w : all)
     text += "  " +
-            one_line(w.text("severity") + "  " + w.text("type") + ", " + w.text("location") + " " +
+            one_line(w.text("severity") + "  " + w.text("type") + ", " +
+                     (w.text("location").empty() ? "" : w.text("location") + " ") +
                      w.text("entity_url") + ": " + w.text("last_message")) +
             (w.text("status") == "acknowledged" ? " (acknowledged)\n" : "\n");
   if (const auto more = seen.number("warnings_open") - static_cast<std::int64_t>(all.size());

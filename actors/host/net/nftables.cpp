@@ -5,6 +5,7 @@
 #include "storage/disk/sha256.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <mutex>
 #include <netinet/in.h>
 // After netinet/in.h, whose definitions the kernel's headers then leave out.
@@ -164,6 +165,14 @@ result<std::vector<firewall_rule>> firewall_rules(const netns& where, const tabl
 
 result<bool> names_interface(const netns& where, const table_name& table, const std::string& name) {
   const auto has_name = [&](const std::string& bytes) {
+    // A wildcard is a comparison with the start of the name: an attribute that has just those
+    // bytes.
+    for (std::size_t length = 1; length <= name.size(); ++length) {
+      const nlattr header{static_cast<std::uint16_t>(sizeof(nlattr) + length), NFTA_DATA_VALUE};
+      std::string value(sizeof header, '\0');
+      std::memcpy(value.data(), &header, sizeof header);
+      if (bytes.find(value + name.substr(0, length)) != std::string::npos) return true;
+    }
     return bytes.find(name + '\0') != std::string::npos;
   };
   const auto rules = firewall_rules(where, table);

@@ -134,8 +134,11 @@ status reconcile_routes(const overlay_router& router, std::set<host_net::route>&
     if (!actual) return actual.error();
     const auto changes = compare_routes(*actual, wanted, applied, is_of_nic);
     host_net::batch commands;
-    for (const auto& one : changes.to_replace)
-      commands.add(host_net::route_command("replace", one, "out0"));
+    for (const auto& one : changes.to_replace) {
+      auto command = host_net::route_command("replace", one, "out0");
+      if (one.gateway) command.emplace_back("onlink");  // the route of the uplink may be lost, too
+      commands.add(command);
+    }
     for (const auto& one : changes.to_delete)
       commands.add(
           host_net::route_command("del", one, one.link_index == indexes.uplink ? "out0" : "tun0"));

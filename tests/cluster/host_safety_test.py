@@ -61,6 +61,15 @@ class OneServer(HostsTest):
         self.eventually(lambda: a.reaches(OUTSIDE, 7001), "outside")
         self.assertIsNone(a.reaches(OUTSIDE, 7000))
 
+    def test_a_wildcard_in_the_operators_firewall_names_a_bridge(self):
+        self.n1.run("nft", OPERATOR_FIREWALL)
+        self.addCleanup(self.n1.run, "nft", "delete", "table", "inet", "filter")
+        self.bridge()
+        is_warned = lambda: any("no rule there names br0" in one["last_message"] for one in self.cluster.warnings())
+        self.eventually(is_warned, True)
+        self.n1.run("nft", 'add rule inet filter forward iifname "br*" accept')
+        self.eventually(is_warned, False)
+
     def test_default_egress_allow_does_not_open_neighbours_on_a_bridge(self):
         self.acl("web", ingress=[80])
         self.bridge({"security.acls": "web", "security.acls.default.egress.action": "allow"})

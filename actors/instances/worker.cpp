@@ -296,7 +296,8 @@ private:
     if (!next || driver().pid_of(row_.head.id) == 0 || s.only<cluster>()->level < levels::sixth)
       return ok();
     std::string held;
-    for (const auto& r : container_of(s, *next, with_.data_dir).reservations)
+    const auto wanted = container_of(s, *next, with_.data_dir);
+    for (const auto& r : wanted.reservations)
       if (const auto address =
               value_in(lent_addresses(with_.data_dir, r.network), text_rules::lower(r.hwaddr));
           r.address.empty() && !address.empty())

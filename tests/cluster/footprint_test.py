@@ -33,7 +33,7 @@ BRIDGE = {
     "ipv4.dhcp.ranges": "10.214.3.20-10.214.3.29", "ipv4.dhcp.routes": "10.9.0.0/16,10.214.3.3", "ipv4.nat": "true",
     "ipv6.address": "none", "ipv6.dhcp": "false", "ipv6.nat": "true", "bridge.external_interfaces": ""}
 OF_BRIDGES_ELSEWHERE = {
-    "ipv4.address", "ipv4.routing", "ipv6.routing", "ipv6.dhcp.stateful", "raw.dnsmasq", "security.acls", "bridge.driver",
+    "ipv4.address", "ipv4.routing", "ipv6.routing", "ipv6.dhcp.stateful", "raw.dnsmasq", "security.acls", "security.isolation", "bridge.driver",
     "dns.zone.forward", "dns.zone.reverse.ipv4", "dns.zone.reverse.ipv6", "ipv4.nat.address", "ipv4.routes", "ipv6.nat.address", "ipv6.routes",
     *(f"security.acls.default.{way}.{what}" for way in ("egress", "ingress") for what in ("action", "logged"))}
 NO_LIMIT = re.compile("stat|usage|procs|tasks|current|events|pressure|peak|failcnt|io_|sectors|time|numa|control|force_empty|kill|reclaim|clone|"

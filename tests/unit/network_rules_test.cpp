@@ -66,7 +66,7 @@ BOOST_AUTO_TEST_CASE(rules_come_in_the_order_in_which_they_count) {
   for (const char* part :
        {"set subject2.br0 {\ntype ipv4_addr\nflags interval\nelements = { 10.0.0.0/24 }",
         "set subject5.br0 {\ntype ipv4_addr\nflags interval\nelements = { 10.0.0.0/24 }",
-        "chain rules0.br0 {\ntcp dport 80 ip saddr 10.1.0.0/16 accept\n"
+        "chain rules0.br0 {\ntcp dport 80 ip saddr 10.1.0.0/16 accept\n",
         "tcp dport 80 ip6 saddr fd00::/8 accept\n}",
         "chain rules4.br0 {\nip saddr != @subject2.br0 drop\n",
         "chain rules7.br0 {\nip saddr @subject5.br0 reject\n",

@@ -83,8 +83,9 @@ std::string nat_chains(const network_model& model) {
 
 /// The match for packets that isolated NICs send to the uplink; empty if no NIC is isolated.
 std::string from_isolated(const network_model& model) {
-  std::vector<std::string> interfaces;
   if (model.isolated == state::isolation::everybody) return "oifname \"out0\" ";
+  std::vector<std::string> interfaces;
+  interfaces.reserve(model.isolated_interfaces.size());
   for (const auto& name : model.isolated_interfaces) interfaces.push_back(nft::quoted(name));
   return interfaces.empty() ? "" : "oifname \"out0\" iifname " + nft::one_or_set(interfaces) + " ";
 }

@@ -51,6 +51,7 @@ BY_TOKEN = "a join with a token and no `cluster_certificate`"
 PROGRESS = "progress in the metadata of a creation"
 NO_ROUND = "a network without a `parent` in a cluster"
 PAGE = "`GET /ui/` without `INCUS_UI`"
+QUOTAS = "number of profiles, ACLs, address sets, zones, records and connections of a project"
 N5 = refused(503, 'Cluster member "n5" is offline')
 NO_PEM = {"error": "Certificate must be base64 encoded PEM certificate"}
 NO_GROUP = {"error": "Cluster group not found"}
@@ -78,6 +79,8 @@ DIFFERS = {
     "111": (NO_ARCHIVE, {"status": 400, "code": None}),
     "113": (WAIT, {"status": 500, "code": None}),
     "155": (WORDS, {"error": 'Failed creating project "proj": Failed adding database record: Project "proj" already exists'}),
+    "159": (QUOTAS, {"more": ["resources.network-acls", "resources.network-address-sets", "resources.network-zone-records",
+                              "resources.network-zones", "resources.profiles"]}),
     "160": (PART, DONE),
     "188": (WORDS, {"error": 'Volume "v1" of type "custom" in project "default" still exists in storage pool "sp"'}),
     "193": (NO_ROUND, {"status": 201, "type": "sync", "error": None, "location": "/1.0/networks/nbr0"}),

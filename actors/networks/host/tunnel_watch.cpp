@@ -10,6 +10,8 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr auto round_every = 15s;
+/// A new network or member needs a moment until all members have their routes.
+constexpr auto first_round_after = 5s;
 constexpr std::uint64_t headers = 28;  ///< of IPv4 and ICMP
 
 /// Three tries, of which one has to succeed.
@@ -44,12 +46,13 @@ tunnel_watch::~tunnel_watch() {
 
 void tunnel_watch::look(const tunnel_probes& by, const std::vector<state::member_host>& members,
                         member_id self) {
+  const auto now = std::chrono::steady_clock::now();
+  if (by.empty() || last_ == decltype(last_){}) last_ = now - round_every + first_round_after;
   if (by.empty()) {  // no way is needed
     const std::lock_guard guard(lock_);
     for (auto& [id, why] : found_) why.clear();
     return;
   }
-  const auto now = std::chrono::steady_clock::now();
   if (is_busy_ || now - last_ < round_every || !instances::has_program("ping")) return;
   last_ = now;
   is_busy_ = true;

@@ -11,7 +11,7 @@ namespace {
 constexpr std::uint64_t mark_every = 128;  ///< it must not fall out meanwhile
 
 /// Returns the shares of the event history that hold the events for a listener.
-std::set<project_id> shares_heard(const state_view& s, const listener_wish& wish) {
+std::set<project_id> subscribed_shares(const state_view& s, const listener_wish& wish) {
   std::set<project_id> shares;
   if (!wish.seen) shares.insert(state::event_share_of(s, ""));
   if (!wish.all_projects)
@@ -47,8 +47,8 @@ delivery listener::take(const event_head& e) {
 
 bool can_resume(const state_view& s, const listener_wish& wish, std::uint64_t after) {
   if (wish.accepts_gaps || after + 1 >= state::kept_in(s).first) return true;
-  if (wish.all_projects && !wish.seen) return false;  // it also hears deleted projects
-  const auto shares = shares_heard(s, wish);
+  if (wish.all_projects && !wish.seen) return false;  // includes events of deleted projects
+  const auto shares = subscribed_shares(s, wish);
   return std::all_of(shares.begin(), shares.end(), [&](project_id id) {
     const auto share = s.row<event_share>({}, {id.value});
     return share && share->complete_after <= after;
@@ -61,7 +61,7 @@ std::optional<std::vector<event>> events_after(const state_view& s, std::uint64_
   const auto kept = state::kept_in(s);
   std::vector<event> all;
   if (after + 1 < kept.first) {
-    for (const auto id : shares_heard(s, wish))
+    for (const auto id : subscribed_shares(s, wish))
       for (auto& e : state::reserved_events(s, id, after, most)) all.push_back(std::move(e));
     std::sort(all.begin(), all.end(),
               [](const event& a, const event& b) { return a.number < b.number; });

@@ -12,15 +12,15 @@ namespace {
 std::vector<config_key> rule_keys() {
   using namespace key_columns;
   return {{"security.acls", network_values::object_names, acts, harmless, allowed,
-           "ACLs with rules for its containers"},
+           "ACLs that apply to the instances of the network"},
           {"security.acls.default.egress.action", network_values::verdict, acts, harmless, allowed,
-           "What becomes of what no rule says anything about, on the way out", "reject"},
+           "Action for egress traffic that no rule matches", "reject"},
           {"security.acls.default.egress.logged", values::flag, acts, harmless, allowed,
-           "Whether that is logged", "false"},
+           "Whether traffic that gets this default action is logged", "false"},
           {"security.acls.default.ingress.action", network_values::verdict, acts, harmless, allowed,
-           "The same on the way in", "reject"},
+           "Action for ingress traffic that no rule matches", "reject"},
           {"security.acls.default.ingress.logged", values::flag, acts, harmless, allowed,
-           "Whether that is logged", "false"},
+           "Whether traffic that gets this default action is logged", "false"},
           {net::isolation_key, values::flag, acts, harmless, guarded,
            "Whether instances of restricted projects are kept away from the members' services and "
            "from other projects' networks; false for networks of earlier releases",
@@ -30,11 +30,11 @@ std::vector<config_key> rule_keys() {
 std::vector<config_key> zone_keys() {
   using namespace key_columns;
   return {{"dns.zone.forward", network_values::object_names, acts, harmless, allowed,
-           "Zones with names of its instances"},
+           "Forward DNS zones for the names of instances"},
           {"dns.zone.reverse.ipv4", network_values::object_names, acts, harmless, allowed,
-           "Zone that leads from their IPv4 addresses to names"},
+           "Reverse DNS zone for the IPv4 addresses of instances"},
           {"dns.zone.reverse.ipv6", network_values::object_names, acts, harmless, allowed,
-           "The same of IPv6 addresses"}};
+           "Reverse DNS zone for the IPv6 addresses of instances"}};
 }
 
 /// A /24 in 10.0.0.0/8, or in 172.16.0.0/12 if a member's link takes up the former.

@@ -7,6 +7,9 @@
 #include "storage/images/image_files.hpp"
 
 #include <algorithm>
+#include <cstring>
+#include <sys/stat.h>
+#include <unistd.h>
 
 namespace muster::images {
 
@@ -264,6 +267,8 @@ result<bool> fetcher::check(const std::string& fingerprint) {
   if (!storage::has_image(data_dir_, fingerprint)) return fail(errc::not_found, "no such file");
   storage::forget_chunks(data_dir_, fingerprint);
   const auto path = storage::image_path(data_dir_, fingerprint);
+  struct stat checked {};
+  if (::stat(path.c_str(), &checked) != 0) return fail(errc::not_found, "no such file");
   const auto read = storage::check_fingerprint(path, fingerprint);
   if (read) return true;
   if (read.error().code != errc::corrupt) return read.error();
@@ -271,8 +276,16 @@ result<bool> fetcher::check(const std::string& fingerprint) {
   auto others = holders_of(fingerprint);
   others.erase(server_.self());
   if (others.empty()) return false;  // the last one: better than none
+  // The file is deleted before the record changes: the leader answers that change with an order to
+  // fetch the image, which would find the damaged file and record it as a copy again. For the same
+  // reason a fetch in progress does not protect the file. An upload may have replaced it, though.
+  struct stat now {};
+  if (::stat(path.c_str(), &now) == 0 && now.st_ino != checked.st_ino) return check(fingerprint);
+  if (::unlink(path.c_str()) != 0 && errno != ENOENT)
+    return fail(errc::unavailable,
+                "Failed to delete the damaged image file " + path + ": " + std::strerror(errno));
+  storage::forget_chunks(data_dir_, fingerprint);
   if (auto told = locate(fingerprint, false); !told) return told.error();
-  storage::remove_image(data_dir_, fingerprint, [] { return false; });
   return false;
 }
 

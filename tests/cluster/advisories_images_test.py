@@ -1,5 +1,6 @@
 """Advisories of Incus, LXD and runc from 2022 on, one test each: images, what they unpack to, what is written beside them."""
 import bz2
+import concurrent.futures
 import contextlib
 import ctypes
 import io
@@ -9,6 +10,7 @@ import struct
 import subprocess
 import tarfile
 import tempfile
+import threading
 import unittest
 
 from clients import run_in
@@ -335,6 +337,27 @@ class Copies(Importing):
         os.unlink(os.path.join(self.cluster[2].dir, "images", self.image))
         self.assertEqual(self.export(2).body, good)  # from the other source
         wait_for(lambda: [self.export(at).body for at in range(3)] == [good] * 3)  # and n1 has its own again
+        self.check_damaged_copy_is_replaced_while_it_is_read(good)
+
+    def check_damaged_copy_is_replaced_while_it_is_read(self, good):
+        noted = lambda: self.client().get("/internal/images/status").metadata[0]["members"]
+        done = threading.Event()
+
+        def read_until_done():
+            while not done.is_set():
+                self.client(0).get(f"/1.0/images/{self.image}/export", headers={"Range": "bytes=0-0"})
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            readers = [pool.submit(read_until_done) for _ in range(3)]
+            try:
+                for _ in range(8):
+                    wait_for(lambda: set(noted().values()) == {"there"})
+                    self.damage(0)
+                    self.assertEqual(self.client(0).ask("POST", f"/internal/images/{self.image}/check").body, b"damaged")
+                    wait_for(lambda: self.export(0).body == good)
+            finally:
+                done.set()
+            for reader in readers:
+                reader.result()
 
 
 def bomb(mebibytes):

@@ -2,12 +2,11 @@
 
 #include "actors/host/background.hpp"
 #include "http/message/envelope.hpp"
+#include "http/server/httplib_versions.hpp"
 #include "http/server/packing.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/text_rules.hpp"
-
-#include <httplib.h>
 
 #include <algorithm>
 #include <charconv>
@@ -18,12 +17,11 @@ namespace muster::http {
 namespace {
 
 /// httplib's view of a connection. Head and body leave in one write.
-class connection_stream final : public httplib::Stream {
+class connection_stream final : public blocking_stream {
 public:
   explicit connection_stream(connection& c) : c_(c), began_(clock::now()) {}
-  bool is_readable() const override { return true; }
-  bool is_writable() const override { return !failed_; }
   ssize_t read(char* to, size_t size) override {
+    if (is_handled_) return -1;
     flush();  // "100 Continue" must go out before the body comes
     // Who sends slowly without end is not waited for.
     const auto due = began_ + bounds::body_time_min +
@@ -61,13 +59,19 @@ public:
       size -= static_cast<std::size_t>(n);
     }
   }
+  /// Ends reading. After the handler, newer versions of httplib read a body that they have not seen
+  /// being read: all of a refused upload, or the next request in place of a skipped body.
+  void end_request() { is_handled_ = true; }
 
 private:
+  bool has_failed() const override { return failed_; }
+
   connection& c_;
   const clock::time_point began_;
   std::size_t bytes_ = 0;
   std::string out_;
   bool failed_ = false;
+  bool is_handled_ = false;
 };
 
 thread_local connection* current = nullptr;
@@ -146,7 +150,7 @@ void hide_from_httplib(httplib::Request& r) {
 
 }  // namespace
 
-struct request_server::impl final : httplib::Server {
+struct request_server::impl final : stream_server {
   explicit impl(const front_settings& s) : with(s) {
     svr_sock_ = 0;  // httplib gives up on bodies when it believes that its own socket is closed
     set_keep_alive_timeout(bounds::idle_time_max.count());
@@ -161,10 +165,12 @@ struct request_server::impl final : httplib::Server {
       else
         current_stream->skip(size);
       answer(in, nullptr, out);
+      current_stream->end_request();
     };
     const auto with_body = [this](const httplib::Request& in, httplib::Response& out,
                                   const httplib::ContentReader& reader) {
       answer(in, &reader, out);
+      current_stream->end_request();
     };
     Get(".*", plain);
     Options(".*", plain);
@@ -237,7 +243,7 @@ struct request_server::impl final : httplib::Server {
   bool run(connection_stream& s, bool is_last) {
     bool closed = false;
     was_asked = false;
-    const bool good = process_request(s, is_last, closed, hide_from_httplib);
+    const bool good = serve_request(s, is_last, closed, hide_from_httplib);
     // An answer of its own says nothing about where the request ends.
     return good && !closed && was_asked;
   }

@@ -1,5 +1,4 @@
-import { Terminal } from "xterm";
-import * as fit from "xterm/lib/addons/fit/fit";
+import { openEmulator } from "installed-xterm";
 
 import { begin, pathOf, socket } from "./server.js";
 
@@ -12,12 +11,11 @@ const shell = ["sh", "-c", "command -v bash >/dev/null && exec bash -l || exec s
 /** A shell in an instance, or its console. Gives what ends it. */
 export async function attach(screen: HTMLElement, i: { name: string; project: string }, kind: string,
   mayTakeOver: () => Promise<boolean>): Promise<() => void> {
-  const shown = new Terminal({ cursorBlink: true, fontSize: 14 });
-  shown.open(screen);
-  fit.fit(shown);
   let early = ""; // the rest of a command without its beginning is another command
   let send = (typed: string): void => void (early += typed);
-  shown.on("data", (typed: string) => send(typed));
+  const emulator = openEmulator(screen, (typed) => send(typed));
+  const shown = emulator.terminal;
+  emulator.fit();
   const size = { width: shown.cols, height: shown.rows };
   const asked = kind === "console" ? { type: "console", ...size }
     : { command: shell, interactive: true, "wait-for-websocket": true, environment: { TERM: "xterm-256color", HOME: "/root" }, ...size };
@@ -41,7 +39,7 @@ export async function attach(screen: HTMLElement, i: { name: string; project: st
     if (early) send(early);
   });
   const resized = (): void => {
-    fit.fit(shown);
+    emulator.fit();
     const now = { width: String(shown.cols), height: String(shown.rows) };
     if (control.readyState === WebSocket.OPEN) control.send(JSON.stringify({ command: "window-resize", args: now }));
   };
@@ -51,6 +49,6 @@ export async function attach(screen: HTMLElement, i: { name: string; project: st
     removeEventListener("resize", resized);
     data.close();
     control.close();
-    shown.destroy();
+    emulator.close();
   };
 }

@@ -1,18 +1,37 @@
-/** What is used here of Debian's node-xterm, which comes without types. */
-declare module "xterm" {
+/** The parts of Debian's node-xterm that are used here. xterm.cmake maps these module names to the installed files. */
+declare module "xterm-core" {
   export class Terminal {
     constructor(options: { cursorBlink?: boolean; fontSize?: number });
     readonly cols: number;
     readonly rows: number;
     open(inside: HTMLElement): void;
-    write(said: string): void;
-    on(event: "data", take: (typed: string) => void): void;
+    write(output: string): void;
     focus(): void;
+    // Version 3 only
+    on(event: "data", handler: (typed: string) => void): void;
     destroy(): void;
+    // Version 5 only
+    onData(handler: (typed: string) => void): void;
+    loadAddon(addon: object): void;
+    dispose(): void;
   }
 }
 
-declare module "xterm/lib/addons/fit/fit" {
-  import { Terminal } from "xterm";
-  export function fit(shown: Terminal): void;
+declare module "xterm3-fit" {
+  export function fit(terminal: import("xterm-core").Terminal): void;
+}
+
+declare module "xterm5-fit" {
+  export class FitAddon {
+    fit(): void;
+  }
+}
+
+declare module "xterm5-canvas" {
+  export class CanvasAddon {}
+}
+
+/** Either xterm3.ts or xterm5.ts. */
+declare module "installed-xterm" {
+  export function openEmulator(screen: HTMLElement, onInput: (typed: string) => void): import("./emulator.js").Emulator;
 }

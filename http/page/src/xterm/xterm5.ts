@@ -1,0 +1,17 @@
+/** The emulator of xterm.js 5, as in Debian 13 and later. */
+import { Terminal } from "xterm-core";
+import { CanvasAddon } from "xterm5-canvas";
+import { FitAddon } from "xterm5-fit";
+
+import { Emulator, options } from "./emulator.js";
+
+export function openEmulator(screen: HTMLElement, onInput: (typed: string) => void): Emulator {
+  const terminal = new Terminal(options);
+  const fitter = new FitAddon();
+  terminal.loadAddon(fitter);
+  // The default renderer writes inline styles, which the Content-Security-Policy forbids.
+  terminal.loadAddon(new CanvasAddon());
+  terminal.open(screen);
+  terminal.onData(onInput);
+  return { terminal, fit: () => fitter.fit(), close: () => terminal.dispose() };
+}

@@ -42,7 +42,8 @@ void add_log_level(CLI::App& app, ended& how) {
   auto* to = app.add_subcommand(
       "log-level", "how much each part of this member writes to its log, until it ends");
   add_data_dir(to, with->data_dir);
-  to->add_option("PART=LEVEL", with->wanted, "debug, info, warning or error; none: shows all");
+  to->add_option("LEVELS", with->wanted, "debug, info, warning or error; none: shows all")
+      ->type_name("PART=LEVEL");
   to->callback([with, &how] { how = end_of(set_log_levels(*with)); });
 }
 

@@ -65,7 +65,7 @@ status probe(const probe_options& with) {
 void add_probe(CLI::App& app, ended& how) {
   const auto with = std::make_shared<probe_options>();
   auto* to = app.add_subcommand("probe", "ask a member as a CAF remote actor");
-  to->add_option("HOST:PORT", with->address)->required();
+  to->add_option("ADDRESS", with->address)->type_name("HOST:PORT")->required();
   add_data_dir(to, with->data_dir)->required(false);
   auto* certificate = to->add_option("--cert", with->certificate);
   to->add_option("--key", with->key)->needs(certificate);

@@ -263,7 +263,7 @@ void add_vault(CLI::App& app, ended& how) {
       ->allow_extra_args(false);
   add_place_options(to, *with);
   to = add("set", "change to, every, keep, check, projects, profiles or instances", set_vault);
-  to->add_option("KEY=VALUE", with->changes);
+  to->add_option("SETTINGS", with->changes)->type_name("KEY=VALUE");
   add_place_options(to, *with);
   add("run", "save now", run_vault);
   add("check", "restore one backup, compare and delete it, now", check_vault);

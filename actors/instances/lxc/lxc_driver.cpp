@@ -20,7 +20,7 @@
 #include "storage/owners/set_back.hpp"
 #include "storage/sizes/counted_folder.hpp"
 
-#include <lxc/version.h>
+#include <lxc/lxccontainer.h>
 
 #include <charconv>
 #include <csignal>
@@ -542,7 +542,9 @@ result<int> lxc_driver::files(const container& c) {
   return fail(errc::busy, "the instance is being moved or restored; try again");
 }
 
-std::pair<std::string, std::string> lxc_driver::program() const { return {"lxc", LXC_VERSION}; }
+std::pair<std::string, std::string> lxc_driver::program() const {
+  return {"lxc", ::lxc_get_version()};
+}
 
 void lxc_driver::spread_over_cpus(const std::map<object_id, string_map>& configs) {
   instances::spread_over_cpus(data_dir_, configs);

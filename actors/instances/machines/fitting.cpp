@@ -9,6 +9,7 @@
 #include "actors/instances/machines/hardware_file.hpp"
 #include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/machines/taps.hpp"
+#include "schemas/basic/units.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
 
@@ -118,7 +119,7 @@ result<arguments> add_backing(const workshop& w, const std::string& name, const 
                : disk_device(name, one);
   all.emplace_back(n ? "netdev" : "drive", id);
   if (n && one.boot == 0) all.emplace_back("romfile", "");
-  if (n && !n->mtu.empty()) all.emplace_back("host_mtu", n->mtu);
+  if (const auto mtu = n ? units::number(n->mtu) : std::nullopt) all.emplace_back("host_mtu", *mtu);
   return all;
 }
 

@@ -1,12 +1,12 @@
 cmake_minimum_required(VERSION 3.25)
 project(muster VERSION 0.1.0 LANGUAGES CXX)
 
-option(MUSTER_PACKAGE "installs as the Debian packages do, not below the prefix alone" OFF)
 option(MUSTER_DEMO "only what the demo runs: no scriptlets, no tests, no compiler cache" OFF)
 option(MUSTER_FUZZ "libFuzzer drives the targets in tests/fuzz (clang only)" OFF)
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # CMake 3.28 and later would read each source twice, and not batch them
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)  # for clang-tidy
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
@@ -16,8 +16,8 @@ if(CCACHE AND NOT MUSTER_DEMO)
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 find_program(MOLD mold)
-if(MOLD AND NOT MUSTER_PACKAGE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
-  add_link_options(-fuse-ld=mold)  # packages and sanitizers have Debian's usual linker
+if(MOLD AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  add_link_options(-fuse-ld=mold)  # sanitizers use Debian's default linker
 endif()
 
 find_package(CAF 0.17.6 REQUIRED COMPONENTS core io)

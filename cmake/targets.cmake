@@ -2,9 +2,17 @@
 # hold because a target sees only the folders of what it links.
 add_library(muster_warnings INTERFACE)
 target_compile_options(muster_warnings INTERFACE
-  -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror
+  -Wall -Wextra -Wpedantic -Wconversion -Wshadow
   # g++ 12 sees the first two where there is nothing, the third in every batch of sources
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict -Wno-subobject-linkage>)
+
+# Warnings are errors only with the compilers that the project is tested with. A new warning of
+# another compiler or distribution must not keep a user from building.
+cmake_host_system_information(RESULT distribution QUERY DISTRIB_ID)
+string(REGEX MATCH "^[0-9]+" compiler_major ${CMAKE_CXX_COMPILER_VERSION})
+if(distribution STREQUAL debian AND "${CMAKE_CXX_COMPILER_ID} ${compiler_major}" MATCHES "^(GNU (12|14)|Clang 14)$")
+  target_compile_options(muster_warnings INTERFACE -Werror)
+endif()
 
 # Sources of a library are compiled in batches: half the work of a whole build.
 option(MUSTER_BATCHES "compile the sources of a library in batches" ON)

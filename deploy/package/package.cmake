@@ -1,67 +1,81 @@
-# The Debian packages: `tools/dev package` builds them. muster-incusd gives musterd the name and the
-# socket that Incus's own has.
+# Installation. One build directory serves three install components:
+#   prefix         `cmake --install BUILD --prefix DIR`: every file is below DIR
+#   muster         the Debian package; deploy/package/build creates it
+#   muster-incusd  the Debian package that gives musterd the name and the socket of Incus's daemon
 set(from ${CMAKE_CURRENT_LIST_DIR})
 set(made ${CMAKE_BINARY_DIR}/packaging)
 file(MAKE_DIRECTORY ${made})
-if(MUSTER_PACKAGE)
-  set(units /lib/systemd/system)
-  set(settings /etc)
-else()
-  set(units lib/systemd/system)
-  set(settings etc)
-  set(if_made OPTIONAL)  # manual pages: the target "packaging" makes them
-endif()
+add_custom_target(packaging DEPENDS musterd muster muster-agent muster-scriptlet)
 
-set(pages)
-function(manual_page program section title)
-  set(page ${made}/${program}.${section})
-  add_custom_command(OUTPUT ${page}.gz
-    COMMAND ${from}/manual $<TARGET_FILE:${program}> ${section} ${title} > ${page}
-    COMMAND gzip -9nf ${page}
-    DEPENDS ${program} ${from}/manual VERBATIM)
-  install(FILES ${page}.gz DESTINATION share/man/man${section} COMPONENT muster ${if_made})
-  set(pages ${pages} ${page}.gz PARENT_SCOPE)
-endfunction()
-manual_page(muster 1 "what the incus client has no word for")
-manual_page(musterd 8 "one server of a cluster that runs containers")
-add_custom_target(packaging DEPENDS ${pages} musterd muster muster-agent muster-scriptlet)
+set(in_prefix COMPONENT prefix)
+set(in_package COMPONENT muster EXCLUDE_FROM_ALL)
+set(in_incusd_package COMPONENT muster-incusd EXCLUDE_FROM_ALL)
 
-install(TARGETS musterd muster-box RUNTIME DESTINATION libexec/muster COMPONENT muster)
-install(TARGETS muster-agent RUNTIME DESTINATION libexec/muster COMPONENT muster ${if_made})
-install(PROGRAMS ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/muster-scriptlet DESTINATION libexec/muster COMPONENT muster)
-install(TARGETS muster RUNTIME DESTINATION bin COMPONENT muster)
-install(FILES ${from}/muster.service ${from}/muster.socket ${from}/muster-containers.service DESTINATION ${units} COMPONENT muster)
-if(NOT MUSTER_PACKAGE)  # what the units start lies below the prefix, too
+# Generates a manual page from the program's help. This happens during installation, so creating
+# a package never has to build in a directory that running tests use.
+function(install_manual_page program section title)
+  if(CMAKE_CROSSCOMPILING)  # the program cannot run here
+    return()
+  endif()
   install(CODE "
-    foreach(unit muster muster-containers)
-      set(file \$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${units}/\${unit}.service)
-      file(READ \${file} text)
-      string(REPLACE \"=/usr/\" \"=\${CMAKE_INSTALL_PREFIX}/\" text \"\${text}\")
-      string(REPLACE \"--config /etc/\" \"--config \${CMAKE_INSTALL_PREFIX}/etc/\" text \"\${text}\")
-      file(WRITE \${file} \"\${text}\")
-    endforeach()" COMPONENT muster)
-endif()
-install(FILES ${from}/musterd.yaml DESTINATION ${settings}/muster COMPONENT muster)
-install(FILES ${from}/muster-container DESTINATION ${settings}/apparmor.d COMPONENT muster)
-install(FILES ${from}/muster.completion DESTINATION share/bash-completion/completions RENAME muster COMPONENT muster)
+    set(directory \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/share/man/man${section}\")
+    file(MAKE_DIRECTORY \"\${directory}\")
+    execute_process(COMMAND \"${from}/manual\" \"$<TARGET_FILE:${program}>\" ${section} \"${title}\" COMMAND gzip -9n
+      OUTPUT_FILE \"\${directory}/${program}.${section}.gz\" COMMAND_ERROR_IS_FATAL ANY)" ${ARGN})
+endfunction()
+
+# Installs the files that the prefix and the package have in common. ARGN selects the component.
+function(install_muster units settings)
+  install(TARGETS musterd muster-box RUNTIME DESTINATION libexec/muster ${ARGN})
+  install(PROGRAMS ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/muster-scriptlet DESTINATION libexec/muster ${ARGN})
+  install(TARGETS muster RUNTIME DESTINATION bin ${ARGN})
+  install(FILES ${made}/musterd DESTINATION sbin ${ARGN})
+  install(FILES ${from}/muster.service ${from}/muster.socket ${from}/muster-containers.service DESTINATION ${units} ${ARGN})
+  install(FILES ${from}/musterd.yaml DESTINATION ${settings}/muster ${ARGN})
+  install(FILES ${from}/muster-container DESTINATION ${settings}/apparmor.d ${ARGN})
+  install(FILES ${from}/muster.completion DESTINATION share/bash-completion/completions RENAME muster ${ARGN})
+  install(FILES ${made}/changelog.gz ${from}/copyright DESTINATION share/doc/muster ${ARGN})
+  install_manual_page(muster 1 "set up, inspect and maintain a muster cluster" ${ARGN})
+  install_manual_page(musterd 8 "one server of a cluster that runs containers" ${ARGN})
+endfunction()
 
 file(CREATE_LINK ../libexec/muster/musterd ${made}/musterd SYMBOLIC)
 file(CREATE_LINK ../libexec/muster/musterd ${made}/incusd SYMBOLIC)
 file(CREATE_LINK muster ${made}/incus SYMBOLIC)
 file(CREATE_LINK musterd.8.gz ${made}/incusd.8.gz SYMBOLIC)
-install(FILES ${made}/musterd DESTINATION sbin COMPONENT muster)
-if(MUSTER_PACKAGE)  # elsewhere they would be in the way of a real Incus
-  install(FILES ${made}/incusd DESTINATION sbin COMPONENT muster-incusd)
-  install(FILES ${made}/incus DESTINATION /var/lib COMPONENT muster-incusd)
-  install(FILES ${made}/incusd.8.gz DESTINATION share/man/man8 COMPONENT muster-incusd)
-endif()
-
 configure_file(${from}/changelog.in ${made}/changelog @ONLY)
 execute_process(COMMAND gzip -9nkf ${made}/changelog)
-foreach(package muster muster-incusd)
-  install(FILES ${made}/changelog.gz ${from}/copyright DESTINATION share/doc/${package} COMPONENT ${package})
-  install(FILES ${from}/lintian/${package} DESTINATION share/lintian/overrides COMPONENT ${package})
-endforeach()
+
+install_muster(lib/systemd/system etc ${in_prefix})
+install(TARGETS muster-agent RUNTIME DESTINATION libexec/muster ${in_prefix} OPTIONAL)
+# The units must start the programs below the prefix.
+install(CODE "
+  foreach(unit muster muster-containers)
+    set(file \$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/systemd/system/\${unit}.service)
+    file(READ \${file} text)
+    string(REPLACE \"=/usr/\" \"=\${CMAKE_INSTALL_PREFIX}/\" text \"\${text}\")
+    string(REPLACE \"--config /etc/\" \"--config \${CMAKE_INSTALL_PREFIX}/etc/\" text \"\${text}\")
+    file(WRITE \${file} \"\${text}\")
+  endforeach()" ${in_prefix})
+
+# Packages of Debian 12 ship units in /lib, later ones must not ship anything there. /lib is a link
+# on both, so the path under which dpkg knows the C library decides.
+execute_process(COMMAND dpkg-query --search /lib/${CMAKE_LIBRARY_ARCHITECTURE}/libc.so.6
+  RESULT_VARIABLE libc_search OUTPUT_QUIET ERROR_QUIET)
+if(libc_search EQUAL 0)
+  install_muster(/lib/systemd/system /etc ${in_package})
+else()
+  install_muster(/usr/lib/systemd/system /etc ${in_package})
+endif()
+install(TARGETS muster-agent RUNTIME DESTINATION libexec/muster ${in_package})
+install(FILES ${from}/muster-userns DESTINATION share/muster/apparmor ${in_package})  # postinst enables it
+install(FILES ${from}/lintian/muster DESTINATION share/lintian/overrides ${in_package})
+
+install(FILES ${made}/incusd DESTINATION sbin ${in_incusd_package})
+install(FILES ${made}/incus DESTINATION /var/lib ${in_incusd_package})
+install(FILES ${made}/incusd.8.gz DESTINATION share/man/man8 ${in_incusd_package})
+install(FILES ${made}/changelog.gz ${from}/copyright DESTINATION share/doc/muster-incusd ${in_incusd_package})
+install(FILES ${from}/lintian/muster-incusd DESTINATION share/lintian/overrides ${in_incusd_package})
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_VERSION ${MUSTER_VERSION})
@@ -84,7 +98,10 @@ set(CPACK_DEBIAN_MUSTER_PACKAGE_SHLIBDEPS ON)
 # lxc: liblxc's hooks and common configuration. The others are programs that musterd starts.
 # fuse3: with it the unit of lxcfs can begin again after a crash.
 set(CPACK_DEBIAN_MUSTER_PACKAGE_DEPENDS "adduser, lxc, mount, uidmap, iproute2, nftables, dnsmasq-base, dnsmasq-utils, xz-utils, squashfs-tools-ng, rsync")
-set(CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS "btrfs-progs, apparmor, lxcfs, fuse3, iputils-ping, keepalived, wireguard-tools, qemu-system-x86, qemu-utils, ovmf, restic, skopeo, umoci, tini")
+set(CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS "btrfs-progs, apparmor, lxcfs, fuse3, iputils-ping, keepalived, wireguard-tools, restic, skopeo, umoci, tini")
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")  # virtual machines run only there
+  string(APPEND CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS ", qemu-system-x86, qemu-utils, ovmf")
+endif()
 set(CPACK_DEBIAN_MUSTER_PACKAGE_SUGGESTS "incus-client, muster-incusd, nsd, openssh-client, wireguard-go")
 set(CPACK_COMPONENT_MUSTER_DESCRIPTION "control plane for containers on a cluster of servers
 muster joins servers into one cluster and runs system containers on them. It

@@ -54,6 +54,26 @@ class Packaging(unittest.TestCase):
         self.assertEqual(self.granted("a:100000:65536\n" + few, few, before=few),
                          ["a:100000:65536\nroot:1000000:1000000000\n", "root:1000000:1000000000\n"])
 
+    def test_userns_profile_is_enabled_only_with_abi_4(self) -> None:
+        with open(os.path.join(PACKAGE, "postinst")) as f:
+            functions = f.read().split("\nif ")[0].replace("/etc/", self.folder + "/").replace("aa-enabled", "false")
+        link = os.path.join(self.folder, "apparmor.d/muster-userns")
+        os.makedirs(os.path.join(self.folder, "apparmor.d/abi"))
+        for abi, enabled in (("3.0", False), ("4.0", True), ("4.0", True)):  # the last run is an upgrade
+            with open(os.path.join(self.folder, "apparmor.d/abi", abi), "w"):
+                subprocess.run(["sh", "-ec", functions + "\nenable_profiles"], check=True)
+            self.assertEqual(os.path.islink(link), enabled)
+
+    def test_installation_below_a_prefix_writes_nothing_outside(self) -> None:
+        subprocess.run(["cmake", "--install", os.path.dirname(BIN), "--prefix", "/opt/muster"], check=True,
+                       env={**os.environ, "DESTDIR": self.folder}, stdout=subprocess.DEVNULL)
+        prefix = os.path.join(self.folder, "opt/muster")
+        self.assertEqual(os.listdir(self.folder), ["opt"])
+        self.assertEqual(os.listdir(os.path.join(prefix, "sbin")), ["musterd"])
+        self.assertTrue(os.access(os.path.join(prefix, "sbin/musterd"), os.X_OK))
+        with open(os.path.join(prefix, "lib/systemd/system/muster.service")) as f:
+            self.assertIn("ExecStart=/opt/muster/sbin/musterd --config /opt/muster/etc/muster/musterd.yaml\n", f.read())
+
     def test_clients_find_the_socket_where_incus_was(self) -> None:
         place = os.path.join(self.folder, "incus")
         with open(os.path.join(PACKAGE, "incusd/postinst")) as f:

@@ -39,12 +39,13 @@ if(MUSTER_DEMO)
   return()
 endif()
 # Runs placement scriptlets for it; Go is where their language is at home.
+# A toolchain file for another architecture sets MUSTER_GOARCH.
 find_program(GO_COMPILER go REQUIRED)
 set(scriptlet_helper ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/muster-scriptlet)
 file(GLOB scriptlet_sources CONFIGURE_DEPENDS scriptlet/*.go)
 add_custom_command(OUTPUT ${scriptlet_helper}
   COMMAND ${CMAKE_COMMAND} -E env GO111MODULE=off GOPROXY=off GOFLAGS= GOPATH=/usr/share/gocode
-          GOCACHE=${CMAKE_BINARY_DIR}/go-cache CGO_ENABLED=0
+          GOCACHE=${CMAKE_BINARY_DIR}/go-cache CGO_ENABLED=0 GOARCH=${MUSTER_GOARCH}
           ${GO_COMPILER} build -trimpath -ldflags "-s -w" -o ${scriptlet_helper}
   DEPENDS ${scriptlet_sources}
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/scriptlet VERBATIM)

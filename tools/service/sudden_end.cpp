@@ -18,7 +18,7 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int outlive(void*
   ::syscall(SYS_close_range, 0, ~0U, 0);
   const auto fd = ::syscall(SYS_pidfd_open, *static_cast<pid_t*>(whom), 0);
   pollfd end{static_cast<int>(fd), POLLIN, 0};
-  if (fd >= 0) ::syscall(SYS_poll, &end, 1, -1);
+  if (fd >= 0) ::syscall(SYS_ppoll, &end, 1, nullptr, nullptr, 0);
   ::syscall(SYS_exit, 0);
   return 0;
 }

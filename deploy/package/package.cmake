@@ -96,8 +96,9 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_MUSTER_PACKAGE_NAME muster)
 set(CPACK_DEBIAN_MUSTER_PACKAGE_SHLIBDEPS ON)
 # lxc: liblxc's hooks and common configuration. The others are programs that musterd starts.
+# netbase: nft looks up the names of protocols in /etc/protocols.
 # fuse3: with it the unit of lxcfs can begin again after a crash.
-set(CPACK_DEBIAN_MUSTER_PACKAGE_DEPENDS "adduser, lxc, mount, uidmap, iproute2, nftables, dnsmasq-base, dnsmasq-utils, xz-utils, squashfs-tools-ng, rsync")
+set(CPACK_DEBIAN_MUSTER_PACKAGE_DEPENDS "adduser, lxc, mount, uidmap, iproute2, netbase, nftables, dnsmasq-base, dnsmasq-utils, xz-utils, squashfs-tools-ng, rsync")
 set(CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS "btrfs-progs, apparmor, lxcfs, fuse3, iputils-ping, keepalived, wireguard-tools, restic, skopeo, umoci, tini")
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")  # virtual machines run only there
   string(APPEND CPACK_DEBIAN_MUSTER_PACKAGE_RECOMMENDS ", qemu-system-x86, qemu-utils, ovmf")

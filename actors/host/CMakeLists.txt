@@ -1,4 +1,4 @@
-muster_library(muster_host SOURCES net_interfaces.cpp background.cpp tree.cpp machine.cpp devices.cpp LINKS muster_storage)
+muster_library(muster_host SOURCES net_interfaces.cpp background.cpp tree.cpp machine.cpp personalities.cpp devices.cpp LINKS muster_storage)
 
 muster_library(muster_host_net
   SOURCES net/netns.cpp net/programs.cpp net/netlink.cpp net/links.cpp net/routes.cpp net/qdiscs.cpp net/nftables.cpp net/connections.cpp

@@ -1,5 +1,7 @@
 #include "actors/scheduler/scheduler_core.hpp"
 
+#include "schemas/basic/architectures.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -54,19 +56,6 @@ bool contains(const std::vector<std::string>& all, const std::string& one) {
   return std::find(all.begin(), all.end(), one) != all.end();
 }
 
-/// Whether a processor runs what was built for another, too.
-bool runs(const std::string& member, const std::string& wanted) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 5> also{
-      {{"x86_64", "i686"},
-       {"aarch64", "armv7l"},
-       {"aarch64", "armv8l"},
-       {"ppc64", "ppc"},
-       {"armv7l", "armv6l"}}};
-  return wanted.empty() || member == wanted ||
-         std::any_of(also.begin(), also.end(),
-                     [&](const auto& p) { return p.first == member && p.second == wanted; });
-}
-
 /// The filters that reject a member.
 std::uint32_t rejections(const host& h, const wish& what, member_id target) {
   const bool is_foreign =
@@ -82,7 +71,7 @@ std::uint32_t rejections(const host& h, const wish& what, member_id target) {
       {manual, h.takes == "manual"},
       {only_by_group, h.takes == "group" && !is_asked_for},
       {outside_group, !what.group.empty() && !is_asked_for},
-      {wrong_architecture, !runs(h.architecture, what.architecture)},
+      {wrong_architecture, !architectures::can_run(h.architecture, what.architecture)},
       {already_there, h.id == what.away_from},
       {full_disk, h.has.full.contains("default") || h.has.full.contains(what.takes.pool)},
       {no_pool, !what.takes.pool.empty() && !h.pools.contains(what.takes.pool)}};
@@ -142,7 +131,10 @@ public:
     const auto among = [&](const std::vector<member_id>& some, rule which) {
       return std::find(some.begin(), some.end(), h.id) == some.end() ? 0 : bit(which);
     };
-    std::uint32_t all = among(what_.without_machines, no_machines) | among(what_.emulating, no_kvm);
+    // For a 32-bit instance the list names the members that have no 32-bit mode.
+    const auto unable =
+        architectures::is_personality(what_.architecture) ? wrong_architecture : no_machines;
+    std::uint32_t all = among(what_.without_machines, unable) | among(what_.emulating, no_kvm);
     const auto there = beside(h);
     if (what_.near.is_strict && !what_.takes.beside.empty() &&
         (what_.near.is_compact ? most_ > 0 && there == 0 : there > 0))

@@ -11,6 +11,7 @@
 #include "actors/instances/lxc/mounts.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
 #include "schemas/applications.hpp"
+#include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/identity.hpp"
@@ -294,7 +295,7 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   if (!rooted) return rooted;
   utsname u{};
   ::uname(&u);
-  to.set("lxc.arch", u.machine);
+  to.set("lxc.arch", architectures::is_personality(c.architecture) ? "linux32" : u.machine);
   to.set("lxc.uts.name", c.host_name);
   set_views(to, ::geteuid() == 0 && ids->count == 0);
   set_guest_api(to, c);

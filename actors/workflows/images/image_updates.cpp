@@ -3,6 +3,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/images/image_pull.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
+#include "schemas/basic/architectures.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -49,6 +50,25 @@ status inherit(const context& ctx, const caller& by, const image& from, image to
   return done ? ok() : status(done.error());
 }
 
+/// Returns whether the alias that a cached image came by means that image for `architecture`. An
+/// alias of an Incus server, or one like "debian/12/arm64", means one image for all architectures.
+bool is_what_alias_means(const image& cached, const std::string& architecture) {
+  if (cached.architecture == architecture) return true;
+  if (is_of_registry(cached.origin)) return false;
+  if (cached.origin.protocol != "simplestreams") return true;
+  const auto& alias = cached.origin.alias;
+  return cached.fingerprint.starts_with(alias) ||
+         architectures::kernel_name(alias.substr(alias.rfind('/') + 1)) == cached.architecture;
+}
+
+/// Aliases and applications follow an update, so it must keep the architecture.
+status check_same_architecture(const image& old, const image& next) {
+  if (next.architecture.empty() || next.architecture == old.architecture) return ok();
+  return fail(errc::refused, "Cannot update the image: \"" + old.origin.alias +
+                                 "\" is now an image for " + next.architecture + " instead of " +
+                                 old.architecture + ". Copy it as a new image");
+}
+
 /// What the name of an image stands for now is here then, as the image is. Gives its fingerprint.
 result<std::string> bring_newest(const context& ctx, const caller& by, const image& old,
                                  const image_quest& quest, node::operations::handle& h) {
@@ -67,6 +87,7 @@ result<std::string> bring_newest(const context& ctx, const caller& by, const ima
   }
   const auto from = find_remote_image(quest);
   if (!from) return from.error();
+  if (auto same = check_same_architecture(old, from->what); !same) return same.error();
   w.fingerprint = from->what.fingerprint;
   w.filename = from->what.filename;
   w.properties = from->what.properties;
@@ -143,6 +164,7 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
   if (*newest == old.fingerprint) return false;
   const auto next = ctx.server().local_view()->by_name<image>(old.head.project, *newest);
   if (!next) return fail(errc::unavailable, "the newer image has gone again");
+  if (auto same = check_same_architecture(old, *next); !same) return same.error();
   if (auto inherited = inherit(ctx, by, old, *next); !inherited) return inherited.error();
   if (auto moved = move_aliases(ctx, by, old, *next); !moved) return moved.error();
   auto gone = ctx.submit(by, erase_object{key_of(old), {}});
@@ -151,12 +173,13 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
 }
 
 std::optional<image> kept_image(const state_view& s, project_id where, const image_origin& from,
-                                bool of_machine) {
+                                bool of_machine, const std::string& architecture) {
   std::optional<image> found;
   if (update_hours(s, where) == 0) return found;
   s.each(table::image, where, [&](const object& o) {
     const auto& i = std::get<image>(o);
-    if (i.cached && i.auto_update && i.origin == from && (i.type == machine_type) == of_machine)
+    if (i.cached && i.auto_update && i.origin == from && (i.type == machine_type) == of_machine &&
+        is_what_alias_means(i, architecture))
       found = i;
     return !found;
   });

@@ -26,7 +26,7 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
 /// One that came with an instance by the same name from the same server, and is updated: it is as
 /// good as what the server has now.
 std::optional<image> kept_image(const state_view& s, project_id where, const image_origin& from,
-                                bool of_machine);
+                                bool of_machine, const std::string& architecture);
 /// An instance was made of it: it is kept.
 void note_use(const context& ctx, const caller& by, project_id where,
               const std::string& fingerprint);

@@ -1,6 +1,7 @@
 #include "actors/workflows/instances/moves.hpp"
 
 #include "actors/instances/trees/upkeep.hpp"
+#include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/machines/live_moves.hpp"
@@ -139,6 +140,7 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
     return fail(errc::unavailable, "Cluster member \"" + to.name + "\" is evacuated");
   if (to.id() == i.owner)
     return fail(errc::bad_request, "Requested target server is the same as current server");
+  if (auto runs = scheduler::check_architecture(i, *now); !runs) return runs;
   if (!s.all<backup>(within(i)).empty())
     return fail(errc::bad_request, "Instances with backups cannot be moved");
   if (auto there = check_pool_on(s, i, to.id()); !there) return there;

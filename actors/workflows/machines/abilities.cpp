@@ -1,7 +1,9 @@
 #include "actors/workflows/machines/abilities.hpp"
 
+#include "actors/host/personalities.hpp"
 #include "actors/instances/machines/machine_driver.hpp"
 #include "actors/instances/machines/qemu.hpp"
+#include "schemas/basic/architectures.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -13,7 +15,8 @@ namespace {
 ability ability_in(const std::optional<std::string>& json) {
   const auto said = json_object::parse(json.value_or(""));
   if (!said) return {false, false, "it does not answer"};
-  return {said->flag("machines"), said->flag("kvm"), said->text("why")};
+  return {said->flag("machines"), said->flag("kvm"), said->text("why"),
+          said->flag("lacks_personalities")};
 }
 
 }  // namespace
@@ -29,6 +32,9 @@ std::string own_ability() {
   const auto kvm = runs ? instances::machines::check_kvm() : runs;
   json_writer w;
   w.begin_object().field("machines", runs.ok()).field("kvm", kvm.ok());
+  const auto supported = host::supported_architectures();
+  w.field("lacks_personalities",
+          supported.size() == 1 && !architectures::personalities_of(supported.front()).empty());
   return w.field("why", kvm ? "" : kvm.error().detail).end_object().take();
 }
 
@@ -52,6 +58,24 @@ void bar_unable(const abilities& all, scheduler::wish& of) {
       of.without_machines.push_back(id);
     else if (is_kvm_anywhere && !one.has_kvm)
       of.emulating.push_back(id);
+}
+
+void bar_without_personality(const abilities& all, scheduler::wish& of) {
+  if (!architectures::is_personality(of.architecture)) return;
+  for (const auto& [id, one] : all)
+    if (one.lacks_personalities) of.without_machines.push_back(id);
+}
+
+status heed_personalities(const context& ctx, const state_view& s,
+                          scheduler::placement_wish& asked) {
+  if (!architectures::is_personality(asked.bounds.architecture)) return ok();
+  auto all = abilities_of(ctx, s);
+  bar_without_personality(all, asked.bounds);
+  if (!asked.target || !all[asked.target].lacks_personalities) return ok();
+  const auto name = s.row<member>({}, {asked.target.value}).value_or(member{}).name;
+  return fail(errc::bad_request, "Cluster member \"" + name + "\" cannot run the architecture " +
+                                     asked.bounds.architecture +
+                                     ": its kernel or processor has no 32-bit mode");
 }
 
 status heed_abilities(const context& ctx, const state_view& s, scheduler::placement_wish& asked) {

@@ -4,6 +4,7 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/machines/abilities.hpp"
 #include "actors/workflows/placement/loads.hpp"
+#include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -46,6 +47,10 @@ balance_plan plan_balance(const context& ctx, const state_view& s) {
       if (is_machine(*i)) {
         if (!able) able = abilities_of(ctx, s);
         bar_unable(*able, what);
+      }
+      if (architectures::is_personality(i->architecture)) {
+        if (!able) able = abilities_of(ctx, s);
+        bar_without_personality(*able, what);
       }
       p.movable.push_back({use.home, use.id, load.of, use.memory, use.milli_cpus,
                            project_name(s, use.home) + "/" + i->name, std::move(what)});

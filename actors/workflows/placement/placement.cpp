@@ -1,14 +1,19 @@
 #include "actors/workflows/placement/placement.hpp"
 
+#include "actors/host/personalities.hpp"
 #include "actors/instances/machines/qemu.hpp"
 #include "actors/link/tls/https_client.hpp"
+#include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/scheduler_actor.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/state/commands/groups.hpp"
 #include "actors/state/volumes.hpp"
+#include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/machines/abilities.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
+#include "actors/workflows/placement/image_architectures.hpp"
 #include "actors/workflows/placement/placement_messages.hpp"
+#include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
@@ -32,15 +37,21 @@ bool contains_any(const strings& of, const strings& groups) {
   });
 }
 
+bool is_supported_here(const std::string& architecture) {
+  return architecture.empty() || contains_any(host::supported_architectures(), {architecture});
+}
+
 /// Who is asked for by name: it may be full, or wait for such requests only.
 /// @param allowed groups of the project; empty: all
-result<member> named_member(const state_view& s, const std::string& name, const strings& allowed) {
+result<member> named_member(const state_view& s, const std::string& name, const strings& allowed,
+                            const instance& what) {
   auto m = s.by_name<member>({}, name);
   if (!m) return fail(errc::not_found, "Cluster member \"" + name + "\" not found");
   if (!allowed.empty() && !contains_any(m->groups, allowed))
     return fail(errc::forbidden, "This project isn't allowed to use this cluster member");
   if (m->state != member_state::created)
     return fail(errc::forbidden, "Cluster member \"" + name + "\" is evacuated");
+  if (auto runs = scheduler::check_architecture(what, *m); !runs) return runs.error();
   return *std::move(m);
 }
 
@@ -132,9 +143,14 @@ status heed_volumes(const context& ctx, const state_view& s, instance& what,
   const auto& bounds = asked.bounds;
   const auto at = std::find_if((*all)->begin(), (*all)->end(), [&](const member& m) {
     return m.state == member_state::created && online.contains(m.id()) &&
+           scheduler::check_architecture(what, m).ok() &&
            (bounds.allowed_groups.empty() || contains_any(m.groups, bounds.allowed_groups)) &&
            (bounds.group.empty() || contains_any(m.groups, {bounds.group}));
   });
+  if (at == (*all)->end())
+    if (auto runs = scheduler::check_architecture(what, (*all)->front()); !runs)
+      return fail(errc::bad_request,
+                  "The instance must run beside its storage volumes. " + runs.error().detail);
   if (at == (*all)->end())
     return fail(errc::bad_request, "The storage volumes of the instance are on \"" +
                                        (*all)->front().name + "\", which cannot take it now");
@@ -164,6 +180,32 @@ result<scheduler::placement> look_at_members(const context& ctx, scheduler::plac
   return fail(errc::unavailable, "no member could be chosen: " + seen.error().detail);
 }
 
+result<strings> image_architectures_for(const context& ctx, const state_view& s, const instance& i,
+                                        const std::string& target) {
+  auto ranked = s.all<member>();
+  const bool is_mixed = std::ranges::any_of(
+      ranked, [&](const member& m) { return m.architecture != ranked.front().architecture; });
+  if (is_mixed && is_machine(i)) return strings{architectures::of_virtual_machines};
+  const auto named = s.by_name<member>({}, target);
+  const auto configured =
+      image_setting(s, home_of(s, i.head.project, "images"), "images.default_architecture", "");
+  if (is_mixed && !named && configured.empty()) {
+    scheduler::placement_wish asked{i.head.project, i.name, scheduler::wish_of(s, i)};
+    asked.bounds.architecture.clear();
+    asked.bounds.group = target.starts_with("@") ? target.substr(1) : "";
+    const auto seen = look_at_members(ctx, asked);
+    if (!seen) return seen.error();
+    const auto with_volumes = members_with_volumes(s, i);
+    if (!with_volumes) return with_volumes.error();
+    ranked = with_volumes->value_or(std::vector<member>{});
+    for (const auto& verdict : seen->verdicts)
+      if (auto m = s.row<member>({}, {verdict.id.value})) ranked.push_back(*std::move(m));
+  }
+  auto all = scheduler::image_architectures(ranked, named, configured);
+  if (all.empty()) return fail(errc::unavailable, "No cluster member is known yet: try again");
+  return all;
+}
+
 status check_pool_on(const state_view& s, const instance& i, member_id on) {
   return scheduler::check_pool_on(s, root_pool_of(expand(s, i).devices), on);
 }
@@ -175,7 +217,7 @@ bool may_use(const state_view& s, const instance& i, const member& m) {
 
 result<member> choose_beside(const context& ctx, const caller& by, const state_view& s,
                              instance what, const member& here, const place_wish& wish) {
-  if (wish.target.empty() && may_use(s, what, here) &&
+  if (wish.target.empty() && may_use(s, what, here) && is_supported_here(what.architecture) &&
       (!is_machine(what) || instances::machines::check_qemu()))
     return here;
   what.owner = {};
@@ -205,13 +247,13 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
   note(choice_key, wish.made ? wish.made->why : "");
   auto bounds = scheduler::wish_of(s, what);
   bounds.away_from = what.owner;
-  if (wish.made) return named_member(s, target, bounds.allowed_groups);
+  if (wish.made) return named_member(s, target, bounds.allowed_groups, what);
   if (auto may = target.empty() ? ok() : check_may_target(s, by, what.head.project); !may)
     return may.error();
   scheduler::placement_wish asked{what.head.project, what.name, bounds};
   asked.only_look = wish.only_look;
   if (!target.empty() && !is_group) {
-    auto named = named_member(s, target, bounds.allowed_groups);
+    auto named = named_member(s, target, bounds.allowed_groups, what);
     note(choice_key, target + ": asked for by name");
     if (named && asked.only_look && !ctx.online().contains(named->id()))
       return fail(errc::unavailable, "Cluster member \"" + target + "\" is offline");
@@ -224,6 +266,7 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
     if (auto good = heed_volumes(ctx, s, what, asked); !good) return good.error();
   if (is_machine(what))
     if (auto able = heed_abilities(ctx, s, asked); !able) return able.error();
+  if (auto able = heed_personalities(ctx, s, asked); !able) return able.error();
   const auto named = asked.target;
   // The scriptlet sees who may be chosen; what it sets is the target from then on.
   const auto set = ctx.choose_by_script(s, {what, asked, wish.reason, wish.source, wish.start});

@@ -1,6 +1,7 @@
 #include "actors/workflows/replicas/holders.hpp"
 
 #include "actors/instances/replicas/replicas_core.hpp"
+#include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/machines/abilities.hpp"
@@ -59,7 +60,7 @@ instances::holder_now standing_of_holder(const state_view& s, const instance& i,
       online.contains(id) ||
       (standing.silent_since_ms != 0 && wall_ms() < standing.silent_since_ms + away_ms_most) ||
       !standing.is_offline;
-  h.is_able = m && may_receive(*m) && is_here;
+  h.is_able = m && may_receive(*m) && is_here && scheduler::check_architecture(i, *m).ok();
   h.is_home = m && value_in(i.config, origin_key) == m->name;
   h.is_seeded = std::find(i.seeded.begin(), i.seeded.end(), id) != i.seeded.end();
   return h;
@@ -75,6 +76,7 @@ std::vector<instances::holder_to_be> find_candidates(const context& ctx, const s
   if (is_machine(i))
     for (const auto& [id, one] : abilities_of(ctx, s))
       if (!one.runs_machines) asked.bounds.without_machines.push_back(id);
+  if (!heed_personalities(ctx, s, asked)) return {};
   const auto seen = look_at_members(ctx, asked);
   if (!seen) return {};
   const auto domain_of = [&](member_id id) {

@@ -1,6 +1,7 @@
 #include "actors/workflows/replicas/replica_healing.hpp"
 
 #include "actors/instances/replicas/replica_store.hpp"
+#include "actors/scheduler/architecture_rules.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/placement/placement.hpp"
@@ -43,7 +44,8 @@ std::vector<described_replica> ask_holders(const context& ctx, const state_view&
   const auto online = ctx.online();
   for (const auto id : i.holders) {
     auto m = s.row<member>({}, {id.value});
-    if (!m || !may_receive(*m) || !online.contains(id)) continue;
+    if (!m || !may_receive(*m) || !online.contains(id) || !scheduler::check_architecture(i, *m))
+      continue;
     if (id == ctx.server().self())
       add(describe_replica(ctx, i.head.id), id);
     else

@@ -1,5 +1,6 @@
 #include "actors/workflows/replicas/replica_report.hpp"
 
+#include "actors/scheduler/architecture_rules.hpp"
 #include "actors/workflows/replicas/own_replicas.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
 #include "schemas/projects.hpp"
@@ -14,6 +15,12 @@ namespace {
 std::uint64_t ms_since(clock::time_point t) {
   return static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - t).count());
+}
+
+std::string why_no_replica_member(const state_view& s, const instance& i) {
+  if (s.all<member>().size() > 1 && !scheduler::has_other_suitable_member(s, i))
+    return "no other member can run its architecture, " + i.architecture;
+  return "no other member can have it now";
 }
 
 }  // namespace
@@ -44,7 +51,7 @@ std::vector<shown_replica> replicas_here(const context& ctx) {
       all.push_back(std::move(shown));
     }
     if (i.holders.size() >= wish.count) continue;
-    one.why = wish.barred_by.empty() ? "no other member can have it now" : wish.barred_by;
+    one.why = wish.barred_by.empty() ? why_no_replica_member(*s, i) : wish.barred_by;
     all.push_back(std::move(one));
   }
   return all;

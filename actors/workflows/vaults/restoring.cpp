@@ -1,6 +1,7 @@
 #include "actors/workflows/vaults/restoring.hpp"
 
 #include "actors/node/secrets.hpp"
+#include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules/rules.hpp"
@@ -77,7 +78,15 @@ private:
     return made || find() ? ok() : status(made.error());
   }
 
+  [[nodiscard]] status check_architecture() const {
+    if (!saved_.it) return ok();
+    auto here = *saved_.it;
+    here.owner = ctx_.server().self();
+    return scheduler::check_architecture_of_owner(*now(), here);
+  }
+
   status make_project() {
+    if (auto runs = check_architecture(); !runs) return runs;
     const bool is_new = !now()->find(table::project, {}, saved_.in.name);
     if (auto made = make_if_missing(saved_.in); !made) return made;
     home_ = {now()->find(table::project, {}, saved_.in.name).value_or(object_id{}).value};

@@ -5,6 +5,7 @@
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
 #include "actors/workflows/instances/creation.hpp"
+#include "actors/workflows/placement/image_architectures.hpp"
 #include "http/resources/instances/places.hpp"
 #include "http/resources/instances/sources.hpp"
 #include "http/resources/resources.hpp"
@@ -12,6 +13,24 @@
 #include "schemas/projects.hpp"
 
 namespace muster::http {
+
+namespace {
+
+/// Pulls the image for the first of the architectures for which the registry has it.
+result<image> pull_first_available(api& a, const workflows::caller& by,
+                                   workflows::image_quest quest,
+                                   const std::vector<std::string>& architectures, project_id where,
+                                   node::operations::handle& h) {
+  result<image> pulled = fail(errc::not_found, "Image not found");
+  for (const auto& architecture : architectures) {
+    quest.architecture = architecture;
+    pulled = workflows::pull_for_instance(a.work(), by, quest, where, h);
+    if (pulled || pulled.error().code != errc::not_found) break;
+  }
+  return pulled;
+}
+
+}  // namespace
 
 std::optional<response> create_of_registry(api& a, const request& r, const state_view& s,
                                            const json_object& body, wish_reader read) {
@@ -21,13 +40,16 @@ std::optional<response> create_of_registry(api& a, const request& r, const state
   quest->of_machine = quest->of_machine || body.text("type") == machine_type;
   const auto where = api::project_of(s, r, "images");
   const auto asked = place_asked(a, r);
-  if (!where || asked.only_look || workflows::kept_image(s, where, quest->from, quest->of_machine))
-    return std::nullopt;
-  if (auto there = passed_to_leader(a, r)) return there;
+  if (!where || asked.only_look) return std::nullopt;
   image unknown;  // what is wrong with the request is said before the wait
   unknown.properties["type"] = "oci";
   auto first = read(s, unknown);
   if (!first) return error(first.error());
+  const auto architectures = workflows::image_architectures_for(a.work(), s, *first, asked.target);
+  if (!architectures) return error(architectures.error());
+  if (workflows::kept_image(s, where, quest->from, quest->of_machine, architectures->front()))
+    return std::nullopt;
+  if (auto there = passed_to_leader(a, r)) return there;
   if (s.find(table::instance, first->head.project, first->name))
     return error(409, "Instance \"" + first->name + "\" already exists");
   auto o = a.new_operation("Creating instance", project_name(s, first->head.project));
@@ -35,8 +57,9 @@ std::optional<response> create_of_registry(api& a, const request& r, const state
   return a.start_operation(
       std::move(o),
       [&a, by = a.for_whom(r), quest = *quest, where, asked, name = first->name,
-       read = std::move(read), start = body.flag("start")](auto& h) -> status {
-        const auto pulled = workflows::pull_for_instance(a.work(), by, quest, where, h);
+       architectures = *architectures, read = std::move(read),
+       start = body.flag("start")](auto& h) -> status {
+        const auto pulled = pull_first_available(a, by, quest, architectures, where, h);
         const auto now = a.server().local_view();
         auto i = pulled ? read(*now, *pulled) : pulled.error();
         if (!i) return i.error();

@@ -9,6 +9,7 @@
 #include "http/resources/instances/places.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/wishes/instance_wishes.hpp"
+#include "schemas/basic/architectures.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
@@ -23,7 +24,7 @@ namespace {
 /// What somebody has set; what the server has noted is of another time.
 void read_wishes(const json_object& from, instance& i) {
   i.description = from.text("description");
-  i.architecture = from.text("architecture", node::machine());
+  i.architecture = architectures::kernel_name(from.text("architecture", node::machine()));
   i.ephemeral = from.flag("ephemeral");
   i.config = from.map("config").value_or(string_map{});
   std::erase_if(i.config, [](const auto& item) {

@@ -1,9 +1,11 @@
 #include "actors/instances/machines/hardware.hpp"
 #include "actors/node/secrets.hpp"
+#include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/at_once.hpp"
 #include "actors/workflows/instances/creation.hpp"
+#include "actors/workflows/placement/image_architectures.hpp"
 #include "http/config/instance_keys.hpp"
 #include "http/resources/instances/applications.hpp"
 #include "http/resources/instances/copies.hpp"
@@ -19,6 +21,7 @@
 #include "http/resources/resources.hpp"
 #include "http/resources/wishes/instance_wishes.hpp"
 #include "schemas/applications.hpp"
+#include "schemas/basic/architectures.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 
@@ -108,6 +111,18 @@ std::optional<instance> find_refreshed(const state_view& s, const request& r,
   return find_instance(s, r, body.text("name"));
 }
 
+/// Returns the architectures that a new instance may get. One without an image, which is empty or
+/// comes from another server, has the architecture that the request states.
+result<std::vector<std::string>> architectures_asked(api& a, const state_view& s, const request& r,
+                                                     const json_object& body, instance i,
+                                                     const std::string& type) {
+  const auto stated = architectures::kernel_name(body.text("architecture"));
+  if (!stated.empty() && !names_server(body.object("source"))) return std::vector{stated};
+  if (type == machine_type) i.type = machine_type;
+  i.profiles = body.list("profiles").value_or(std::vector<std::string>{"default"});
+  return workflows::image_architectures_for(a.work(), s, i, r.parameter("target"));
+}
+
 /// The record of a new instance; its owner is not chosen yet. @param pulled its image, if that is
 /// known
 result<instance> read_wish(api& a, const state_view& s, const request& r, const json_object& body,
@@ -130,7 +145,9 @@ result<instance> read_wish(api& a, const state_view& s, const request& r, const 
   if (!i.head.project) return fail(errc::not_found, "Project not found");
   if (auto good = check_identity(s, i, i.config); !good) return good.error();
   if (auto good = settle_notes({}, i.config, false); !good) return good.error();
-  auto from = pulled ? *pulled : resolve_image(a, r, s, source, type == machine_type);
+  auto from = pulled ? *pulled : resolve_image(a, r, s, source, type == machine_type, [&] {
+    return architectures_asked(a, s, r, body, i, type);
+  });
   if (!from) return from.error();
   if (type == machine_type || (type.empty() && from->type == machine_type)) i.type = machine_type;
   if (auto fits = check_image_type(*from, i); !fits) return fits.error();
@@ -156,6 +173,9 @@ response refresh_from_server(api& a, const request& r, const state_view& s, inst
                              const json_object& body) {
   if (auto there = a.passed_to_owner(r, s, i)) return *std::move(there);
   if (i.wanted != power::stopped) return error(400, "Instance must be stopped to be refreshed");
+  if (const auto stated = body.text("architecture"); !stated.empty())
+    i.architecture = architectures::kernel_name(stated);
+  if (auto runs = scheduler::check_architecture_of_owner(s, i); !runs) return error(runs.error());
   auto o = a.new_operation("Refreshing instance", project_name(s, i.head.project));
   o.resources["instances"] = {instance_json::url(s, i)};
   i.config[state::base_image_key] =

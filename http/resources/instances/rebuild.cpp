@@ -1,6 +1,8 @@
 #include "http/resources/instances/rebuild.hpp"
 
+#include "actors/scheduler/architecture_rules.hpp"
 #include "actors/workflows/instances/remakes.hpp"
+#include "actors/workflows/placement/image_architectures.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/sources.hpp"
@@ -25,7 +27,9 @@ response rebuild_instance(api& a, const request& r) {
       return error(
           400, "Instances with snapshots cannot be rebuilt: a restore would need the old image");
     const auto source = body->object("source");
-    auto from = resolve_image(a, r, s, source, is_machine(i));
+    auto from = resolve_image(a, r, s, source, is_machine(i), [&] {
+      return workflows::image_architectures_for(a.work(), s, i, a.server().name());
+    });
     if (!from) return error(from.error());
     if (auto fits = check_image_type(*from, i); !fits) return error(fits.error());
     if (auto good = body->good(); !good) return error(good.error());
@@ -34,6 +38,8 @@ response rebuild_instance(api& a, const request& r) {
     auto next = i;
     give_back_to_image(next.config);
     next = workflows::with_image(next, from->fingerprint, from->architecture, properties);
+    if (auto runs = scheduler::check_architecture_of_owner(s, next); !runs)
+      return error(runs.error());
     take_from_image(s, next);
     workflows::note_due_templates(s, next, "create");
     const auto bring_image = bringer_of(a, r, source, next);
@@ -94,6 +100,10 @@ response refresh_instance(api& a, const request& r, const state_view& s, const i
   if (i.head.id == from.head.id) return error(400, "An instance is no copy of itself");
   if (i.type != from.type) return error(400, "A " + i.type + " is no copy of a " + from.type);
   if (i.wanted != power::stopped) return error(400, "Cannot refresh a running instance");
+  auto refreshed = i;
+  refreshed.architecture = from.architecture;
+  if (auto runs = scheduler::check_architecture_of_owner(s, refreshed); !runs)
+    return error(runs.error());
   if (!with_snapshots && i.image_fingerprint != from.image_fingerprint &&
       !s.all<instance_snapshot>(workflows::within(i)).empty())
     return error(400, "Its snapshots are of another image: refresh them, too");

@@ -7,12 +7,50 @@
 
 namespace muster::http {
 
+namespace {
+
+result<image> ask_image_server(api& a, const request& r, const state_view& s,
+                               const workflows::image_quest& quest) {
+  const auto where = api::project_of(s, r, "images");
+  if (workflows::is_of_registry(quest.from)) {
+    node::operations::handle of_none(a.server().ops(), "");
+    return workflows::pull_for_instance(a.work(), a.for_whom(r), quest, where, of_none);
+  }
+  auto from = workflows::find_remote_image(quest);
+  if (!from) return from.error();
+  if (auto known = s.by_name<image>(where, from->what.fingerprint)) return *std::move(known);
+  if (from->what.architecture.empty()) from->what.architecture = quest.architecture;
+  return std::move(from->what);
+}
+
+/// Returns the image for the first architecture that has one, in the cache or on the server. A
+/// server that has failed is not asked again for the other architectures.
+result<image> resolve_remote_image(api& a, const request& r, const state_view& s,
+                                   workflows::image_quest quest,
+                                   const std::vector<std::string>& architectures) {
+  const auto where = api::project_of(s, r, "images");
+  result<image> found = fail(errc::not_found, "Image not found");
+  for (const auto& architecture : architectures) {
+    quest.architecture = architecture;
+    if (auto kept = workflows::kept_image(s, where, quest.from, quest.of_machine, architecture))
+      return *std::move(kept);
+    if (found.error().code == errc::not_found) found = ask_image_server(a, r, s, quest);
+    if (found) break;
+  }
+  return found;
+}
+
+}  // namespace
+
 result<image> resolve_image(api& a, const request& r, const state_view& s,
-                            const json_object& source, bool of_machine) {
+                            const json_object& source, bool of_machine,
+                            const architecture_source& wanted_architectures) {
   const auto where = api::project_of(s, r, "images");
   if (const auto type = source.text("type"); type == "none" || type == "migration") {
+    const auto architectures = wanted_architectures();
+    if (!architectures) return architectures.error();
     image empty;
-    empty.architecture = node::machine();
+    empty.architecture = architectures->front();
     if (of_machine) empty.type = machine_type;
     return empty;
   }
@@ -25,16 +63,9 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
     auto quest = quest_of(a, r, source);
     if (!quest) return quest.error();
     quest->of_machine = of_machine;
-    if (auto kept = workflows::kept_image(s, where, quest->from, of_machine))
-      return *std::move(kept);
-    if (workflows::is_of_registry(quest->from)) {
-      node::operations::handle of_none(a.server().ops(), "");
-      return workflows::pull_for_instance(a.work(), a.for_whom(r), *quest, where, of_none);
-    }
-    auto from = workflows::find_remote_image(*quest);
-    if (!from) return from.error();
-    if (auto known = s.by_name<image>(where, from->what.fingerprint)) return *std::move(known);
-    return std::move(from->what);
+    const auto architectures = wanted_architectures();
+    if (!architectures) return architectures.error();
+    return resolve_remote_image(a, r, s, *std::move(quest), *architectures);
   }
   if (const auto alias = source.text("alias"); wanted.empty() && !alias.empty())
     if (const auto found = s.by_name<image_alias>(where, alias))
@@ -70,6 +101,7 @@ result<workflows::image_bringer> bringer_of(api& a, const request& r, const json
   auto quest = quest_of(a, r, source);
   if (!quest) return quest.error();
   quest->of_machine = is_machine(i);
+  quest->architecture = i.architecture;
   return workflows::image_bringer([&a, by = a.for_whom(r), quest = *quest, in = i.head.project,
                                    wanted = i.image_fingerprint](node::operations::handle& h) {
     return workflows::ensure_image(a.work(), by, quest, in, wanted, h);

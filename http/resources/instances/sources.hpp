@@ -6,9 +6,13 @@
 /// Which image a new instance is of, and where that comes from.
 namespace muster::http {
 
+/// Returns the architectures for which to resolve a remote alias, the preferred one first.
+using architecture_source = std::function<result<std::vector<std::string>>()>;
+
 /// The image that a request's "source" names; an empty one for types without one.
 result<image> resolve_image(api& a, const request& r, const state_view& s,
-                            const json_object& source, bool of_machine);
+                            const json_object& source, bool of_machine,
+                            const architecture_source& wanted_architectures);
 /// Whether such an instance can be made of it. @errors errc::bad_request
 status check_image_type(const image& from, const instance& i);
 bool names_server(const json_object& source);

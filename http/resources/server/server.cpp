@@ -1,4 +1,5 @@
 #include "actors/host/net_interfaces.hpp"
+#include "actors/host/personalities.hpp"
 #include "actors/keeper/pools/pool_driver.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/volumes/server_folders.hpp"
@@ -269,7 +270,7 @@ void write_environment(json_writer& w, api& a, const state_view& s) {
   const auto [host, port] = tls::split_address(n.address());
   const bool listens = !n.address().empty();
   w.field("addresses", listens ? host::reachable_at(host, port) : std::vector<std::string>{});
-  w.key("architectures").begin_array().value(u.machine).end_array();
+  w.field("architectures", host::supported_architectures());
   w.field("certificate", shown.certificate).field("certificate_fingerprint", print ? *print : "");
   const auto [driver, version] = a.driver().program();
   w.field("driver", driver)

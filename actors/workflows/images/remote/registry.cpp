@@ -7,6 +7,7 @@
 #include "actors/workflows/images/remote/runtime_config.hpp"
 #include "actors/workflows/stage.hpp"
 #include "schemas/applications.hpp"
+#include "schemas/basic/architectures.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -386,8 +387,9 @@ result<image> pull_for_instance(const context& ctx, const caller& by, const imag
       image_setting(*ctx.server().local_view(), where, "images.auto_update_cached", "true"));
   const auto pulled = pull_from_registry(ctx, by, quest, w, h);
   if (pulled) return pulled->row;
-  const auto earlier =
-      newest_image(ctx, where, [&](const image& i) { return i.origin == quest.from; });
+  const auto earlier = newest_image(ctx, where, [&](const image& i) {
+    return i.origin == quest.from && architectures::can_run(quest.architecture, i.architecture);
+  });
   if (earlier && pulled.error().code == errc::unavailable) return *earlier;
   return pulled.error();
 }

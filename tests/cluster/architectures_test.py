@@ -1,0 +1,180 @@
+"""A cluster of two architectures. n3 and n4 report the foreign one, because a preloaded library changes their uname."""
+import hashlib
+import io
+import json
+import os
+import subprocess
+import tarfile
+import unittest
+
+from loopback import ROOT, Cluster, put_image, wait_for
+from web_images_test import WebServer
+
+NATIVE = os.uname().machine
+FOREIGN = "aarch64" if NATIVE == "x86_64" else "x86_64"
+LISTED = {"x86_64": "amd64", "aarch64": "arm64"}
+UNAME = """#include <string.h>
+#include <sys/syscall.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+int uname(struct utsname* to) {
+  int done = (int)syscall(SYS_uname, to);
+  strcpy(to->machine, "%s");
+  return done;
+}"""
+
+
+def metadata(architecture, serial):
+    text = f"architecture: {architecture}\ncreation_date: {serial}\n".encode()
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w:xz") as archive:
+        entry = tarfile.TarInfo("metadata.yaml")
+        entry.size = len(text)
+        archive.addfile(entry, io.BytesIO(text))
+    return packed.getvalue()
+
+
+class MixedCluster(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = Cluster(0)
+        cls.addClassCleanup(cls.cluster.__exit__, None)
+        folder = cls.cluster.folder
+        cls.web = WebServer(folder)
+        cls.addClassCleanup(cls.web.server.shutdown)
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", f"{folder}/uname.so"], input=UNAME % FOREIGN, text=True, check=True)
+        native = {"SSL_CERT_FILE": cls.web.certificate}
+        cls.foreign = {**native, "LD_PRELOAD": f"{folder}/uname.so", "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        for name, cls.cluster.env in (("n1", native), ("n2", native), ("n3", cls.foreign), ("n4", cls.foreign)):
+            cls.cluster.add(name)
+        cls.cluster.wait_voters(3)
+        cls.api = cls.cluster[0].unix(60)
+        subprocess.run([f"{ROOT}/tools/make-image", f"{folder}/tiny.tar.gz"], check=True)
+        put_image(cls.api, f"{folder}/tiny.tar.gz", "native")
+        os.mkdir(f"{folder}/tree")
+        subprocess.run(["tar", "-C", f"{folder}/tree", "-xf", f"{folder}/tiny.tar.gz"], check=True)
+        cls.web.files["/root.tar.xz"] = subprocess.run(["tar", "-C", f"{folder}/tree/rootfs", "-I", "xz -0", "-cf", "-", "."],
+                                                       check=True, capture_output=True).stdout
+        cls.web.files["/streams/v1/index.json"] = json.dumps(
+            {"index": {"images": {"datatype": "image-downloads", "path": "images.json", "products": ["tiny"]}}}).encode()
+        cls.publish(1)
+
+    @classmethod
+    def publish(cls, serial):
+        """Publishes "both" for both architectures, and "only-ARCHITECTURE" for one."""
+        root, products, cls.newest = cls.web.files["/root.tar.xz"], {}, {}
+        for architecture in (NATIVE, FOREIGN):
+            packed = cls.web.files[f"/{architecture}.tar.xz"] = metadata(architecture, serial)
+            cls.newest[architecture] = hashlib.sha256(packed + root).hexdigest()
+            products[architecture] = {"aliases": f"both,only-{architecture}", "arch": LISTED[architecture], "versions": {f"202601{serial:02}_00:00": {"items": {
+                "incus.tar.xz": {"ftype": "incus.tar.xz", "path": f"{architecture}.tar.xz", "size": len(packed),
+                                 "combined_rootxz_sha256": cls.newest[architecture]},
+                "root.tar.xz": {"ftype": "root.tar.xz", "path": "root.tar.xz", "size": len(root)}}}}}
+        cls.web.files["/images.json"] = json.dumps({"products": products}).encode()
+
+    def tearDown(self):
+        for shown in self.api.get("/1.0/instances?recursion=1").metadata:
+            if shown["status"] != "Stopped":
+                self.api.done("PUT", f"/1.0/instances/{shown['name']}/state", {"action": "stop", "force": True})
+            self.api.done("DELETE", f"/1.0/instances/{shown['name']}")
+
+    def remote(self, alias):
+        return {"type": "image", "protocol": "simplestreams", "server": self.web.url, "alias": alias}
+
+    def create(self, name, target, source, **more):
+        self.api.done("POST", f"/1.0/instances?target={target}", {"name": name, "source": source, **more})
+        return self.place(name)
+
+    def place(self, name):
+        shown = self.api.get(f"/1.0/instances/{name}").metadata
+        return shown["location"], shown["architecture"]
+
+    def refused(self, path, body, text):
+        answer = self.api.ask("POST", path, body)
+        self.assertEqual(answer.status, 400, answer)
+        self.assertIn(text, answer.json["error"])
+
+    def replicas(self):
+        return self.api.get("/internal/overview").metadata["replicas"]
+
+    def test_each_member_reports_its_own_architecture(self):
+        for name, expected in (("n2", NATIVE), ("n3", FOREIGN)):
+            environment = self.api.get(f"/1.0?target={name}").metadata["environment"]
+            self.assertEqual([environment["architectures"][0], environment["kernel_architecture"],
+                              self.api.get(f"/1.0/cluster/members/{name}").metadata["architecture"],
+                              self.api.get(f"/1.0/resources?target={name}").metadata["cpu"]["architecture"]], [expected] * 4)
+
+    def test_a_remote_alias_resolves_for_the_target_also_from_the_cache(self):
+        for number, (target, expected) in enumerate([("n2", NATIVE), ("n3", FOREIGN), ("n1", NATIVE), ("n4", FOREIGN)]):
+            self.assertEqual(self.create(f"c{number}", target, self.remote("both")), (target, expected))
+
+    def test_without_a_target_instances_spread_over_all_architectures(self):
+        self.assertEqual({self.create(f"c{number}", "", self.remote("both")) for number in range(4)},
+                         {("n1", NATIVE), ("n2", NATIVE), ("n3", FOREIGN), ("n4", FOREIGN)})
+
+    def test_an_alias_of_one_architecture_goes_to_a_member_of_that_architecture(self):
+        self.assertEqual(self.create("c1", "", self.remote(f"only-{FOREIGN}")), ("n3", FOREIGN))
+
+    def test_an_empty_instance_has_the_stated_architecture_or_that_of_its_member(self):
+        self.assertEqual(self.create("c1", "n3", {"type": "none"}), ("n3", FOREIGN))
+        self.assertEqual(self.create("c2", "", {"type": "none"}, architecture=FOREIGN), ("n4", FOREIGN))
+
+    def test_an_update_keeps_the_architecture_of_each_cached_image(self):
+        self.create("c1", "n1", self.remote("both"))
+        self.create("c2", "n3", self.remote("both"))
+        old = self.newest
+        self.publish(2)
+        for fingerprint in old.values():
+            self.api.done("POST", f"/1.0/images/{fingerprint}/refresh")
+        cached = {one["architecture"]: one["fingerprint"] for one in self.api.get("/1.0/images?recursion=1").metadata if one["cached"]}
+        self.assertEqual(cached, self.newest)
+
+    def test_a_target_of_another_architecture_is_refused_and_nothing_changes(self):
+        local = {"type": "image", "alias": "native"}
+        self.create("c1", "n1", local)
+        self.create("c2", "n3", self.remote("both"))
+        text = f'Cluster member "n3" ({FOREIGN}) cannot run the instance'
+        self.refused("/1.0/instances?target=n3", {"name": "c3", "source": local}, text)
+        self.refused("/1.0/instances?target=n3", {"name": "c3", "source": {"type": "copy", "source": "c1"}}, text)
+        self.refused("/1.0/instances?target=n3", {"name": "c3", "architecture": NATIVE, "source": {"type": "migration", "mode": "push"}}, text)
+        self.refused("/1.0/instances/c1?target=n3", {"migration": True}, text)
+        self.refused("/1.0/instances/c2/rebuild", {"source": local}, text)
+        self.refused("/1.0/instances", {"name": "c2", "source": {"type": "copy", "source": "c1", "refresh": True}}, text)
+        self.assertEqual(len(self.api.get("/1.0/instances").metadata), 2)
+        self.assertEqual([self.place("c1"), self.place("c2")], [("n1", NATIVE), ("n3", FOREIGN)])
+
+    def test_a_virtual_machine_is_refused_on_an_aarch64_member(self):
+        target = "n3" if FOREIGN == "aarch64" else "n2"
+        self.refused(f"/1.0/instances?target={target}", {"name": "v1", "type": "virtual-machine", "source": {"type": "none"}},
+                     "virtual machines run on x86_64 only")
+
+    def test_a_backup_is_imported_on_a_member_of_its_architecture(self):
+        self.create("c1", "n3", self.remote("both"))
+        self.api.done("POST", "/1.0/instances/c1/backups", {"name": "b"})
+        backup = self.api.get("/1.0/instances/c1/backups/b/export").body
+        self.api.done("POST", "/1.0/instances", backup, headers={"Content-Type": "application/octet-stream", "X-Incus-name": "c2"})
+        self.assertEqual(self.place("c2"), ("n4", FOREIGN))
+
+    def test_evacuation_moves_to_a_member_of_the_same_architecture(self):
+        self.create("c1", "n3", self.remote("both"))
+        self.create("c2", "n4", self.remote("both"))
+        self.api.done("POST", "/1.0/cluster/members/n4/state", {"action": "evacuate"})
+        self.assertEqual(self.place("c2"), ("n3", FOREIGN))
+        self.api.done("POST", "/1.0/cluster/members/n4/state", {"action": "restore"})
+
+    def test_replicas_are_kept_only_on_members_of_the_same_architecture(self):
+        self.create("c1", "n3", self.remote("both"), config={"cluster.replicas": "2"})
+        wait_for(lambda: any(one["on"] for one in self.replicas()), 40, 0.2)
+        self.assertEqual({one["on"] for one in self.replicas() if one["on"]}, {"n4"})
+
+    def test_without_a_second_member_of_the_architecture_the_status_says_so(self):
+        with Cluster(1) as small:
+            small.env = self.foreign
+            small.add("n2")
+            api = small[0].unix(60)
+            api.done("POST", "/1.0/instances?target=n2", {"name": "c1", "source": {"type": "none"}, "config": {"cluster.replicas": "1"}})
+            wait_for(lambda: f"no other member can run its architecture, {FOREIGN}" in small[0].muster("status").stdout, 20, 0.2)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -27,11 +27,12 @@ endif()
 muster_library(muster_adopt
   SOURCES adopt/api_server.cpp adopt/newcomer.cpp adopt/disks.cpp adopt/archives.cpp adopt/vma.cpp adopt/proxmox.cpp adopt/servers.cpp
   LINKS muster_http)
+add_subdirectory(doctor)
 file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see commands.hpp
 muster_executable(muster
   SOURCES muster.cpp ${commands}
           page/door.cpp status/screen.cpp vault/vault_screens.cpp status/status.cpp support/masked.cpp support/support.cpp
-  LINKS muster_adopt muster_offline PkgConfig::ARCHIVE)
+  LINKS muster_adopt muster_doctor muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_MODE GROUP)
 set_source_files_properties(muster.cpp ${commands} PROPERTIES UNITY_GROUP commands)

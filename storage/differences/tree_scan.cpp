@@ -1,12 +1,12 @@
 #include "storage/differences/tree_scan.hpp"
 
 #include "storage/differences/blocks.hpp"
+#include "storage/differences/file_systems.hpp"
 #include "storage/differences/steps.hpp"
 #include "storage/disk/descriptor.hpp"
 
 #include <algorithm>
 #include <cstring>
-#include <linux/magic.h>
 #include <sys/vfs.h>
 #include <utility>
 
@@ -34,9 +34,7 @@ file_stamp lasting_stamp(const struct stat& about) {
 /// On others a store into a mapped page may never change a time.
 bool times_show_all(int fd) {
   struct statfs disk {};
-  return ::fstatfs(fd, &disk) == 0 &&
-         (disk.f_type == EXT4_SUPER_MAGIC || disk.f_type == XFS_SUPER_MAGIC ||
-          disk.f_type == BTRFS_SUPER_MAGIC);
+  return ::fstatfs(fd, &disk) == 0 && timestamps_show_all_writes(disk);
 }
 
 bool has_other_names(const struct stat& about) {

@@ -13,9 +13,9 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/replica_wish.hpp"
+#include "storage/differences/file_systems.hpp"
 #include "storage/moments/kept_moment.hpp"
 
-#include <linux/magic.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -164,12 +164,11 @@ status check_rounds(const context& ctx, const instance& i) {
 
 std::chrono::milliseconds interval_here(const context& ctx, const state_view& s,
                                         const instance& i) {
-  constexpr std::chrono::milliseconds without_shared_blocks{30'000};
   const std::chrono::milliseconds wanted(replica_wish_of(s, i).interval_ms);
   struct statfs disk {};
   ::statfs(instances::container_directory(ctx.server().data_dir(), i.head.id).c_str(), &disk);
-  const bool shares = disk.f_type == BTRFS_SUPER_MAGIC || disk.f_type == XFS_SUPER_MAGIC;
-  return shares ? wanted : std::max(wanted, without_shared_blocks);
+  if (storage::shares_blocks(disk)) return wanted;
+  return std::max<std::chrono::milliseconds>(wanted, storage::interval_without_shared_blocks);
 }
 
 result<made_round> bring_round(const context& ctx, const caller& by, const row_key& of,

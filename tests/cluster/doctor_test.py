@@ -1,0 +1,122 @@
+"""`muster doctor` on hosts with real faults. Each host has its own network and mount namespace, so the machine stays as it is."""
+import json
+import os
+import shutil
+import socket
+import subprocess
+import unittest
+
+from hosts import HostsTest, run
+
+
+def doctor(host, *arguments):
+    """Returns the findings by check, and asserts that the exit code follows them."""
+    done = subprocess.run([*host.prefix, *host.muster_command("doctor", "--format", "json", *arguments)],
+                          capture_output=True, text=True, timeout=120, check=False)
+    assert done.stdout, done.stderr
+    findings = {one["check"]: one for one in json.loads(done.stdout)["findings"]}
+    levels = {one["level"] for one in findings.values()}
+    assert done.returncode == (2 if "error" in levels else int("warning" in levels)), done
+    return findings
+
+
+class Doctor(HostsTest):
+    host_count = 2
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.n2, cls.fresh = cls.cluster[1], cls.cluster.add_host()
+
+    def expect(self, findings, check, level):
+        self.assertEqual(findings[check]["level"], level, findings[check])
+        return findings[check]
+
+    def test_a_fresh_host_is_checked_and_not_changed(self):
+        mounts = self.fresh.run("cat", "/proc/self/mounts")
+        findings = doctor(self.fresh)
+        for check in ("kernel.version", "kernel.user-namespaces", "data-dir.idmap", "program.nft", "port.tcp", "musterd"):
+            self.expect(findings, check, "ok")
+        self.assertRegex(findings["program.nft"]["message"], r"version \d+\.\d+")
+        self.assertFalse(os.path.exists(self.fresh.dir))
+        self.assertEqual(self.fresh.run("cat", "/proc/self/mounts"), mounts)
+
+    def test_a_member_checks_its_port_and_the_other_members(self):
+        findings = doctor(self.n1)
+        for check in ("musterd", "port.tcp", "member.n2.port", "member.n2.mtu"):
+            self.expect(findings, check, "ok")
+        self.assertIn("its clock differs by about", findings["member.n2.clock"]["message"])
+        self.assertNotIn("musterd.query", findings)
+        self.expect(findings, "tunnels", "unchecked")
+
+    def test_an_ordinary_user_is_told_what_was_not_checked(self):
+        program = shutil.copy(self.n1.muster_command()[0], self.cluster.folder)  # the build may be closed to that user
+        shown = self.n1.run("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", program, "doctor", "--data-dir", self.n1.dir, check=False)
+        for check in ("musterd", "port.tcp", "data-dir.idmap"):
+            self.assertRegex(shown, f"unchecked +{check}: ")
+        self.assertIn("fix: sudo muster doctor", shown)
+
+    def test_a_missing_program_is_an_error_that_names_its_package(self):
+        program = os.path.realpath("/usr/sbin/nft")
+        self.fresh.run("mount", "--bind", "/dev/null", program)
+        self.addCleanup(self.fresh.run, "umount", program)
+        self.assertEqual(self.expect(doctor(self.fresh), "program.nft", "error")["fix"], "apt-get install nftables")
+
+    def test_the_printed_command_grants_missing_subordinate_ids(self):
+        for path in ("/etc/subuid", "/etc/subgid"):
+            self.fresh.replace_file(path, "ann:1000000:65536")
+            self.addCleanup(self.fresh.run, "umount", path)
+        self.fresh.run("sh", "-c", self.expect(doctor(self.fresh), "subordinate-ids", "error")["fix"])
+        self.expect(doctor(self.fresh), "subordinate-ids", "ok")
+        self.assertEqual(self.fresh.run("cat", "/etc/subuid"), "ann:1000000:65536\nroot:1065536:1000000000\n")
+
+    def test_for_a_port_in_use_a_free_one_is_offered(self):
+        self.serve(self.fresh, 8443)
+        self.fresh.serve(8444, socket.SOCK_DGRAM)
+        fix = self.expect(doctor(self.fresh, "--address", "eth0:8443"), "port.tcp", "error")["fix"]
+        self.assertEqual(fix, f"muster init --address {self.fresh.host_address}:8445")
+        self.expect(doctor(self.fresh, "--address", fix.split()[-1]), "port.tcp", "ok")
+        self.expect(doctor(self.fresh, "--address", "eth0:8444"), "port.udp", "warning")
+
+    def test_an_address_of_another_host_is_an_error(self):
+        self.assertIn("not an address of this host", self.expect(doctor(self.fresh, "--address", self.n2.address), "port.tcp", "error")["message"])
+
+    def test_the_printed_command_opens_a_port_that_a_firewall_drops(self):
+        chain = f"type filter hook input priority 0; ip saddr {self.fresh.host_address} drop;"
+        self.n2.run("nft", "-f", "-", text=f"table inet filter {{ chain input {{ {chain} }}; }}")
+        self.addCleanup(self.n2.run, "nft", "delete", "table", "inet", "filter")
+        token, member = self.n1.muster("token", "blocked").stdout.strip(), f"member.{self.n2.address}"
+        findings = doctor(self.fresh, token)
+        self.expect(findings, f"{member}.clock", "unchecked")
+        self.n2.run("sh", "-c", self.expect(findings, f"{member}.port", "error")["fix"])
+        findings = doctor(self.fresh, token)
+        self.expect(findings, f"{member}.port", "ok")
+        self.expect(findings, f"{member}.mtu", "unchecked")  # ping is still dropped
+
+    def test_a_small_mtu_on_the_path_is_measured_and_the_printed_mtu_fits(self):
+        network = self.overlay()
+        run("ip", "link", "set", "hub.2", "mtu", "1480")
+        self.addCleanup(run, "ip", "link", "set", "hub.2", "mtu", "1500")
+        fix = self.expect(doctor(self.n1), "member.n2.mtu", "warning")["fix"]
+        self.assertRegex(fix, r"^incus network set lan bridge\.mtu=141[04] --project default$")  # a veth allows four bytes more
+        self.api.done("PATCH", network, {"config": dict([fix.split()[4].split("=")])})
+        self.expect(doctor(self.n1), "member.n2.mtu", "ok")
+
+    def test_a_token_stays_valid_and_a_stopped_member_is_reported(self):
+        host = self.cluster.add_host()
+        token = self.n1.muster("token", host.name).stdout.strip()
+        self.expect(doctor(host, token), f"member.{self.n1.address}.port", "ok")
+        host.start("--join", token).wait_ready(60)
+        self.addCleanup(self.api.done, "DELETE", f"/1.0/cluster/members/{host.name}?force=1")
+        host.kill()
+        self.assertIn("systemctl start muster", self.expect(doctor(self.n1), f"member.{host.name}.port", "error")["fix"])
+        self.expect(doctor(host), "musterd", "warning")
+
+    def test_a_malformed_token_or_address_ends_with_3(self):
+        for arguments in (["nonsense"], ["--address", "eth0:port"]):
+            done = subprocess.run([*self.fresh.prefix, *self.fresh.muster_command("doctor", *arguments)], capture_output=True, timeout=60, check=False)
+            self.assertEqual((done.returncode, done.stdout), (3, b""))
+
+
+if __name__ == "__main__":
+    unittest.main()

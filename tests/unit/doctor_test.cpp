@@ -1,0 +1,191 @@
+#include "tools/doctor/findings.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+using namespace muster;
+using namespace muster::doctor;
+
+namespace {
+
+/// Returns the facts of a host on which every check passes.
+facts healthy() {
+  facts seen;
+  seen.is_root = true;
+  seen.kernel = {"6.1.0-18-amd64", "x86_64"};
+  seen.kernel.on_disk.emplace();
+  for (const auto& feature : kernel_features()) seen.kernel.on_disk->insert(feature.module);
+  seen.kernel.sysctls = {{"user.max_user_namespaces", "1000"}};
+  seen.kernel.user_namespace = seen.kernel.kvm = {attempt::outcome::worked};
+  seen.kernel.kvm_mode = 0660;
+  seen.ids.granted = 65536;
+  seen.cgroups = {2, {"cpu", "cpuset", "io", "memory", "pids"}};
+  seen.apparmor = {true, true, true};
+  seen.is_clock_synchronised = true;
+  seen.pools = {{"fast", "btrfs", "/pool", "", true, true, 30, {attempt::outcome::worked}}};
+  seen.cluster.daemon = daemon_state::running;
+  seen.cluster.port = {"10.0.0.1:8443", port_facts::state::served};
+  seen.cluster.peers = {
+      {"n2", "10.0.0.2:8443", "8443", ok(), false, clock_offset{0, 500}, 1500U, 1500U}};
+  seen.cluster.overlays = {{"lan", "default", 1430}};
+  seen.cluster.are_tunnels_probed = true;
+  return seen;
+}
+
+findings evaluate(const facts& seen) {
+  auto all = evaluate_host(seen);
+  for (auto& one : evaluate_cluster(seen)) all.push_back(std::move(one));
+  return all;
+}
+
+finding finding_of(const facts& seen, const std::string& check) {
+  for (const auto& one : evaluate(seen))
+    if (one.check == check) return one;
+  throw std::runtime_error("no finding for " + check);
+}
+
+std::string level_of(const facts& seen, const std::string& check) {
+  return name_of(finding_of(seen, check).severity);
+}
+
+struct healthy_host {
+  facts seen = healthy();
+};
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_SUITE(doctor_findings, healthy_host)
+
+BOOST_AUTO_TEST_CASE(a_healthy_member_passes_every_check) {
+  for (const auto& one : evaluate(seen)) BOOST_TEST(name_of(one.severity) == "ok", one.check);
+}
+
+BOOST_AUTO_TEST_CASE(the_exit_code_follows_the_worst_finding) {
+  BOOST_TEST(exit_code({{level::note, "a", ""}, {level::unchecked, "b", ""}}) == 0);
+  BOOST_TEST(exit_code({{level::warning, "a", ""}, {level::ok, "b", ""}}) == 1);
+  BOOST_TEST(exit_code({{level::warning, "a", ""}, {level::error, "b", ""}}) == 2);
+}
+
+BOOST_AUTO_TEST_CASE(a_kernel_without_mount_setattr_is_an_error) {
+  seen.kernel.release = "5.10.0-28-amd64";
+  BOOST_TEST(level_of(seen, "kernel.version") == "error");
+}
+
+BOOST_AUTO_TEST_CASE(a_missing_module_is_an_error_only_if_it_is_required) {
+  seen.kernel.on_disk->clear();
+  BOOST_TEST(level_of(seen, "kernel.vxlan") == "error");
+  BOOST_TEST(level_of(seen, "kernel.8021q") == "note");
+}
+
+BOOST_AUTO_TEST_CASE(without_a_module_list_an_unloaded_module_is_unchecked) {
+  seen.kernel.on_disk.reset();
+  seen.kernel.loaded = {"veth"};
+  BOOST_TEST(level_of(seen, "kernel.vxlan") == "unchecked");
+  BOOST_TEST(level_of(seen, "kernel.veth") == "ok");
+}
+
+BOOST_AUTO_TEST_CASE(a_module_that_may_not_be_loaded_is_an_error) {
+  seen.kernel.load_errors["veth"] = "install /bin/false";
+  BOOST_TEST(level_of(seen, "kernel.veth") == "error");
+  seen.kernel.sysctls["kernel.modules_disabled"] = "1";
+  BOOST_TEST(level_of(seen, "kernel.vxlan") == "error");
+}
+
+BOOST_AUTO_TEST_CASE(a_refused_user_namespace_is_an_error_for_root_and_unchecked_for_others) {
+  seen.kernel.user_namespace = {attempt::outcome::failed, "Operation not permitted"};
+  BOOST_TEST(level_of(seen, "kernel.user-namespaces") == "error");
+  seen.is_root = false;
+  BOOST_TEST(level_of(seen, "kernel.user-namespaces") == "unchecked");
+}
+
+BOOST_AUTO_TEST_CASE(the_apparmor_restriction_of_ubuntu_is_a_note_because_root_is_exempt) {
+  seen.kernel.sysctls["kernel.apparmor_restrict_unprivileged_userns"] = "1";
+  BOOST_TEST(level_of(seen, "kernel.apparmor_restrict_unprivileged_userns") == "note");
+  seen.apparmor.is_userns_profile_loaded = true;
+  BOOST_TEST(level_of(seen, "kernel.apparmor_restrict_unprivileged_userns") == "ok");
+}
+
+BOOST_AUTO_TEST_CASE(an_unreadable_list_of_profiles_is_unchecked_and_a_missing_profile_warns) {
+  seen.apparmor.is_profile_loaded.reset();
+  BOOST_TEST(level_of(seen, "apparmor") == "unchecked");
+  seen.apparmor.is_profile_loaded = false;
+  BOOST_TEST(level_of(seen, "apparmor") == "warning");
+}
+
+BOOST_AUTO_TEST_CASE(new_subordinate_ids_begin_behind_those_of_other_users) {
+  seen.ids = {std::string("ann:2000000:65536"), std::string{}, 0};
+  BOOST_TEST(finding_of(seen, "subordinate-ids").fix ==
+             "echo >> /etc/subuid && echo root:2065536:1000000000 >> /etc/subuid && "
+             "echo root:2065536:1000000000 >> /etc/subgid");
+}
+
+BOOST_AUTO_TEST_CASE(subordinate_group_ids_are_made_to_match_the_user_ids) {
+  seen.ids = {std::string("root:500000:65536\n"), std::string{}, 0};
+  BOOST_TEST(finding_of(seen, "subordinate-ids").fix == "echo root:500000:65536 >> /etc/subgid");
+  seen.ids.subgid = std::string("root:900000:65536\n");
+  BOOST_TEST(finding_of(seen, "subordinate-ids").fix ==
+             "sed -i '1i root:500000:65536' /etc/subgid");
+}
+
+BOOST_AUTO_TEST_CASE(a_missing_cgroup_controller_is_named_in_the_fix) {
+  seen.cgroups.controllers.erase("memory");
+  BOOST_TEST(finding_of(seen, "cgroups").fix.find("cgroup_enable=memory") != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(versions_are_found_in_the_output_of_programs) {
+  BOOST_TEST(version_in("ip utility, iproute2-6.1.0, libbpf 1.1.2") == "6.1.0");
+  BOOST_TEST(version_in("nftables v1.0.6 (Lester Gooch #5)") == "1.0.6");
+  BOOST_TEST(version_in("sqfs2tar (squashfs-tools-ng) 1.2.0\nmore 3.4") == "1.2.0");
+  BOOST_TEST(version_in("ping from iputils 20221126") == "20221126");
+  BOOST_TEST(version_in("usage").empty());
+}
+
+BOOST_AUTO_TEST_CASE(qemu_is_not_asked_for_on_aarch64) {
+  for (const auto& one : programs_for("aarch64")) BOOST_TEST(one.purpose != "virtual machines");
+}
+
+BOOST_AUTO_TEST_CASE(pools_are_judged_by_their_file_system) {
+  auto& pool = seen.pools.front();
+  pool.shares_blocks = false;
+  BOOST_TEST(level_of(seen, "pool.fast.replicas") == "note");
+  pool.timestamps_show_all_writes = false;
+  BOOST_TEST(level_of(seen, "pool.fast.replicas") == "warning");
+  pool.error = "Permission denied";
+  BOOST_TEST(level_of(seen, "pool.fast.replicas") == "unchecked");
+}
+
+BOOST_AUTO_TEST_CASE(a_clock_offset_counts_only_beyond_the_uncertainty_of_its_measurement) {
+  seen.cluster.peers.front().clock = {-6000, 2000};
+  BOOST_TEST(level_of(seen, "member.n2.clock") == "unchecked");
+  seen.cluster.peers.front().clock = {-60'000, 2000};
+  BOOST_TEST(finding_of(seen, "member.n2.clock").message == "its clock is 60 s behind");
+}
+
+BOOST_AUTO_TEST_CASE(a_small_path_mtu_gives_each_network_the_mtu_that_fits) {
+  seen.cluster.peers.front().path_mtu = 1400U;
+  seen.cluster.overlays = {{"small", "default", 1330}, {"secret", "a;b", 1350, true}};
+  BOOST_TEST(finding_of(seen, "member.n2.mtu").fix ==
+             "incus network set secret bridge.mtu=1250 --project 'a;b'");
+}
+
+BOOST_AUTO_TEST_CASE(without_ping_only_a_small_route_mtu_is_a_result) {
+  seen.cluster.peers.front().path_mtu = fail(errc::refused, "ping is missing");
+  BOOST_TEST(level_of(seen, "member.n2.mtu") == "unchecked");
+  seen.cluster.peers.front().route_mtu = 1400;
+  BOOST_TEST(level_of(seen, "member.n2.mtu") == "warning");
+}
+
+BOOST_AUTO_TEST_CASE(tunnels_are_judged_by_the_probes_of_musterd) {
+  seen.cluster.are_tunnels_probed = false;
+  BOOST_TEST(level_of(seen, "tunnels") == "unchecked");
+  seen.cluster.tunnel_warnings = {"no answer comes by UDP from 10.0.0.2, port 8444: a firewall"};
+  BOOST_TEST(finding_of(seen, "tunnels")
+                 .fix.starts_with("nft insert rule inet filter input udp dport 8444 accept"));
+}
+
+BOOST_AUTO_TEST_CASE(a_busy_port_is_unchecked_if_musterd_cannot_be_asked) {
+  seen.cluster.port.tcp = port_facts::state::in_use;
+  seen.cluster.daemon = daemon_state::inaccessible;
+  BOOST_TEST(level_of(seen, "port.tcp") == "unchecked");
+}
+
+BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,18 @@
+#pragma once
+#include <string>
+
+namespace muster::doctor {
+
+struct options {
+  std::string data_dir;
+  std::string address;
+  std::string token;
+  std::string format = "text";
+  bool as_json = false;
+  bool shows_all = false;
+};
+
+/// Runs all checks and prints the findings. Returns the exit code that docs/doctor.md describes.
+int run(const options& with);
+
+}  // namespace muster::doctor

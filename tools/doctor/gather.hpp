@@ -1,0 +1,32 @@
+#pragma once
+#include "tools/doctor/facts.hpp"
+
+#include <chrono>
+#include <future>
+#include <thread>
+
+/// Observes the host and the cluster without changing either.
+namespace muster::doctor {
+
+/// Gathers the facts about the kernel, ids, cgroups, AppArmor, programs and the clock.
+facts gather_host();
+/// Inspects the file system at `pool.path`.
+pool_facts inspect_pool(const pool_facts& pool);
+/// Adds the facts about musterd, its pools, the ports and the other members.
+/// @param address the intended one, or empty @param token a join token, or empty
+/// @errors errc::bad_request if the token or the address is malformed
+status gather_cluster(const std::string& data_dir, const std::string& address,
+                      const std::string& token, facts& to);
+
+/// Runs `probe` on a thread that is abandoned at the deadline, because system calls on a dead file
+/// system and name lookups cannot be interrupted. The probe must own all that it uses.
+template <class Value, class Probe>
+Value with_deadline(std::chrono::seconds deadline, Probe probe, Value otherwise) {
+  std::packaged_task<Value()> task(std::move(probe));
+  auto answer = task.get_future();
+  std::thread(std::move(task)).detach();
+  if (answer.wait_for(deadline) != std::future_status::ready) return otherwise;
+  return answer.get();
+}
+
+}  // namespace muster::doctor

@@ -1,0 +1,15 @@
+#pragma once
+#include "tools/doctor/facts.hpp"
+
+namespace muster::doctor {
+
+/// Tests whether musterd could listen at HOST:PORT or INTERFACE:PORT, by binding without listening.
+port_facts probe_free_port(const std::string& address);
+/// Tests whether the server with this certificate answers at its own address.
+port_facts probe_served_port(const std::string& address, const std::string& fingerprint);
+/// Asks a member's API for its time, without credentials, and measures the path MTU with ping.
+/// @param needed_mtu larger packets are not tried
+peer_facts probe_peer(const std::string& name, const std::string& address,
+                      const std::string& fingerprint, unsigned needed_mtu);
+
+}  // namespace muster::doctor

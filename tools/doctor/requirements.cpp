@@ -1,0 +1,55 @@
+#include "schemas/basic/architectures.hpp"
+#include "tools/doctor/facts.hpp"
+
+namespace muster::doctor {
+
+std::span<const kernel_feature> kernel_features() {
+  static constexpr kernel_feature all[]{
+      {"veth", "VETH", true, "network interfaces of containers"},
+      {"bridge", "BRIDGE", true, "managed networks"},
+      {"vxlan", "VXLAN", true, "networks of type ovn"},
+      {"nf_tables", "NF_TABLES", true, "NAT, forwards and ACLs"},
+      {"overlay", "OVERLAY_FS", false, "containers that share their image's files"},
+      {"br_netfilter", "BRIDGE_NETFILTER", false, "ACLs on bridges"},
+      {"macvlan", "MACVLAN", false, "macvlan networks"},
+      {"8021q", "VLAN_8021Q", false, "VLANs"},
+      {"wireguard", "WIREGUARD", false, "encrypted networks without wireguard-go"},
+      {"tun", "TUN", false, "network interfaces of virtual machines"},
+      {"btrfs", "BTRFS_FS", false, "btrfs pools"}};
+  return all;
+}
+
+std::vector<program> programs_for(const std::string& architecture) {
+  std::vector<program> all{
+      {"/usr/share/lxc/config/common.conf", nullptr, "lxc", true, "containers"},
+      {"mount", "--version", "mount", true, "pools and disk devices"},
+      {"ip", "-V", "iproute2", true, "networks"},
+      {"bridge", "-V", "iproute2", true, "networks"},
+      {"tc", "-V", "iproute2", true, "bandwidth limits"},
+      {"nft", "--version", "nftables", true, "NAT, forwards and ACLs"},
+      {"dnsmasq", "--version", "dnsmasq-base", true, "DHCP and DNS"},
+      {"dhcp_release", nullptr, "dnsmasq-utils", true, "networks of type ovn"},
+      {"/usr/bin/sqfs2tar", "--version", "squashfs-tools-ng", true, "squashfs images"},
+      {"/usr/bin/prlimit", "--version", "util-linux", true, "squashfs images"},
+      {"/usr/bin/setpriv", "--version", "util-linux", true, "squashfs images"},
+      {"/usr/bin/rsync", "--version", "rsync", true, "copies to and from other servers"},
+      {"modprobe", "--version", "kmod", false, "loading kernel modules"},
+      {"ping", "-V", "iputils-ping", false, "probes of tunnels and of the path MTU"},
+      {"lxcfs", "--version", "lxcfs", false, "showing limits inside containers"},
+      {"btrfs", "--version", "btrfs-progs", false, "btrfs pools"},
+      {"keepalived", "--version", "keepalived", false, "shared addresses of forwards"},
+      {"wg", "--version", "wireguard-tools", false, "encrypted networks"},
+      {"nsd", "-v", "nsd", false, "network zones"},
+      {"restic", "version", "restic", false, "off-site backups"},
+      {"skopeo", "--version", "skopeo", false, "OCI images"},
+      {"umoci", "--version", "umoci", false, "OCI images"},
+      {"/usr/bin/tini-static", "--version", "tini", false, "application containers"}};
+  if (architecture == architectures::of_virtual_machines)
+    all.insert(all.end(), {{"/usr/bin/qemu-system-x86_64", "--version", "qemu-system-x86", false,
+                            "virtual machines"},
+                           {"qemu-img", "--version", "qemu-utils", false, "virtual machines"},
+                           {"/usr/share/OVMF", nullptr, "ovmf", false, "virtual machines"}});
+  return all;
+}
+
+}  // namespace muster::doctor

@@ -5,6 +5,7 @@ BIOS and by UEFI. It takes its agent from the CD-ROM, and its address by DHCP.
     guest.py FOLDER     makes FOLDER/guest.tar, and its parts: guest.raw, rootfs.img, metadata.tar
 """
 import glob
+import lzma
 import os
 import re
 import shutil
@@ -80,15 +81,20 @@ def fetch_kernel(work: str) -> str:
     return f"{work}/kernel"
 
 
+def read_module(path: str) -> bytes:
+    """Debian 13 compresses kernel modules."""
+    with (lzma.open if path.endswith(".xz") else open)(path, "rb") as f:
+        return f.read()
+
+
 def modules_in_order(kernel: str) -> list[str]:
-    known = {os.path.basename(p)[:-3].replace("-", "_"): p for p in glob.glob(f"{kernel}/lib/modules/**/*.ko", recursive=True)}
+    known = {os.path.basename(p).split(".")[0].replace("-", "_"): p for p in glob.glob(f"{kernel}/**/modules/**/*.ko*", recursive=True)}
     order: list[str] = []
 
     def add(name: str) -> None:
         path = known.get(name.replace("-", "_"))  # else it is built in
         if path and path not in order:
-            with open(path, "rb") as f:
-                needs = re.search(rb"\0depends=([^\0]*)", f.read())
+            needs = re.search(rb"\0depends=([^\0]*)", read_module(path))
             for other in needs[1].decode().split(",") if needs else []:
                 add(other)
             order.append(path)
@@ -104,7 +110,8 @@ def make_initrd(work: str, kernel: str) -> str:
     shutil.copy("/bin/busybox", f"{tree}/bin")
     put(f"{tree}/init", FIRST)
     for n, path in enumerate(modules_in_order(kernel)):
-        shutil.copy(path, f"{tree}/modules/{n:02}.ko")
+        with open(f"{tree}/modules/{n:02}.ko", "wb") as f:
+            f.write(read_module(path))
     run("sh", "-c", "find . | busybox cpio -o -H newc >../initrd 2>/dev/null", cwd=tree)
     return f"{work}/initrd"
 

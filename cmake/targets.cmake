@@ -3,8 +3,9 @@
 add_library(muster_warnings INTERFACE)
 target_compile_options(muster_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wshadow
-  # g++ 12 sees the first two where there is nothing, the third in every batch of sources
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict -Wno-subobject-linkage>)
+  # False alarms of g++. It gives the third for every batch of sources, and from version 13 on the
+  # last for every function that returns a reference and is passed a temporary.
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-restrict -Wno-subobject-linkage -Wno-dangling-reference>)
 
 # Warnings are errors only with the compilers that the project is tested with. A new warning of
 # another compiler or distribution must not keep a user from building.
@@ -77,27 +78,4 @@ function(muster_executable name)
   add_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_LINKS} muster_warnings)
   muster_headers(${name} ${ARG_LINKS})
-endfunction()
-
-# Cases of tests run once: optimising them takes far longer than they do. What they call is optimised.
-foreach(kind standard caf)
-  add_library(muster_${kind}_headers_of_tests STATIC ${CMAKE_SOURCE_DIR}/cmake/empty.cpp)
-  target_link_libraries(muster_${kind}_headers_of_tests PRIVATE muster_warnings)
-  target_compile_options(muster_${kind}_headers_of_tests PRIVATE -O0)
-  target_precompile_headers(muster_${kind}_headers_of_tests PRIVATE ${standard_headers} ${${kind}_headers} <boost/test/unit_test.hpp>)
-endforeach()
-
-# muster_test(NAME [HOT] SOURCES ... LINKS ...): a Boost.Test program that ctest runs by its own name.
-# HOT: it computes much, or measures time.
-function(muster_test name)
-  cmake_parse_arguments(ARG "HOT" "" "SOURCES;LINKS" ${ARGN})
-  if(NOT ARG_HOT)
-    set(headers_for _of_tests)
-  endif()
-  muster_executable(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS} muster_test_main)
-  if(NOT ARG_HOT)
-    target_compile_options(${name} PRIVATE -O0)
-  endif()
-  add_test(NAME ${name} COMMAND ${name} --log_level=test_suite --color_output=no)
-  set_tests_properties(${name} PROPERTIES TIMEOUT 300)
 endfunction()

@@ -5,6 +5,7 @@ ARG BASE=debian:12-slim
 FROM $BASE AS build
 WORKDIR /src
 COPY tools/dev tools/packages.txt tools/get-incus-client tools/
+COPY tools/development tools/development
 RUN tools/dev setup && tools/get-incus-client /usr/local/bin
 COPY . .
 RUN tools/dev build release --target musterd muster
@@ -12,7 +13,7 @@ RUN tools/dev build release --target musterd muster
 RUN mkdir -p /made/bin /made/share && cp build/release/bin/muster* /usr/local/bin/incus deploy/*.sh /made/bin/ && \
     tools/make-image /made/share/tiny.tar.gz && \
     { ldd /made/bin/musterd /made/bin/muster-box /made/bin/muster | awk '$3 ~ "^/" { sub(".*/lib/", "*/lib/", $3); print $3 }' | sort -u | xargs dpkg -S | \
-      cut -d: -f1; printf '%s\n' lxc uidmap iproute2 nftables dnsmasq-base dnsmasq-utils btrfs-progs xz-utils squashfs-tools-ng rsync openssl; } | sort -u >/made/packages
+      cut -d: -f1; printf '%s\n' lxc uidmap iproute2 netbase nftables dnsmasq-base dnsmasq-utils btrfs-progs xz-utils squashfs-tools-ng rsync openssl; } | sort -u >/made/packages
 
 FROM $BASE
 COPY --from=build /made/packages /tmp/

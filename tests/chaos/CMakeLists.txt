@@ -5,7 +5,19 @@ target_link_libraries(chaos_clock PRIVATE muster_warnings ${CMAKE_DL_LIBS})
 target_compile_options(chaos_clock PRIVATE -fno-sanitize=all)
 target_link_options(chaos_clock PRIVATE -fno-sanitize=all)
 set_target_properties(chaos_clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
-add_test(NAME chaos_test COMMAND python3 -W ignore -m unittest -v chaos_test
-  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(chaos_test PROPERTIES TIMEOUT 600 RUN_SERIAL TRUE
-  ENVIRONMENT "MUSTER_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${CMAKE_SOURCE_DIR}/tools;PYTHONDONTWRITEBYTECODE=1")
+muster_add_test(chaos_test NEEDS test_programs COMMAND python3 -W ignore -m unittest -v chaos_test PROPERTIES RUN_SERIAL TRUE)
+
+# The long trials, with their default sizes. docs/testing.md says what each does.
+function(muster_trial name)
+  muster_add_test(trial_${name} TIER long NEEDS test_programs COMMAND ${ARGN} PROPERTIES TIMEOUT 7200 RUN_SERIAL TRUE)
+  set_tests_properties(trial_${name} PROPERTIES FIXTURES_REQUIRED incus_client)
+endfunction()
+foreach(trial absences applications moves networks pairs replicas rounds soak tenants vaults verbs)
+  muster_trial(${trial} ./${trial})
+endforeach()
+muster_trial(faults ./run --minutes 10)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  foreach(part moves faults loss)
+    muster_trial(machines_${part} ./machines ${part})
+  endforeach()
+endif()

@@ -1,16 +1,26 @@
-# The stock incus client; fetched once into the build folder.
-add_test(NAME incus_client COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client ${CMAKE_SOURCE_DIR}/build/incus-client)
-# That of 6.0 knows no registries.
-add_test(NAME incus_client_7 COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client ${CMAKE_SOURCE_DIR}/build/incus-client-7 trixie-backports)
-set_tests_properties(incus_client incus_client_7 PROPERTIES FIXTURES_SETUP incus_client TIMEOUT 300)
-foreach(concern abroad applications console incus incusd journeys projects refresh rogue_registry vaults)
+# The stock incus client, fetched once into the build directory. Only 7.0 knows OCI registries.
+muster_add_test(incus_client COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client ${CMAKE_SOURCE_DIR}/build/incus-client
+  PROPERTIES FIXTURES_SETUP incus_client)
+muster_add_test(incus_client_7 COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client ${CMAKE_SOURCE_DIR}/build/incus-client-7 trixie-backports
+  PROPERTIES FIXTURES_SETUP incus_client)
+
+set(extended abroad incusd refresh rogue_registry)
+set(core_of_applications Applications.test_keys_come_before_the_image_and_outlast_a_rebuild OnABridge)
+set(core_of_vaults Vaults.test_an_instance_comes_back_as_it_was)
+foreach(name abroad applications console incus incusd journeys projects refresh rogue_registry vaults)
+  set(tier cluster)
   set(client incus-client)
-  if(concern MATCHES "applications|registry")
+  set(properties)
+  if(name IN_LIST extended)
+    set(tier extended)
+  endif()
+  if(name MATCHES "applications|registry")
     set(client incus-client-7)
   endif()
-  add_test(NAME clients_${concern}_test COMMAND python3 -W ignore -m unittest -v ${concern}_test
-    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(clients_${concern}_test PROPERTIES FIXTURES_REQUIRED incus_client TIMEOUT 600
-    ENVIRONMENT "MUSTER_BIN=${CMAKE_BINARY_DIR}/bin;MUSTER_INCUS=${CMAKE_SOURCE_DIR}/build/${client}/incus;PYTHONPATH=${CMAKE_SOURCE_DIR}/tools:${CMAKE_SOURCE_DIR}/tests/cluster;PYTHONDONTWRITEBYTECODE=1")
+  if(name MATCHES "applications|vaults")
+    set(properties COST 100)
+  endif()
+  muster_server_test(clients_${name}_test ${name}_test TIER ${tier} CORE_CASES ${core_of_${name}}
+    PROPERTIES FIXTURES_REQUIRED incus_client ${properties}
+    ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/${client}/incus)
 endforeach()
-set_tests_properties(clients_applications_test clients_vaults_test PROPERTIES COST 100)

@@ -1,25 +1,48 @@
-# Real processes on loopback. Each file is one test of ctest.
+# Real processes on loopback or in network namespaces. Each file NAME_test.py is one test of ctest,
+# in the cluster tier unless it is listed here.
 muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
-file(GLOB tests CONFIGURE_DEPENDS *_test.py)
-foreach(path ${tests})
-  get_filename_component(name ${path} NAME_WE)
-  add_test(NAME cluster_${name} COMMAND python3 -W ignore -m unittest -v ${name}
-    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(cluster_${name} PROPERTIES TIMEOUT 600
-    ENVIRONMENT "MUSTER_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${CMAKE_SOURCE_DIR}/tools;PYTHONDONTWRITEBYTECODE=1")
-endforeach()
-# They measure time, or fill both cores.
-foreach(concern crowd failover replicas replicas_of_folders)
-  set_tests_properties(cluster_${concern}_test PROPERTIES RUN_SERIAL TRUE)
-endforeach()
-# They have much to do at times.
-foreach(concern data_dir healing joins large power quorum roles scriptlets security snapshot upgrade)
-  set_tests_properties(cluster_${concern}_test PROPERTIES PROCESSORS 2)
-endforeach()
-# The longest begin first.
-foreach(concern healing images keep kept remake snapshot volumes)
-  set_tests_properties(cluster_${concern}_test PROPERTIES COST 100)
-endforeach()
-foreach(concern certificate files members removal sql)  # look at what the stock client shows, too
-  set_tests_properties(cluster_${concern}_test PROPERTIES FIXTURES_REQUIRED incus_client)
+
+# Further tests of features that the cluster tier already covers.
+set(extended addresses advisories advisories_images bounded certificate changes crash_alone crowd data_dir disks doors
+  effects footprint fresh front habits host_safety ids image_files images joins keep lan large link_names live_devices
+  memory_pools metacharacters mirrors nic_rules owners pool_files power private random_changes remake replay
+  replicas_of_folders rounds server_networks split_images spreads states stops travel vanish web_images)
+
+# Slow tests of which the cluster tier runs these cases only.
+set(core_of_exec Exec.test_control_is_not_needed_and_the_order_is_free Exec.test_signals_go_to_the_command
+  Exec.test_a_terminal_of_the_containers_own)
+set(core_of_healing Healing.test_a_member_that_is_lost)
+set(core_of_kept Kept.test_a_restore_brings_back_all_that_files_have Kept.test_a_backup_holds_the_instance_and_its_snapshots)
+set(core_of_placement Reasons)
+set(core_of_removal Removal.test_the_stock_client Removal.test_a_dead_member_needs_force_and_is_told_when_it_is_back)
+set(core_of_snapshot Snapshot.test_a_follower_catches_up_by_snapshot)
+set(core_of_undelete Undelete.test_instances_and_volumes)
+set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_a_backup_becomes_a_volume_again)
+
+set(serial crowd failover replicas replicas_of_folders)  # they measure time, or keep both cores busy
+set(busy data_dir healing joins large power quorum roles scriptlets security snapshot upgrade)
+set(longest advisories healing images keep kept metacharacters remake snapshot volumes)  # they begin first
+set(with_client certificate files members removal sql)
+
+file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
+list(TRANSFORM tests REPLACE "_test.py$" "")
+foreach(name IN LISTS tests)
+  set(tier cluster)
+  set(properties)
+  if(name IN_LIST extended)
+    set(tier extended)
+  endif()
+  if(name IN_LIST serial)
+    list(APPEND properties RUN_SERIAL TRUE)
+  endif()
+  if(name IN_LIST busy)
+    list(APPEND properties PROCESSORS 2)
+  endif()
+  if(name IN_LIST longest)
+    list(APPEND properties COST 100)
+  endif()
+  if(name IN_LIST with_client)
+    list(APPEND properties FIXTURES_REQUIRED incus_client)
+  endif()
+  muster_server_test(cluster_${name}_test ${name}_test TIER ${tier} CORE_CASES ${core_of_${name}} PROPERTIES ${properties})
 endforeach()

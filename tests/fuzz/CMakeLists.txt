@@ -7,8 +7,8 @@ function(muster_fuzz target)
     target_link_options(fuzz_${target} PRIVATE -fsanitize=fuzzer)
   else()
     muster_executable(fuzz_${target} SOURCES ${target}.cpp replay_main.cpp LINKS ${ARG_LINKS})
-    add_test(NAME fuzz_${target}_corpus COMMAND fuzz_${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${target})
-    set_tests_properties(fuzz_${target}_corpus PROPERTIES TIMEOUT 120)
+    muster_add_test(fuzz_${target}_corpus NEEDS fuzz_${target} COMMAND fuzz_${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${target}
+      PROPERTIES TIMEOUT 120)
   endif()
 endfunction()
 

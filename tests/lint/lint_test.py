@@ -1,8 +1,10 @@
 """Linters on what is new: files that are not in older.txt, which have never been held to them."""
 import concurrent.futures
+import hashlib
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -11,6 +13,9 @@ import unittest
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("MUSTER_BUILD", os.path.join(ROOT, "build/release"))
 TOPS = ("schemas", "storage", "actors", "http", "tools", "tests")
+# The first of the names in packages.txt that is installed.
+CLANG_TIDY = shutil.which("clang-tidy-16") or shutil.which("clang-tidy-19") or "clang-tidy"
+CLANG_FORMAT = shutil.which("clang-format-19") or "clang-format"
 
 
 def new_files(*endings: str) -> list[str]:
@@ -63,7 +68,7 @@ def units_of(groups: list[list[str]], flags: dict[str, set[str]], folder: str) -
 
 def tidy(folder: str, unit: str, names: list[str]) -> list[str]:
     only = json.dumps([{"name": name} for name in names])
-    said = run("clang-tidy-16", "--quiet", "-p", folder, f"--config-file={ROOT}/.clang-tidy", f"--line-filter={only}", f"--header-filter=^{re.escape(ROOT)}/",
+    said = run(CLANG_TIDY, "--quiet", "-p", folder, f"--config-file={ROOT}/.clang-tidy", f"--line-filter={only}", f"--header-filter=^{re.escape(ROOT)}/",
                "--extra-arg=-ferror-limit=0", unit)[1]
     return [line for line in said.split("\n") if re.search(rf"^{re.escape(ROOT)}/.*error: |fatal error: ", line)]
 
@@ -93,7 +98,24 @@ def file_in(line: str) -> str:
     return os.path.relpath(line.split(":")[0], ROOT)
 
 
+def files_to_format() -> list[str]:
+    """The product's sources, but for those that are unchanged since clang-format 14 formatted them."""
+    with open(os.path.join(ROOT, "tests/lint/formatted_by_version_14.txt"), encoding="utf-8") as f:
+        unchanged = set(f.read().splitlines())
+    names = []
+    for top in set(TOPS) - {"tests"}:
+        for path in (os.path.join(at, name) for at, _, found in os.walk(os.path.join(ROOT, top)) for name in found if name.endswith((".cpp", ".hpp"))):
+            with open(path, "rb") as f:
+                if f"{hashlib.sha256(f.read()).hexdigest()}  {os.path.relpath(path, ROOT)}" not in unchanged:
+                    names.append(os.path.relpath(path, ROOT))
+    return sorted(names)
+
+
 class Lint(unittest.TestCase):
+    def test_cpp_is_formatted(self) -> None:
+        self.maxDiff = None
+        self.assertEqual(run(CLANG_FORMAT, "--dry-run", "-Werror", "--ferror-limit=1", *files_to_format()), (0, ""))
+
     def test_new_cpp_is_tidy(self) -> None:
         self.maxDiff = None
         self.assertEqual(read_all(set(new_files(".cpp", ".hpp"))), [])

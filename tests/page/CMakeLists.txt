@@ -1,4 +1,3 @@
-# In a real browser.
-add_test(NAME page_test COMMAND python3 -W ignore -m unittest -v page_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(page_test PROPERTIES TIMEOUT 300 PROCESSORS 2 FIXTURES_REQUIRED incus_client
-  ENVIRONMENT "MUSTER_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${CMAKE_SOURCE_DIR}/tools:${CMAKE_SOURCE_DIR}/tests/cluster:${CMAKE_SOURCE_DIR}/tests/clients;PYTHONDONTWRITEBYTECODE=1")
+# The web UI in a real browser.
+muster_server_test(page_test page_test PROPERTIES TIMEOUT 300 PROCESSORS 2 FIXTURES_REQUIRED incus_client)
+muster_add_test(trial_page_crowd TIER long NEEDS test_programs COMMAND ./crowd PROPERTIES TIMEOUT 3600 RUN_SERIAL TRUE)

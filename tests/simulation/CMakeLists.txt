@@ -23,11 +23,11 @@ muster_executable(muster-scenarios SOURCES scenario/scenario_main.cpp LINKS must
 muster_test(simulation_test HOT
   SOURCES simulation_test.cpp large_test.cpp rules/invariants_test.cpp scenario/scenario_test.cpp
   LINKS muster_scenario)
-add_test(NAME scenarios COMMAND muster-scenarios ${CMAKE_CURRENT_SOURCE_DIR}/scenarios)
+muster_add_test(scenarios NEEDS muster-scenarios COMMAND muster-scenarios ${CMAKE_CURRENT_SOURCE_DIR}/scenarios)
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")  # slower by an order of magnitude: too few seeds for all marks
-  add_test(NAME simulation_seeds COMMAND muster-sim --seeds 100 --jobs ${cores})
+  set(seeds --seeds 100)
 else()
-  add_test(NAME simulation_seeds COMMAND muster-sim --seeds 2000 --jobs ${cores} --marks)
+  set(seeds --seeds 2000 --marks)
 endif()
-set_tests_properties(simulation_seeds PROPERTIES TIMEOUT 600 RUN_SERIAL TRUE)
+muster_add_test(simulation_seeds TIER extended NEEDS muster-sim COMMAND muster-sim ${seeds} --jobs ${cores} PROPERTIES RUN_SERIAL TRUE)

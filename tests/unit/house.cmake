@@ -1,2 +1,3 @@
-add_test(NAME house_test COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/unit/house_test.py)
-add_test(NAME pages_test COMMAND python3 ${CMAKE_SOURCE_DIR}/tests/unit/pages_test.py)
+foreach(name house pages tiers dev_packages)
+  muster_add_test(${name}_test COMMAND python3 ${name}_test.py)
+endforeach()

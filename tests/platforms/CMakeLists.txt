@@ -1,0 +1,10 @@
+# Other releases of Debian, each in a freshly installed root directory below build/platforms.
+muster_add_test(platform_debian_12 COMMAND ./fresh bookworm create demo test package)
+muster_add_test(platform_debian_13 COMMAND ./fresh trixie create demo test package)
+muster_add_test(platform_debian_testing COMMAND ./fresh testing create compile)
+set_tests_properties(platform_debian_12 platform_debian_13 platform_debian_testing PROPERTIES RUN_SERIAL TRUE TIMEOUT 5400)
+
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  muster_server_test(platform_mixed_releases mixed_releases_test
+    PROPERTIES RUN_SERIAL TRUE TIMEOUT 5400 FIXTURES_REQUIRED "incus_client;machine_guest")
+endif()

@@ -1,0 +1,63 @@
+"""Every test is in exactly one tier, so that none drops out of CI unnoticed."""
+import glob
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+BUILD = os.environ.get("MUSTER_BUILD", os.path.join(ROOT, "build/release"))
+RUN_CASES = os.path.join(ROOT, "tests/support/run_cases.py")
+CI_TIERS = {"unit", "actor", "cluster", "extended"}
+MODULE = """import unittest
+class First(unittest.TestCase):
+    def test_a(self): print("a")
+    def test_ab(self): print("ab")
+class Second(unittest.TestCase):
+    def test_a(self): print("c"); self.fail()
+"""
+
+
+def registered_tests():
+    with tempfile.TemporaryDirectory() as directory:  # ctest rewrites the log in its directory, which a running ctest uses
+        with open(os.path.join(directory, "CTestTestfile.cmake"), "w") as f:
+            f.write(f'subdirs("{BUILD}")\n')
+        listed = subprocess.run(["ctest", "--test-dir", directory, "-C", "long", "--show-only=json-v1"], capture_output=True, check=True)
+    return [{**test, **{p["name"]: p["value"] for p in test["properties"]}} for test in json.loads(listed.stdout)["tests"]]
+
+
+class Tiers(unittest.TestCase):
+    def test_each_test_has_one_tier(self):
+        tests = registered_tests()
+        self.assertGreater(len(tests), 100)
+        self.assertEqual([t["name"] for t in tests if t.get("LABELS") not in [[tier] for tier in (*CI_TIERS, "long")]], [])
+
+    def test_each_python_test_module_runs_in_ci(self):
+        in_ci = {os.path.join(t["WORKING_DIRECTORY"], word.removesuffix(".py") + ".py")
+                 for t in registered_tests() if t["LABELS"][0] in CI_TIERS for word in t.get("command", [])}
+        left_out = {"platforms"} | (set() if os.uname().machine == "x86_64" else {"machines", "guest"})
+        modules = [path for path in glob.glob(os.path.join(ROOT, "tests/*/*_test.py")) if path.split("/")[-2] not in left_out]
+        self.assertEqual([path for path in modules if path not in in_ci], [])
+
+    def run_cases(self, *options):
+        with tempfile.TemporaryDirectory() as directory:
+            with open(os.path.join(directory, "sample.py"), "w") as f:
+                f.write(MODULE)
+            done = subprocess.run([sys.executable, RUN_CASES, "sample", *options], cwd=directory, capture_output=True, text=True, check=False)
+        return done.returncode, done.stdout.split()
+
+    def test_core_cases_and_the_rest_are_the_whole_module(self):
+        self.assertEqual(self.run_cases(), (1, ["a", "ab", "c"]))
+        self.assertEqual(self.run_cases("--only", "First.test_a"), (0, ["a"]))
+        self.assertEqual(self.run_cases("--except", "First.test_a"), (1, ["ab", "c"]))
+        self.assertEqual(self.run_cases("--except", "Second"), (0, ["a", "ab"]))
+
+    def test_unknown_case_or_empty_selection_fails(self):
+        self.assertEqual(self.run_cases("--only", "First.test_a", "First.test_renamed"), (1, []))
+        self.assertEqual(self.run_cases("--except", "First", "Second"), (1, []))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,90 @@
+# shellcheck shell=bash
+# `tools/dev test`: selects the tests of a tier, builds what they need, and runs them. Sourced by tools/dev.
+
+# ctest_in PRESET ARGUMENTS...
+ctest_in() {
+  ctest --test-dir "build/$1" "${@:2}"
+}
+
+# Prints the names of the tests that ctest selects by these arguments, with their fixtures.
+selected_tests() {
+  ctest_in "$@" --show-only 2>/dev/null | sed -n 's/^ *Test *#[0-9]*: //p'
+}
+
+# The thread sanitizer cannot follow a container, and needs a CAF that is built with it.
+prepare_thread_sanitizer() {
+  build release --target muster-box
+  export MUSTER_TEST_HELPER=$PWD/build/release/bin/muster-box
+  export TSAN_OPTIONS="suppressions=$PWD/tests/support/tsan.supp halt_on_error=1 die_after_fork=0"
+  LD_LIBRARY_PATH=$(tools/tsan-caf build/tsan-caf)
+  export LD_LIBRARY_PATH
+}
+
+install_for_tier() {
+  local lists=(tools/packages.txt tests/packages.txt)
+  case $1 in
+    quick) require_packages tools/packages.txt; return ;;
+    extended) lists+=(tests/lint/packages.txt) ;;
+    long) lists+=(tests/platforms/packages.txt) ;;
+  esac
+  check_system /etc/os-release "$(uname -m)" 2>/dev/null || check_system /etc/os-release "$(uname -m)"
+  if [ "$(id -u)" != 0 ]; then
+    echo "These tests start containers and need root. Use sudo, or run \"tools/dev test --quick\"." >&2
+    return 1
+  fi
+  install_packages "${lists[@]}"
+  grant_subordinate_ids
+}
+
+# run_selected PRESET JOBS CTEST_ARGUMENTS...: ends with the line "N passed, N failed".
+run_selected() {
+  local preset=$1 jobs=$2 log=build/$1/ctest.log status=0 total failed
+  shift 2
+  export UBSAN_OPTIONS=print_stacktrace=1
+  ctest_in "$preset" -j "$jobs" --output-on-failure "$@" | tee "$log" || status=1
+  read -r failed total < <(sed -n 's/^[0-9]*% tests passed, \([0-9]*\) tests failed out of \([0-9]*\).*/\1 \2/p' "$log") || true
+  echo "$((${total:-0} - ${failed:-0})) passed, ${failed:-0} failed"
+  [ "$status" = 0 ] && [ "${total:-0}" -gt 0 ]
+}
+
+run_tests() {
+  local tier=default preset=release pattern='' selection=() names jobs=4  # tests wait more than they compute
+  while [ $# -gt 0 ]; do
+    case $1 in
+      --quick | --extended | --long) [ "$tier" = default ] || usage; tier=${1#--} ;;
+      --asan | --tsan) preset=${1#--} jobs=1 ;;
+      -R) pattern=${2:?-R needs a pattern}; shift ;;
+      -*) break ;;  # the remaining arguments are for ctest
+      *) [ -z "$pattern" ] || usage; pattern=$1 ;;
+    esac
+    shift
+  done
+  # With a pattern, the quick and the default tier offer every test of CI.
+  case $tier in
+    quick) [ -n "$pattern" ] || selection=(-L '^(unit|actor)$'); [ "$preset" != release ] || preset=quick ;;
+    default) [ -n "$pattern" ] || selection=(-L '^(unit|actor|cluster)$') ;;
+    extended) selection=(-L '^extended$') ;;
+    long) selection=(-C long -L '^long$') ;;
+  esac
+  [ -z "$pattern" ] || selection+=(-R "$pattern")
+  selection+=("$@")
+
+  echo "== 1 of 3: packages"
+  install_for_tier "$tier"
+  echo "== 2 of 3: building build/$preset (after $SECONDS s)"
+  configure "$preset"
+  cmake --build "build/$preset" --target build.ninja >/dev/null  # lists tests that were added since
+  mapfile -t names < <(selected_tests "$preset" "${selection[@]}")
+  if [ ${#names[@]} = 0 ]; then
+    echo "No test of this tier matches \"$pattern\". \"ctest --test-dir build/$preset -C long -N\" lists all tests." >&2
+    return 1
+  fi
+  if [ "$tier" = extended ] && [ -z "$pattern" ]; then
+    compile "$preset"  # the benchmarks too, which no test needs
+  else
+    compile "$preset" --target "${names[@]/#/for_}"
+  fi
+  [ "$preset" != tsan ] || prepare_thread_sanitizer
+  echo "== 3 of 3: ${#names[@]} tests (after $SECONDS s)"
+  run_selected "$preset" "$jobs" "${selection[@]}"
+}

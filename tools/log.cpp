@@ -119,7 +119,7 @@ std::string shape(log_part part, std::string text) {
   const auto& request = request_worked_for;
   if (!as_json) {
     std::replace_if(
-        text.begin(), text.end(), [](char c) { return c >= 0 && c < ' '; }, ' ');
+        text.begin(), text.end(), [](unsigned char c) { return c < ' '; }, ' ');
     return std::string(name) + ": " + (request.empty() ? "" : "[" + request + "] ") + text;
   }
   json_writer w;

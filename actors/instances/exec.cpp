@@ -58,8 +58,8 @@ int open_ptmx(int root) {
     return static_cast<int>(::syscall(SYS_openat2, root, "dev/pts/ptmx", &by, sizeof by));
   };
   const auto is_ptmx = [](int fd) {
-    struct stat node {};
-    struct statfs on {};
+    struct stat node{};
+    struct statfs on{};
     return ::fstat(fd, &node) == 0 && S_ISCHR(node.st_mode) && node.st_rdev == makedev(5, 2) &&
            ::fstatfs(fd, &on) == 0 && on.f_type == DEVPTS_SUPER_MAGIC;
   };
@@ -78,7 +78,7 @@ bool open_inner_terminal(exec_process& p, child_ends& child, pid_t init) {
   int root =
       ::open(("/proc/" + std::to_string(init) + "/root").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
   if (root < 0) return false;
-  struct stat inner_root {};
+  struct stat inner_root{};
   const bool has_owner = ::fstat(root, &inner_root) == 0;
   p.out = open_ptmx(root);
   close_fd(root);

@@ -34,9 +34,15 @@ struct text_of {
 
 /// What a setter takes for a value that is neither a list nor a struct.
 template <class T>
-requires std::is_arithmetic_v<T> T plain(T n) { return n; }
+  requires std::is_arithmetic_v<T>
+T plain(T n) {
+  return n;
+}
 template <class T>
-requires std::is_enum_v<T> std::uint8_t plain(T one) { return static_cast<std::uint8_t>(one); }
+  requires std::is_enum_v<T>
+std::uint8_t plain(T one) {
+  return static_cast<std::uint8_t>(one);
+}
 template <class Tag>
 std::uint64_t plain(strong<std::uint64_t, Tag> n) {
   return n.value;
@@ -77,7 +83,7 @@ struct source {
     to = from;
   }
   template <class T>
-  requires std::is_enum_v<T>
+    requires std::is_enum_v<T>
   void get(T& to, std::uint8_t from) const {
     if (from > static_cast<std::uint8_t>(T::last))
       throw unreadable("a value beyond what this version knows");

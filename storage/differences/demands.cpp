@@ -62,7 +62,7 @@ status check_demands(frame_reader& steps, const std::string& folder) {
                                      ": give the pool the same file system on all members");
   }
   if (!steps.is_good()) return fail(errc::corrupt, "what has changed in the files is damaged");
-  struct statvfs disk {};
+  struct statvfs disk{};
   if (::statvfs(folder.c_str(), &disk) == 0 && disk.f_files != 0 && disk.f_favail < 2 * inodes)
     return fail(errc::unavailable, "the disk of " + folder + " has too few inodes left");
   return check_room(folder, bytes + inodes * disk_block);

@@ -95,7 +95,7 @@ private:
   }
 
   [[nodiscard]] std::optional<struct stat> what_is_there() const {
-    struct stat about {};
+    struct stat about{};
     if (::fstatat(here(), name_.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0) return about;
     return errno == ENOENT ? std::optional(about) : std::nullopt;
   }

@@ -33,7 +33,7 @@ file_stamp lasting_stamp(const struct stat& about) {
 
 /// On others a store into a mapped page may never change a time.
 bool times_show_all(int fd) {
-  struct statfs disk {};
+  struct statfs disk{};
   return ::fstatfs(fd, &disk) == 0 && timestamps_show_all_writes(disk);
 }
 
@@ -73,7 +73,7 @@ public:
 
   result<bool> run(listed_file& listed) {
     const descriptor root(::open(tree_.folder.c_str(), only_its_place | O_DIRECTORY));
-    struct stat about {};
+    struct stat about{};
     if (::fstat(root.fd, &about) != 0) return fail(errc::changed, tree_.folder + " is not there");
     way_.push_back({step::tree, tree_.name});
     const auto done = scan_folder(root.fd, about, listed);
@@ -152,7 +152,7 @@ private:
   status scan_name(int above, const std::string& name, listed_file& folder) {
     if (auto may = how_.goes_on(); !may) return may;
     auto& listed = folder.within[name];
-    struct stat about {};
+    struct stat about{};
     if (::fstatat(above, name.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 &&
         listed.stamp == stamp_of(about) && !S_ISDIR(about.st_mode) && !has_other_names(about))
       return ok();
@@ -245,7 +245,7 @@ void count_below(int above, const std::string& name, const listed_file& listed, 
                  unread& all) {
   constexpr std::uint64_t sector = 512;
   static const listed_file unknown;
-  struct stat about {};
+  struct stat about{};
   if (::fstatat(above, name.c_str(), &about, AT_SYMLINK_NOFOLLOW) != 0 ||
       listed.stamp != stamp_of(about)) {
     ++all.files;

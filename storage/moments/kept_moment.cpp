@@ -38,7 +38,7 @@ int open_subvolume(const std::string& folder) {
 
 std::optional<subvolume_facts> look_at_subvolume(const std::string& folder) {
   const descriptor it(open_subvolume(folder));
-  struct stat about {};
+  struct stat about{};
   btrfs_ioctl_get_subvol_info_args info{};
   if (it.fd < 0 || ::fstat(it.fd, &about) != 0 || about.st_ino != BTRFS_FIRST_FREE_OBJECTID ||
       ::ioctl(it.fd, BTRFS_IOC_GET_SUBVOL_INFO, &info) < 0)  // it gives 1, too

@@ -26,8 +26,8 @@ std::int64_t ns_of(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv_n
 
 /// Earlier versions went by the time at which it was changed last.
 bool is_older_than_note(const std::string& data_dir, const std::string& path) {
-  struct stat since {};
-  struct stat about {};
+  struct stat since{};
+  struct stat about{};
   return ::stat((data_dir + note).c_str(), &since) == 0 && ::lstat(path.c_str(), &about) == 0 &&
          ns_of(about.st_ctim) <= ns_of(since.st_mtim);
 }

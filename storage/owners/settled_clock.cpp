@@ -82,7 +82,7 @@ void keep_jumps(const std::string& data_dir, kept_clock& of) {
 kept_clock load_clock(const std::string& data_dir) {
   const auto text = read_file(data_dir + clock_file, 64);
   const auto known = text ? units::number(*text) : std::nullopt;
-  struct stat started {};
+  struct stat started{};
   const bool has_run = ::stat((data_dir + "/identity").c_str(), &started) == 0;
   const auto before = has_run ? static_cast<std::uint64_t>(started.st_mtim.tv_sec) * 1000 : 0;
   return {settled_clock(known.value_or(before)), 0, load_jumps(data_dir)};

@@ -255,7 +255,7 @@ pool_facts inspect_pool(const pool_facts& pool) {
   };
   const auto probe = [pool, failed] {
     auto seen = pool;
-    struct statfs disk {};
+    struct statfs disk{};
     while (::statfs(seen.path.c_str(), &disk) != 0) {
       // A data directory that does not exist yet will be on its parent's file system.
       if (errno != ENOENT || !pool.name.empty() || seen.path == "/" || seen.path == ".")

@@ -190,8 +190,7 @@ peer_facts probe_peer(const std::string& name, const std::string& address,
   const peer_facts peer{name, address, tls::split_address(address).second};
   auto late = peer;
   late.api = fail(errc::timed_out, "the probes of " + address + " did not finish in time");
-  return with_deadline(
-      peer_timeout, [=] { return try_peer(peer, fingerprint, needed_mtu); }, late);
+  return with_deadline(peer_timeout, [=] { return try_peer(peer, fingerprint, needed_mtu); }, late);
 }
 
 }  // namespace muster::doctor

@@ -25,8 +25,8 @@ failure system_failure(const std::string& action) {
 status and_return(const std::function<status()>& work) {
   const storage::descriptor current(::open(thread_namespace, O_RDONLY | O_CLOEXEC));
   if (current.fd < 0) return system_failure("open the current network namespace");
-  struct stat before {};
-  struct stat after {};
+  struct stat before{};
+  struct stat after{};
   ::fstat(current.fd, &before);
   auto done = work();
   if (::stat(thread_namespace, &after) != 0 || after.st_ino != before.st_ino)
@@ -43,8 +43,8 @@ netns netns::of_process(pid_t process) {
 
 std::uint64_t netns::inode() const {
   const char* path = file_.empty() ? thread_namespace : file_.c_str();
-  struct statfs file_system {};
-  struct stat about {};
+  struct statfs file_system{};
+  struct stat about{};
   const bool is_namespace = ::statfs(path, &file_system) == 0 && file_system.f_type == NSFS_MAGIC;
   return is_namespace && ::stat(path, &about) == 0 ? about.st_ino : 0;
 }

@@ -46,9 +46,9 @@ void share_one(const std::filesystem::path& path, int other_image, std::set<ino_
   constexpr const char* spare_name = "shared";  // beside the root
   const storage::descriptor one(open_beneath(AT_FDCWD, path));
   const storage::descriptor other(open_beneath(other_image, path));
-  struct stat a {};
-  struct stat b {};
-  struct stat above {};
+  struct stat a{};
+  struct stat b{};
+  struct stat above{};
   if (::fstat(one.fd, &a) != 0 || ::fstat(other.fd, &b) != 0 || a.st_nlink != 1 || a.st_size == 0 ||
       !are_alike(one.fd, a, other.fd, b) || !taken.insert(b.st_ino).second ||
       ::stat(path.parent_path().c_str(), &above) != 0 ||

@@ -42,7 +42,7 @@ void pass_on(int number, siginfo_t* how, void*) {
 }
 
 void pass_signals_on() {
-  struct sigaction by {};
+  struct sigaction by{};
   by.sa_sigaction = pass_on;
   by.sa_flags = SA_SIGINFO;
   for (const int s : {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH, SIGRTMIN})

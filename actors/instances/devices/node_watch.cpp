@@ -7,7 +7,7 @@
 namespace muster::instances {
 
 std::optional<dev_t> device_at(const std::string& path, mode_t kind) {
-  struct stat about {};
+  struct stat about{};
   const bool is_one = ::stat(path.c_str(), &about) == 0 && (about.st_mode & S_IFMT) == kind;
   return is_one ? std::optional(about.st_rdev) : std::nullopt;
 }

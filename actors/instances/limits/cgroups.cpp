@@ -138,7 +138,7 @@ group_limit cpu_limit(const container& c) {
 
 /// The disk below a path, "254:0"; empty: its file system has none of its own.
 std::string disk_below(const std::string& path) {
-  struct stat about {};
+  struct stat about{};
   if (::stat(path.c_str(), &about) != 0 || major(about.st_dev) == 0) return {};
   const auto device =
       std::to_string(major(about.st_dev)) + ":" + std::to_string(minor(about.st_dev));

@@ -63,7 +63,7 @@ result<int> open_disk(const workshop& w, const std::string& name, const part& on
                                            : d->host_path;
   storage::descriptor file(d && !d->host_path.empty() ? open_of_server(*d, flags)
                                                       : ::open(path.c_str(), flags | O_NOFOLLOW));
-  struct stat about {};
+  struct stat about{};
   if (file.fd < 0 || ::fstat(file.fd, &about) != 0)
     return fail(errno == ENOENT ? errc::not_found : errc::refused, cannot("open " + path).detail);
   if (!S_ISREG(about.st_mode) && !S_ISBLK(about.st_mode))
@@ -177,7 +177,7 @@ status unplug_part(const workshop& w, const std::string& name, const part& one) 
 status tune_part(const workshop& w, const std::string& name, const part& one) {
   if (const auto* n = device_called(w.c.nics, name)) return tune_tap(w.c, *n);
   if (one.slot == left_out) return ok();
-  struct stat about {};
+  struct stat about{};
   if (const auto size = root_bytes_of(w.c.drives);
       one.kind() == "root" && ::stat((w.tree + root_name).c_str(), &about) == 0 &&
       static_cast<std::uint64_t>(about.st_size) < size)

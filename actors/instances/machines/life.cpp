@@ -109,7 +109,7 @@ status boot(const container& c) {
 }
 
 std::string file_mark(const std::string& path) {
-  struct stat about {};
+  struct stat about{};
   return ::stat(path.c_str(), &about) == 0
              ? std::to_string(about.st_dev) + ":" + std::to_string(about.st_ino)
              : "none";

@@ -86,7 +86,7 @@ std::string qemu_version() {
 
 status try_kvm() {
   constexpr const char* answer_file = "/run/muster-kvm";
-  struct stat node {};
+  struct stat node{};
   if (::stat("/dev/kvm", &node) != 0) return fail(errc::refused, "there is no /dev/kvm");
   if ((node.st_mode & (S_IWGRP | S_IWOTH)) == 0)
     return fail(errc::refused, "only root may open /dev/kvm: give it a group, and the mode 660");
@@ -128,7 +128,7 @@ void keep_only(const std::vector<int>& kept) {
 void become(const std::vector<std::string>& command, unsigned user, const std::vector<int>& kept) {
   const pid_t parent = ::getppid();
   keep_only(kept);
-  struct stat kvm {};
+  struct stat kvm{};
   const bool has_group =
       command[0] == qemu_program && ::stat("/dev/kvm", &kvm) == 0 && kvm.st_gid != 0;
   std::vector<char*> words;

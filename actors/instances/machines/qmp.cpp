@@ -107,7 +107,7 @@ result<std::string> qmp::status_in(const char* query) {
 }
 
 status qmp::add_file(const std::string& node, int fd, const std::string& cache) {
-  struct stat about {};
+  struct stat about{};
   if (::fstat(fd, &about) != 0) return cannot("look at a disk");
   const auto added = ask("add-fd", {}, fd);
   if (!added) return added.error();

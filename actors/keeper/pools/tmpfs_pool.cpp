@@ -49,7 +49,7 @@ status begin_in_memory(const wish& w, const std::string& place) {
 
 /// What is there stays.
 status resize_memory(const wish& w, const std::string& place) {
-  struct statfs on {};
+  struct statfs on{};
   if (::statfs(place.c_str(), &on) != 0 || on.f_type != TMPFS_MAGIC)
     return fail(errc::refused, "something else is mounted on " + place);
   const auto held = (on.f_blocks - on.f_bfree) * static_cast<std::uint64_t>(on.f_bsize);

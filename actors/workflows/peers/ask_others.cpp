@@ -42,8 +42,8 @@ std::vector<std::optional<std::string>> context::ask_each(
 std::vector<std::string> context::ask_others(const state_view& s, const std::string& target,
                                              std::chrono::seconds within) const {
   std::vector<std::string> all;
-  for (auto& one : ask_each(
-           others_online(s), [&](const auto&) { return target; }, clock::now() + within))
+  for (auto& one :
+       ask_each(others_online(s), [&](const auto&) { return target; }, clock::now() + within))
     if (one) all.push_back(*std::move(one));
   return all;
 }

@@ -165,7 +165,7 @@ status check_rounds(const context& ctx, const instance& i) {
 std::chrono::milliseconds interval_here(const context& ctx, const state_view& s,
                                         const instance& i) {
   const std::chrono::milliseconds wanted(replica_wish_of(s, i).interval_ms);
-  struct statfs disk {};
+  struct statfs disk{};
   ::statfs(instances::container_directory(ctx.server().data_dir(), i.head.id).c_str(), &disk);
   if (storage::shares_blocks(disk)) return wanted;
   return std::max<std::chrono::milliseconds>(wanted, storage::interval_without_shared_blocks);

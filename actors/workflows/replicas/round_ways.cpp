@@ -20,8 +20,8 @@ result<described_replica> ask_holder(const context& ctx, const replicated& r, co
   const auto ago = std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - r.as_of);
   const auto path = path_of_replica(r) + "&still=" + std::to_string(still) +
                     "&ago=" + std::to_string(ago.count());
-  const auto said = ctx.ask_each(
-      {to}, [&](const member&) { return path; }, clock::now() + answer_within)[0];
+  const auto said =
+      ctx.ask_each({to}, [&](const member&) { return path; }, clock::now() + answer_within)[0];
   auto there = said ? read_description(*said, to.id()) : std::nullopt;
   if (!there) return fail(errc::unavailable, "\"" + to.name + "\" does not answer");
   return *std::move(there);

@@ -61,8 +61,7 @@ failure in_plain_words(const vault& v, failure why) {
   if (first_end != std::string::npos)
     text = text.substr(0, std::min(first_end, line_max)) + " ... " +
            text.substr(text.rfind('\n') + 1, line_max);
-  std::replace_if(
-      text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, ' ');
+  std::replace_if(text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, ' ');
   if (says("unable to create lock")) why.code = errc::busy;
   if (!is_missing) return fail(why.code, to + ": " + text);
   return fail(errc::not_found, "this member finds no vault in " + to +

@@ -146,7 +146,7 @@ private:
 
 /// 0: there is none.
 ino_t number_of_folder(const std::string& path) {
-  struct stat about {};
+  struct stat about{};
   return ::stat(path.c_str(), &about) == 0 ? about.st_ino : 0;
 }
 

@@ -116,7 +116,7 @@ void take_up_backups(const context& ctx, const state_view& s, const std::string&
 }
 
 std::optional<volume_backup> look_at_backup(const std::string& folder, const std::string& name) {
-  struct stat about {};
+  struct stat about{};
   if (::lstat((folder + "/" + name).c_str(), &about) != 0 || !S_ISREG(about.st_mode)) return {};
   volume_backup f{name, static_cast<std::uint64_t>(about.st_ctim.tv_sec) * 1000};
   const bool is_later = about.st_mtim.tv_sec > about.st_ctim.tv_sec;  // by earlier versions

@@ -23,7 +23,7 @@ std::vector<ino_t> spaces_of(pid_t pid) {
   constexpr std::size_t depth_max = 32;
   std::vector<ino_t> all;
   int fd = ::open(("/proc/" + std::to_string(pid) + "/ns/pid").c_str(), O_RDONLY | O_CLOEXEC);
-  struct stat about {};
+  struct stat about{};
   while (fd >= 0 && all.size() < depth_max && ::fstat(fd, &about) == 0) {
     all.push_back(about.st_ino);
     const int above = ::ioctl(fd, NS_GET_PARENT);
@@ -38,7 +38,7 @@ std::optional<instance> instance_of(const workflows::context& ctx, const state_v
   const auto around = spaces_of(pid);
   for (auto& i : s.referring<instance>(by_id(table::member, ctx.server().self()))) {
     const auto init = is_machine(i) ? 0 : ctx.driver().pid_of(i.head.id);
-    struct stat about {};
+    struct stat about{};
     if (init != 0 && ::stat(("/proc/" + std::to_string(init) + "/ns/pid").c_str(), &about) == 0 &&
         std::find(around.begin(), around.end(), about.st_ino) != around.end())
       return std::move(i);

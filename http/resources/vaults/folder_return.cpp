@@ -63,7 +63,7 @@ status send_content(sftp_client& to, const fs::path& from, const std::string& pa
 
 /// Folders, files and links, with owners and modes.
 status send_entry(sftp_client& to, const fs::path& from, const std::string& path) {
-  struct stat about {};
+  struct stat about{};
   if (::lstat(from.c_str(), &about) != 0) return fail(errc::refused, path + " cannot be read");
   const sftp::attributes first{{},
                                {{about.st_uid, about.st_gid}},

@@ -87,9 +87,7 @@ void give_back(const std::string& file) {
   char now[IF_NAMESIZE] = "";
   if (link.index != 0 && ::if_indextoname(link.index, now) != nullptr && now != link.name)
     (void)in_turn({[&] { return set_interface({}, now, {"down"}); },
-                   [&] {
-                     return set_interface({}, now, {"name", link.name});
-                   }})
+                   [&] { return set_interface({}, now, {"name", link.name}); }})
         .ok();
   if (!link.name.empty()) (void)resize_interface({}, link.name, link.was).ok();
   ::unlink(file.c_str());

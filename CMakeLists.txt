@@ -16,8 +16,8 @@ if(CCACHE AND NOT MUSTER_DEMO)
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 find_program(MOLD mold)
-if(MOLD AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
-  add_link_options(-fuse-ld=mold)  # sanitizers use Debian's default linker
+if(MOLD AND NOT CMAKE_CROSSCOMPILING AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  add_link_options(-fuse-ld=mold)  # sanitizers and cross compilers use their default linker
 endif()
 
 find_package(CAF 0.17.6 REQUIRED COMPONENTS core io)

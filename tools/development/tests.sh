@@ -24,8 +24,8 @@ install_for_tier() {
   local lists=(tools/packages.txt tests/packages.txt)
   case $1 in
     quick) require_packages tools/packages.txt; return ;;
-    extended) lists+=(tests/lint/packages.txt) ;;
-    long) lists+=(tests/platforms/packages.txt) ;;
+    extended) lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;
+    long) lists+=(tests/platforms/packages.txt tests/platforms/arm64/packages.txt) ;;
   esac
   check_system /etc/os-release "$(uname -m)" 2>/dev/null || check_system /etc/os-release "$(uname -m)"
   if [ "$(id -u)" != 0 ]; then

@@ -4,12 +4,10 @@ if(CMAKE_CROSSCOMPILING OR NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   return()
 endif()
 
-set(isolated_python unshare --pid --fork --kill-child --mount-proc python3)
-add_test(NAME arm64_build COMMAND python3 cross_build.py WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+muster_add_test(arm64_build COMMAND python3 cross_build.py PROPERTIES FIXTURES_SETUP arm64)
 foreach(name unit cluster)
-  add_test(NAME arm64_${name}_test COMMAND ${isolated_python} -m unittest -v ${name}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(arm64_${name}_test PROPERTIES FIXTURES_REQUIRED arm64)
+  muster_add_test(arm64_${name}_test NEEDS musterd muster
+    COMMAND unshare --pid --fork --kill-child --mount-proc python3 -m unittest -v ${name}_test PROPERTIES FIXTURES_REQUIRED arm64)
 endforeach()
-set_tests_properties(arm64_build PROPERTIES FIXTURES_SETUP arm64)
-set_tests_properties(arm64_build arm64_unit_test arm64_cluster_test PROPERTIES LABELS long RUN_SERIAL TRUE TIMEOUT 7200
-  ENVIRONMENT "MUSTER_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${CMAKE_SOURCE_DIR}/tools:${CMAKE_SOURCE_DIR}/tests/guest;PYTHONDONTWRITEBYTECODE=1")
+set_tests_properties(arm64_build arm64_unit_test arm64_cluster_test PROPERTIES RUN_SERIAL TRUE TIMEOUT 7200
+  ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_prepend:${CMAKE_SOURCE_DIR}/tests/guest)

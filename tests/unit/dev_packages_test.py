@@ -67,7 +67,7 @@ class Packages(unittest.TestCase):
 
     def test_first_alternative_that_apt_offers_is_chosen(self):
         self.set_up_apt({"tidy-19": "1", "tidy": "1", "g++": "1"})
-        done = self.call("choose_packages", given="tidy-16 | tidy-19 | tidy\ng++\n")
+        done = self.call("choose_packages", given="tidy-16 | tidy-19 | tidy\ng++ | nothing\nsplit-off | nothing\n")
         self.assertEqual((done.returncode, done.stdout.split()), (0, ["tidy-19", "g++"]))
 
     def test_package_that_apt_lacks_is_named(self):

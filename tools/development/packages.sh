@@ -2,7 +2,8 @@
 # Checks that this system is supported, and installs packages. Sourced by tools/dev.
 #
 # A package list has one requirement a line. "a | b" takes the first name that is installed, or
-# else the first that apt offers. A line that ends in "[amd64]" applies to that architecture only.
+# else the first that apt offers; "a | nothing" is for a package that only some releases have. A line
+# that ends in "[amd64]" applies to that architecture only.
 
 as_root() {
   if [ "$(id -u)" = 0 ]; then
@@ -62,7 +63,8 @@ choose_packages() {
         for (line = 1; line <= count; line++) {
           choices = split(lines[line], choice, /[ |]+/)
           for (i = 1; i <= choices && !(choice[i] in offered); i++) continue
-          if (i <= choices) print choice[i]; else absent = absent "\n  " lines[line]
+          if (i <= choices) print choice[i]
+          else if (choice[choices] != "nothing") absent = absent "\n  " lines[line]
         }
         if (absent == "") exit
         print "Cannot install what muster needs, because apt does not offer:" absent >"/dev/stderr"
@@ -86,6 +88,7 @@ install_packages() {
   check_system /etc/os-release "$(uname -m)" || return 1
   missing=$(missing_requirements "$@") || return 1
   [ -n "$missing" ] || return 0
+  if packages=$(choose_packages <<<"$missing" 2>/dev/null) && [ -z "$packages" ]; then return 0; fi
   as_root apt-get update -q || return 1
   packages=$(choose_packages <<<"$missing") && check_package_age || return 1
   # shellcheck disable=SC2086

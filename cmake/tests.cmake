@@ -38,12 +38,12 @@ function(muster_add_test name)
   endif()
 endfunction()
 
-# muster_server_test(NAME MODULE [TIER tier] [CORE_CASES Class[.case] ...] [PROPERTIES name value ...])
+# muster_server_test(NAME MODULE [TIER tier] [LAUNCHER program] [CORE_CASES Class[.case] ...] [PROPERTIES name value ...])
 # A Python module whose tests start real servers. With CORE_CASES, these cases form NAME in the
 # cluster tier, and all others form NAME_rest in the extended tier.
 function(muster_server_test name module)
-  cmake_parse_arguments(PARSE_ARGV 2 ARG "" "TIER" "CORE_CASES;PROPERTIES")
-  set(run python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py ${module})
+  cmake_parse_arguments(PARSE_ARGV 2 ARG "" "TIER;LAUNCHER" "CORE_CASES;PROPERTIES")
+  set(run ${ARG_LAUNCHER} python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py ${module})
   if(ARG_CORE_CASES)
     muster_add_test(${name} TIER cluster NEEDS test_programs COMMAND ${run} --only ${ARG_CORE_CASES} PROPERTIES ${ARG_PROPERTIES})
     muster_add_test(${name}_rest TIER extended NEEDS test_programs COMMAND ${run} --except ${ARG_CORE_CASES} PROPERTIES ${ARG_PROPERTIES})

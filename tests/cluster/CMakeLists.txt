@@ -19,6 +19,9 @@ set(core_of_snapshot Snapshot.test_a_follower_catches_up_by_snapshot)
 set(core_of_undelete Undelete.test_instances_and_volumes)
 set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_a_backup_becomes_a_volume_again)
 
+# lxcfs 6 serves nothing unless it may read /proc/1/personality, which sandboxes forbid for their own init.
+set(launcher_of_lxcfs ${CMAKE_SOURCE_DIR}/tests/support/own-pid-namespace)
+
 set(serial crowd failover replicas replicas_of_folders)  # they measure time, or keep both cores busy
 set(busy data_dir healing joins large power quorum roles scriptlets security snapshot upgrade)
 set(longest advisories healing images keep kept metacharacters remake snapshot volumes)  # they begin first
@@ -44,5 +47,6 @@ foreach(name IN LISTS tests)
   if(name IN_LIST with_client)
     list(APPEND properties FIXTURES_REQUIRED incus_client)
   endif()
-  muster_server_test(cluster_${name}_test ${name}_test TIER ${tier} CORE_CASES ${core_of_${name}} PROPERTIES ${properties})
+  muster_server_test(cluster_${name}_test ${name}_test TIER ${tier} LAUNCHER "${launcher_of_${name}}"
+    CORE_CASES ${core_of_${name}} PROPERTIES ${properties})
 endforeach()

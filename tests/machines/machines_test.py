@@ -175,7 +175,11 @@ class Machines(unittest.TestCase):
             return int(self.inside("grep MemTotal /proc/meminfo").split()[1]) >> 10
         before = memory()
         self.incus("config", "set", "v1", "limits.cpu=2", "limits.memory=320MiB")
-        wait_for(lambda: self.inside("grep -c ^processor /proc/cpuinfo") == "2" and memory() == before + 128, 60, 0.3)
+        run = os.path.dirname(os.readlink(f"/proc/{self.yard.shown('v1', '/state')['pid']}/fd/2"))
+        self.assertEqual(len(ask_qemu(run, "query-cpus-fast")), 2)
+        # Emulated, Debian 13's kernel reserves no place for further processors and ignores the new one.
+        usable = "1" if self.inside("cat /sys/devices/system/cpu/possible") == "0" and not self.inside("uname -r").startswith("6.1.") else "2"
+        wait_for(lambda: self.inside("grep -c ^processor /proc/cpuinfo") == usable and memory() == before + 128, 60, 0.3)
         self.incus("config", "set", "v1", "limits.memory=256MiB")
         wait_for(lambda: memory() == before + 64, 60, 0.3)
         self.incus("config", "device", "override", "v1", "root", "size=11GiB", "limits.read=500MB")

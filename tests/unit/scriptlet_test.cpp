@@ -73,7 +73,6 @@ BOOST_AUTO_TEST_CASE(a_bad_one_is_refused_in_the_words_of_incus) {
       {"def instance_placement(candidate_members, request):\n  pass", ""},
       {"foo", "instance_placement:1:1: undefined: foo"},
       {head + "  return\n\n  x = nothing(1)", "instance_placement:4:7: undefined: nothing"},
-      {head + "  if:", "instance_placement:2:6: got ':', want primary expression"},
       {"x = 1",
        "the function \"instance_placement\" is required but has not been found in the scriptlet"},
       {"instance_placement = 1",
@@ -95,6 +94,14 @@ BOOST_AUTO_TEST_CASE(a_bad_one_is_refused_in_the_words_of_incus) {
     BOOST_TEST((good ? "" : good.error().detail) == text);
     if (!good) BOOST_TEST((good.error().code == errc::bad_request));
   }
+  // Debian 12's Starlark gives the column after the unexpected token, Debian 13's that of the token.
+  const auto malformed = runs.check(head + "  if:");
+  BOOST_REQUIRE(!malformed);
+  BOOST_TEST((malformed.error().code == errc::bad_request));
+  const auto& said = malformed.error().detail;
+  BOOST_TEST((said == "instance_placement:2:6: got ':', want primary expression" ||
+              said == "instance_placement:2:5: got ':', want primary expression"),
+             said);
 }
 
 BOOST_AUTO_TEST_CASE(it_sets_a_member_or_leaves_the_choice) {

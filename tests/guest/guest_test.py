@@ -3,6 +3,7 @@
 All tests share one boot and one container. They run in the order of their names; the shutdown is last."""
 import contextlib
 import ipaddress
+import json
 import re
 import shutil
 import sys
@@ -66,7 +67,7 @@ class PackageInGuest(unittest.TestCase):
 
     @classmethod
     def launch(cls, image: Path) -> None:
-        cls.member.request("POST", "/1.0/networks", {"name": "lan", "type": "ovn", "config": {"ipv4.address": f"{SUBNET[1]}/24"}})
+        cls.member.request("POST", "/1.0/networks", {"name": "lan", "type": "ovn", "config": {"ipv4.address": f"{SUBNET[1]}/24", "ipv4.nat": "true"}})
         uploaded = cls.member.client().done("POST", "/1.0/images", image.read_bytes(), TIMEOUT_S,
                                             {"Content-Type": "application/octet-stream"})
         source = {"type": "image", "fingerprint": uploaded["metadata"]["fingerprint"]}
@@ -97,6 +98,11 @@ class PackageInGuest(unittest.TestCase):
     def test_a_guest_has_cgroup_v2_and_apparmor(self) -> None:
         self.assertEqual(self.guest.run("stat -f -c %T /sys/fs/cgroup; aa-enabled").split(), ["cgroup2fs", "Yes"])
         self.assertEqual(self.guest.run("systemctl is-active apparmor muster muster-containers").split(), ["active"] * 3)
+
+    def test_doctor_finds_no_error(self) -> None:
+        findings = {one["check"]: one for one in json.loads(self.guest.attempt("muster doctor --json")[1])["findings"]}
+        self.assertEqual([one for one in findings.values() if one["level"] == "error"], [])
+        self.assertEqual([findings[check]["level"] for check in ("apparmor", "cgroups", "subordinate-ids")], ["ok"] * 3, findings)
 
     def test_container_reaches_running(self) -> None:
         self.assertEqual(self.inside("systemctl is-system-running || systemctl --failed"), "running")
@@ -161,7 +167,9 @@ class PackageInGuest(unittest.TestCase):
         self.assertIn("witness:stopped-in-order", console)
         self.assertIn("reboot: Power down", console)
         trouble = r"Failed (to )?unmount|target is busy|Waiting for process|timed out|Failed with result|Unable to finalize"
-        self.assertEqual([line for line in console.splitlines() if re.search(trouble, line)], [])
+        # These two units of Debian's packages end with status 1 when they are stopped.
+        of_debian = r"\b(lxc|lxcfs)\.service: Failed with result 'exit-code'"
+        self.assertEqual([line for line in console.splitlines() if re.search(trouble, line) and not re.search(of_debian, line)], [])
 
 
 if __name__ == "__main__":

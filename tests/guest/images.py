@@ -94,9 +94,10 @@ def systemd_image(directory: Path, dependencies: str) -> Path:
     One bootstrap serves twice: its first stage becomes a container image, the additional file container.tar."""
     def create(image: Path) -> None:
         root = image / "root"
-        wanted = shlex.quote(f"apparmor, busybox-static, fuse3, kmod, lxcfs, udev, {dependencies}")
+        wanted = shlex.quote(f"apparmor, busybox-static, fuse3, kmod, lxcfs, {dependencies}")
         install = f'--customize-hook=APT_CONFIG="$MMDEBSTRAP_APT_CONFIG" apt-get -y -o DPkg::Chroot-Directory="$1" satisfy {wanted}'
-        debian.bootstrap(root, ["apt", "dbus", "systemd-sysv"], "--variant=essential", "--dpkgopt=force-unsafe-io",
+        # As in the published images, udev is installed: without it systemd-networkd waits forever for eth0.
+        debian.bootstrap(root, ["apt", "dbus", "systemd-sysv", "udev"], "--variant=essential", "--dpkgopt=force-unsafe-io",
                          container_hook(image), install, "--customize-hook=" + kernel_hook(debian.architecture()))
         shutil.rmtree(image / "container")
         write(root / "etc/hostname", "guest\n")

@@ -12,7 +12,7 @@ SOURCE = HERE.parents[2]
 CACHE = SOURCE / "build/arm64"
 SYSROOT, BUILD, IMAGE = CACHE / "sysroot/root", CACHE / "cross", CACHE / "guest"
 PROGRAMS = ("musterd", "muster", "muster-box", "muster-agent", "muster-scriptlet")
-TEST_DIRECTORIES = ("tests/unit", "tests/actors")
+TEST_DIRECTORIES = ("tests/checkers", "tests/unit", "tests/simulation", "tests/actors")
 GUEST_PACKAGES = ["bash", "busybox-static", "coreutils", "dash", "findutils", "grep", "gzip", "iproute2", "kmod", "lxc", "mount",
                   "netbase", "nftables", "rsync", "sed", "squashfs-tools-ng", "tar", "uidmap", "util-linux", "xz-utils"]
 

@@ -1,10 +1,16 @@
-"""The unit and actor tests of the cross build, under qemu-user."""
+"""The unit and actor tests of the cross build, under qemu-user or, where that cannot run them, in the guest."""
 import json
 import os
 import subprocess
+import tempfile
 import unittest
+from pathlib import Path
 
-from cross_build import BUILD, SYSROOT
+from cross_build import BUILD, IMAGE, SYSROOT
+from guest import Guest, isolate
+
+# qemu-user renumbers real-time signals, has no user namespaces or CLONE_PARENT, and cannot start arm64 programs.
+NEED_A_KERNEL = ("container_test", "network_rules_test", "process_test", "scriptlet_test")
 
 
 def test_programs() -> dict[str, list[str]]:
@@ -15,13 +21,24 @@ def test_programs() -> dict[str, list[str]]:
 
 class UnderQemuUser(unittest.TestCase):
     def test_each_program_passes(self) -> None:
-        programs = {name: command for name, command in test_programs().items() if (BUILD / "bin" / name).exists()}
+        programs = {name: command for name, command in test_programs().items() if name not in NEED_A_KERNEL}
         self.assertGreater(len(programs), 25)
         for name, command in programs.items():
             with self.subTest(name):
                 done = subprocess.run(command, cwd=BUILD, env={**os.environ, "QEMU_LD_PREFIX": str(SYSROOT)},
                                       capture_output=True, text=True, errors="replace", timeout=1800, check=False)
                 self.assertEqual(done.returncode, 0, "\n".join(line for line in done.stdout.splitlines() if "error" in line) + done.stderr)
+
+
+class InGuest(unittest.TestCase):
+    def test_each_program_passes(self) -> None:
+        isolate()
+        files = {f"/usr/bin/{name}": BUILD / "bin" / name for name in (*NEED_A_KERNEL, "muster-scriptlet")}
+        with tempfile.TemporaryDirectory() as directory, Guest(IMAGE, Path(directory), files, "arm64") as guest:
+            for name in NEED_A_KERNEL:
+                with self.subTest(name):
+                    status, output = guest.attempt(f"cd /tmp; {name} --color_output=no")
+                    self.assertEqual(status, 0, output[-3000:])
 
 
 if __name__ == "__main__":

@@ -56,8 +56,6 @@ class MixedCluster(unittest.TestCase):
                       f"--join {shlex.quote(cls.token('arm'))} >/root/musterd.log 2>&1")
         cls.guest.run(f"muster ready --data-dir {DATA} --wait {TIMEOUT_S - 30}")
         cls.wait_until_online("arm")
-        cls.request("POST", "/1.0/storage-pools", {"name": "default", "driver": "dir"})
-        cls.request("PATCH", "/1.0/profiles/default", {"devices": {"root": {"type": "disk", "path": "/", "pool": "default"}}})
         upload_image(cls.cluster[0].unix(TIMEOUT_S), directory, "x86_64")
         convert_image(directory / "x86_64.tar.gz", directory / "aarch64.tar.gz")
         put_image(cls.cluster[0].unix(TIMEOUT_S), directory / "aarch64.tar.gz", "aarch64")

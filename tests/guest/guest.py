@@ -19,9 +19,9 @@ import debian
 
 HOST_ADDRESS = "10.77.0.1"
 TIMEOUT_S = 600  # of any single step: emulation on a busy host is very slow
-MACHINES = {  # architecture: QEMU's command and the kernel's serial console
-    "amd64": (["qemu-system-x86_64", "-M", "q35", "-cpu", "Nehalem"], "ttyS0"),
-    "arm64": (["qemu-system-aarch64", "-M", "virt", "-cpu", "cortex-a57"], "ttyAMA0"),
+MACHINES = {  # architecture: QEMU's command and options of the kernel
+    "amd64": (["qemu-system-x86_64", "-M", "q35", "-cpu", "Nehalem"], "console=ttyS0"),
+    "arm64": (["qemu-system-aarch64", "-M", "virt", "-cpu", "cortex-a57"], "console=ttyAMA0 apparmor=0"),  # nothing there loads profiles
 }
 KERNEL_OPTIONS = "rw quiet panic=-1 mitigations=off cryptomgr.notests no_timer_check net.ifnames=0 systemd.journald.forward_to_console=1"
 
@@ -75,9 +75,9 @@ class Guest:
         debian.output("ip", "link", "delete", self.tap)
 
     def command(self, port_descriptor: int) -> list[str]:
-        machine, console = MACHINES[self.architecture]
+        machine, options = MACHINES[self.architecture]
         return [*machine, "-accel", "tcg", "-smp", "2", "-m", "2G", "-nodefaults", "-display", "none", "-no-reboot", "-serial", "stdio",
-                "-kernel", str(self.image / "kernel"), "-initrd", str(self.image / "initrd"), "-append", f"console={console} {KERNEL_OPTIONS}",
+                "-kernel", str(self.image / "kernel"), "-initrd", str(self.image / "initrd"), "-append", f"{options} {KERNEL_OPTIONS}",
                 "-drive", f"file={self.image / 'disk'},format=raw,if=none,id=root,snapshot=on", "-device", "virtio-blk-pci,drive=root",
                 "-drive", f"file={self.archive},format=raw,if=none,id=files,readonly=on", "-device", "virtio-blk-pci,drive=files",
                 "-netdev", f"tap,id=net,ifname={self.tap},script=no,downscript=no",

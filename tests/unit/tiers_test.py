@@ -37,7 +37,7 @@ class Tiers(unittest.TestCase):
     def test_each_python_test_module_runs_in_ci(self):
         in_ci = {os.path.join(t["WORKING_DIRECTORY"], word.removesuffix(".py") + ".py")
                  for t in registered_tests() if t["LABELS"][0] in CI_TIERS for word in t.get("command", [])}
-        left_out = {"platforms", "guest"} | (set() if os.uname().machine == "x86_64" else {"machines", "guest"})
+        left_out = {"platforms"} | (set() if os.uname().machine == "x86_64" else {"machines", "guest"})
         modules = [path for path in glob.glob(os.path.join(ROOT, "tests/*/*_test.py")) if path.split("/")[-2] not in left_out]
         self.assertEqual([path for path in modules if path not in in_ci], [])
 

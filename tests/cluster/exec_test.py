@@ -207,7 +207,8 @@ class Exec(unittest.TestCase):
                 self.assertEqual(web_socket(raw_tls(member, *pair), f"{op}/websocket?secret={fds['0']}"), 403)
             self.assertEqual(web_socket(raw_unix(member), f"{op}/websocket?secret={fds['0']}"), 403)
             self.assertEqual(web_socket(raw_tls(member, *self.full), f"{op}/websocket?secret={'0' * 64}"), 403)
-        web_socket(raw_tls(self.node, *self.full), f"{op}/websocket?secret={fds['1']}")
+        connected = web_socket(raw_tls(self.node, *self.full), f"{op}/websocket?secret={fds['1']}")
+        self.addCleanup(connected.sock.close)  # closing it earlier would end the session
         for member in self.cluster.members:
             self.assertEqual(web_socket(raw_tls(member, *self.full), f"{op}/websocket?secret={fds['1']}"), 403)
 

@@ -24,7 +24,7 @@ abilities abilities_of(const context& ctx, const state_view& s);
 void bar_unable(const abilities& all, scheduler::wish& of);
 /// The same for a choice. @errors errc::bad_request: its target runs none, or nobody does
 status heed_abilities(const context& ctx, const state_view& s, scheduler::placement_wish& asked);
-/// Excludes the members without a 32-bit mode if the wish is for a 32-bit architecture.
+/// Excludes the members without a 32-bit mode if the instance has a 32-bit architecture.
 void bar_without_personality(const abilities& all, scheduler::wish& of);
 /// Applies `bar_without_personality` to a choice. Asks the members only for a 32-bit instance.
 /// @errors errc::bad_request if the target has no 32-bit mode

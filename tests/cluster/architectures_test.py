@@ -7,6 +7,7 @@ import subprocess
 import tarfile
 import unittest
 
+from clients import make_certificate, trust
 from loopback import ROOT, Cluster, put_image, wait_for
 from web_images_test import WebServer
 
@@ -73,7 +74,7 @@ class MixedCluster(unittest.TestCase):
         cls.web.files["/images.json"] = json.dumps({"products": products}).encode()
 
     def tearDown(self):
-        for shown in self.api.get("/1.0/instances?recursion=1").metadata:
+        for shown in self.instances():
             if shown["status"] != "Stopped":
                 self.api.done("PUT", f"/1.0/instances/{shown['name']}/state", {"action": "stop", "force": True})
             self.api.done("DELETE", f"/1.0/instances/{shown['name']}")
@@ -93,6 +94,15 @@ class MixedCluster(unittest.TestCase):
         answer = self.api.ask("POST", path, body)
         self.assertEqual(answer.status, 400, answer)
         self.assertIn(text, answer.json["error"])
+
+    def instances(self):
+        return self.api.get("/1.0/instances?recursion=1").metadata
+
+    def statuses(self):
+        return {one["name"]: (one["location"], one["status"]) for one in self.instances()}
+
+    def set_state(self, member, action):
+        self.api.done("POST", f"/1.0/cluster/members/{member}/state", {"action": action})
 
     def replicas(self):
         return self.api.get("/internal/overview").metadata["replicas"]
@@ -161,6 +171,72 @@ class MixedCluster(unittest.TestCase):
         self.api.done("POST", "/1.0/cluster/members/n4/state", {"action": "evacuate"})
         self.assertEqual(self.place("c2"), ("n3", FOREIGN))
         self.api.done("POST", "/1.0/cluster/members/n4/state", {"action": "restore"})
+
+    def test_evacuation_of_the_last_member_of_an_architecture_stops_its_instances_until_the_restore(self):
+        self.create("c1", "n3", self.remote("both"), start=True)
+        self.set_state("n4", "evacuate")
+        with self.assertRaisesRegex(AssertionError, "stopped there until it is restored"):
+            self.set_state("n3", "evacuate")
+        self.assertEqual(self.statuses(), {"c1": ("n3", "Stopped")})
+        self.assertEqual(self.create("c2", "", self.remote("both"))[1], NATIVE)
+        for name in ("n4", "n3"):
+            self.set_state(name, "restore")
+        self.assertEqual(self.statuses()["c1"], ("n3", "Running"))
+
+    def test_failover_and_restore_use_only_members_of_the_same_architecture(self):
+        self.api.done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": "4"}})
+        self.addCleanup(self.api.done, "PATCH", "/1.0", {"config": {"cluster.healing_threshold": ""}})
+        self.create("recreated", "n4", self.remote("both"), start=True, config={"cluster.healing": "recreate"})
+        self.create("replicated", "n4", self.remote("both"), start=True, config={"cluster.healing": "replica", "cluster.replicas": "1"})
+        wait_for(lambda: any(one["name"] == "replicated" and one["age_ms"] is not None for one in self.replicas()), 40, 0.2)
+        wait_for(lambda: all("volatile.healing.guarded" in one["config"] for one in self.instances()), 20, 0.2)
+        self.cluster[3].kill()
+        try:
+            wait_for(lambda: set(self.statuses().values()) == {("n3", "Running")}, 60, 0.2)
+        finally:
+            self.cluster[3].start(env=self.foreign).wait_ready()
+        self.set_state("n4", "restore")
+        self.assertEqual(set(self.statuses().values()), {("n4", "Running")})
+
+    def test_a_vault_restores_an_instance_only_on_a_member_of_its_architecture(self):
+        def vault(*arguments):
+            return self.cluster[0].muster("vault", *arguments, timeout=120)
+        self.create("c1", "n3", self.remote("both"))
+        os.mkdir(f"{self.cluster.folder}/vault")
+        for arguments in (("create", "nas", "c1", "--to", f"{self.cluster.folder}/vault", "--every", "never"), ("run", "nas"),
+                          ("restore", "nas", "c1", "--as", "c2")):
+            done = vault(*arguments)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(f'Cluster member "n1" ({NATIVE}) cannot run', vault("restore", "nas", "c1", "--as", "c3", "--target", "n1").stderr)
+        self.assertEqual(self.statuses(), {"c1": ("n3", "Stopped"), "c2": ("n3", "Stopped")})
+
+    def test_an_application_runs_only_on_members_of_the_architecture_of_its_image(self):
+        self.create("c1", "n3", self.remote("both"))  # caches the image
+        self.api.done("POST", "/1.0/profiles", {"name": "shop", "config": {"application.image": self.newest[FOREIGN], "application.replicas": "2"}})
+
+        def members_and_states():
+            return [status for name, status in self.statuses().items() if name != "c1"]
+        wait_for(lambda: [status for _, status in members_and_states()] == ["Running"] * 2, 40, 0.2)
+        members = {member for member, _ in members_and_states()}
+        self.api.done("PATCH", "/1.0/profiles/shop", {"config": {"application.replicas": "0"}})
+        wait_for(lambda: not members_and_states(), 40, 0.2)
+        self.assertEqual(members, {"n3", "n4"})
+
+    def test_a_restricted_project_gets_the_architecture_of_its_cluster_group(self):
+        self.api.done("POST", "/1.0/cluster/groups", {"name": "foreign", "members": ["n3", "n4"]})
+        self.api.done("POST", "/1.0/projects", {"name": "tenant", "config": {
+            "features.profiles": "false", "features.images": "false", "restricted": "true", "restricted.cluster.groups": "foreign"}})
+        certificate = make_certificate(self.cluster.folder, "tenant")
+        trust(self.cluster[0], "tenant", certificate, restricted=True, projects=["tenant"])
+        tenant = self.cluster[0].tls(*certificate, timeout=60)
+        self.api.done("POST", "/1.0/instances?project=tenant", {"name": "c1", "source": self.remote("both")})
+        tenant.done("POST", "/1.0/instances?project=tenant", {"name": "c2", "source": {"type": "none"}})
+        answer = tenant.ask("POST", "/1.0/instances?project=tenant", {"name": "c3", "source": {"type": "image", "alias": "native"}})
+        self.assertIn("no member can take the instance", answer.json["error"])
+        shown = tenant.get("/1.0/instances?project=tenant&recursion=1").metadata
+        for one in shown:
+            tenant.done("DELETE", f"/1.0/instances/{one['name']}?project=tenant")
+        self.assertEqual({(one["location"], one["architecture"]) for one in shown}, {("n3", FOREIGN), ("n4", FOREIGN)})
 
     def test_replicas_are_kept_only_on_members_of_the_same_architecture(self):
         self.create("c1", "n3", self.remote("both"), config={"cluster.replicas": "2"})

@@ -49,6 +49,22 @@ class Doctor(HostsTest):
         self.assertNotIn("musterd.query", findings)
         self.expect(findings, "tunnels", "unchecked")
 
+    def test_a_member_recognises_its_own_address_by_the_name_of_the_interface(self):
+        self.assertIn("served by musterd", self.expect(doctor(self.n1, "--address", "eth0:8443"), "port.tcp", "ok")["message"])
+
+    def test_a_wildcard_address_is_an_error_as_for_init(self):
+        for address in ("0.0.0.0:8443", ":8443"):
+            fix = self.expect(doctor(self.fresh, "--address", address), "port.tcp", "error")["fix"]
+            self.assertEqual(fix, f"muster init --address {self.fresh.address}")
+
+    def test_a_stopped_member_is_not_told_to_run_init(self):
+        self.overlay()
+        self.n2.kill()
+        findings = doctor(self.n2)
+        self.n2.start().wait_ready(60)
+        self.expect(findings, "port.tcp", "unchecked")
+        self.assertEqual([one for one in findings.values() if "muster init" in one["fix"]], [])
+
     def test_an_ordinary_user_is_told_what_was_not_checked(self):
         program = shutil.copy(self.n1.muster_command()[0], self.cluster.folder)  # the build may be closed to that user
         shown = self.n1.run("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", program, "doctor", "--data-dir", self.n1.dir, check=False)

@@ -118,6 +118,22 @@ BOOST_AUTO_TEST_CASE(new_subordinate_ids_begin_behind_those_of_other_users) {
              "echo root:2065536:1000000000 >> /etc/subgid");
 }
 
+BOOST_AUTO_TEST_CASE(proposed_subordinate_ids_are_free_and_fit_into_32_bits) {
+  seen.ids = {std::string("root:1000000:65536\n"), std::string("ann:1000000:65536\n"), 0};
+  BOOST_TEST(finding_of(seen, "subordinate-ids").fix ==
+             "sed -i '1i root:1065536:1000000000' /etc/subuid && "
+             "echo root:1065536:1000000000 >> /etc/subgid");
+  seen.ids = {std::string("ann:4000000000:65536\n"), std::string{}, 0};
+  BOOST_TEST(finding_of(seen, "subordinate-ids").fix.starts_with("echo root:1000000:1000000000 "));
+}
+
+BOOST_AUTO_TEST_CASE(subordinate_ids_of_the_host_or_of_another_user_are_a_warning) {
+  for (const std::string text : {"root:0:65536\n", "root:100000:65536\nann:100000:65536\n"}) {
+    seen.ids = {text, text, 65536};
+    BOOST_TEST(level_of(seen, "subordinate-ids") == "warning", text);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(subordinate_group_ids_are_made_to_match_the_user_ids) {
   seen.ids = {std::string("root:500000:65536\n"), std::string{}, 0};
   BOOST_TEST(finding_of(seen, "subordinate-ids").fix == "echo root:500000:65536 >> /etc/subgid");
@@ -161,10 +177,12 @@ BOOST_AUTO_TEST_CASE(a_clock_offset_counts_only_beyond_the_uncertainty_of_its_me
 }
 
 BOOST_AUTO_TEST_CASE(a_small_path_mtu_gives_each_network_the_mtu_that_fits) {
-  seen.cluster.peers.front().path_mtu = 1400U;
+  seen.cluster.peers.front().path_mtu = 1440U;
   seen.cluster.overlays = {{"small", "default", 1330}, {"secret", "a;b", 1350, true}};
   BOOST_TEST(finding_of(seen, "member.n2.mtu").fix ==
-             "incus network set secret bridge.mtu=1250 --project 'a;b'");
+             "incus network set secret bridge.mtu=1290 --project 'a;b'");
+  seen.cluster.peers.front().path_mtu = 1400U;  // bridge.mtu=1250 would be refused
+  BOOST_TEST(finding_of(seen, "member.n2.mtu").fix.starts_with("ip link set INTERFACE mtu 1430 "));
 }
 
 BOOST_AUTO_TEST_CASE(without_ping_only_a_small_route_mtu_is_a_result) {

@@ -13,8 +13,9 @@ void add_doctor(CLI::App& app, ended& how) {
       "token or address.");
   to->add_option("TOKEN", with->token, "Probe the members in this join token, which stays valid");
   add_data_dir(to, with->data_dir);
-  to->add_option("--address", with->address,
-                 "Check this HOST:PORT or INTERFACE:PORT instead of musterd's, or of port 8443");
+  to->add_option(
+      "--address", with->address,
+      "Check this HOST:PORT or INTERFACE:PORT. Default: musterd's address, or port 8443");
   to->add_flag("--all", with->shows_all,
                "List the passed checks too, with the versions of programs");
   auto* format = to->add_option("--format", with->format, "Print text or JSON")

@@ -7,7 +7,10 @@ namespace muster::doctor {
 
 namespace {
 
-constexpr const char* enable_ntp = "apt-get install systemd-timesyncd && timedatectl set-ntp true";
+/// Installing systemd-timesyncd would remove another time daemon, so it is the last resort.
+constexpr const char* enable_ntp =
+    "timedatectl set-ntp true || apt-get install --no-remove systemd-timesyncd";
+constexpr unsigned smallest_overlay_mtu = 1280;
 
 std::string open_port(const std::string& protocol, const std::string& ports) {
   return "nft insert rule inet filter input " + protocol + " dport " + shell_word(ports) +
@@ -18,11 +21,13 @@ std::string leading_digits(const std::string& text) {
   return text.substr(0, text.find_first_not_of("0123456789"));
 }
 
-finding daemon_finding(daemon_state state) {
+finding daemon_finding(const cluster_facts& seen) {
   const char* check = "musterd";
   const std::string consequence = ", so its pools and the other members were not checked";
-  switch (state) {
+  switch (seen.daemon) {
     case daemon_state::running:
+      if (!seen.has_quorum)
+        return {level::error, check, "running, but without a quorum", "muster status"};
       return {level::ok, check, "running"};
     case daemon_state::stopped:
       return {level::warning, check, "not running" + consequence, "systemctl start muster"};
@@ -30,7 +35,7 @@ finding daemon_finding(daemon_state state) {
       return {level::error, check, "does not answer" + consequence, "systemctl restart muster"};
     case daemon_state::inaccessible:
       return {level::unchecked, check, "this user may not open its socket" + consequence,
-              "sudo muster doctor"};
+              rerun_as_root};
     case daemon_state::absent:
       break;
   }
@@ -46,7 +51,7 @@ finding clock_synchronisation(std::optional<bool> is_synchronised) {
 }
 
 std::string use_alternative_address(const cluster_facts& seen) {
-  if (seen.port.alternative.empty()) return {};
+  if (seen.port.alternative.empty() || seen.is_clustered) return {};
   return std::string(seen.has_token ? "muster join TOKEN" : "muster init") + " --address " +
          shell_word(seen.port.alternative);
 }
@@ -56,7 +61,9 @@ finding own_port(const cluster_facts& seen) {
   const auto& port = seen.port;
   switch (port.tcp) {
     case port_facts::state::free:
-      return {level::ok, check, port.address + " is free"};
+      return {level::ok, check,
+              (port.address.starts_with(':') ? "port " + port.address.substr(1) : port.address) +
+                  " is free"};
     case port_facts::state::served:
       return {level::ok, check, port.address + " is served by musterd"};
     case port_facts::state::in_use:
@@ -67,6 +74,10 @@ finding own_port(const cluster_facts& seen) {
               use_alternative_address(seen)};
     case port_facts::state::foreign_address:
       return {level::error, check, port.address + " is not an address of this host: " + port.reason,
+              use_alternative_address(seen)};
+    case port_facts::state::wildcard:
+      return {level::error, check,
+              port.address + " is a wildcard, but other members need an address to connect to",
               use_alternative_address(seen)};
     case port_facts::state::unreachable:
       return {level::error, check, "musterd does not answer at its own address: " + port.reason,
@@ -79,7 +90,9 @@ finding own_port(const cluster_facts& seen) {
 
 void add_tunnel_findings(const cluster_facts& seen, findings& to) {
   const char* check = "port.udp";
-  if (seen.port.is_udp_in_use && seen.overlays.empty() && seen.failed_queries.empty() &&
+  // The tunnels of a stopped member keep their port.
+  if (seen.port.is_udp_in_use && seen.daemon != daemon_state::stopped && seen.overlays.empty() &&
+      seen.failed_queries.empty() &&
       (seen.port.tcp == port_facts::state::free || seen.port.tcp == port_facts::state::served))
     to.push_back({level::warning, check,
                   "the UDP port of " + seen.port.address +
@@ -119,6 +132,10 @@ finding peer_port(const peer_facts& peer, const std::string& check) {
                 ": the server belongs to another cluster, or the token is older than the cluster's "
                 "certificate",
             "muster token NAME  # on a member, for a new token"};
+  if (peer.api.error().code == errc::timed_out)
+    return {level::error, check,
+            "the member accepts connections but does not answer: " + peer.api.error().detail,
+            "systemctl restart muster  # on that member"};
   return {level::error, check, peer.api.error().detail,
           peer.is_refused ? "systemctl start muster  # on that member"
                           : open_port("tcp", peer.port) +
@@ -137,7 +154,7 @@ finding peer_clock(const peer_facts& peer, const std::string& check) {
                 ", but the measurement is too imprecise to judge"};
   return {level::warning, check,
           "its clock is " + seconds + (peer.clock->ms > 0 ? " ahead" : " behind"),
-          std::string(enable_ntp) + "  # on both hosts"};
+          std::string(enable_ntp) + "  # on the host whose clock is wrong"};
 }
 
 finding peer_mtu(const cluster_facts& seen, const peer_facts& peer, const std::string& check) {
@@ -145,23 +162,32 @@ finding peer_mtu(const cluster_facts& seen, const peer_facts& peer, const std::s
   const auto mtu = peer.path_mtu ? std::optional(*peer.path_mtu) : peer.route_mtu;
   const auto limit =
       "the path carries packets of at most " + std::to_string(mtu.value_or(0)) + " bytes";
+  const auto raise_path_mtu = [&](unsigned overhead) {
+    return "ip link set INTERFACE mtu " + std::to_string(smallest_overlay_mtu + overhead) +
+           "  # or more, on the whole path; bridge.mtu cannot be below 1280";
+  };
   std::string names;
   std::string fix;
   for (const auto& network : seen.overlays)
-    if (mtu && network.mtu + network.overhead() > *mtu) {
+    if (mtu && smallest_overlay_mtu + network.overhead() > *mtu) {
+      return {level::warning, check, limit + ", too small for network " + network.name,
+              raise_path_mtu(network.overhead())};
+    } else if (mtu && network.mtu + network.overhead() > *mtu) {
       names += (names.empty() ? "" : ", ") + network.name;
       fix += std::string(fix.empty() ? "" : " && ") + "incus network set " +
              shell_word(network.name) + " bridge.mtu=" + std::to_string(*mtu - network.overhead()) +
              " --project " + shell_word(network.project);
     }
   if (!names.empty())
-    return {level::warning, check, limit + ", too few for the networks " + names, fix};
+    return {level::warning, check, limit + ", too small for network " + names, fix};
   if (mtu && *mtu < usual_path_mtu && seen.overlays.empty())
     return {seen.has_token ? level::warning : level::note, check,
             limit + ", but networks of type ovn need 1500 by default",
-            "incus network set NETWORK bridge.mtu=" +
-                std::to_string(*mtu - overlay_facts{}.overhead()) +
-                "  # for each of them; 80 less with encryption"};
+            *mtu < smallest_overlay_mtu + overlay_facts{}.overhead()
+                ? raise_path_mtu(overlay_facts{}.overhead())
+                : "incus network set NETWORK bridge.mtu=" +
+                      std::to_string(*mtu - overlay_facts{}.overhead()) +
+                      "  # for each such network; 80 bytes less with encryption"};
   if (!peer.path_mtu)
     return {level::unchecked, check, "not measured: " + peer.path_mtu.error().detail};
   return {level::ok, check, "the path carries packets of " + std::to_string(*mtu) + " bytes"};
@@ -171,7 +197,7 @@ finding peer_mtu(const cluster_facts& seen, const peer_facts& peer, const std::s
 
 findings evaluate_cluster(const facts& seen) {
   const auto& cluster = seen.cluster;
-  findings all{clock_synchronisation(seen.is_clock_synchronised), daemon_finding(cluster.daemon)};
+  findings all{clock_synchronisation(seen.is_clock_synchronised), daemon_finding(cluster)};
   for (const auto& query : cluster.failed_queries)
     all.push_back({level::unchecked, "musterd.query", query, "muster status"});
   if (!cluster.expired_token_of.empty())

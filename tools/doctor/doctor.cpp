@@ -47,7 +47,9 @@ void print_text(const findings& all, bool shows_all) {
                   << "fix: " << one.fix << "\n";
     }
   }
-  std::cout << "\n" << summary << (shows_all ? "\n" : " (--all lists them, with versions)\n");
+  std::cout << "\n"
+            << summary
+            << (shows_all ? "\n" : " (--all also lists the passed checks and the versions)\n");
 }
 
 }  // namespace

@@ -90,7 +90,7 @@ struct pool_facts {
 enum class daemon_state { absent, stopped, inaccessible, silent, running };
 
 struct port_facts {
-  enum class state { free, served, in_use, foreign_address, unreachable, unknown };
+  enum class state { free, served, in_use, foreign_address, wildcard, unreachable, unknown };
   std::string address{};
   state tcp = state::unknown;
   std::string reason{};
@@ -129,6 +129,8 @@ struct cluster_facts {
   daemon_state daemon = daemon_state::absent;
   std::vector<std::string> failed_queries{};  ///< what musterd was asked and did not answer
   bool has_token = false;
+  bool is_clustered = false;
+  bool has_quorum = true;
   std::string expired_token_of{};  ///< the name in a join token that has expired
   port_facts port{};
   std::vector<peer_facts> peers{};

@@ -33,4 +33,10 @@ std::string shell_word(const std::string& text);
 /// Returns the first word of a program's output that is a version number; empty if there is none.
 std::string version_in(const std::string& output);
 
+/// Checks that root has subordinate ids, and that they are nobody else's.
+finding evaluate_subordinate_ids(const id_facts& ids);
+
+/// The fix of a check that needs root.
+inline constexpr const char* rerun_as_root = "sudo muster doctor  # with the same arguments";
+
 }  // namespace muster::doctor

@@ -100,7 +100,13 @@ peer_list gather_member(const std::string& data_dir, const json_object& environm
   const auto own_name = environment.text("server_name");
   gather_overlays(data_dir, own_name, to.cluster);
   peer_list others{{}, environment.text("certificate_fingerprint")};
-  if (!environment.flag("server_clustered")) return others;
+  to.cluster.is_clustered = environment.flag("server_clustered");
+  if (!to.cluster.is_clustered) return others;
+  if (const auto overview = query(data_dir, "/internal/overview"))
+    to.cluster.has_quorum = overview->object("metadata").text("state") != "no quorum";
+  else
+    to.cluster.failed_queries.push_back("musterd did not report on its quorum: " +
+                                        overview.error().detail);
   const auto members =
       query_list(data_dir, "/1.0/cluster/members?recursion=1", to.cluster).value_or(none);
   for (const auto& one : members)
@@ -157,10 +163,18 @@ status gather_cluster(const std::string& data_dir, const std::string& address,
     if (token.empty()) peers = std::move(others);
   }
   if (to.pools.empty()) to.pools.push_back(inspect_pool({{}, {}, data_dir}));
-  if (!served.empty() && (address.empty() || std::ranges::find(served, intended) != served.end()))
-    to.cluster.port = probe_served_port(address.empty() ? served.front() : intended, fingerprint);
+  const auto [host, port] = tls::split_address(intended);
+  const auto own = std::ranges::find_if(
+      served, [host = address_of_interface(host), port = port](const std::string& one) {
+        return tls::split_address(one) == std::pair(host, port);
+      });
+  if (!served.empty() && (address.empty() || own != served.end()))
+    to.cluster.port = probe_served_port(address.empty() ? served.front() : *own, fingerprint);
+  else if (address.empty() && to.cluster.daemon == daemon_state::stopped)
+    to.cluster.port = {"the member's address", port_facts::state::unknown,
+                       "unknown while musterd is stopped; name it with --address"};
   else
-    to.cluster.port = probe_free_port(intended);
+    to.cluster.port = probe_free_port(intended, address.empty());
   probe_peers(*peers, to.cluster);
   return ok();
 }

@@ -9,8 +9,6 @@ namespace muster::doctor {
 
 namespace {
 
-constexpr const char* rerun_as_root = "sudo muster doctor";
-
 std::string set_sysctl(const std::string& name, const std::string& value) {
   const auto file = "/etc/sysctl.d/90-muster-" + name + ".conf";
   return "echo " + name + "=" + value + " > " + file + " && sysctl -p " + file;
@@ -53,7 +51,8 @@ finding kernel_module(const kernel_facts& kernel, const kernel_feature& feature)
             "not loaded, and /lib/modules has no list of this kernel's modules" + needed,
             "modprobe " + name};
   if (!kernel.on_disk || !kernel.on_disk->contains(name))
-    return {severity, check, "the running kernel has no module " + name + needed, install_kernel};
+    return {severity, check, "the running kernel has no module " + name + needed,
+            name == "wireguard" ? "apt-get install wireguard-go" : install_kernel};
   if (has_sysctl(kernel, "kernel.modules_disabled", "1"))
     return {severity, check, "not loaded, and kernel.modules_disabled forbids loading it" + needed,
             "echo " + name + " >> /etc/modules-load.d/muster.conf  # then reboot"};
@@ -123,55 +122,6 @@ finding kvm(const kernel_facts& kernel) {
           "/dev/kvm exists, but only a running musterd tests whether it works"};
 }
 
-/// The ranges of /etc/subuid or /etc/subgid.
-struct subordinate_file {
-  std::string root_line;  ///< the first range of root that is large enough
-  std::uint64_t end = 0;  ///< the first id behind all ranges
-
-  explicit subordinate_file(const std::string& text) {
-    constexpr std::uint64_t ids_of_a_container = 65536;
-    std::istringstream lines(text);
-    for (std::string line; std::getline(lines, line);) {
-      std::istringstream fields(line);
-      std::string user;
-      std::uint64_t base = 0;
-      std::uint64_t count = 0;
-      char colon = 0;
-      if (!(std::getline(fields, user, ':') >> base >> colon >> count)) continue;
-      end = std::max(end, base + count);
-      if ((user == "root" || user == "0") && count >= ids_of_a_container && root_line.empty())
-        root_line = "root:" + std::to_string(base) + ":" + std::to_string(count);
-    }
-  }
-};
-
-std::string append_line(const std::string& line, const std::string& file, const std::string& text) {
-  const bool ends_with_newline = text.empty() || text.ends_with('\n');
-  return (ends_with_newline ? "" : "echo >> " + file + " && ") + "echo " + line + " >> " + file;
-}
-
-finding subordinate_ids(const id_facts& ids) {
-  const char* check = "subordinate-ids";
-  if (ids.granted != 0)
-    return {level::ok, check, "root has " + std::to_string(ids.granted) + " user and group ids"};
-  for (const auto* file : {&ids.subuid, &ids.subgid})
-    if (!*file) return {level::unchecked, check, file->error().detail, rerun_as_root};
-  const subordinate_file users(*ids.subuid);
-  const subordinate_file groups(*ids.subgid);
-  const auto first = std::max({std::uint64_t{1'000'000}, users.end, groups.end});
-  auto line = users.root_line.empty() ? groups.root_line : users.root_line;
-  if (line.empty()) line = "root:" + std::to_string(first) + ":1000000000";
-  std::string fix;
-  if (users.root_line.empty()) fix = append_line(line, "/etc/subuid", *ids.subuid);
-  if (groups.root_line.empty())
-    fix += (fix.empty() ? "" : " && ") + append_line(line, "/etc/subgid", *ids.subgid);
-  if (fix.empty()) fix = "sed -i '1i " + line + "' /etc/subgid";
-  return {level::error, check,
-          "root needs the same range of at least 65536 ids in /etc/subuid and /etc/subgid, else "
-          "unprivileged containers cannot start",
-          fix};
-}
-
 finding cgroups(const cgroup_facts& groups) {
   const char* check = "cgroups";
   if (groups.version == 0)
@@ -232,21 +182,29 @@ finding installed_program(const program_facts& seen) {
     return {level::unchecked, check, "installed, but it did not report its version in time"};
   if (!seen.version_output)
     return {seen.what.is_required ? level::error : level::warning, check,
-            "does not run (" + seen.version_output.error().detail + ")" + needed,
+            "the program does not run (" + seen.version_output.error().detail + ")" + needed,
             "apt-get install --reinstall " + package};
   const auto version = version_in(*seen.version_output);
   return {level::ok, check, version.empty() ? "installed" : "version " + version};
 }
 
-constexpr const char* create_btrfs_pool =
-    "incus storage create fast btrfs size=50GiB  # in a cluster, first with --target for each "
-    "member";
+/// Returns the commands that create a btrfs pool, or that move an instance to an existing one.
+std::string use_btrfs_pool(const facts& seen) {
+  const auto existing = std::ranges::find(seen.pools, "btrfs", &pool_facts::driver);
+  if (existing != seen.pools.end())
+    return "incus move INSTANCE --storage " + shell_word(existing->name) + "  # for each instance";
+  if (!seen.cluster.is_clustered)
+    return "incus storage create fast btrfs size=50GiB  # then use it for instances";
+  return "for m in $(incus cluster list -f csv | cut -d, -f1); do incus storage create fast btrfs "
+         "size=50GiB --target $m; done && incus storage create fast btrfs  # then use it for "
+         "instances";
+}
 
-finding replica_suitability(const pool_facts& pool, const std::string& check) {
+finding replica_suitability(const facts& seen, const pool_facts& pool, const std::string& check) {
   if (!pool.error.empty()) return {level::unchecked, check, pool.error};
   if (pool.driver == "tmpfs")
     return {level::note, check, "instances in a tmpfs pool cannot have replicas",
-            create_btrfs_pool};
+            use_btrfs_pool(seen)};
   if (pool.shares_blocks)
     return {level::ok, check, pool.path + " is on btrfs or XFS, which suits replicas"};
   const auto slow =
@@ -255,10 +213,10 @@ finding replica_suitability(const pool_facts& pool, const std::string& check) {
     return {
         level::note, check,
         pool.path + " is on ext4: " + slow + ", and large files that keep changing prevent a sync",
-        create_btrfs_pool};
+        use_btrfs_pool(seen)};
   return {level::warning, check,
           pool.path + " is not on ext4, XFS or btrfs: " + slow + ", and each sync reads every file",
-          create_btrfs_pool};
+          use_btrfs_pool(seen)};
 }
 
 finding idmapped_mounts(const facts& seen, const pool_facts& pool, const std::string& check) {
@@ -271,7 +229,8 @@ finding idmapped_mounts(const facts& seen, const pool_facts& pool, const std::st
   return {level::error, check,
           pool.path + " does not support idmapped mounts (" + tried.reason +
               "), which unprivileged containers need",
-          create_btrfs_pool};
+          "mount DEVICE " + shell_word(pool.path) +
+              "  # a disk with ext4, XFS or btrfs; first stop musterd and copy the files to it"};
 }
 
 }  // namespace
@@ -280,13 +239,13 @@ findings evaluate_host(const facts& seen) {
   findings all{kernel_version(seen.kernel), user_namespaces(seen)};
   add_user_namespace_restrictions(seen, all);
   for (const auto& feature : kernel_features()) all.push_back(kernel_module(seen.kernel, feature));
-  all.insert(all.end(), {kvm(seen.kernel), subordinate_ids(seen.ids), cgroups(seen.cgroups),
-                         apparmor(seen.apparmor)});
+  all.insert(all.end(), {kvm(seen.kernel), evaluate_subordinate_ids(seen.ids),
+                         cgroups(seen.cgroups), apparmor(seen.apparmor)});
   for (const auto& one : seen.programs) all.push_back(installed_program(one));
   for (const auto& pool : seen.pools) {
     const auto prefix = pool.name.empty() ? "data-dir" : "pool." + pool.name;
     all.push_back(idmapped_mounts(seen, pool, prefix + ".idmap"));
-    all.push_back(replica_suitability(pool, prefix + ".replicas"));
+    all.push_back(replica_suitability(seen, pool, prefix + ".replicas"));
   }
   return all;
 }

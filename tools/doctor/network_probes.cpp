@@ -49,16 +49,6 @@ bool is_udp_port_in_use(const std::string& port) {
   return !bound && bound.error().code == errc::conflict;
 }
 
-/// Returns the address of the interface that `host` names, IPv4 first; else `host` itself.
-std::string address_of_interface(const std::string& host) {
-  const auto all = host::interfaces_of(::getpid());
-  if (const auto named = all.find(host); named != all.end())
-    for (const char* family : {"inet", "inet6"})
-      for (const auto& one : named->second.addresses)
-        if (one.family == family && one.scope != "link") return one.address;
-  return host;
-}
-
 /// Returns an address of this host with the first free port from `port` on, or nothing.
 std::string free_address(std::string host, const std::string& port) {
   constexpr std::uint64_t ports_tried = 100;
@@ -72,7 +62,7 @@ std::string free_address(std::string host, const std::string& port) {
   return {};
 }
 
-port_facts try_port(const std::string& address) {
+port_facts try_port(const std::string& address, bool may_be_wildcard) {
   const auto [given, port] = tls::split_address(address);
   const auto host = address_of_interface(given);
   port_facts seen{address, port_facts::state::free};
@@ -83,7 +73,10 @@ port_facts try_port(const std::string& address) {
     if (bound.error().code == errc::conflict) seen.tcp = port_facts::state::in_use;
     if (bound.error().code == errc::not_found) seen.tcp = port_facts::state::foreign_address;
   }
-  seen.alternative = free_address(seen.tcp == port_facts::state::foreign_address ? "" : host, port);
+  const bool is_wildcard = host.empty() || host == "0.0.0.0" || host == "::";
+  if (is_wildcard && !may_be_wildcard) seen.tcp = port_facts::state::wildcard;
+  const bool needs_other_host = is_wildcard || seen.tcp == port_facts::state::foreign_address;
+  seen.alternative = free_address(needs_other_host ? "" : host, port);
   return seen;
 }
 
@@ -164,9 +157,18 @@ peer_facts try_peer(peer_facts peer, const std::string& fingerprint, unsigned ne
 
 }  // namespace
 
-port_facts probe_free_port(const std::string& address) {
+std::string address_of_interface(const std::string& host) {
+  const auto all = host::interfaces_of(::getpid());
+  if (const auto named = all.find(host); named != all.end())
+    for (const char* family : {"inet", "inet6"})
+      for (const auto& one : named->second.addresses)
+        if (one.family == family && one.scope != "link") return one.address;
+  return host;
+}
+
+port_facts probe_free_port(const std::string& address, bool may_be_wildcard) {
   return with_deadline(
-      connect_timeout, [address] { return try_port(address); },
+      connect_timeout, [=] { return try_port(address, may_be_wildcard); },
       port_facts{address, port_facts::state::unknown, "the name lookup takes too long"});
 }
 

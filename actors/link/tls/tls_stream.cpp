@@ -316,10 +316,10 @@ bool wait_connected(int fd, clock::time_point deadline) {
   for (;;) {
     const auto left =
         std::chrono::duration_cast<std::chrono::milliseconds>(deadline - clock::now()).count();
-    if (left <= 0) return false;
     pollfd p{fd, POLLOUT, 0};
-    const int r = ::poll(&p, 1, static_cast<int>(left) + 1);
+    const int r = left <= 0 ? 0 : ::poll(&p, 1, static_cast<int>(left) + 1);
     if (r < 0 && errno == EINTR) continue;
+    if (r == 0) errno = ETIMEDOUT;
     if (r <= 0) return false;
     int error = 0;
     socklen_t size = sizeof error;

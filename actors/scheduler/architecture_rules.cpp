@@ -15,7 +15,7 @@ status check_architecture(const instance& i, const member& on) {
   if (architectures::can_run(on.architecture, i.architecture)) return ok();
   return fail(errc::bad_request, host + " cannot run the instance " + in_quotes(i.name) +
                                      " with architecture " + i.architecture +
-                                     ": use a member and an image of the same architecture");
+                                     ": choose a member of that architecture with --target");
 }
 
 status check_architecture_of_owner(const state_view& s, const instance& i) {

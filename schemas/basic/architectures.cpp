@@ -25,6 +25,11 @@ constexpr std::array<name_pair, 6> kernel_names{{{"amd64", "x86_64"},
 
 }  // namespace
 
+std::string debian_name(std::string_view name) {
+  const auto* found = std::ranges::find(kernel_names, name, &name_pair::second);
+  return std::string(found == kernel_names.end() ? name : found->first);
+}
+
 std::string kernel_name(std::string_view name) {
   const auto* found = std::ranges::find(kernel_names, name, &name_pair::first);
   return std::string(found == kernel_names.end() ? name : found->second);

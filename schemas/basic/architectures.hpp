@@ -11,6 +11,8 @@ inline constexpr const char* of_virtual_machines = "x86_64";
 
 /// Returns the kernel's name for a Debian or OCI name such as "arm64". Other names are unchanged.
 std::string kernel_name(std::string_view name);
+/// The inverse of `kernel_name`.
+std::string debian_name(std::string_view name);
 /// Returns the 32-bit architectures that a host of the architecture `host` may also run.
 std::vector<std::string> personalities_of(std::string_view host);
 /// Returns whether `name` is a personality of some other architecture.

@@ -1,3 +1,4 @@
+#include "schemas/basic/architectures.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/images/image_files.hpp"
@@ -41,9 +42,7 @@ result<image_metadata> parse_metadata(const std::string& content) try {
   image_metadata m;
   if (!yaml.IsMap() || !yaml["architecture"])
     return fail(errc::bad_request, "Missing \"architecture\" in metadata.yaml");
-  m.architecture = text_of(yaml["architecture"]);
-  if (m.architecture == "amd64") m.architecture = "x86_64";
-  if (m.architecture == "arm64") m.architecture = "aarch64";
+  m.architecture = architectures::kernel_name(text_of(yaml["architecture"]));
   if (!is_architecture(m.architecture))
     return fail(errc::bad_request,
                 "The architecture isn't supported: " + m.architecture.substr(0, 64));

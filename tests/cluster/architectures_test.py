@@ -129,6 +129,29 @@ class MixedCluster(unittest.TestCase):
         self.assertEqual(self.create("c1", "n3", {"type": "none"}), ("n3", FOREIGN))
         self.assertEqual(self.create("c2", "", {"type": "none"}, architecture=FOREIGN), ("n4", FOREIGN))
 
+    def set_server_key(self, key, value):
+        self.api.done("PATCH", "/1.0", {"config": {key: value}})
+        self.addCleanup(self.api.done, "PATCH", "/1.0", {"config": {key: ""}})
+
+    def test_a_scriptlet_chooses_among_all_architectures_of_an_alias(self):
+        for number, (member, architecture) in enumerate((("n3", FOREIGN), ("n3", FOREIGN), ("n1", NATIVE), ("n1", NATIVE))):
+            self.set_server_key("instances.placement.scriptlet", f'def instance_placement(request, candidate_members):\n  set_target("{member}")\n')
+            self.assertEqual(self.create(f"c{number}", "", self.remote("both")), (member, architecture))
+
+    def test_the_default_architecture_yields_to_a_group_that_cannot_run_it(self):
+        self.api.done("POST", "/1.0/cluster/groups", {"name": "foreign", "members": ["n3"]})
+        self.addCleanup(self.api.done, "DELETE", "/1.0/cluster/groups/foreign")
+        self.addCleanup(self.api.done, "PUT", "/1.0/cluster/groups/foreign", {"members": []})
+        self.set_server_key("images.default_architecture", NATIVE)
+        self.assertEqual(self.create("c1", "@foreign", self.remote("both")), ("n3", FOREIGN))
+        self.assertEqual(self.create("c2", "", self.remote("both"))[1], NATIVE)
+
+    def test_an_empty_rebuild_keeps_a_32_bit_architecture(self):
+        small = {"x86_64": "i686", "aarch64": "armv7l"}[NATIVE]
+        self.create("c1", "n1", {"type": "none"}, architecture=small)
+        self.api.done("POST", "/1.0/instances/c1/rebuild", {"source": {"type": "none"}})
+        self.assertEqual(self.place("c1"), ("n1", small))
+
     def test_an_update_keeps_the_architecture_of_each_cached_image(self):
         self.create("c1", "n1", self.remote("both"))
         self.create("c2", "n3", self.remote("both"))

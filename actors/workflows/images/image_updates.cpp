@@ -50,9 +50,9 @@ status inherit(const context& ctx, const caller& by, const image& from, image to
   return done ? ok() : status(done.error());
 }
 
-/// Returns whether the alias that a cached image came by means that image for `architecture`. An
+/// Returns whether a cached image is the image of its source alias for `architecture`. An
 /// alias of an Incus server, or one like "debian/12/arm64", means one image for all architectures.
-bool is_what_alias_means(const image& cached, const std::string& architecture) {
+bool is_cached_for(const image& cached, const std::string& architecture) {
   if (cached.architecture == architecture) return true;
   if (is_of_registry(cached.origin)) return false;
   if (cached.origin.protocol != "simplestreams") return true;
@@ -179,7 +179,7 @@ std::optional<image> kept_image(const state_view& s, project_id where, const ima
   s.each(table::image, where, [&](const object& o) {
     const auto& i = std::get<image>(o);
     if (i.cached && i.auto_update && i.origin == from && (i.type == machine_type) == of_machine &&
-        is_what_alias_means(i, architecture))
+        is_cached_for(i, architecture))
       found = i;
     return !found;
   });

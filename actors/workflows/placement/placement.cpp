@@ -27,9 +27,9 @@ namespace muster::workflows {
 namespace {
 
 using strings = std::vector<std::string>;
-constexpr auto choice_time_max = std::chrono::seconds(2);    ///< of one leader
-constexpr auto leader_time_max = std::chrono::seconds(10);   ///< until there is one that answers
-constexpr auto look_again = std::chrono::milliseconds(100);  ///< who leads
+constexpr auto choice_time_max = std::chrono::seconds(2);   ///< of one leader
+constexpr auto leader_time_max = std::chrono::seconds(10);  ///< until there is one that answers
+constexpr auto leader_poll_interval = std::chrono::milliseconds(100);  ///< who leads
 
 bool contains_any(const strings& of, const strings& groups) {
   return std::any_of(groups.begin(), groups.end(), [&](const std::string& g) {
@@ -88,7 +88,7 @@ result<scheduler::placement> choose(const context& ctx, const scheduler::placeme
         placed = choose_at(ctx, *leader, what);
     }
     if (placed || clock::now() > until) return placed;
-    std::this_thread::sleep_for(look_again);
+    std::this_thread::sleep_for(leader_poll_interval);
   }
 }
 
@@ -187,17 +187,24 @@ result<strings> image_architectures_for(const context& ctx, const state_view& s,
       ranked, [&](const member& m) { return m.architecture != ranked.front().architecture; });
   if (is_mixed && is_machine(i)) return strings{architectures::of_virtual_machines};
   const auto named = s.by_name<member>({}, target);
-  const auto configured =
+  auto configured =
       image_setting(s, home_of(s, i.head.project, "images"), "images.default_architecture", "");
-  if (is_mixed && !named && configured.empty()) {
+  if (is_mixed && !named) {
     scheduler::placement_wish asked{i.head.project, i.name, scheduler::wish_of(s, i)};
-    asked.bounds.architecture.clear();
+    asked.bounds.architecture = configured;
     asked.bounds.group = target.starts_with("@") ? target.substr(1) : "";
-    const auto seen = look_at_members(ctx, asked);
+    auto seen = look_at_members(ctx, asked);
+    if (seen && !seen->chosen && !configured.empty()) {  // no allowed member runs the default
+      asked.bounds.architecture = configured = "";
+      seen = look_at_members(ctx, asked);
+    }
     if (!seen) return seen.error();
     const auto with_volumes = members_with_volumes(s, i);
     if (!with_volumes) return with_volumes.error();
     ranked = with_volumes->value_or(std::vector<member>{});
+    // The scriptlet runs again when the image is known, and only that run can refuse the request.
+    if (const auto set = ctx.choose_by_script(s, {i, asked}); set && *set)
+      if (auto m = s.row<member>({}, {set->value})) ranked.push_back(*std::move(m));
     for (const auto& verdict : seen->verdicts)
       if (auto m = s.row<member>({}, {verdict.id.value})) ranked.push_back(*std::move(m));
   }

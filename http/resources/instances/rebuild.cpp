@@ -27,9 +27,11 @@ response rebuild_instance(api& a, const request& r) {
       return error(
           400, "Instances with snapshots cannot be rebuilt: a restore would need the old image");
     const auto source = body->object("source");
-    auto from = resolve_image(a, r, s, source, is_machine(i), [&] {
-      return workflows::image_architectures_for(a.work(), s, i, a.server().name());
-    });
+    auto from =
+        resolve_image(a, r, s, source, is_machine(i), [&]() -> result<std::vector<std::string>> {
+          if (source.text("type") == "none") return std::vector{i.architecture};
+          return workflows::image_architectures_for(a.work(), s, i, a.server().name());
+        });
     if (!from) return error(from.error());
     if (auto fits = check_image_type(*from, i); !fits) return error(fits.error());
     if (auto good = body->good(); !good) return error(good.error());

@@ -1,5 +1,6 @@
 #include "actors/node/node.hpp"
 #include "actors/workflows/images/remote/remote_image.hpp"
+#include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
@@ -23,23 +24,9 @@ result<json_object> list_at(const web_server& at, const std::string& path) {
   return list;
 }
 
-/// Architectures that these lists name in another way than kernels do.
-constexpr std::pair<std::string_view, std::string_view> other_names[]{
-    {"x86_64", "amd64"}, {"aarch64", "arm64"}, {"i686", "i386"},
-    {"armv7l", "armhf"}, {"armv6l", "armel"},  {"ppc64le", "ppc64el"}};
-
-/// As these lists name it. @param name empty: this machine's
-std::string listed_architecture(std::string name) {
-  if (name.empty()) name = node::machine();
-  for (const auto& [kernel, list] : other_names)
-    if (name == kernel) return std::string(list);
-  return name;
-}
-
-std::string kernel_architecture(const std::string& listed) {
-  for (const auto& [kernel, list] : other_names)
-    if (listed == list) return std::string(kernel);
-  return listed;
+/// Returns the name that these lists use. @param name empty: this host's architecture
+std::string listed_architecture(const std::string& name) {
+  return architectures::debian_name(name.empty() ? node::machine() : name);
 }
 
 /// What is looked for: `debian/12` for an architecture, or `debian/12/arm64`.
@@ -114,7 +101,7 @@ remote_image described(const json_object& product, const std::string& serial, co
   found.what.fingerprint = c.fingerprint;
   found.what.size_bytes = c.bytes;
   if (c.of_machine) found.what.type = machine_type;
-  found.what.architecture = kernel_architecture(product.text("arch"));
+  found.what.architecture = architectures::kernel_name(product.text("arch"));
   found.what.properties = properties_of(product, serial);
   return found;
 }

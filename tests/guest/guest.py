@@ -39,6 +39,8 @@ def isolate() -> None:
 class Guest:
     """A running guest. Entering the context boots it and copies `files` into it; leaving the context kills it."""
 
+    processors = ("-smp", "2")
+
     def __init__(self, image: Path, directory: Path, files: Mapping[str, Path], architecture: str = "", number: int = 1):
         self.image, self.files, self.number = image, files, number
         self.architecture = architecture or debian.architecture()
@@ -76,7 +78,7 @@ class Guest:
 
     def command(self, port_descriptor: int) -> list[str]:
         machine, options = MACHINES[self.architecture]
-        return [*machine, "-accel", "tcg", "-smp", "2", "-m", "2G", "-nodefaults", "-display", "none", "-no-reboot", "-serial", "stdio",
+        return [*machine, "-accel", "tcg", *self.processors, "-m", "2G", "-nodefaults", "-display", "none", "-no-reboot", "-serial", "stdio",
                 "-kernel", str(self.image / "kernel"), "-initrd", str(self.image / "initrd"), "-append", f"{options} {KERNEL_OPTIONS}",
                 "-drive", f"file={self.image / 'disk'},format=raw,if=none,id=root,snapshot=on", "-device", "virtio-blk-pci,drive=root",
                 "-drive", f"file={self.archive},format=raw,if=none,id=files,readonly=on", "-device", "virtio-blk-pci,drive=files",

@@ -11,8 +11,12 @@ from guest import Guest, isolate
 
 # qemu-user renumbers real-time signals, has no user namespaces or CLONE_PARENT, and cannot start arm64 programs.
 NEED_A_KERNEL = ("container_test", "network_rules_test", "process_test", "scriptlet_test")
-# Emulated, these two cases run into the time limit of scriptlets. They are not run on arm64.
-OPTIONS = {"scriptlet_test": "'--run_test=!scriptlets/what_it_logs_has_a_level_and_an_end' '--run_test=!scriptlets/attacks_hurt_only_themselves'"}
+
+
+class GuestWithInstructionClock(Guest):
+    """A guest whose clock advances one nanosecond per instruction, so that time limits do not depend on the emulator's speed."""
+
+    processors = ("-smp", "1", "-icount", "shift=0")
 
 
 def test_programs() -> dict[str, list[str]]:
@@ -36,10 +40,10 @@ class InGuest(unittest.TestCase):
     def test_each_program_passes(self) -> None:
         isolate()
         files = {f"/usr/bin/{name}": BUILD / "bin" / name for name in (*NEED_A_KERNEL, "muster-scriptlet")}
-        with tempfile.TemporaryDirectory() as directory, Guest(IMAGE, Path(directory), files, "arm64") as guest:
+        with tempfile.TemporaryDirectory() as directory, GuestWithInstructionClock(IMAGE, Path(directory), files, "arm64") as guest:
             for name in NEED_A_KERNEL:
                 with self.subTest(name):
-                    status, output = guest.attempt(f"cd /tmp; {name} --color_output=no {OPTIONS.get(name, '')}")
+                    status, output = guest.attempt(f"cd /tmp; {name} --color_output=no", 1800)
                     self.assertEqual(status, 0, output[-3000:])
 
 

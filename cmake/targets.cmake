@@ -17,6 +17,8 @@ endif()
 
 # Sources of a library are compiled in batches: half the work of a whole build.
 option(MUSTER_BATCHES "compile the sources of a library in batches" ON)
+# Optimising the templates that all sources use is a third of a small batch. The release preset takes larger batches.
+set(MUSTER_BATCH_SIZE 12 CACHE STRING "sources in one batch")
 
 # Headers of others that most files read, compiled once: those of the standard, and with CAF's for
 # targets that see CAF. Own headers are not among them.
@@ -58,7 +60,7 @@ function(muster_library name)
   add_library(${name} STATIC ${ARG_SOURCES})
   target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} PUBLIC ${ARG_LINKS} PRIVATE muster_warnings)
-  set_target_properties(${name} PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 12)
+  set_target_properties(${name} PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE ${MUSTER_BATCH_SIZE})
   muster_headers(${name} ${ARG_LINKS})
 endfunction()
 

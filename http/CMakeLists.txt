@@ -41,3 +41,5 @@ muster_library(muster_http
           resources/wishes/instance_wishes.cpp
           resources/networks/acls.cpp resources/networks/allocations.cpp resources/networks/forwards.cpp resources/networks/zones.cpp
   LINKS muster_http_server muster_page muster_overview_core muster_sql muster_scriptlet muster_events muster_workflows)
+# Their local names clash with names in resources/.
+set_source_files_properties(config/member_keys.cpp config/server_keys.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -10,13 +10,14 @@ muster_library(muster_offline
   SOURCES offline/recover.cpp offline/show.cpp offline/edit.cpp offline/activate.cpp offline/backup.cpp own_member.cpp init.cpp service/own_address.cpp placement/placement.cpp events/events.cpp
   LINKS muster_http muster_node PkgConfig::YAML)
 
-muster_executable(musterd SOURCES musterd.cpp LINKS muster_daemon muster_offline)
+muster_library(muster_daemon_main SOURCES musterd.cpp LINKS muster_daemon muster_offline)
+muster_executable(musterd SOURCES service/program_level.cpp LINKS muster_daemon_main)
 muster_executable(muster-box SOURCES box/muster_box.cpp LINKS muster_box_verbs muster_guard)
 add_dependencies(musterd muster-box)
 add_subdirectory(agent)
 # The same, one level on: tests upgrade a cluster to it.
-muster_executable(musterd-next SOURCES musterd.cpp LINKS muster_daemon muster_offline)
-target_compile_definitions(musterd-next PRIVATE MUSTER_LEVEL=muster::levels::of_this_build+1)
+muster_executable(musterd-next SOURCES service/program_level.cpp LINKS muster_daemon_main)
+target_compile_definitions(musterd-next PRIVATE MUSTER_LEVELS_AHEAD=1)
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   # Small objects go from thread to thread all the time: a tenth of a write's CPU is saved.
   find_library(TCMALLOC tcmalloc_minimal REQUIRED)
@@ -34,8 +35,8 @@ muster_executable(muster
           page/door.cpp status/screen.cpp vault/vault_screens.cpp status/status.cpp support/masked.cpp support/support.cpp
   LINKS muster_adopt muster_doctor muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
-set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_MODE GROUP)
-set_source_files_properties(muster.cpp ${commands} PROPERTIES UNITY_GROUP commands)
+set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)
+set_source_files_properties(support/support.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # a name clashes with screen.cpp
 if(MUSTER_DEMO)
   return()
 endif()

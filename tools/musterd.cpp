@@ -1,6 +1,5 @@
 #include "actors/node/member_files.hpp"
 #include "schemas/basic/fault_point.hpp"
-#include "schemas/codec/levels.hpp"
 #include "schemas/texts/version.hpp"
 #include "tools/daemon.hpp"
 #include "tools/data_dir.hpp"
@@ -12,6 +11,7 @@
 #include "tools/service/notify.hpp"
 #include "tools/service/options.hpp"
 #include "tools/service/own_address.hpp"
+#include "tools/service/program_level.hpp"
 #include "tools/service/sudden_end.hpp"
 
 #include <CLI/CLI.hpp>
@@ -24,10 +24,6 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
-
-#ifndef MUSTER_LEVEL
-#define MUSTER_LEVEL muster::levels::of_this_build
-#endif
 
 namespace {
 
@@ -92,7 +88,7 @@ int run(muster::tools::daemon_settings with, const muster::tools::invitation& by
   namespace tools = muster::tools;
   tools::stay_behind_as_first();
   tools::close_before_memory();
-  with.level = MUSTER_LEVEL;
+  with.level = tools::program_level();
   std::signal(SIGPIPE, SIG_IGN);
   raise_descriptor_limit();
   tools::bound_free_memory();

@@ -5,16 +5,18 @@ muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
 # Further tests of features that the cluster tier already covers.
 set(extended addresses advisories advisories_images bounded certificate changes crash_alone crowd data_dir disks doors
   effects footprint fresh front habits host_safety ids image_files images joins keep lan large link_names live_devices
-  memory_pools metacharacters mirrors nic_rules owners pool_files power private random_changes remake replay
+  memory_pools metacharacters mirrors nic_rules overlay_members owners pool_files power private random_changes remake replay
   replicas_of_folders rounds server_networks split_images spreads states stops travel vanish web_images)
 
 # Slow tests of which the cluster tier runs these cases only.
 set(core_of_exec Exec.test_control_is_not_needed_and_the_order_is_free Exec.test_signals_go_to_the_command
   Exec.test_a_terminal_of_the_containers_own)
-set(core_of_healing Healing.test_a_member_that_is_lost)
+set(core_of_evacuation Evacuation.test_containers_run_elsewhere_and_come_back)
+set(core_of_healing Healing.test_the_leader_that_is_lost)
 set(core_of_kept Kept.test_a_restore_brings_back_all_that_files_have Kept.test_a_backup_holds_the_instance_and_its_snapshots)
 set(core_of_placement Reasons)
 set(core_of_removal Removal.test_the_stock_client Removal.test_a_dead_member_needs_force_and_is_told_when_it_is_back)
+set(core_of_replicas Replicas.test_a_server_dies_and_its_container_goes_on_with_its_files)
 set(core_of_snapshot Snapshot.test_a_follower_catches_up_by_snapshot)
 set(core_of_undelete Undelete.test_instances_and_volumes)
 set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_a_backup_becomes_a_volume_again)

@@ -1,2 +1,4 @@
-# It keeps all cores busy for minutes. clang-tidy reads generated headers.
-muster_add_test(lint_test NEEDS muster_wire simulation_commit COMMAND python3 -m unittest -v lint_test PROPERTIES RUN_SERIAL TRUE TIMEOUT 3000)
+# The linters need many minutes of processor time. They start first and run in the idle scheduling class, so they use
+# the time in which the other tests wait. clang-tidy reads generated headers.
+muster_add_test(lint_test NEEDS muster_wire simulation_commit COMMAND chrt --idle 0 python3 -m unittest -v lint_test
+  PROPERTIES COST 10000 RESOURCE_LOCK idle_time TIMEOUT 3600)

@@ -38,6 +38,8 @@ class Tiers(unittest.TestCase):
         in_ci = {os.path.join(t["WORKING_DIRECTORY"], word.removesuffix(".py") + ".py")
                  for t in registered_tests() if t["LABELS"][0] in CI_TIERS for word in t.get("command", [])}
         left_out = {"platforms"} | (set() if os.uname().machine == "x86_64" else {"machines", "guest"})
+        with open(os.path.join(BUILD, "CMakeCache.txt")) as cache:
+            left_out |= {"guest"} if "-fsanitize" in cache.read() else set()
         modules = [path for path in glob.glob(os.path.join(ROOT, "tests/*/*_test.py")) if path.split("/")[-2] not in left_out]
         self.assertEqual([path for path in modules if path not in in_ci], [])
 

@@ -38,6 +38,12 @@ check_system() (
   esac
 )
 
+# Checks this system once, so that a note about it is not repeated.
+require_supported_system() {
+  [ -n "${is_system_checked:-}" ] || check_system /etc/os-release "$(uname -m)" || return 1
+  is_system_checked=1
+}
+
 # Prints the lines of the package lists in "$@" of which no package is installed.
 missing_requirements() {
   dpkg-query -W -f '${db:Status-Status} ${Package}\n' |
@@ -85,7 +91,7 @@ check_package_age() {
 # Installs what is missing of the package lists in "$@".
 install_packages() {
   local missing packages
-  check_system /etc/os-release "$(uname -m)" || return 1
+  require_supported_system || return 1
   missing=$(missing_requirements "$@") || return 1
   [ -n "$missing" ] || return 0
   if packages=$(choose_packages <<<"$missing" 2>/dev/null) && [ -z "$packages" ]; then return 0; fi
@@ -100,7 +106,7 @@ install_packages() {
 # Fails if something in the package lists in "$@" is missing. Does not need root.
 require_packages() {
   local missing
-  check_system /etc/os-release "$(uname -m)" || return 1
+  require_supported_system || return 1
   missing=$(missing_requirements "$@") || return 1
   [ -n "$missing" ] || return 0
   echo "Packages are missing: $(paste -sd, <<<"$missing" | sed 's/,/, /g'). Run \"tools/dev setup\" once; it needs root." >&2

@@ -20,14 +20,16 @@ prepare_thread_sanitizer() {
   export LD_LIBRARY_PATH
 }
 
+# install_for_tier TIER PATTERN
 install_for_tier() {
   local lists=(tools/packages.txt tests/packages.txt)
   case $1 in
     quick) require_packages tools/packages.txt; return ;;
+    default) [ -z "$2" ] || lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;  # a pattern may match these tests
     extended) lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;
     long) lists+=(tests/platforms/packages.txt tests/platforms/arm64/packages.txt) ;;
   esac
-  check_system /etc/os-release "$(uname -m)" 2>/dev/null || check_system /etc/os-release "$(uname -m)"
+  require_supported_system
   if [ "$(id -u)" != 0 ]; then
     echo "These tests start containers and need root. Use sudo, or run \"tools/dev test --quick\"." >&2
     return 1
@@ -63,14 +65,14 @@ run_tests() {
   case $tier in
     quick) [ -n "$pattern" ] || selection=(-L '^(unit|actor)$'); [ "$preset" != release ] || preset=quick ;;
     default) [ -n "$pattern" ] || selection=(-L '^(unit|actor|cluster)$') ;;
-    extended) selection=(-L '^extended$') ;;
+    extended) selection=(-L '^extended$'); [ "$jobs" = 1 ] || jobs=5 ;;  # one more for the tests at idle priority
     long) selection=(-C long -L '^long$') ;;
   esac
   [ -z "$pattern" ] || selection+=(-R "$pattern")
   selection+=("$@")
 
   echo "== 1 of 3: packages"
-  install_for_tier "$tier"
+  install_for_tier "$tier" "$pattern"
   echo "== 2 of 3: building build/$preset (after $SECONDS s)"
   configure "$preset"
   cmake --build "build/$preset" --target build.ninja >/dev/null  # lists tests that were added since

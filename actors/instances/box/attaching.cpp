@@ -24,7 +24,7 @@ namespace muster::instances {
 namespace {
 
 /// As shells call a command that cannot be run.
-int cannot(const std::string& why) {
+int report_not_runnable(const std::string& why) {
   (void)std::fprintf(stderr, "%s\n", why.c_str());
   return 126;
 }
@@ -103,10 +103,11 @@ void pass_sizes_on(lxc_container& lxc) {
 
 int run_in_container(helper_wish& w) {
   auto lxc = open_container(w.what);
-  if (!lxc || !lxc->is_running(lxc.get())) return cannot("Instance is not running");
+  if (!lxc || !lxc->is_running(lxc.get())) return report_not_runnable("Instance is not running");
   const auto who = load_container_identity(container_directory(w.what.data_dir, w.what.id));
-  if (!who) return cannot(who.error().detail);
-  if (auto ours = check_container_identity(*who, w.what); !ours) return cannot(ours.error().detail);
+  if (!who) return report_not_runnable(who.error().detail);
+  if (auto ours = check_container_identity(*who, w.what); !ours)
+    return report_not_runnable(ours.error().detail);
   command_line line;
   for (auto& word : w.command) line.argv.push_back(word.data());
   line.argv.push_back(nullptr);
@@ -129,7 +130,7 @@ int run_in_container(helper_wish& w) {
   how.initial_cwd = cwd.data();
   pass_signals_on();
   if (lxc->attach(lxc.get(), run_command, &line, &how, &attached) != 0)
-    return cannot("the command could not be started in the container");
+    return report_not_runnable("the command could not be started in the container");
   if (heard_early != 0) ::kill(attached, heard_early);
   int state = 0;
   while (::waitpid(attached, &state, 0) < 0 && errno == EINTR) {
@@ -143,10 +144,10 @@ int be_console(const helper_wish& w) {
   ::setsid();
   ::ioctl(0, TIOCSCTTY, 0);  // a new size is told by a signal
   auto lxc = open_container(w.what);
-  if (!lxc || !lxc->is_running(lxc.get())) return cannot("Instance is not running");
+  if (!lxc || !lxc->is_running(lxc.get())) return report_not_runnable("Instance is not running");
   pass_sizes_on(*lxc);
   if (lxc->console(lxc.get(), of_init, 0, 1, 2, no_escape) == 0) return 0;
-  return cannot("the console is not to be had: somebody else has it");
+  return report_not_runnable("the console is not to be had: somebody else has it");
 }
 
 }  // namespace muster::instances

@@ -25,7 +25,7 @@ namespace muster::workflows {
 
 namespace {
 
-std::string arrival(const instance& i) {
+std::string arrival_path(const instance& i) {
   return "/internal/arrivals/" + std::to_string(i.head.id.value) +
          "?home=" + std::to_string(i.head.project.value) + "&image_is=" + i.image_fingerprint;
 }
@@ -129,7 +129,7 @@ namespace {
 /// What is left to its new owner `to`; if that cannot be asked, it sees to it by itself.
 status begin_there(const context& ctx, const caller& by, const instance& i, const member& to,
                    bool start) {
-  return ask_member(ctx, by, to, "POST", arrival(i) + (start ? "&start=1" : ""));
+  return ask_member(ctx, by, to, "POST", arrival_path(i) + (start ? "&start=1" : ""));
 }
 
 }  // namespace
@@ -149,8 +149,8 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
 
 status bring_image(const context& ctx, const caller& by, const instance& i, const member& to,
                    const instances::container& box) {
-  if (ask_member(ctx, by, to, "GET", arrival(i))) return ok();
-  const auto post = parcel_post::begin(ctx, by, to, arrival(i) + "&image=1",
+  if (ask_member(ctx, by, to, "GET", arrival_path(i))) return ok();
+  const auto post = parcel_post::begin(ctx, by, to, arrival_path(i) + "&image=1",
                                        instances::pool_of(box.data_dir, box.id));
   auto sent = ctx.driver().send_image(box, [&](std::string_view part) { return post->take(part); });
   return sent ? post->take({}) : sent;
@@ -201,7 +201,7 @@ status move_here_to(const context& ctx, const caller& by, const instance& i, con
     if (!now) return fail(errc::not_found, "Instance not found");
     if (auto may = check_move(*s, *now, to, true); !may) return may;
     if (auto may = check_volumes_go(ctx, *now, to); !may) return may;
-    const auto is_there = [&ctx, by, to, path = arrival(*now)] {
+    const auto is_there = [&ctx, by, to, path = arrival_path(*now)] {
       return ask_member(ctx, by, to, "GET", path + "&came=1");
     };
     const bool by_rounds = goes_by_rounds(ctx, *now, to);
@@ -209,7 +209,7 @@ status move_here_to(const context& ctx, const caller& by, const instance& i, con
     // A tarball holds what a round refuses, such as very deep folders.
     if (!by_rounds ||
         (!sent && sent.error().code == errc::refused && !takes_volumes(ctx, *now, to)))
-      sent = send_trees(ctx, by, {*now, *now, to, arrival(*now), "", true, to.id()});
+      sent = send_trees(ctx, by, {*now, *now, to, arrival_path(*now), "", true, to.id()});
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
     if (!sent) return sent;
     if (auto settled = begin_there(ctx, by, *now, to, start); !settled) return settled;

@@ -139,11 +139,11 @@ class MixedCluster(unittest.TestCase):
             self.assertEqual(self.create(f"c{number}", "", self.remote("both")), (member, architecture))
 
     def test_the_default_architecture_yields_to_a_group_that_cannot_run_it(self):
-        self.api.done("POST", "/1.0/cluster/groups", {"name": "foreign", "members": ["n3"]})
-        self.addCleanup(self.api.done, "DELETE", "/1.0/cluster/groups/foreign")
-        self.addCleanup(self.api.done, "PUT", "/1.0/cluster/groups/foreign", {"members": []})
+        self.api.done("POST", "/1.0/cluster/groups", {"name": "emulated", "members": ["n3"]})
+        self.addCleanup(self.api.done, "DELETE", "/1.0/cluster/groups/emulated")
+        self.addCleanup(self.api.done, "PUT", "/1.0/cluster/groups/emulated", {"members": []})
         self.set_server_key("images.default_architecture", NATIVE)
-        self.assertEqual(self.create("c1", "@foreign", self.remote("both")), ("n3", FOREIGN))
+        self.assertEqual(self.create("c1", "@emulated", self.remote("both")), ("n3", FOREIGN))
         self.assertEqual(self.create("c2", "", self.remote("both"))[1], NATIVE)
 
     def test_an_empty_rebuild_keeps_a_32_bit_architecture(self):

@@ -36,7 +36,7 @@ muster_executable(muster
   LINKS muster_adopt muster_doctor muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)
-set_source_files_properties(support/support.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # a name clashes with screen.cpp
+set_source_files_properties(status/screen.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # its local names clash with support/
 if(MUSTER_DEMO)
   return()
 endif()

@@ -10,7 +10,8 @@ from cross_build import BUILD, IMAGE, SYSROOT
 from guest import Guest, isolate
 
 # qemu-user renumbers real-time signals, has no user namespaces or CLONE_PARENT, and cannot start arm64 programs.
-NEED_A_KERNEL = ("container_test", "network_rules_test", "process_test", "scriptlet_test")
+# The forked writers of storage_test also end abnormally there.
+NEED_A_KERNEL = ("container_test", "network_rules_test", "process_test", "scriptlet_test", "storage_test")
 
 
 class GuestWithInstructionClock(Guest):

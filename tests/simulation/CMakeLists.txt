@@ -31,3 +31,4 @@ else()
   set(seeds --seeds 2000 --marks)
 endif()
 muster_add_test(simulation_seeds TIER extended NEEDS muster-sim COMMAND muster-sim ${seeds} --jobs ${cores} PROPERTIES RUN_SERIAL TRUE)
+set_target_properties(muster_simulator PROPERTIES UNITY_BUILD_BATCH_SIZE 12)  # local names clash in a larger batch

@@ -80,10 +80,10 @@ std::string common_base(const std::string& store, const std::map<std::string, st
 /// last round.
 status plan_chain(const std::string& store, const part_chain& chain,
                   const std::map<std::string, std::string>& held, std::vector<names>& commands) {
-  const auto common = common_base(store, held, chain.volume);
+  const auto shared_part = common_base(store, held, chain.volume);
   auto all = chain.snapshots;
   all.push_back(chain.last);
-  auto base = common;
+  auto base = shared_part;
   for (const auto& name : all) {
     const auto part = store + "/" + name;
     const auto here = storage::look_at_subvolume(part);
@@ -95,7 +95,7 @@ status plan_chain(const std::string& store, const part_chain& chain,
       words.push_back(part);
       commands.push_back(std::move(words));
     }
-    if (chain.volume == 0 || common.empty()) base = part;
+    if (chain.volume == 0 || shared_part.empty()) base = part;
   }
   return ok();
 }

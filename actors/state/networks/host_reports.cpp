@@ -36,9 +36,9 @@ std::vector<host_listener> listeners_of(const member_host& host, const host_repo
     std::string address;
     unsigned port = 0;
     std::istringstream(text) >> protocol >> address >> port;
-    auto bound = net::address::parse(address);
-    if (bound && bound->bytes == net::address{}.bytes) bound.reset();
-    all.push_back({net::parse_transport(protocol).value_or(tcp), bound, port, "a service"});
+    auto local_address = net::address::parse(address);
+    if (local_address && local_address->bytes == net::address{}.bytes) local_address.reset();
+    all.push_back({net::parse_transport(protocol).value_or(tcp), local_address, port, "a service"});
   }
   return all;
 }

@@ -25,16 +25,16 @@ const char* kind_of(const deleted_one& one) {
 std::vector<deleted_one> all_deleted(api& a, const state_view& s) {
   auto all = instances::find_deleted(a.server().data_dir());
   std::set<std::string> uuids;
-  std::set<std::pair<object_id, std::uint64_t>> numbers;
+  std::set<std::pair<object_id, std::uint64_t>> volume_ids;
   for (const auto& v : s.all<volume>()) {
     uuids.insert(v.uuid);
-    numbers.emplace(v.head.id, v.head.created_ms);
+    volume_ids.emplace(v.head.id, v.head.created_ms);
   }
   std::erase_if(all, [&](const deleted_one& one) {
     const auto* i = std::get_if<instance>(&one.what.was.row);
     if (i) return s.is_referred<instance>(by_uuid(i->uuid));
     const auto& v = std::get<volume>(one.what.was.row);
-    return uuids.contains(v.uuid) || numbers.contains({v.head.id, v.head.created_ms});
+    return uuids.contains(v.uuid) || volume_ids.contains({v.head.id, v.head.created_ms});
   });
   return all;
 }

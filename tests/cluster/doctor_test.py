@@ -32,14 +32,23 @@ class Doctor(HostsTest):
         self.assertEqual(findings[check]["level"], level, findings[check])
         return findings[check]
 
+    def mounts(self, host):
+        """Returns the host's mounts by id, and the ids of those in the temporary directory that belong to other tests."""
+        lines = [line.split() for line in host.run("cat", "/proc/self/mountinfo").splitlines()]
+        temporary = os.path.dirname(self.cluster.folder) + "/"
+        foreign = {line[0] for line in lines if line[4].startswith(temporary) and not line[4].startswith(self.cluster.folder)}
+        return {line[0]: line for line in lines}, foreign
+
     def test_a_fresh_host_is_checked_and_not_changed(self):
-        mounts = self.fresh.run("cat", "/proc/self/mounts")
+        # A new mount namespace inherits the mounts of the tests that run beside it, and those are renamed and removed at any time.
+        before, foreign = self.mounts(self.fresh)
         findings = doctor(self.fresh)
         for check in ("kernel.version", "kernel.user-namespaces", "data-dir.idmap", "program.nft", "port.tcp", "musterd"):
             self.expect(findings, check, "ok")
         self.assertRegex(findings["program.nft"]["message"], r"version \d+\.\d+")
         self.assertFalse(os.path.exists(self.fresh.dir))
-        self.assertEqual(self.fresh.run("cat", "/proc/self/mounts"), mounts)
+        after = self.mounts(self.fresh)[0]
+        self.assertEqual({key: after[key] for key in after.keys() - foreign}, {key: before[key] for key in before.keys() - foreign})
 
     def test_a_member_checks_its_port_and_the_other_members(self):
         findings = doctor(self.n1)

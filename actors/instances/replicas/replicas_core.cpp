@@ -49,7 +49,8 @@ bool take_line(round_note& note, std::string_view key, std::string_view value) {
   const std::pair<std::string_view, std::string round_note::*> names[]{
       {"cluster", &round_note::cluster}, {"instance", &round_note::instance},
       {"layout", &round_note::layout},   {"base", &round_note::base},
-      {"mark", &round_note::mark},       {"folder", &round_note::folder}};
+      {"mark", &round_note::mark},       {"folder", &round_note::folder},
+{"image", &round_note::image}};
   for (const auto& [name, member] : names)
     if (key == name) {
       note.*member = value;
@@ -91,6 +92,7 @@ std::string text_of(const round_note& note) {
               "\nfolder: " + note.folder + "\ncoming: " + std::to_string(note.coming) +
               "\ncame: " + std::to_string(note.came_ms) + "\n";
   if (!note.mark.empty()) text += "base: " + note.base + "\nmark: " + note.mark + "\n";
+  if (!note.image.empty()) text += "image: " + note.image + "\n";
   if (note.is_ahead) text += "ahead: yes\n";
   for (const auto& uuid : note.snapshots) text += "snapshot: " + uuid + "\n";
   for (const auto& v : note.volumes) {

@@ -45,6 +45,8 @@ struct round_note {
   std::string base{};         ///< for a mirror: the mark that it has before
   std::string mark{};         ///< and afterwards; empty: it is a round of subvolumes
   bool is_ahead = false;      ///< of a move: its files are not of one moment, and it never counts
+  /// Fingerprint of the base image. Empty if none is needed, or if an older build wrote the note.
+  std::string image{};
   bool operator==(const round_note&) const = default;
 };
 /// Ends with `round_end`.

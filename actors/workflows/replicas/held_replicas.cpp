@@ -3,6 +3,7 @@
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/replicas/confirmations.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -12,6 +13,7 @@
 #include "schemas/json/json_writer.hpp"
 #include "schemas/replica_wish.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/images/image_files.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/sizes/counted_folder.hpp"
 
@@ -66,6 +68,31 @@ bool is_holder(const instance& i, member_id self) {
   return std::find(i.holders.begin(), i.holders.end(), self) != i.holders.end();
 }
 
+/// Returns the fingerprint of the replica's base image. Older owners do not send it: then it is
+/// taken from the instance's record.
+std::string base_image_of(const context& ctx, object_id id, const instances::round_note& sync) {
+  if (!sync.image.empty() || sync.layout != "overlay") return sync.image;
+  const auto rows = ctx.server().local_view()->referring<instance>(by_id(table::instance, id));
+  return rows.empty() ? std::string{} : rows.front().image_fingerprint;
+}
+
+bool has_base_image(const std::string& data_dir, const std::string& pool,
+                    const std::string& image) {
+  return image.empty() ||
+         ::access(instances::unpacked_directory(data_dir, pool, image).c_str(), F_OK) == 0 ||
+         ::access(storage::image_path(data_dir, image).c_str(), F_OK) == 0;
+}
+
+void confirm_replica(const context& ctx, object_id id, const std::string& store,
+                     const instances::round_note& sync, std::chrono::milliseconds ago) {
+  ctx.replicas().confirm(id, sync.number, clock::now() - ago);
+  const auto now = wall_ms();
+  const auto at_ms = now - std::min(now, static_cast<std::uint64_t>(ago.count()));
+  if (auto stored = store_confirmation(store, sync, at_ms); !stored)
+    ctx.log("warning", "Failed to record that the replica of " + instances::container_name(id) +
+                           " is current: " + stored.error().detail);
+}
+
 }  // namespace
 
 std::string describe_replica(const context& ctx, object_id id, std::uint64_t still,
@@ -77,9 +104,9 @@ std::string describe_replica(const context& ctx, object_id id, std::uint64_t sti
                            : result<instances::round_note>(fail(errc::not_found, ""));
   const auto parts = store ? instances::held_parts(store->folder) : string_map{};
   if (round && (!round->mark.empty() || parts.contains(own_part(*round)))) {
-    if (still == round->number) ctx.replicas().confirm(id, still, clock::now() - ago);
+    if (still == round->number) confirm_replica(ctx, id, store->folder, *round, ago);
     const auto now = wall_ms();
-    std::uint64_t age_ms = now - std::min(now, round->came_ms);
+    std::uint64_t age_ms = now - std::min(now, confirmed_at_ms(store->folder, *round));
     if (const auto at = ctx.replicas().confirmed(id, round->number))
       age_ms = static_cast<std::uint64_t>(
           std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - *at).count());
@@ -88,6 +115,9 @@ std::string describe_replica(const context& ctx, object_id id, std::uint64_t sti
     string_map volumes;
     for (const auto& v : round->volumes) volumes[v.uuid] = std::to_string(v.id);
     w.field("volumes", volumes);
+    const auto image = base_image_of(ctx, id, *round);
+    w.field("image", image);
+    w.field("lacks_image", !has_base_image(ctx.server().data_dir(), store->pool, image));
   }
   w.field("parts", parts);
   w.field("mark", store ? instances::mirror_mark(store->folder) : std::string{});
@@ -106,6 +136,8 @@ std::optional<described_replica> read_description(const std::string& json, membe
   d.parts = said->map("parts").value_or(string_map{});
   d.volumes = said->map("volumes").value_or(string_map{});
   if (said->has("mark")) d.mark = said->text("mark");
+  d.image = said->text("image");
+  d.has_image = !said->flag("lacks_image");
   return d;
 }
 

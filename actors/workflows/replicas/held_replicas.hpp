@@ -15,6 +15,10 @@ struct described_replica {
   string_map parts{};    ///< and where each was kept first
   string_map volumes{};  ///< in the round, by the uuids of their folders with the owner
   std::optional<std::string> mark{};  ///< of its mirror; none: its build knows no mirrors
+  std::string image{};  ///< fingerprint of the replica's base image; empty: it needs none
+  /// The base image is unpacked on that member, or its file is there. True if an older member does
+  /// not say.
+  bool has_image = true;
 };
 std::optional<described_replica> read_description(const std::string& json, member_id on);
 

@@ -63,6 +63,7 @@ result<replicated> look_at_files(const context& ctx, const acting_member& me, in
   r.next.instance = r.row.uuid;
   r.next.of = {r.row.generation, r.row.tree};
   r.next.layout = who->how == instances::layout::copy ? "copy" : "overlay";
+  if (who->how == instances::layout::overlay) r.next.image = r.row.image_fingerprint;
   r.next.folder = instances::tree_name(box, who->how);
   for (const auto& one : me.view->all<instance_snapshot>(within(r.row)))
     r.next.snapshots.push_back(one.uuid);
@@ -84,7 +85,10 @@ result<std::uint64_t> bring_to(const context& ctx, const caller& by, const repli
   const auto begun = clock::now();
   const auto there = ask_holder(ctx, r, to, r.next.number);
   if (!there) return there.error();
-  if (!(there->whole && there->whole->of == r.next.of) && r.next.layout == "overlay") {
+  now.has_image = there->has_image;
+  now.volumes = there->volumes;
+  const bool is_first = !there->whole || there->whole->of != r.next.of;
+  if ((is_first || !there->has_image) && r.next.layout == "overlay") {
     const auto box =
         instances::container_of(*ctx.server().local_view(), r.row, ctx.server().data_dir());
     if (auto brought = bring_image(ctx, by, r.row, to, box); !brought) return brought.error();
@@ -96,6 +100,9 @@ result<std::uint64_t> bring_to(const context& ctx, const caller& by, const repli
     now.took = std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - begun);
   }
   now.as_of = r.as_of;
+  now.has_image = true;
+  now.volumes.clear();
+  for (const auto& v : r.next.volumes) now.volumes[v.uuid] = std::to_string(v.id);
   const auto is_among = [&](const std::vector<member_id>& all) {
     return std::find(all.begin(), all.end(), to.id()) != all.end();
   };
@@ -151,6 +158,20 @@ status bring_up_to_date(const context& ctx, const row_key& of) {
   return ok();
 }
 
+status sync_now(const context& ctx, const row_key& instance, std::optional<member_id> only) {
+  const auto row = ctx.server().local_view()->row<muster::instance>(instance.project, instance.id);
+  if (!row) return fail(errc::not_found, "Instance not found");
+  if (row->holders.empty() || (only && std::ranges::count(row->holders, *only) == 0))
+    return fail(errc::bad_request, "Instance \"" + row->name + "\" has no such replica member");
+  for (const auto id : row->holders) {
+    const auto to = ctx.server().local_view()->row<member>({}, {id.value});
+    if (!to || (only && id != *only)) continue;
+    const auto made = bring_round(ctx, the_cluster("replica"), instance, *to, round_for::replicas);
+    if (!made) return made.error();
+  }
+  return ok();
+}
+
 status check_rounds(const context& ctx, const instance& i) {
   const auto me = ctx.server().acting();
   if (!me || me->view->only<cluster>().value_or(cluster{}).level < levels::fourth)
@@ -193,7 +214,7 @@ result<made_round> bring_round(const context& ctx, const caller& by, const row_k
   if (auto kept = r->way->begin(ctx, *r); !kept) return kept.error();
   auto all = ctx.replicas().find(of.id);
   auto standing = all[to.id()];
-  standing.is_moving = true;
+  standing.is_moving = purpose != round_for::replicas;
   auto done = bring_to(ctx, by, *r, to, standing);
   standing.failed = done ? "" : done.error().detail;
   ctx.replicas().put(of.id, to.id(), standing);

@@ -7,6 +7,12 @@ namespace muster::workflows {
 /// How that went stands on the replica board. @errors what keeps all holders from it
 status bring_up_to_date(const context& ctx, const row_key& of);
 
+/// Syncs an instance of this member to all its replica members, or to `only`. Blocks, for at most
+/// `limits::order_time_max`. On success those replicas hold everything written before the call.
+/// @errors errc::not_found, errc::bad_request if there is no such replica member, errc::timed_out,
+/// or the reason why a sync failed
+status sync_now(const context& ctx, const row_key& instance, std::optional<member_id> only);
+
 /// Whether what has changed in an instance of this member can be told. @errors why not
 status check_rounds(const context& ctx, const instance& i);
 inline bool has_rounds(const context& ctx, const instance& i) { return check_rounds(ctx, i).ok(); }

@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/instances/replicas/replicas_core.hpp"
+#include "schemas/records.hpp"
 
 #include <chrono>
 #include <functional>
@@ -21,6 +22,8 @@ struct replica_standing {
   std::uint64_t bytes = 0;  ///< of the last round that went there
   std::chrono::milliseconds took{};
   bool is_moving = false;  ///< it is no holder: the instance is about to go there
+  bool has_image = true;   ///< as in `described_replica`
+  string_map volumes{};    ///< of the last complete sync, as in `described_replica`
 };
 
 /// What this member knows of replicas of its own instances, and of those that it holds for others.
@@ -48,10 +51,10 @@ public:
     own_[of].erase(on);
   }
   /// Held by whoever makes a round of it: one at a time.
-  std::shared_ptr<std::mutex> turn_of(object_id of) {
+  std::shared_ptr<std::timed_mutex> turn_of(object_id of) {
     const std::lock_guard guard(lock_);
     auto& turn = turns_[of];
-    if (!turn) turn = std::make_shared<std::mutex>();
+    if (!turn) turn = std::make_shared<std::timed_mutex>();
     return turn;
   }
   /// Held by whoever moves it while it runs. Null: somebody else does.
@@ -121,7 +124,7 @@ private:
   std::map<object_id, std::weak_ptr<void>> moves_;
   std::map<object_id, of_holders> own_;
   std::map<object_id, std::string> failed_;
-  std::map<object_id, std::shared_ptr<std::mutex>> turns_;
+  std::map<object_id, std::shared_ptr<std::timed_mutex>> turns_;
   std::map<object_id, std::pair<std::uint64_t, clock::time_point>> held_;
 };
 

@@ -22,7 +22,7 @@ bool is_still(const std::string& kept, const storage::subvolume_facts& now) {
 bool has_changed(const replicated& r, const storage::subvolume_facts& own) {
   const auto last = instances::load_round(r.store, instances::sent_name);
   if (!last || last->of != r.next.of || last->snapshots != r.next.snapshots ||
-      last->volumes != r.next.volumes || !is_still(r.store + "/" + own_part(*last), own))
+      last->volumes != r.next.volumes || last->image != r.next.image || !is_still(r.store + "/" + own_part(*last), own))
     return true;
   return std::any_of(last->volumes.begin(), last->volumes.end(), [&](const auto& v) {
     const auto now = storage::look_at_subvolume(instances::volumes_beside(r.store) + "/" + v.uuid);

@@ -1,0 +1,53 @@
+#include "actors/workflows/replicas/confirmations.hpp"
+
+#include "storage/disk/descriptor.hpp"
+#include "storage/disk/write_all.hpp"
+#include "storage/identity.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <mutex>
+#include <sstream>
+
+namespace muster::workflows {
+
+namespace {
+
+constexpr const char* confirmation_file = "/confirmed";
+constexpr std::size_t confirmation_bytes = 64;
+
+/// Keeps readers from seeing a record that is half overwritten.
+std::mutex& confirmation_lock() {
+  static std::mutex lock;
+  return lock;
+}
+
+}  // namespace
+
+/// The record has a fixed size and is overwritten in place, so that idle replicas cause no fsync.
+status store_confirmation(const std::string& store, const instances::round_note& sync,
+                          std::uint64_t at_ms) {
+  auto text = std::to_string(sync.of.generation) + " " + std::to_string(sync.number) + " " +
+              std::to_string(at_ms);
+  text.resize(confirmation_bytes - 1, ' ');
+  text += '\n';
+  const auto path = store + confirmation_file;
+  const storage::descriptor file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+  if (file.fd < 0) return storage::write_file_durably(path, text);
+  const std::lock_guard guard(confirmation_lock());
+  if (storage::write_all(file.fd, text)) return ok();
+  return fail(errc::unavailable, "Failed to write " + path + ": " + std::strerror(errno));
+}
+
+std::uint64_t confirmed_at_ms(const std::string& store, const instances::round_note& sync) {
+  const std::lock_guard guard(confirmation_lock());
+  const auto text = storage::read_file(store + confirmation_file);
+  instances::round_number of;
+  std::uint64_t at_ms = 0;
+  std::istringstream fields(text ? *text : std::string{});
+  const bool is_of_sync = (fields >> of.generation >> of.number >> at_ms) &&
+                          of == instances::round_number{sync.of.generation, sync.number};
+  return is_of_sync ? std::max(at_ms, sync.came_ms) : sync.came_ms;
+}
+
+}  // namespace muster::workflows

@@ -59,7 +59,7 @@ struct Command {
     redeemToken :group { secretHash @24 :Text; value @25 :Row; }
     joinMember :group { secretHash @26 :Text; value @27 :Row; config @63 :List(MemberKey); }
     moveInstance :group { key @28 :RowKey; owner @29 :UInt64; lostGeneration @82 :UInt64; }
-    wantInstance :group { key @30 :RowKey; wanted @31 :UInt8; action @32 :Text; }
+    wantInstance :group { key @30 :RowKey; wanted @31 :UInt8; action @32 :Text; resume @100 :UInt8; }
     reportInstance :group { key @33 :RowKey; generation @34 :UInt64; status @35 :UInt8; action @36 :Text; }
     locateImage :group { key @37 :RowKey; member @38 :UInt64; present @39 :Bool; }
     dropOutdated @40 :Void;
@@ -104,9 +104,19 @@ struct Command {
     }
     placeReplicas :group { replicated @84 :RowKey; generation @85 :UInt64; holders @86 :List(UInt64); }
     seedReplica :group { seeded @87 :RowKey; generation @88 :UInt64; tree @89 :Text; holder @90 :UInt64; }
-    healInstance :group { healed @91 :RowKey; to @92 :UInt64; lostGeneration @93 :UInt64; lostMs @94 :UInt64; volumes @97 :List(Pair); }
+    healInstance :group {
+      healed @91 :RowKey;
+      to @92 :UInt64;
+      lostGeneration @93 :UInt64;
+      lostMs @94 :UInt64;
+      volumes @97 :List(Pair);
+      isRequested @101 :Bool;
+      wanted @102 :UInt8;
+      tree @103 :Text;
+    }
     leaseAddresses :group { holder @95 :RowKey; }
     noteVault @98 :Row;
     reportHost @99 :Row;
+    planEvacuation @104 :Row;
   }
 }

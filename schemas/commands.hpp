@@ -144,11 +144,17 @@ struct heal_instance {
   std::uint64_t lost_generation = 0;
   std::uint64_t lost_ms = 0;  ///< how old the replica was when its member was heard last
   string_map volumes{};       ///< as in carry_instance; all that it has
+  /// An operator has asked for this promotion: the instance may be stopped, and volumes that the
+  /// replica lacks are detached. Only then do the next two fields count.
+  bool is_requested = false;
+  power wanted = power::stopped;
+  std::string tree{};  ///< of the replica, which may be older than a snapshot restore
   bool operator==(const heal_instance&) const = default;
 };
 #define FIELDS_heal_instance(F)                                                         \
   F(key, Healed), F(owner, To), F(lost_generation, LostGeneration), F(lost_ms, LostMs), \
-      F(volumes, Volumes, fourth, 1)
+      F(volumes, Volumes, fourth, 1), F(is_requested, IsRequested, sixth, 2), \
+ F(wanted, Wanted, sixth, 3), F(tree, Tree, sixth, 4)
 /// An instance or volume becomes `value`, whose files are on the disk of its owner: in another
 /// project or pool, from another image, or as another one is. It is still as it was when that was
 /// begun: `expected` is the record's `modified`. An instance keeps its owner; if its generation is
@@ -176,9 +182,10 @@ struct want_instance {
   row_key key;
   power wanted = power::stopped;
   std::string action;  ///< start, stop, restart, freeze, unfreeze: for the lifecycle event
+  power resume = power::stopped;  ///< of a temporary stop: see instance::resume
   bool operator==(const want_instance&) const = default;
 };
-#define FIELDS_want_instance(F) F(key, Key), F(wanted, Wanted), F(action, Action)
+#define FIELDS_want_instance(F) F(key, Key), F(wanted, Wanted), F(action, Action), F(resume, Resume, sixth, 1)
 /// What the owner saw. An older generation is dropped.
 struct report_instance {
   row_key key;
@@ -361,6 +368,13 @@ struct report_host {
 };
 #define FIELDS_report_host(F) F(value, ReportHost)
 
+/// Stores the `evacuation_plan` of a member, and takes the member out of service if it is not yet.
+struct plan_evacuation {
+  object value;
+  bool operator==(const plan_evacuation&) const = default;
+};
+#define FIELDS_plan_evacuation(F) F(value, PlanEvacuation)
+
 /// All commands, in the order of commands.capnp: name, name there, first format that has it. V: its
 /// one field stands there in place of a group; N: it has none.
 #define ALL_COMMANDS(C, V, N)                              \
@@ -400,7 +414,8 @@ struct report_host {
   C(heal_instance, HealInstance, fourth)                   \
   C(lease_addresses, LeaseAddresses, fourth)               \
   V(note_vault, NoteVault, fifth)                          \
-  V(report_host, ReportHost, sixth)
+  V(report_host, ReportHost, sixth) \
+  V(plan_evacuation, PlanEvacuation, sixth)
 using command_body = one_of_many<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
 
 struct command {

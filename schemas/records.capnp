@@ -130,6 +130,8 @@ struct Instance {
   holders @19 :List(UInt64);
   seeded @20 :List(UInt64);
   lost @21 :List(UInt64);
+  resume @22 :UInt8;
+  origin @23 :UInt64;
 }
 struct InstanceSnapshot {
   name @0 :Text;
@@ -139,7 +141,7 @@ struct InstanceSnapshot {
   home @4 :UInt64;
   expiresAs @5 :Text;
 }
-struct Backup { name @0 :Text; uuid @1 :Text; expiresMs @2 :UInt64; instanceOnly @3 :Bool; home @4 :UInt64; }
+struct Backup { name @0 :Text; uuid @1 :Text; expiresMs @2 :UInt64; instanceOnly @3 :Bool; home @4 :UInt64; storedOn @5 :UInt64; }
 struct Volume {
   name @0 :Text;
   uuid @1 :Text;
@@ -239,6 +241,15 @@ struct Event {
   behindBytes @8 :UInt64;
   share @9 :UInt64;
 }
+struct EvacuationStep {
+  instance @0 :RowKey;
+  target @1 :UInt64;
+  force @2 :Bool;
+  mustMove @3 :Bool;
+  wasRunning @4 :Bool;
+  reason @5 :Text;
+}
+struct EvacuationPlan { mode @0 :Text; isDecided @1 :Bool; steps @2 :List(EvacuationStep); }
 struct EventShare { bytes @0 :UInt64; reservedBytes @1 :UInt64; completeAfter @2 :UInt64; }
 struct ClusterGroup { name @0 :Text; description @1 :Text; config @2 :List(Pair); }
 struct RemovedMember {
@@ -337,5 +348,6 @@ struct Row {
     vaultNote @34 :VaultNote;
     hostReport @35 :HostReport;
     eventShare @36 :EventShare;
+    evacuationPlan @37 :EvacuationPlan;
   }
 }

@@ -92,6 +92,7 @@ bool is_named(table t) {
     case table::member_standing:
     case table::leftover:
     case table::host_report:
+    case table::evacuation_plan:
     case table::volume:  // another member may have one of that name
       return false;
   }

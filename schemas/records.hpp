@@ -1,6 +1,7 @@
 #pragma once
 #include "schemas/basic/kinds.hpp"
 #include "schemas/basic/result.hpp"
+#include "schemas/evacuation_records.hpp"
 #include "schemas/network_records.hpp"
 #include "schemas/requestor.hpp"
 #include "schemas/spread_records.hpp"
@@ -74,7 +75,8 @@ enum class member_state : std::uint8_t {
   evacuated,
   evacuating,
   restoring,
-  last = restoring
+  returned,  ///< back after a failure: it runs its own instances, and gets no new ones yet
+  last = returned
 };
 
 /// A server of the cluster. head.id is its member id.
@@ -104,7 +106,7 @@ struct member {
       F(state, State), F(join_secret_hash, JoinSecretHash), F(own_config, OwnConfig)
 /// Whether instances may come to it: it is in service, or about to be.
 inline bool may_receive(const member& m) {
-  return m.state == member_state::created || m.state == member_state::restoring;
+  return m.state != member_state::evacuated && m.state != member_state::evacuating;
 }
 
 struct certificate {
@@ -272,6 +274,9 @@ struct instance {
   std::vector<member_id> seeded;
   /// Generations whose last files were left behind: it went on from a replica.
   std::vector<std::uint64_t> lost;
+  /// The power state to return to, while a restart or a move keeps the instance stopped.
+  power resume = power::stopped;
+  member_id origin{};  ///< the member that it left in an evacuation or a failover
   bool operator==(const instance&) const = default;
 };
 #define FIELDS_instance(F)                                                                        \
@@ -281,7 +286,8 @@ struct instance {
       F(owner, Owner), F(generation, Generation), F(wanted, Wanted), F(status, Status),           \
       F(last_used_ms, LastUsedMs), F(operation, Operation), F(tree, Tree, second, 0),             \
       F(carried, Carried, second, 0), F(holders, Holders, fourth, 1),                             \
-      F(seeded, Seeded, fourth, 2), F(lost, Lost, fourth, 3)
+      F(seeded, Seeded, fourth, 2), F(lost, Lost, fourth, 3), \
+ F(resume, Resume, sixth, 4), F(origin, Origin, sixth, 5)
 
 constexpr const char* machine_type = "virtual-machine";  ///< of instances and images
 inline bool is_machine(const instance& i) { return i.type == machine_type; }
@@ -312,11 +318,12 @@ struct backup {
   std::string uuid;
   std::uint64_t expires_ms = 0;  ///< 0: never
   bool instance_only = false;    ///< without snapshots
+  member_id stored_on{};         ///< has the file since the instance has moved; none: the owner
   bool operator==(const backup&) const = default;
 };
 #define FIELDS_backup(F)                                                 \
   F(home, Home), F(name, Name), F(uuid, Uuid), F(expires_ms, ExpiresMs), \
-      F(instance_only, InstanceOnly)
+      F(instance_only, InstanceOnly), F(stored_on, StoredOn, sixth, 1)
 
 /// A custom volume: one member has it, in one of its pools. Names are unique there.
 struct volume {
@@ -498,7 +505,7 @@ struct leftover {
 
 /// What records have inside.
 #define OWN_PARTS(P) P(row_key) P(member_key) P(part) P(spread) P(image_origin) P(requestor)
-#define ALL_PARTS(P) OWN_PARTS(P) NETWORK_PARTS(P)
+#define ALL_PARTS(P) OWN_PARTS(P) NETWORK_PARTS(P) P(evacuation_step)
 /// All records, in the order of `table`: name, name in records.capnp, first format that has it.
 #define ALL_RECORDS(R)                           \
   R(counters, Counters, first)                   \
@@ -536,7 +543,8 @@ struct leftover {
   R(vault, Vault, fifth)                         \
   R(vault_note, VaultNote, fifth)                \
   R(host_report, HostReport, sixth)              \
-  R(event_share, EventShare, sixth)
+  R(event_share, EventShare, sixth) \
+  R(evacuation_plan, EvacuationPlan, sixth)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none
 

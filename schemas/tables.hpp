@@ -55,7 +55,8 @@ enum class table : std::uint8_t {
   vault_note = 34,
   host_report = 35,
   event_share = 36,
-  last = event_share,
+  evacuation_plan = 37,
+  last = evacuation_plan,
 };
 
 /// Where a row lies. `project` is none for tables that know no projects; snapshots and backups have

@@ -4,6 +4,7 @@
 #include "schemas/basic/limits.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/owners/set_back.hpp"
+#include "actors/state/references/reference_table.hpp"
 
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -24,14 +25,10 @@ bool is_wanted(const state_view& view, const std::string& fingerprint) {
   return view.is_referred<image>({table::image, fingerprint});
 }
 
-bool is_used(const state_view& view, const std::string& fingerprint) {
-  return view.is_referred<instance>({table::image, fingerprint});
-}
-
 /// A server that is no member any more, or whose state is wrong, knows nothing.
 bool is_free(const images_settings& with, const std::string& fingerprint) {
   const auto now = with.server->acting();
-  return now && !is_wanted(*now->view, fingerprint) && !is_used(*now->view, fingerprint);
+  return now && !is_wanted(*now->view, fingerprint) && !state::is_image_pinned(*now->view, fingerprint);
 }
 
 void drop(const images_settings& with, const state_view& view, const std::string& fingerprint) {
@@ -108,7 +105,7 @@ void sweep(const images_settings& with) {
   });
   auto trees = with.unpacked();
   std::erase_if(trees, [&](const auto& fingerprint) {
-    return is_wanted(*me->view, fingerprint) || is_used(*me->view, fingerprint);
+    return is_wanted(*me->view, fingerprint) || state::is_image_pinned(*me->view, fingerprint);
   });
   if ((old.empty() && trees.empty()) || !with.server->wait_readable()) return;
   drop_all(with, old);

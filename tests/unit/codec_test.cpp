@@ -110,6 +110,7 @@ std::vector<object> samples() {
   all.emplace_back(vault_note{head, {3}, "u", "p/c", "n1", 4, 5, 6, "n2", "e", 7, 8, "c", {"f"}});
   all.emplace_back(host_report{head, {"a"}, {"r"}, {"g"}, {"l"}, {"s"}, "t"});
   all.emplace_back(event_share{head, 3, 2, 1});
+  all.emplace_back(evacuation_plan{head, "m", true, {{{table::instance, {1}, {2}}, {3}, true, true, true, "r"}}});
   return all;
 }
 
@@ -265,6 +266,7 @@ BOOST_AUTO_TEST_CASE(commands_come_back) {
       {{{1}, {2}, 3}, {}, {}, lease_addresses{{table::instance, {1}, {2}}}},
       {{{1}, {2}, 3}, {}, {}, note_vault{vault_note{}}},
       {{{1}, {2}, 3}, {}, {}, report_host{host_report{}}},
+      {{{1}, {2}, 3}, {}, {}, plan_evacuation{evacuation_plan{}}},
   };
   for (const auto& c : others) {
     auto back = codec::decode_command(codec::encode(c));

@@ -42,7 +42,7 @@ status carry_volumes(transaction& tx, const requestor& who, const instance& i, m
   if (tx.level() < levels::fourth) return ok();
   std::vector<object> next;
   for (const auto& v : volumes_of(tx, i)) {
-    const bool is_taken = has_namesake(tx, v.row, to);
+    const bool is_taken = to != i.owner && has_namesake(tx, v.row, to);
     if (is_taken && !must_go && !folders.contains(v.row.uuid)) continue;
     if (is_taken)
       return fail(errc::conflict,

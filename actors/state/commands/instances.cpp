@@ -1,12 +1,13 @@
 #include "actors/state/commands/carried_volumes.hpp"
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
-#include "actors/state/log_rules.hpp"
+#include "actors/state/commands/ownership.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/intent.hpp"
 
 #include <algorithm>
 
@@ -20,22 +21,6 @@ std::optional<instance> find_instance(const transaction& tx, const row_key& key)
 }
 
 outcome no_instance() { return refuse(errc::not_found, "Instance not found"); }
-
-/// Whoever heals goes by what was true when the list was made: the owner may be back, and may have
-/// started it, or somebody may have stopped it for good.
-status check_lost(const transaction& tx, const instance& row, std::uint64_t generation) {
-  const auto owner = tx.row<member>({}, {row.owner.value});
-  if (row.generation == generation && row.wanted != power::stopped && owner &&
-      owner->state == member_state::evacuated)
-    return ok();
-  return fail(errc::changed, "it is not lost any more: it stays where it is");
-}
-
-/// It has another owner, or other files: no replica is one of these yet.
-void forget_replicas_of(instance& row) {
-  std::erase(row.holders, row.owner);
-  row.seeded.clear();
-}
 
 bool is_among(const std::vector<member_id>& all, member_id one) {
   return std::find(all.begin(), all.end(), one) != all.end();
@@ -54,12 +39,11 @@ outcome handle(transaction& tx, const requestor& who, const move_instance& b) {
     if (auto lost = check_lost(tx, *row, b.lost_generation); !lost) return refuse(lost.error());
     if (!may_receive(*target)) return refuse(errc::unavailable, "Cluster member is evacuated");
     row->status = instance_status::creating;
+    resume_intent(tx, *row);
   }
-  row->owner = b.owner;
-  ++row->generation;
+  change_owner(tx, *row, b.owner);
   row->tree.clear();  // its files stay behind
   row->carried = 0;
-  forget_replicas_of(*row);
   tx.put(*row);
   emit_for(tx, who, *row, "migrated");
   return done(row->head.id);
@@ -81,10 +65,8 @@ outcome handle(transaction& tx, const requestor& who, const carry_instance& b) {
   if (row->carried == 0) row->carried = row->generation;
   // Who had a replica and gets the instance leaves its place to the one that has nearly all of it.
   std::replace(row->holders.begin(), row->holders.end(), b.owner, row->owner);
-  row->owner = b.owner;
-  ++row->generation;
+  change_owner(tx, *row, b.owner);
   row->status = instance_status::creating;
-  forget_replicas_of(*row);
   tx.put(*row);
   emit_for(tx, who, *row, "migrated");
   return done(row->head.id);
@@ -93,7 +75,7 @@ outcome handle(transaction& tx, const requestor& who, const carry_instance& b) {
 outcome handle(transaction& tx, const requestor&, const place_replicas& b) {
   auto row = find_instance(tx, b.key);
   if (!row) return no_instance();
-  if (row->generation != b.generation)
+  if (row->generation != b.generation || awaits_promotion(*row))
     return refuse(errc::changed, "the instance has gone to another member meanwhile");
   for (const auto id : b.holders)
     if (id == row->owner || !tx.row<member>({}, {id.value}))
@@ -115,38 +97,12 @@ outcome handle(transaction& tx, const requestor&, const seed_replica& b) {
   return done(row->head.id);
 }
 
-/// The lost member becomes a holder: it has nearly all of it.
-outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
-  auto row = find_instance(tx, b.key);
-  if (!row) return no_instance();
-  const auto target = tx.row<member>({}, {b.owner.value});
-  if (!target) return refuse(errc::not_found, "Cluster member not found");
-  if (auto lost = check_lost(tx, *row, b.lost_generation); !lost) return refuse(lost.error());
-  if (!may_receive(*target)) return refuse(errc::unavailable, "Cluster member is evacuated");
-  if (!is_among(row->holders, b.owner))
-    return refuse(errc::changed, "the member has no replica of the instance any more");
-  if (auto go = carry_volumes(tx, who, *row, b.owner, b.volumes, true); !go)
-    return refuse(go.error());
-  const auto from = tx.row<member>({}, {row->owner.value}).value_or(member{}).name;
-  if (row->carried == 0) row->carried = row->generation;
-  row->lost.push_back(row->generation);
-  if (row->lost.size() > log_rules::lost_kept) row->lost.erase(row->lost.begin());
-  row->holders.insert(row->holders.begin(), row->owner);
-  row->owner = b.owner;
-  ++row->generation;
-  row->status = instance_status::creating;
-  forget_replicas_of(*row);
-  tx.put(*row);
-  constexpr std::uint64_t second_ms = 1000;
-  const auto lost_s = (b.lost_ms + second_ms - 1) / second_ms;
-  emit_for(tx, who, *row, "migrated", {{"from", from}, {"lost_seconds", std::to_string(lost_s)}});
-  return done(row->head.id);
-}
-
 outcome handle(transaction& tx, const requestor&, const want_instance& b) {
   auto row = find_instance(tx, b.key);
   if (!row) return no_instance();
   row->wanted = b.wanted;
+  if (tx.level() >= levels::sixth)
+    row->resume = b.wanted == power::stopped ? b.resume : power::stopped;
   if (b.wanted == power::running) row->last_used_ms = tx.stamp_ms();
   tx.put(*row);
   return done(row->head.id);

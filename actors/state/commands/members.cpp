@@ -6,6 +6,9 @@
 #include "actors/state/rules/rules.hpp"
 #include "actors/state/spreads/spreads.hpp"
 #include "schemas/codec/levels.hpp"
+#include "actors/state/references/kept_instances.hpp"
+#include "actors/state/references/reference_table.hpp"
+#include "schemas/intent.hpp"
 
 namespace muster::state {
 
@@ -55,8 +58,11 @@ void emit_cluster(transaction& tx, const requestor& who, std::string action, std
 
 /// The old member's disk is lost: its images are elsewhere or gone, its instances stand to be made
 /// anew.
-void take_the_place_of(transaction& tx, member_id old, member_id fresh) {
+void take_the_place_of(transaction& tx, member_id old, const member& successor) {
+  const auto fresh = successor.id();
   const auto lost = by_id(table::member, old);
+  const auto gone = tx.row<member>({}, {old.value});
+  if (gone) keep_replicated_instances(tx, *gone);
   for (auto i : tx.referring<instance>(lost)) {
     erase_dependents(tx, i);  // their files are lost, too
     i.tree.clear();
@@ -65,7 +71,7 @@ void take_the_place_of(transaction& tx, member_id old, member_id fresh) {
     std::erase(i.holders, fresh);
     i.owner = fresh;
     ++i.generation;
-    i.wanted = power::stopped;
+    i.wanted = i.resume = power::stopped;
     i.status = instance_status::error;
     tx.put(i);
   }
@@ -78,7 +84,7 @@ void take_the_place_of(transaction& tx, member_id old, member_id fresh) {
     tx.put(i);
   }
   forget_parts(tx, old);
-  const auto gone = tx.row<member>({}, {old.value});
+  if (gone) release_member(tx, *gone, &successor);
   if (gone) remember_removed(tx, "the server that took its place", *gone, true);
   tx.erase({table::member, {}, {old.value}});
   tx.erase({table::member_standing, {}, {old.value}});
@@ -120,11 +126,16 @@ outcome handle(transaction& tx, const requestor& who, const turn_member& b) {
     return refuse(errc::changed, "the member's state was changed meanwhile");
   row->state = b.to;
   tx.put(*row);
-  if (b.to == member_state::evacuated && b.from == member_state::evacuating)
+  const bool was_lost = tx.level() >= levels::sixth && is_lost(*row);
+  // The plan of an evacuation that a failure has interrupted stays until the member is back.
+  if (b.to != member_state::evacuating && !was_lost)
+    if (const auto plan = tx.row<evacuation_plan>({}, row->head.id)) tx.erase(key_of(*plan));
+  if (b.to == member_state::evacuated && (was_lost || b.from == member_state::created))
+    emit_for(tx, who, *row, "healed");
+  else if (b.to == member_state::evacuated && b.from == member_state::evacuating)
     emit_for(tx, who, *row, "evacuated");
-  if (b.to == member_state::evacuated && b.from == member_state::created)
-    emit_for(tx, who, *row, "healed");  // it was lost
-  if (b.to == member_state::created && b.from == member_state::restoring)
+  if (b.to == member_state::created &&
+      (b.from == member_state::restoring || b.from == member_state::returned))
     emit_for(tx, who, *row, "restored");
   return done(row->head.id);
 }
@@ -180,7 +191,7 @@ outcome handle(transaction& tx, const requestor& who, const join_member& b) {
   row.head = {};
   row.head.id = {tx.next_member().value};
   row.join_secret_hash = b.secret_hash;
-  if (ticket->replaces) take_the_place_of(tx, ticket->replaces, row.id());
+  if (ticket->replaces) take_the_place_of(tx, ticket->replaces, row);
   if (const auto was = tx.find(table::removed_member, {}, row.fingerprint))
     tx.erase({table::removed_member, {}, *was});
   tx.put(row);

@@ -12,6 +12,7 @@
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
+#include "actors/state/references/reference_table.hpp"
 
 namespace muster::state {
 
@@ -140,6 +141,8 @@ outcome handle(transaction& tx, const requestor& who, const create_object& b) {
     i->holders.clear();
     i->seeded.clear();
     i->lost.clear();
+    i->resume = power::stopped;
+    resolve_origin(tx, nullptr, *i);
   }
   settle_spread(tx, nullptr, row);
   tx.add(row);
@@ -166,6 +169,7 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
   if (auto may = check_brought(tx, who, old.get(), next); !may) return refuse(may.error());
   if (auto numbered = number_row(tx, old.get(), next); !numbered) return refuse(numbered.error());
   settle_spread(tx, old.get(), next);
+  if (auto* i = std::get_if<instance>(&next)) resolve_origin(tx, &std::get<instance>(*old), *i);
   if (std::holds_alternative<project>(next)) settle_default_profile(tx, old.get(), next);
   tx.put(next);
   follow_network_change(tx, old.get(), next);
@@ -220,6 +224,7 @@ outcome handle(transaction& tx, const requestor& who, const rename_object& b) {
   if (std::holds_alternative<cluster_group>(row)) rename_in_members(tx, old_name, b.name);
   if (std::holds_alternative<project>(row)) rename_project(tx, old_name, b.name);
   if (const auto* p = std::get_if<profile>(&row)) rename_profile(tx, *p, old_name);
+  follow_rename(tx, *old, row);
   emit_for(tx, who, row, "renamed", {{"old_name", old_name}});
   return done(b.key.id);
 }

@@ -9,6 +9,8 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/codec/levels.hpp"
+#include "actors/state/references/kept_instances.hpp"
+#include "actors/state/references/reference_table.hpp"
 
 #include <algorithm>
 
@@ -85,6 +87,13 @@ status check_holds_nothing(const state_view& state, member_id who) {
     return fail(errc::refused, "Node still has the following images: " + joined(images));
   if (!volumes.empty())
     return fail(errc::refused, "Node still has the following custom volumes: " + joined(volumes));
+  std::vector<std::string> backups;
+  for (const auto& stored : state.all<backup>())
+    if (const auto of = stored.stored_on == who ? state.get(parent_of(stored)) : nullptr)
+      backups.push_back(std::string(name_of(*of)) + "/" + stored.name);
+  if (!backups.empty())
+    return fail(errc::refused, "Node still has the following instance backups: " + joined(backups) +
+                                   ". Export and delete them first");
   return ok();
 }
 
@@ -147,12 +156,15 @@ outcome handle(transaction& tx, const requestor& who, const remove_member& b) {
     return refuse(errc::refused, "Member is the only member in the cluster");
   if (!b.force)
     if (auto empty = check_holds_nothing(tx, b.who); !empty) return refuse(empty.error());
+  const auto kept = keep_replicated_instances(tx, *m);
   erase_what_it_held(tx, who, b.who);
+  release_member(tx, *m, nullptr);
   erase_requests(tx, b.who);
   forget_parts(tx, b.who);
   remember_removed(tx, who.username, *m, b.force);
   tx.erase({table::member_standing, {}, m->head.id});
-  emit_for(tx, who, *m, "removed");
+  emit_for(tx, who, *m, "removed",
+ kept.empty() ? string_map{} : string_map{{"kept_instances", kept}});
   tx.erase(key_of(*m));
   return done(m->head.id);
 }

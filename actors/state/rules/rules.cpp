@@ -172,6 +172,7 @@ void keep_instance(const object& old, object& next) {
   after.holders = before.holders;
   after.seeded = before.seeded;
   after.lost = before.lost;
+  after.resume = before.resume;
 }
 
 void keep_image(const object& old, object& next) {
@@ -478,6 +479,7 @@ table_rules make_rules(table where) {
     case table::leftover:
     case table::network_lease:
     case table::host_report:
+    case table::evacuation_plan:
       break;
   }
   return {.may_create = refuse_direct, .may_erase = refuse_direct};

@@ -1,13 +1,10 @@
 #pragma once
 #include "actors/instances/container.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
+#include "schemas/intent.hpp"
 
 /// Instances that go to another member.
 namespace muster::workflows {
-
-/// Written while its member is out of service.
-constexpr const char* origin_key = "volatile.evacuate.origin";      ///< where it goes back to
-constexpr const char* was_running_key = "volatile.evacuate.power";  ///< RUNNING: it ran before
 
 /// Whether anything holds it where it is. @errors errc::bad_request, errc::unavailable
 /// @param with_volumes its custom volumes may go along; else it finds others there

@@ -4,10 +4,6 @@
 /// Instances of a member that was lost begin elsewhere.
 namespace muster::workflows {
 
-/// Own key of a member, hidden from users: the state in which it was lost. Without it somebody has
-/// evacuated it.
-constexpr const char* lost_key = "volatile.healing.lost";
-
 /// Whether a member has instances that may be made anew elsewhere.
 bool is_healable(const context& ctx, const state_view& s, const member& lost);
 /// Makes them anew elsewhere, as an operation. @param is_back nothing more is moved then

@@ -1,6 +1,7 @@
 #include "http/resources/cluster/member_status.hpp"
 
 #include "schemas/basic/wall_clock.hpp"
+#include "schemas/intent.hpp"
 
 namespace muster::http {
 
@@ -27,7 +28,10 @@ std::string without_leader(api& a, node::runtime& r, member_id id) {
 member_status status_of(api& a, const state_view& s, const member& m) {
   switch (m.state) {
     case member_state::evacuated:
+      if (is_lost(m)) return {"Evacuated", "Lost: it returns to service by itself when it is back"};
       return {"Evacuated", "Unavailable due to maintenance"};
+    case member_state::returned:
+      return {"Evacuated", "Back after a failure: it returns to service once it has stayed up"};
     case member_state::evacuating:
       return {"Evacuating", "Unavailable due to maintenance"};
     case member_state::restoring:

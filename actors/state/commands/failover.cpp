@@ -1,0 +1,102 @@
+#include "actors/state/commands/carried_volumes.hpp"
+#include "actors/state/commands/handlers.hpp"
+#include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/commands/ownership.hpp"
+#include "actors/state/log_rules.hpp"
+#include "actors/state/references/kept_instances.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
+
+/// Commands that take instances away from a member: the promotion of a replica, and the plan of an
+/// evacuation.
+namespace muster::state {
+
+namespace {
+
+status check_requested_promotion(const transaction& tx, const instance& row,
+                                 std::uint64_t generation) {
+  const auto owner = tx.row<member>({}, {row.owner.value});
+  const bool is_out = awaits_promotion(row) || (owner && owner->state == member_state::evacuated);
+  if (is_out && row.generation == generation) return ok();
+  return fail(errc::changed, "The instance has moved, or its cluster member is back");
+}
+
+/// Detaches the volumes that the replica lacks. They stay on their member.
+void detach_missing_volumes(const state_view& s, instance& row, const string_map& present) {
+  const auto devices = expand(s, row).devices;
+  for (const auto& v : volumes_of(s, row)) {
+    if (present.contains(v.row.uuid) && !v.is_shared) continue;
+    for (const auto& [name, device] : devices) {
+      const auto source = value_in(device, "source");
+      if (value_in(device, "pool") != v.pool || volume_in(source) != v.row.name) continue;
+      row.devices.erase(name);
+      if (expand(s, row).devices.contains(name)) row.devices[name] = {{"type", "none"}};
+    }
+  }
+}
+
+}  // namespace
+
+/// The lost member becomes a replica member, because it has nearly all of the data.
+outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
+  auto row = b.key.where == table::instance ? tx.row<instance>(b.key.project, b.key.id) : std::nullopt;
+  if (!row) return refuse(errc::not_found, "Instance not found");
+  const auto target = tx.row<member>({}, {b.owner.value});
+  if (!target) return refuse(errc::not_found, "Cluster member not found");
+  const bool is_requested = b.is_requested && tx.level() >= levels::sixth;
+  if (auto lost = is_requested ? check_requested_promotion(tx, *row, b.lost_generation)
+                               : check_lost(tx, *row, b.lost_generation);
+      !lost)
+    return refuse(lost.error());
+  if (!may_receive(*target)) return refuse(errc::unavailable, "Cluster member is evacuated");
+  if (std::ranges::count(row->holders, b.owner) == 0)
+    return refuse(errc::changed, "the member has no replica of the instance any more");
+  if (is_requested) detach_missing_volumes(tx, *row, b.volumes);
+  if (auto go = carry_volumes(tx, who, *row, b.owner, b.volumes, true); !go)
+    return refuse(go.error());
+  const bool was_kept = awaits_promotion(*row);
+  const auto from = was_kept ? "a removed member"
+                             : tx.row<member>({}, {row->owner.value}).value_or(member{}).name;
+  if (row->carried == 0) row->carried = row->generation;
+  row->lost.push_back(row->generation);
+  if (row->lost.size() > log_rules::lost_kept) row->lost.erase(row->lost.begin());
+  if (!was_kept) row->holders.insert(row->holders.begin(), row->owner);
+  change_owner(tx, *row, b.owner);
+  resume_intent(tx, *row);
+  row->status = instance_status::creating;
+  if (is_requested) {
+    row->wanted = b.wanted;
+    row->tree = b.tree;
+    settle(tx, promotion_awaited, {}, b.key);
+  }
+  tx.put(*row);
+  constexpr std::uint64_t second_ms = 1000;
+  const auto lost_s = (b.lost_ms + second_ms - 1) / second_ms;
+  emit_for(tx, who, *row, "migrated", {{"from", from}, {"lost_seconds", std::to_string(lost_s)}});
+  return done(row->head.id);
+}
+
+outcome handle(transaction& tx, const requestor& who, const plan_evacuation& b) {
+  const auto* plan = std::get_if<evacuation_plan>(&b.value);
+  if (!plan) return refuse(errc::bad_request, "The command holds no evacuation plan");
+  const auto m = tx.row<member>({}, plan->head.id);
+  if (!m) return refuse(errc::not_found, "Cluster member not found");
+  if (m->state != member_state::evacuating) {
+    const bool is_in_service = m->state == member_state::created || m->state == member_state::returned;
+    if (plan->is_decided || !is_in_service)
+      return refuse(errc::changed, "the member's state was changed meanwhile");
+    if (auto turned = handle(tx, who, turn_member{m->id(), m->state, member_state::evacuating}); !turned.done)
+      return turned;
+  }
+  auto row = *plan;
+  row.head = {};
+  row.head.id = m->head.id;
+  if (const auto old = tx.row<evacuation_plan>({}, m->head.id)) row.head = old->head;
+  tx.put(std::move(row));
+  return done(m->head.id);
+}
+
+}  // namespace muster::state

@@ -1,0 +1,36 @@
+#include "actors/state/commands/ownership.hpp"
+
+#include "schemas/codec/levels.hpp"
+#include "schemas/intent.hpp"
+
+namespace muster::state {
+
+status check_lost(const transaction& tx, const instance& row, std::uint64_t generation) {
+  const auto owner = tx.row<member>({}, {row.owner.value});
+  if (row.generation == generation && intent_of(row) != power::stopped && owner &&
+      owner->state == member_state::evacuated)
+    return ok();
+  return fail(errc::changed, "it is not lost any more: it stays where it is");
+}
+
+void change_owner(transaction& tx, instance& row, member_id owner) {
+  if (tx.level() >= levels::sixth)
+    for (auto& stored : tx.all<backup>(project_id{row.head.id.value})) {
+      const auto on = stored.stored_on ? stored.stored_on : row.owner;
+      stored.stored_on = on == owner ? member_id{} : on;
+      tx.put(stored);
+    }
+  row.owner = owner;
+  ++row.generation;
+  std::erase(row.holders, owner);
+  row.seeded.clear();
+}
+
+void resume_intent(transaction& tx, instance& row) {
+  if (tx.level() < levels::sixth) return;
+  row.wanted = intent_of(row);
+  row.resume = power::stopped;
+  row.config.erase(was_running_key);
+}
+
+}  // namespace muster::state

@@ -1,0 +1,67 @@
+#include "actors/state/references/kept_instances.hpp"
+
+#include "actors/state/spreads/warnings.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/projects.hpp"
+
+namespace muster::state {
+
+namespace {
+
+/// Returns the replica members that can stand in as the owner, those with a current replica first.
+std::vector<member> surviving_replica_members(const state_view& s, const instance& i,
+                                              member_id gone) {
+  const auto volumes = volumes_of(s, i);
+  std::vector<member> all;
+  for (const auto id : i.holders) {
+    const auto m = s.row<member>({}, {id.value});
+    const auto is_taken = [&](const attached_volume& v) { return has_namesake(s, v.row, id); };
+    if (!m || id == gone || std::ranges::any_of(volumes, is_taken)) continue;
+    all.insert(std::ranges::count(i.seeded, id) != 0 ? all.begin() : all.end(), *m);
+  }
+  return all;
+}
+
+void keep_for_promotion(transaction& tx, instance i, const member& gone, member_id stand_in) {
+  for (auto& v : volumes_of(tx, i)) {
+    if (v.is_shared) continue;  // no replica contains a shared volume
+    v.row.owner = stand_in;
+    tx.put(v.row);
+  }
+  for (auto& stored : tx.all<backup>(project_id{i.head.id.value})) {
+    if (stored.stored_on) continue;
+    stored.stored_on = gone.id();
+    tx.put(stored);
+  }
+  i.owner = stand_in;
+  i.status = instance_status::error;
+  i.wanted = i.resume = power::stopped;
+  i.config.erase(was_running_key);
+  tx.put(i);
+}
+
+}  // namespace
+
+std::string keep_replicated_instances(transaction& tx, const member& gone) {
+  std::string kept;
+  if (tx.level() < levels::sixth) return kept;
+  for (const auto& i : tx.referring<instance>(by_id(table::member, gone.id()))) {
+    const auto members = surviving_replica_members(tx, i, gone.id());
+    if (members.empty()) continue;
+    keep_for_promotion(tx, i, gone, members.front().id());
+    std::string names;
+    for (const auto& m : members) names += (names.empty() ? "" : ", ") + m.name;
+    const auto in = project_name(tx, i.head.project);
+    raise(tx, {promotion_awaited, {}, key_of(i),
+               "Cluster member " + gone.name + " was removed. The replicas on " + names +
+                   " are kept. To start from the newest, run: muster replica promote " + i.name +
+                   (in == default_project ? "" : " --project " + in),
+               severity::high});
+    kept += (kept.empty() ? "" : ", ") + in + "/" + i.name;
+  }
+  return kept;
+}
+
+}  // namespace muster::state

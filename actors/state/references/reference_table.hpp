@@ -1,0 +1,43 @@
+#pragma once
+#include "actors/state/transaction.hpp"
+
+#include <span>
+
+/// Declares how records refer to each other, and what happens when the target changes.
+namespace muster::state {
+
+enum class reaction : unsigned char {
+  none,    ///< the event cannot happen to this target, or the reference is an id and stays valid
+  follow,  ///< the reference points to the new name, or to the member that replaces the target
+  refuse,  ///< the change of the target is refused
+  clear,   ///< the reference is dropped, and the record stays
+  erase,   ///< the record is deleted with its target
+  pin,     ///< the target's record may be deleted, but its files stay while they are referred to
+};
+
+struct declared_reference {
+  std::string_view name;
+  table from;
+  table to;
+  reaction on_rename;
+  /// A forced removal of a member turns `refuse` into `erase`, except for instances with replicas.
+  reaction on_removal;
+  reaction on_replacement;  ///< a new server joins in place of a member
+  bool (*refers)(const object& row, const object& target);
+  /// Points the reference at `next`, or drops it if `next` is null. Null where the rules of the
+  /// target's table carry out the reactions.
+  void (*retarget)(object& row, const object& target, const object* next);
+};
+
+std::span<const declared_reference> declared_references();
+
+/// Applies `on_rename` of all references to the target.
+void follow_rename(transaction& tx, const object& before, const object& renamed);
+/// Applies `on_removal` of all references to the member, or `on_replacement` if it has a successor.
+void release_member(transaction& tx, const member& gone, const member* successor);
+/// Returns whether any record still needs the files of this image, on any member.
+bool is_image_pinned(const state_view& s, const std::string& fingerprint);
+/// Sets `instance::origin` from the name in the instance's configuration.
+void resolve_origin(transaction& tx, const instance* before, instance& next);
+
+}  // namespace muster::state

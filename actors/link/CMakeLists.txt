@@ -1,5 +1,5 @@
 muster_library(muster_tls
-  SOURCES tls/names.cpp tls/tls_identity.cpp tls/tls_stream.cpp tls/https_client.cpp tls/kept_streams.cpp
+  SOURCES tls/names.cpp tls/connecting.cpp tls/tls_identity.cpp tls/tls_stream.cpp tls/https_client.cpp tls/kept_streams.cpp
   LINKS muster_records muster_json muster_storage OpenSSL::SSL OpenSSL::Crypto)
 
 muster_library(muster_websocket SOURCES websocket/websocket.cpp websocket/websocket_line.cpp

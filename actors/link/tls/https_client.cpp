@@ -149,7 +149,7 @@ bool has_end(const http_request& asked, const http_response& r) {
 
 /// Once a request has left, a broken connection says nothing about what it did.
 failure after_sending(const failure& why, const http_request& r) {
-  if (r.method == "GET") return why;
+  if (r.method == "GET" || r.method == "HEAD") return why;
   return fail(errc::unknown_outcome,
               why.detail + "; the request may or may not have been carried out");
 }

@@ -1,5 +1,6 @@
 #include "actors/link/tls/tls_stream.hpp"
 
+#include "actors/link/tls/connecting.hpp"
 #include "actors/link/tls/names.hpp"
 #include "schemas/basic/metrics.hpp"
 
@@ -312,23 +313,6 @@ std::string canonical_address(const std::string& host_port) {
 
 namespace {
 
-bool wait_connected(int fd, clock::time_point deadline) {
-  for (;;) {
-    const auto left =
-        std::chrono::duration_cast<std::chrono::milliseconds>(deadline - clock::now()).count();
-    pollfd p{fd, POLLOUT, 0};
-    const int r = left <= 0 ? 0 : ::poll(&p, 1, static_cast<int>(left) + 1);
-    if (r < 0 && errno == EINTR) continue;
-    if (r == 0) errno = ETIMEDOUT;
-    if (r <= 0) return false;
-    int error = 0;
-    socklen_t size = sizeof error;
-    ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
-    errno = error;
-    return error == 0;
-  }
-}
-
 std::string_view bytes_of(const sockaddr* a) {
   if (a->sa_family == AF_INET)
     return {reinterpret_cast<const char*>(&reinterpret_cast<const sockaddr_in*>(a)->sin_addr), 4};
@@ -368,23 +352,10 @@ bool is_near(const sockaddr* to) {
 result<int> connect_any(const std::string& host_port, clock::time_point deadline, bool only_far) {
   const auto found = addresses_of(host_port, deadline);
   if (!found) return found.error();
-  const auto& all = *found;
-  errno = EACCES;
-  for (const addrinfo* a = all.get(); a; a = a->ai_next) {
-    if (only_far && is_near(a->ai_addr)) continue;
-    const int fd = ::socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0) continue;
-    const int r = ::connect(fd, a->ai_addr, a->ai_addrlen);
-    if (r == 0 || (errno == EINPROGRESS && wait_connected(fd, deadline))) {
-      const int on = 1;
-      ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-      return fd;
-    }
-    const int error = errno;
-    ::close(fd);
-    errno = error;
-  }
-  return system_error(errc::unavailable, "cannot connect to " + host_port);
+  std::vector<const addrinfo*> allowed;
+  for (const addrinfo* a = found->get(); a; a = a->ai_next)
+    if (!only_far || !is_near(a->ai_addr)) allowed.push_back(a);
+  return connect_to_first(allowed, host_port, deadline);
 }
 
 /// The peer must show a certificate for this host that the system trusts.

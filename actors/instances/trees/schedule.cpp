@@ -31,6 +31,9 @@ constexpr std::pair<std::string_view, std::string_view> words[]{
     {"@weekly", "0 * * 0"},  {"@monthly", "0 1 * *"}, {"@yearly", "0 1 1 *"},
     {"@annually", "0 1 1 *"}};
 
+/// crontab(5) numbers Sunday both 0 and 7.
+constexpr int second_sunday = 7;
+
 constexpr std::string_view at_start = "@startup";
 
 std::optional<int> number_in(std::string_view text, const field& f) {
@@ -40,7 +43,7 @@ std::optional<int> number_in(std::string_view text, const field& f) {
   const auto n = units::number(text, 100);
   if (!n) return std::nullopt;
   const auto value = static_cast<int>(*n);
-  if (&f == &fields[4] && value == 7) return 0;
+  if (&f == &fields[4] && value == second_sunday) return value;
   return value < f.first || value > f.last ? std::nullopt : std::optional(value);
 }
 
@@ -55,8 +58,15 @@ std::optional<bool> takes(std::string_view part, const field& f, int value) {
   auto to = range == "*" || (dash == range.size() && slash != part.size()) ? std::optional(f.last)
             : dash == range.size()                                         ? from
                                    : number_in(range.substr(dash + 1), f);
-  if (step == 0 || !from || !to || *to < *from) return std::nullopt;
-  return value >= *from && value <= *to && (value - *from) % static_cast<int>(step) == 0;
+  if (step == 0 || !from || !to) return std::nullopt;
+  const bool is_weekday = &f == &fields[4];
+  if (is_weekday && *to < *from && *from == second_sunday) from = 0;  // 7-3
+  if (is_weekday && *to < *from && *to == 0) to = second_sunday;      // fri-sun
+  if (*to < *from) return std::nullopt;
+  const auto has = [&](int n) {
+    return n >= *from && n <= *to && (n - *from) % static_cast<int>(step) == 0;
+  };
+  return has(value) || (is_weekday && value == 0 && has(second_sunday));
 }
 
 std::optional<bool> list_takes(const std::string& list, const field& f, int value) {

@@ -33,7 +33,7 @@ std::string time_like(std::string_view layout, std::uint64_t now_ms) {
   }
   const auto seconds = static_cast<std::time_t>(now_ms / 1000);
   std::tm now{};
-  ::gmtime_r(&seconds, &now);
+  ::localtime_r(&seconds, &now);  // the time zone of `snapshots.schedule`
   char text[256];
   return std::string(text, std::strftime(text, sizeof text, format.c_str(), &now));
 }

@@ -19,6 +19,7 @@ public:
   void begin(log_index at, std::uint64_t stamp_ms);
   /// The member that was asked for what follows; lifecycle events name it.
   void asked_of(member_id asked) { asked_ = asked; }
+  [[nodiscard]] member_id asked_member() const { return asked_; }
   [[nodiscard]] std::uint64_t stamp_ms() const { return stamp_ms_; }
 
   row_ptr get(const row_key& key) const override;

@@ -34,13 +34,14 @@ std::optional<char32_t> next_code_point(std::string_view& text) {
   return code;
 }
 
-bool is_clean(std::string_view text, bool may_break) {
+bool is_clean(std::string_view text, bool may_break, bool may_escape = false) {
   const auto is_plain = [](char c) { return c >= 0x20 && c < 0x7F; };
   if (std::all_of(text.begin(), text.end(), is_plain)) return true;  // nearly always
   while (!text.empty()) {
     const auto code = next_code_point(text);
     if (!code) return false;
     if (*code >= 0x20 && *code != 0x7F && (*code < 0x80 || *code > 0x9F)) continue;
+    if (may_escape && *code == '\x1b') continue;
     if (!may_break || (*code != '\n' && *code != '\r' && *code != '\t')) return false;
   }
   return true;
@@ -144,13 +145,15 @@ status check_path_name(std::string_view what, std::string_view name) {
   return ok();
 }
 
-status check_config(const string_map& config) {
+status check_config(const string_map& config, bool allows_escapes) {
   for (const auto& [key, value] : config) {
     if (auto good = check_key(key); !good) return good;
     if (value.size() > limits::config_value_bytes_max)
       return bad("The value of " + key + " is longer than " +
                  std::to_string(limits::config_value_bytes_max) + " bytes");
-    if (may_have_lines(key) ? !is_text(value) : !is_line(value))
+    const bool may_escape =
+        allows_escapes && (key.starts_with("user.") || key.starts_with("cloud-init."));
+    if (!is_clean(value, may_have_lines(key), may_escape))
       return bad("The value of " + key + " has control characters" +
                  (may_have_lines(key) ? "" : " or line breaks"));
   }

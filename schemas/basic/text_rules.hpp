@@ -28,7 +28,8 @@ status check_name(std::string_view what, std::string_view name);
 /// As `check_name`, without slashes, neither "." nor "..": a part of a path of the API.
 status check_path_name(std::string_view what, std::string_view name);
 /// Keys and values. @errors errc::bad_request, names the key.
-status check_config(const string_map& config);
+/// @param allows_escapes whether `user.*` and `cloud-init.*` may have ESC, as colour codes do
+status check_config(const string_map& config, bool allows_escapes = true);
 /// Names, keys and values, each of one line.
 status check_devices(const device_map& devices);
 

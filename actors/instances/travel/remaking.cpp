@@ -1,5 +1,6 @@
 #include "actors/instances/travel/remaking.hpp"
 
+#include "actors/instances/files/file_server.hpp"
 #include "actors/instances/travel/settling.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -91,6 +92,8 @@ status remake(const subject& of, const remake_wish& wish) {
   const auto me = of.with.acting();
   if (!me) return fail(errc::unavailable, "this server does not act as a member now");
   const auto shut = driver.shut_files(of.row.head.id);  // what came later would be lost
+  if (auto ended = end_file_servers(container_directory(of.with.data_dir, of.row.head.id)); !ended)
+    return ended;  // so would the writes of sessions that are open
   auto next = container_of(*me->view, std::get<instance>(wish.what.value), of.with.data_dir);
   std::error_code none;  // one whose files are lost comes to lie where its record says
   if (wish.how != files_from::in_another_pool &&

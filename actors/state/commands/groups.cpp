@@ -55,7 +55,7 @@ status check_may_leave(const state_view& state, const member& m, std::string_vie
 }
 
 status check_group(transaction& tx, const cluster_group& g) {
-  if (tx.level() >= levels::second) return check_texts(g, true);
+  if (tx.level() >= levels::second) return check_texts(g, true, tx.level());
   if (!was_valid_name(g.name)) return fail(errc::bad_request, "Invalid cluster group name");
   return ok();
 }

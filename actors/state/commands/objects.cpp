@@ -3,6 +3,7 @@
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/commands/removal.hpp"
 #include "actors/state/networks/network_changes.hpp"
+#include "actors/state/references/reference_table.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/ties.hpp"
 #include "actors/state/rules/first_level.hpp"
@@ -12,7 +13,6 @@
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
-#include "actors/state/references/reference_table.hpp"
 
 namespace muster::state {
 
@@ -94,7 +94,7 @@ status check_projects_named(const state_view& state, const object& row) {
 /// What a row says, before the rules of its table.
 status check_said(transaction& tx, const object& row, bool is_new) {
   if (tx.level() < levels::second) return ok();
-  if (auto good = check_texts(row, is_new); !good) return good;
+  if (auto good = check_texts(row, is_new, tx.level()); !good) return good;
   return check_projects_named(tx, row);
 }
 
@@ -104,6 +104,16 @@ status check_brought(transaction& tx, const requestor& who, const object* old, c
   if (auto may = check_wish(tx, who, old, next); !may) return may;
   if (auto may = check_network_change(tx, who, old, next); !may) return may;
   return tx.level() >= levels::third ? check_disks(tx, old, next) : ok();
+}
+
+/// Refuses a snapshot whose files were made on a member that no longer has the volume.
+status check_snapshot_is_with_volume(transaction& tx, const object& row) {
+  if (table_of(row) != table::volume_snapshot || tx.level() < levels::sixth) return ok();
+  const auto parent = tx.get(parent_of(row));
+  const auto& v = std::get<volume>(*parent);
+  if (!tx.asked_member() || v.owner == tx.asked_member()) return ok();
+  return fail(errc::conflict, "Cannot create a snapshot of storage volume \"" + v.name +
+                                  "\": it was moved to another member meanwhile. Try again");
 }
 
 /// The command says how long it lives: one clock judges when that is over, the log's.
@@ -127,6 +137,7 @@ outcome handle(transaction& tx, const requestor& who, const create_object& b) {
   if (is_named(where) && tx.find(where, head.project, name_of(row)))
     return refuse(rules.taken(name_of(row)));
   if (auto good = check_said(tx, row, true); !good) return refuse(good.error());
+  if (auto here = check_snapshot_is_with_volume(tx, row); !here) return refuse(here.error());
   if (rules.may_create)
     if (auto may = rules.may_create(tx, row); !may) return refuse(may.error());
   if (auto may = check_brought(tx, who, nullptr, row); !may) return refuse(may.error());
@@ -263,7 +274,8 @@ outcome handle(transaction& tx, const requestor& who, const set_config& b) {
   row.head.id = {1};
   if (b.expected && row.head.modified != b.expected) return changed_since();
   for (const auto* changes : {&b.changes, &b.own_changes})
-    if (auto good = text_rules::check_config(*changes); !good && tx.level() >= levels::second)
+    if (auto good = text_rules::check_config(*changes, tx.level() >= levels::sixth);
+        !good && tx.level() >= levels::second)
       return refuse(good.error());
   if (!b.own_changes.empty()) {
     auto owner = tx.row<member>({}, {b.own_of.value});

@@ -38,8 +38,8 @@ void set_home(object& row, project_id home) {
 }
 
 /// A volume that goes elsewhere takes all its snapshots along. Whether these are all: somebody may
-/// have made or deleted one since their files were copied.
-bool are_all(const transaction& tx, const object& old, const object& next,
+/// have made, changed or deleted one since their files were copied.
+bool are_all(transaction& tx, const object& old, const object& next,
              const std::vector<object>& kept) {
   const auto* from = std::get_if<volume>(&old);
   const auto* to = std::get_if<volume>(&next);
@@ -47,7 +47,8 @@ bool are_all(const transaction& tx, const object& old, const object& next,
   const auto now = snapshots_of(tx, old);
   return now.size() == kept.size() && std::all_of(now.begin(), now.end(), [&](const object& row) {
            return std::any_of(kept.begin(), kept.end(), [&](const object& one) {
-             return head_of(one).id == head_of(row).id;
+             return head_of(one).id == head_of(row).id &&
+                    (tx.level() < levels::sixth || head_of(one).modified == head_of(row).modified);
            });
          });
 }
@@ -83,7 +84,10 @@ status check(const transaction& tx, const requestor& who, const object& old, con
     return fail(errc::bad_request, "objects of this kind do not become others");
   if (where && !tx.row<project>({}, {where.value}))
     return fail(errc::not_found, "Project not found");
-  if (auto good = check_texts(next, name_of(old) != name_of(next)); !good) return good;
+  if (auto good = check_texts(next, name_of(old) != name_of(next),
+                              tx.only<cluster>().value_or(cluster{}).level);
+      !good)
+    return good;
   if (auto may = rules.may_remake(tx, old, next); !may) return may;
   if (tx.only<cluster>().value_or(cluster{}).level >= levels::third)
     if (auto may = check_disks(tx, &old, next); !may) return may;

@@ -564,6 +564,7 @@ status check_wish(const state_view& s, const requestor& who, const object* old,
 
 status check_arriving(const state_view& s, const requestor& who, const object& old,
                       const object& next, const std::vector<object>& kept) {
+  const auto level = s.only<cluster>().value_or(cluster{}).level;
   const auto home = head_of(next).project;
   const bool stays = head_of(old).id && head_of(old).project == home;
   const auto is_there = [&](const object& row) {
@@ -574,7 +575,7 @@ status check_arriving(const state_view& s, const requestor& who, const object& o
     if (std::holds_alternative<backup>(row) ? false : !names.insert(name_of(row)).second)
       return fail(errc::conflict, "There are two snapshots " + in_quotes(name_of(row)));
     if (is_there(row)) continue;
-    if (auto good = check_texts(row, true); !good) return good;
+    if (auto good = check_texts(row, true, level); !good) return good;
     if (auto may = check_kept(s, home, row); !may)
       return fail(may.error().code, may.error().detail + ": leave out " + in_quotes(name_of(row)) +
                                         " and the others, or delete them first");
@@ -582,7 +583,7 @@ status check_arriving(const state_view& s, const requestor& who, const object& o
     if (!snapshot) continue;
     auto was = snapshot->was;
     was.head.project = home;
-    if (auto good = check_texts(was, false); !good) return good;
+    if (auto good = check_texts(was, false, level); !good) return good;
     if (auto may = check_author(s, who, nullptr, was); !may) return may;
   }
   return ok();

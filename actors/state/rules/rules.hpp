@@ -1,4 +1,5 @@
 #pragma once
+#include "schemas/codec/levels.hpp"
 #include "schemas/state_view.hpp"
 
 #include <string_view>
@@ -28,7 +29,7 @@ struct table_rules {
 const table_rules& rules_of(table where);
 
 /// The row's name (of new rows), keys, values and texts: see schemas/basic/text_rules.hpp.
-status check_texts(const object& row, bool is_new);
+status check_texts(const object& row, bool is_new, std::uint32_t level = levels::of_this_build);
 
 /// 1–64 characters, no white space or `$?&+"'`*/`, alphanumeric at both ends.
 bool is_valid_name(std::string_view name);

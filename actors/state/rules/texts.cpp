@@ -18,13 +18,14 @@ status check_description(const std::string& text) {
 }
 
 template <class Row>
-status check_row(const Row& row) {
+status check_row(const Row& row, bool allows_escapes) {
   status all = ok();
   const auto take = [&](status one) {
     if (all) all = std::move(one);
   };
   if constexpr (requires { row.description; }) take(check_description(row.description));
-  if constexpr (requires { row.config; }) take(text_rules::check_config(row.config));
+  if constexpr (requires { row.config; })
+    take(text_rules::check_config(row.config, allows_escapes));
   if constexpr (requires { row.devices; }) take(text_rules::check_devices(row.devices));
   if constexpr (requires { row.profiles; })
     for (const auto& name : row.profiles) take(check_one_line("profile name", name));
@@ -41,17 +42,18 @@ status check_row(const Row& row) {
     take(text_rules::check_config(properties));
   }
   if constexpr (requires { row.across; })
-    for (const auto& [id, part] : row.across.parts) take(text_rules::check_config(part.config));
+    for (const auto& [id, part] : row.across.parts)
+      take(text_rules::check_config(part.config, allows_escapes));
   return all;
 }
 
 }  // namespace
 
-status check_texts(const object& row, bool is_new) {
+status check_texts(const object& row, bool is_new, std::uint32_t level) {
   const auto& rules = rules_of(table_of(row));
   if (is_new && rules.check_name)
     if (auto good = rules.check_name(name_of(row)); !good) return good;
-  return std::visit([](const auto& r) { return check_row(r); }, row);
+  return std::visit([&](const auto& r) { return check_row(r, level >= levels::sixth); }, row);
 }
 
 }  // namespace muster::state

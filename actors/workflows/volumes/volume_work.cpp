@@ -89,6 +89,20 @@ volumes::places files_of(const context& ctx, const state_view& s, const volume& 
   return all;
 }
 
+/// Commits a snapshot under its volume's lock. A move that took the lock after the copy has left
+/// the snapshot's files behind; one that takes it later finds the snapshot in the records.
+result<outcome> record_snapshot(const context& ctx, const caller& by, const volume& v,
+                                const volume_snapshot& made) {
+  const auto held =
+      volumes::volume_lock::take(place_of(ctx, *ctx.server().local_view(), v).directory());
+  const auto now = ctx.server().local_view()->row<volume>(v.head.project, v.head.id);
+  if (!now || now->uuid != v.uuid || now->owner != v.owner)
+    return fail(errc::conflict, "Cannot create a snapshot of storage volume \"" + v.name +
+                                    "\": it was moved, restored or deleted meanwhile. Try again");
+  if (!held) return held.error();
+  return ctx.submit(by, create_object{made});
+}
+
 row_key new_key(const volume& v, const result<outcome>& made) {
   return {table::volume, v.head.project, made ? made->id : object_id{}};
 }
@@ -169,7 +183,7 @@ status snapshot_volume(const context& ctx, const caller& by, const volume& v,
   if (auto there = ctx.driver().check_pool(from.pool); !there) return there;
   const auto copied = copy_now(ctx, by, v, to);
   fault_point("volume.before_snapshot");
-  return settle(ctx, copied ? ctx.submit(by, create_object{made}) : result<outcome>(copied.error()),
+  return settle(ctx, copied ? record_snapshot(ctx, by, v, made) : result<outcome>(copied.error()),
                 key_of(v), {to});
 }
 

@@ -70,7 +70,9 @@ bool is_gathered(const request& r, const framing& frame, const admission& let_in
 
 std::optional<response> refusal_of(const framing& frame, const admission& let_in) {
   if (let_in.refusal) return let_in.refusal;
-  if (frame.body_bytes > let_in.body_bytes_max) return error(413, "Request body is too large");
+  if (frame.body_bytes > let_in.body_bytes_max)
+    return error(413, "Request body is too large: the limit is " +
+                          std::to_string(let_in.body_bytes_max) + " bytes");
   if (frame.is_chunked && let_in.is_stranger)
     return error(411, "the length of the body is missing");
   return std::nullopt;

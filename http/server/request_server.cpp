@@ -234,7 +234,9 @@ struct request_server::impl final : stream_server {
       });
       const bool too_large = seen > bounds::body_bytes_max;
       if (!whole) current->must_close = true;
-      if (too_large) return error(413, "Request body is too large");
+      if (too_large)
+        return error(413, "Request body is too large: the limit is " +
+                              std::to_string(bounds::body_bytes_max) + " bytes");
       if (!whole) return error(400, "the request's body ended early");
     }
     return with.handle(r);

@@ -59,6 +59,17 @@ result<std::vector<std::string>> manual_roles(const std::vector<std::string>& wa
 
 }  // namespace
 
+std::optional<std::vector<std::string>> earlier_automatic_roles(const json_object& body) {
+  auto roles = body.list("roles").value_or(std::vector<std::string>{});
+  std::erase_if(roles, [](const std::string& role) { return !role.starts_with("database"); });
+  std::sort(roles.begin(), roles.end());
+  const std::vector<std::string> possible[]{
+      {"database"}, {"database", "database-leader"}, {"database-standby"}};
+  if (std::find(std::begin(possible), std::end(possible), roles) == std::end(possible))
+    return std::nullopt;
+  return roles;
+}
+
 status check_asked_roles(const json_object& body, const std::vector<std::string>& automatic) {
   const auto wanted = body.list("roles").value_or(std::vector<std::string>{});
   for (const auto& [role, why] :

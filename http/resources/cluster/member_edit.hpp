@@ -17,5 +17,7 @@ result<member> edited_member(member m, const json_object& body, bool is_put,
 
 /// The same for a group, whose members are another matter.
 result<cluster_group> edited_group(cluster_group g, const json_object& body, bool is_put);
+/// Returns the automatic roles in a body if a read of a member could have shown them.
+std::optional<std::vector<std::string>> earlier_automatic_roles(const json_object& body);
 
 }  // namespace muster::http

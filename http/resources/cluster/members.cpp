@@ -93,7 +93,10 @@ response change_member(api& a, const request& r) {
     if (!m) return error(404, "Cluster member not found");
     if (auto match = check_etag(q, [&] { return writable(*m); }); !match)
       return error(match.error());
-    const auto automatic = automatic_roles(a, *m);
+    auto automatic = automatic_roles(a, *m);
+    // A client that writes back what it has read cannot know of an election in between.
+    if (q.method == "PUT" && q.header("if-match").empty())
+      automatic = earlier_automatic_roles(**body).value_or(automatic);
     if (q.header("if-match").empty())
       if (auto may = check_asked_roles(**body, automatic); !may) return error(may.error());
     auto next = edited_member(*m, **body, q.method == "PUT", automatic);

@@ -264,7 +264,8 @@ response create_image(api& a, const request& asked) {
   r.read_body = nullptr;
   const auto take = [&](std::string_view part) -> status {
     if (r.body.size() + part.size() > bounds::body_bytes_max)
-      return fail(errc::too_large, "the request is too large");
+      return fail(errc::too_large, "Request body is too large: the limit is " +
+                                       std::to_string(bounds::body_bytes_max) + " bytes");
     r.body.append(part);
     return ok();
   };

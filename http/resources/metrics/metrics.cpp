@@ -27,7 +27,7 @@ void write_counts(metric_page& page, const state_view& s, member_id self, const 
 void write_pools(metric_page& page, const std::string& data_dir, const state_view& s) {
   std::vector<std::pair<std::string, struct statvfs>> all;
   for (const auto& pool : s.all<storage_pool>()) {
-    struct statvfs disk {};
+    struct statvfs disk{};
     if (::statvfs(keeper::pool_place(data_dir, pool.name).c_str(), &disk) == 0)
       all.emplace_back(pool.name, disk);
   }
@@ -62,11 +62,21 @@ void write_server(metric_page& page, api& a, const state_view& s, clock::time_po
   write_pools(page, a.server().data_dir(), s);
 }
 
+/// Returns the caller, confined to the project that the request names if it names one.
+caller within_asked_project(const caller& who, const request& r) {
+  const auto asked = r.parameter("project");
+  if (asked.empty()) return who;
+  caller confined{access::restricted, {}, true};
+  if (!who.is_confined || who.sees(asked)) confined.projects = {asked};
+  return confined;
+}
+
 response show_metrics(api& a, const request& r, const state_view& s, clock::time_point began) {
   const auto who = a.caller_of(r);
   metric_page page;
-  write_counts(page, s, a.server().self(), who);
-  write_instance_metrics(page, a, s, who);
+  const auto of_instances = within_asked_project(who, r);
+  write_counts(page, s, a.server().self(), of_instances);
+  write_instance_metrics(page, a, s, of_instances);
   if (!who.is_confined) {
     write_server(page, a, s, began);
     write_cluster_metrics(page, a, s);

@@ -21,7 +21,7 @@ enum class principal_kind : std::uint8_t {
 /// in every command. Lifecycle events keep only the identity.
 struct requestor {
   std::string username;
-  std::string protocol;  ///< unix, tls, cluster
+  std::string protocol;  ///< unix, tls, cluster, internal
   std::string address;
   principal_kind kind = principal_kind::unresolved;
   object_id certificate_id{};           ///< of a client; a renewed certificate keeps its id
@@ -31,5 +31,11 @@ struct requestor {
 #define FIELDS_requestor(F)                                                                   \
   F(username, Username), F(protocol, Protocol), F(address, Address), F(kind, Kind, sixth, 1), \
       F(certificate_id, CertificateId, sixth, 2), F(projects, Projects, sixth, 3)
+
+inline constexpr const char* automatic_protocol = "internal";
+/// Returns the identity of actions that the cluster takes by itself.
+inline requestor automatic_requestor() {
+  return {"muster", automatic_protocol, "", principal_kind::system};
+}
 
 }  // namespace muster

@@ -48,8 +48,8 @@ constexpr int event_hubs = 2;
   ::_exit(1);
 }
 
-void log_scriptlet(const std::string& level, const std::string& line) {
-  log_line(log_part::scriptlet, named_in<log_level>(log_levels, level).value_or(log_level::info),
+void log_workflow(const std::string& level, const std::string& line) {
+  log_line(log_part::server, named_in<log_level>(log_levels, level).value_or(log_level::info),
            line);
 }
 
@@ -109,6 +109,7 @@ void daemon::show_operation(const node::operation& o) {
 }
 
 void daemon::show_events(const std::vector<event>& all) {
+  event_log_->put(all);
   if (events_.heard->hears(events::kind::lifecycle)) events_.tell_all(events::happened{all});
 }
 
@@ -124,6 +125,11 @@ void daemon::spawn_event_hub() {
   events_.heard = std::make_shared<events::audience>();
   for (int i = 0; i < event_hubs; ++i)
     events_.hubs.push_back(system_.spawn<caf::detached>(events::event_hub, h, events_.heard));
+  event_log_ = std::make_unique<events::event_log>([this]() -> events::logging_member {
+    const auto r = node_ ? node_->now() : fail(errc::unavailable, "no member runs");
+    if (!r) return {};
+    return {(*r)->view(), (*r)->who().member, (*r)->replayed_to()};
+  });
 }
 
 /// Records of images that are gone take their files along; pools and networks are looked at.
@@ -270,6 +276,9 @@ void daemon::spawn_keepers() {
   i.unpacked = [driver = driver_] { return driver->unpacked(); };
   fetcher_ = std::make_unique<images::fetcher>(*node_, with_.data_dir);
   i.files = fetcher_.get();
+  driver_->replace_damaged_image = [this](const std::string& image) {
+    return fetcher_->replace_damaged(image);
+  };
   replicator_ = system_.spawn<caf::detached>(images::image_replicator,
                                              images::replicator_of(*node_, stop_member));
   scheduler_ = system_.spawn<caf::detached>(
@@ -334,7 +343,7 @@ void daemon::spawn_workflows() {
                           [this](std::function<void()> then) {
                             caf::anon_send(images_, images::tell_when_dropped{std::move(then)});
                           },
-                          log_scriptlet,
+                          log_workflow,
                           [this](const state_view& s, const workflows::placement_request& about) {
                             return api_->scripts().choose(s, about);
                           },
@@ -356,7 +365,6 @@ void daemon::make_fence() {
         node_->write(std::move(body), {}, "fence", node::clock::now() + limits::write_deadline);
     return done ? ok() : status(done.error());
   };
-  f.log = log_of(log_part::instances);
   f.stop = stop_member;
   fence_ = std::make_shared<fence::fence>(std::move(f));
 }
@@ -553,6 +561,7 @@ void daemon::stop() {
   caf::anon_send_exit(networks_, caf::exit_reason::user_shutdown);
   for (const auto& hub : events_.hubs) caf::anon_send_exit(hub, caf::exit_reason::user_shutdown);
   if (node_) node_->stop();
+  if (event_log_) event_log_->stop();
   if (following_.joinable()) following_.join();
   ::unlink((with_.data_dir + "/incus.pid").c_str());
   if (!is_socket_kept_) ::unlink((with_.data_dir + "/unix.socket").c_str());

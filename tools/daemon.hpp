@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/events/event_log.hpp"
 #include "actors/fence/fence.hpp"
 #include "actors/images/images_actor.hpp"
 #include "actors/images/replicator.hpp"
@@ -103,6 +104,7 @@ private:
   std::thread following_;
   bool is_socket_kept_ = false;  ///< the unix socket, by a service manager
   std::unique_ptr<node::node> node_;
+  std::unique_ptr<events::event_log> event_log_;
   std::unique_ptr<http::operations_elsewhere> elsewhere_;
   std::shared_ptr<instances::instance_driver> driver_;
   std::shared_ptr<fence::fence> fence_;

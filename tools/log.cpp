@@ -25,6 +25,7 @@ namespace {
 
 constexpr std::size_t lines_kept = 2000;
 constexpr std::size_t waiting_bytes_max = 4u << 20;
+constexpr std::size_t bytes_per_write = 32u << 10;
 
 /// Takes lines from whoever logs, and writes them from a thread of its own: a pipe that nobody
 /// reads holds up no one else. What it cannot keep is counted.
@@ -41,7 +42,7 @@ public:
     }
     bytes_ += line.size();
     lines_.push_back(std::move(line));
-    changed_.notify_all();
+    if (lines_.size() == 1) changed_.notify_all();
   }
   /// Waits until all is written, but not for long.
   void drain(std::chrono::milliseconds patience) {
@@ -62,14 +63,15 @@ private:
     std::unique_lock guard(lock_);
     for (;;) {
       changed_.wait(guard, [this] { return !lines_.empty(); });
-      auto line = std::move(lines_.front());
-      lines_.pop_front();
-      bytes_ -= line.size();
+      std::string text;
+      for (; !lines_.empty() && text.size() < bytes_per_write; lines_.pop_front())
+        text += lines_.front();
+      bytes_ -= text.size();
       if (lines_.empty() && lost_ != 0)
-        line += std::to_string(std::exchange(lost_, 0)) + " lines were lost: nobody took them\n";
+        text += std::to_string(std::exchange(lost_, 0)) + " lines were lost: nobody took them\n";
       is_writing_ = true;
       guard.unlock();
-      write_whole(line);
+      write_whole(text);
       guard.lock();
       is_writing_ = false;
       changed_.notify_all();
@@ -118,8 +120,7 @@ std::string shape(log_part part, std::string text) {
   const auto name = log_parts[static_cast<std::size_t>(part)];
   const auto& request = request_worked_for;
   if (!as_json) {
-    std::replace_if(
-        text.begin(), text.end(), [](unsigned char c) { return c < ' '; }, ' ');
+    std::replace_if(text.begin(), text.end(), [](unsigned char c) { return c < ' '; }, ' ');
     return std::string(name) + ": " + (request.empty() ? "" : "[" + request + "] ") + text;
   }
   json_writer w;
@@ -134,8 +135,10 @@ void write_line(log_part part, log_level level, const std::string& text) {
                               spdlog::level::err};
   const auto at = static_cast<std::size_t>(level);
   spdlog::log(levels[at], "{}", shape(part, text));
-  if (hearer && part != log_part::http)  // which tells of requests by itself
-    hearer(std::string(log_levels[at]), text);
+  // Listeners get requests and lifecycle events as events of their own.
+  const bool is_an_event =
+      part == log_part::http || (part == log_part::events && level < log_level::warning);
+  if (hearer && !is_an_event) hearer(std::string(log_levels[at]), text);
 }
 
 }  // namespace

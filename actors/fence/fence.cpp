@@ -2,7 +2,10 @@
 
 #include "actors/fence/lease.hpp"
 #include "actors/instances/box/process.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/projects.hpp"
 #include "schemas/replica_wish.hpp"
 
 namespace muster::fence {
@@ -33,6 +36,17 @@ bool is_marked(const instance& i) {
   return value_in(i.config, guarded_key) == std::to_string(i.generation);
 }
 
+/// Returns the names of this member's protected instances that are meant to run.
+std::string protected_names(const acting_member& me) {
+  std::string names;
+  for (const auto& i : me.view->referring<instance>(by_id(table::member, me.self)))
+    if (is_marked(i) && i.wanted != power::stopped) {
+      const auto in = project_name(*me.view, i.head.project);
+      names += (names.empty() ? "" : ", ") + (in == default_project ? "" : in + "/") + i.name;
+    }
+  return names;
+}
+
 }  // namespace
 
 bool wants_healing(const state_view& s, const instance& i) {
@@ -57,7 +71,9 @@ status fence::open() {
 void fence::ensure_guard() {
   if (board_->has_guard()) return;
   auto begun = instances::run_box({guard_word, with_.data_dir}, std::chrono::seconds(5));
-  if (!begun) with_.log("no guard can be started: " + begun.error().detail);
+  if (!begun)
+    log_line(log_part::instances, log_level::error,
+             "Failed to start the guard of protected instances: " + begun.error().detail);
 }
 
 void fence::set_until(std::uint64_t ms) {
@@ -109,6 +125,25 @@ status fence::note_lease(member_id self, std::uint64_t lease_ms) {
   return with_.write(std::move(change));
 }
 
+/// Logs that the lease has expired or is back. The history gets the fence once a quorum is back.
+void fence::report_lease(const acting_member& me, bool has_expired) {
+  if (std::exchange(is_told_, has_expired) != has_expired) {
+    if (has_expired && board_->until_ms() > 1) fenced_ = protected_names(me);  // 0, 1: no lease yet
+    if (!fenced_.empty() && has_expired)
+      log_line(log_part::instances, log_level::warning,
+               "Fencing this member: its lease expired without a quorum, so its protected "
+               "instances are stopped and may fail over: " +
+                   fenced_);
+  }
+  if (has_expired || fenced_.empty()) return;
+  const auto message = "the member fenced itself and stopped: " + fenced_;
+  // A write that fails is repeated at the next look.
+  if (with_.write(
+          raise_warning{state::instances_fenced, me.self, {}, message, severity::moderate}) &&
+      with_.write(settle_warning{state::instances_fenced, me.self, {}}))
+    fenced_.clear();
+}
+
 /// The lease is never longer than what is noted: the leader counts with that.
 milliseconds fence::turn() {
   if (stands_down_) return idle;
@@ -122,16 +157,12 @@ milliseconds fence::turn() {
     return idle;
   }
   if (auto opened = open(); !opened) {
-    with_.log(opened.error().detail);
+    log_line(log_part::instances, log_level::error, opened.error().detail);
     return idle;
   }
   const auto lease = wanted == 0 || noted == 0 ? std::max(wanted, noted) : std::min(wanted, noted);
   const auto renewed = renew(*me, lease);
-  if (const bool is_over = boot_clock_ms() >= board_->until_ms(); is_over != is_told_) {
-    is_told_ = is_over;
-    with_.log(is_over ? "no quorum was heard in time: containers that may be started elsewhere end"
-                      : "a quorum is heard: containers that may be started elsewhere run here");
-  }
+  report_lease(*me, boot_clock_ms() >= board_->until_ms());
   if (!renewed) return milliseconds(lease / 16);
   mark(*me);
   if (wanted != noted) (void)note_lease(me->self, wanted).ok();  // else at the next look

@@ -33,7 +33,6 @@ struct fence_settings {
   /// Waits for a read that a quorum has confirmed after it was asked.
   std::function<status()> readable;
   std::function<status(command_body)> write;
-  std::function<void(const std::string&)> log;
   raft::stop_member stop;
 };
 
@@ -60,6 +59,7 @@ private:
   void mark(const acting_member& me);
   status note_lease(member_id self, std::uint64_t lease_ms);
   void ensure_guard();
+  void report_lease(const acting_member& me, bool has_expired);
 
   fence_settings with_;
   std::mutex turn_;  ///< one look at a time
@@ -67,6 +67,7 @@ private:
   std::optional<guard_board> board_;
   std::atomic<bool> stands_down_ = false;  ///< no lease is noted or renewed any more
   bool is_told_ = false;                   ///< that no lease could be renewed
+  std::string fenced_;  ///< the instances that were stopped, until the history has them
 };
 
 struct fence_state {

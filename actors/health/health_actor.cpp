@@ -1,8 +1,10 @@
 #include "actors/health/health_actor.hpp"
 
+#include "actors/raft/core/quorum.hpp"
 #include "actors/raft/guarded.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/log_lines.hpp"
 
 #include <caf/stateful_actor.hpp>
 
@@ -18,6 +20,9 @@ constexpr auto look_every = std::chrono::milliseconds(200);
 constexpr auto spare_looks_every = std::chrono::milliseconds(800);
 /// This process was held up for so long: nobody could be heard meanwhile.
 constexpr auto pause_min = std::chrono::seconds(1);
+
+/// Longer than an election or a restart takes.
+constexpr auto quorum_logged_after = std::chrono::seconds(5);
 
 std::uint64_t ms(clock::duration d) {
   return static_cast<std::uint64_t>(
@@ -44,8 +49,12 @@ std::string time_apart(std::int64_t by_ms) {
 
 void watcher::look() {
   const auto now = clock::now();
-  if (now - std::exchange(last_look_, now) > pause_min) watching_since_ = now;
+  if (now - std::exchange(last_look_, now) > pause_min) {
+    watching_since_ = now;
+    progress_.clear();
+  }
   const auto board = with_.board();
+  log_quorum(board);
   if (board.raft.now != raft::role::leader || *writing_) return;
   const auto facts = with_.facts();
   std::vector<observed> all;
@@ -76,7 +85,50 @@ void watcher::look() {
     note(found, all);
   note_clocks(judge_clocks(all, limits::clock_skew_max_ms), peers.size() > 1);
   settle_certificates(*facts, board.raft);
+  note_stalls(*facts, board.raft);
   raise_common_level(*facts);
+}
+
+void watcher::log_quorum(const raft::board_view& board) {
+  const auto silence = board.raft.ticks_since_quorum * board.tick_period;
+  if (!has_lost_quorum_ && silence >= quorum_logged_after) {
+    has_lost_quorum_ = true;
+    log_line(log_part::state, log_level::warning,
+             "This member has had no contact with a quorum for " +
+                 std::to_string(ms(silence) / 1000) +
+                 " s and accepts no changes; `muster status` shows which members are missing");
+  } else if (has_lost_quorum_ && board.raft.leader && silence < limits::quorum_silence_max) {
+    has_lost_quorum_ = false;
+    log_line(log_part::state, log_level::info, "This member has contact with a quorum again");
+  }
+}
+
+/// Warns of voters that answer heartbeats and accept no entries. A silent member is offline
+/// instead.
+void watcher::note_stalls(const state::cluster_facts& facts, const raft::status_view& raft) {
+  using finding = entry_progress::finding;
+  if (std::exchange(progress_term_, raft.term) != raft.term) progress_.clear();
+  if (const auto* self = facts.find(with_.self); self && self->is_stalled)
+    write(settle_warning{state::voter_stalled, with_.self, {}});
+  for (const auto& p : raft.progress) {
+    const auto* m = facts.find(p.peer);
+    if (!m || !p.active) progress_.erase(p.peer);
+    if (!m) continue;
+    const auto found =
+        progress_[p.peer].observe(p.match, raft.last, ms(last_look_.time_since_epoch()));
+    if (m->is_stalled && (found == finding::accepts || m->is_offline))
+      write(settle_warning{state::voter_stalled, p.peer, {}});
+    if (!m->is_stalled && !m->is_offline && found == finding::stalled &&
+        raft::is_voter(raft.members, p.peer))
+      write(raise_warning{
+          state::voter_stalled,
+          p.peer,
+          {},
+          "it answers heartbeats, but its log stays at entry " + std::to_string(p.match.value) +
+              " of " + std::to_string(raft.last.value) +
+              ", so it does not count as a healthy voter. Check its disk and its log",
+          severity::high});
+  }
 }
 
 /// Who has applied the warning has applied the certificate before it, and shows it.

@@ -40,13 +40,18 @@ private:
   void settle_certificates(const state::cluster_facts& facts, const raft::status_view& raft);
   void note_clocks(const std::vector<clock_verdict>& verdicts, bool are_most);
   void raise_common_level(const state::cluster_facts& facts);
+  void note_stalls(const state::cluster_facts& facts, const raft::status_view& raft);
+  void log_quorum(const raft::board_view& board);
   void write(command_body body);
   void note(const std::vector<verdict>& verdicts, const std::vector<observed>& all);
 
   health_settings with_;
   clock::time_point last_look_;
-  clock::time_point watching_since_;         ///< before it nothing could be heard
-  std::map<member_id, log_index> whole_at_;  ///< what was committed when it came back
+  clock::time_point watching_since_;              ///< before it nothing could be heard
+  std::map<member_id, log_index> whole_at_;       ///< what was committed when it came back
+  std::map<member_id, entry_progress> progress_;  ///< in `progress_term_`
+  raft_term progress_term_;
+  bool has_lost_quorum_ = false;  ///< as last logged
   std::shared_ptr<std::atomic<int>> writing_ = std::make_shared<std::atomic<int>>(0);
 };
 

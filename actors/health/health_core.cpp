@@ -19,6 +19,19 @@ std::vector<verdict> judge(const std::vector<observed>& all, std::uint64_t offli
   return found;
 }
 
+entry_progress::finding entry_progress::observe(log_index match, log_index last,
+                                                std::uint64_t now_ms) {
+  const bool has_advanced = match > match_ && waits_since_ms_;
+  match_ = match;
+  if (match >= last) {
+    waits_since_ms_.reset();
+    return finding::accepts;
+  }
+  if (has_advanced || !waits_since_ms_) waits_since_ms_ = now_ms;
+  if (has_advanced) return finding::accepts;
+  return now_ms - *waits_since_ms_ >= stall_ms ? finding::stalled : finding::undecided;
+}
+
 std::uint32_t common_level(const std::vector<build>& all) {
   std::uint32_t lowest = 0;
   for (const auto& b : all) {

@@ -3,6 +3,7 @@
 #include "schemas/basic/strong.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 /// Decides who is offline, for everybody to see. Pure: the leader's health actor asks.
@@ -33,6 +34,20 @@ struct verdict {
 /// Online again: its session is up and nothing is missing there.
 std::vector<verdict> judge(const std::vector<observed>& all, std::uint64_t offline_threshold_ms,
                            std::uint64_t beat_period_ms);
+
+/// Follows how one member accepts the leader's entries.
+class entry_progress {
+public:
+  /// A member that answers heartbeats and accepts nothing for this time is stalled.
+  static constexpr std::uint64_t stall_ms = 10'000;
+  enum class finding : std::uint8_t { accepts, undecided, stalled };
+  /// @param match the last entry that the member has. @param last the leader's last entry
+  finding observe(log_index match, log_index last, std::uint64_t now_ms);
+
+private:
+  log_index match_;
+  std::optional<std::uint64_t> waits_since_ms_;
+};
 
 struct build {
   bool counts = false;      ///< it votes, stands by, or is not offline

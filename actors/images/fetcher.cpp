@@ -4,6 +4,7 @@
 #include "actors/images/image_places.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/log_lines.hpp"
 #include "storage/images/image_files.hpp"
 
 #include <algorithm>
@@ -263,11 +264,22 @@ std::map<std::string, std::pair<std::uint64_t, std::uint64_t>> fetcher::all_comi
   return all;
 }
 
+status fetcher::replace_damaged(const std::string& fingerprint) {
+  const auto intact = check(fingerprint);
+  if (intact && *intact) return ok();  // it was replaced meanwhile
+  if (!intact && intact.error().code != errc::not_found) return intact.error();
+  auto others = holders_of(fingerprint);
+  others.erase(server_.self());
+  if (others.empty())
+    return fail(errc::corrupt, "No other member has a copy: delete the image and import it again");
+  return fetch_file(fingerprint, {});
+}
+
 result<bool> fetcher::check(const std::string& fingerprint) {
   if (!storage::has_image(data_dir_, fingerprint)) return fail(errc::not_found, "no such file");
   storage::forget_chunks(data_dir_, fingerprint);
   const auto path = storage::image_path(data_dir_, fingerprint);
-  struct stat checked {};
+  struct stat checked{};
   if (::stat(path.c_str(), &checked) != 0) return fail(errc::not_found, "no such file");
   const auto read = storage::check_fingerprint(path, fingerprint);
   if (read) return true;
@@ -279,11 +291,14 @@ result<bool> fetcher::check(const std::string& fingerprint) {
   // The file is deleted before the record changes: the leader answers that change with an order to
   // fetch the image, which would find the damaged file and record it as a copy again. For the same
   // reason a fetch in progress does not protect the file. An upload may have replaced it, though.
-  struct stat now {};
+  struct stat now{};
   if (::stat(path.c_str(), &now) == 0 && now.st_ino != checked.st_ino) return check(fingerprint);
   if (::unlink(path.c_str()) != 0 && errno != ENOENT)
     return fail(errc::unavailable,
                 "Failed to delete the damaged image file " + path + ": " + std::strerror(errno));
+  log_line(log_part::images, log_level::warning,
+           "Deleted this member's damaged copy of image " + fingerprint.substr(0, 12) +
+               "; it is fetched again from another member when it is needed");
   storage::forget_chunks(data_dir_, fingerprint);
   if (auto told = locate(fingerprint, false); !told) return told.error();
   return false;

@@ -39,6 +39,8 @@ public:
   /// Reads the file here; a damaged one goes if another member has one, and the records say so.
   /// True: it was good.
   result<bool> check(const std::string& fingerprint);
+  /// Discards the file here if it is damaged, and fetches an intact one from another member.
+  status replace_damaged(const std::string& fingerprint);
 
 private:
   struct transfer {

@@ -147,6 +147,10 @@ public:
   virtual result<int> files_below(const std::string& folder) = 0;
   /// As long as it is kept, nobody begins to change files of the container.
   virtual std::shared_ptr<void> shut_files(object_id id) = 0;
+
+  /// Replaces this member's damaged file of an image by another member's. Blocks. It is set before
+  /// the driver is used.
+  std::function<status(const std::string& image)> replace_damaged_image;
   /// The helper that runs the command; its exit code is the command's.
   virtual result<pid_t> exec(const container& c, const exec_wish& what,
                              const child_io& io) const = 0;

@@ -4,6 +4,8 @@
 #include "actors/instances/limits/disk_size.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
+#include "actors/instances/lost/record_files.hpp"
+#include "actors/instances/order_log.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/carrying.hpp"
 #include "actors/instances/travel/settling.hpp"
@@ -41,13 +43,6 @@ constexpr auto tend_every = std::chrono::seconds(10);
 constexpr std::uint64_t seconds_max = 86'400;  ///< between two starts
 constexpr std::size_t fits_at_once_max = 500;  ///< each is a process
 
-/// As the log calls them.
-constexpr const char* words[]{"create",   "start",   "stop",   "restart", "freeze",
-                              "unfreeze", "fit",     "tidy",   "publish", "snapshot",
-                              "restore",  "back up", "drop",   "tend",    "stand still",
-                              "send",     "leave",   "remake", "remove"};
-static_assert(std::size(words) == std::variant_size_v<orders::any>);
-
 /// On a thread of its own, unless whoever has made this actor sees to that.
 void begin_work(self_pointer self, std::function<void()> work) {
   if (const auto& begin = self->state.with->begin_work) return begin(std::move(work));
@@ -74,10 +69,10 @@ void start_worker(self_pointer self, const order_ptr& what) {
     what->failing_for_ms = now_ms(*self->state.with) - known.failing_since_ms;
   begin_work(self, [with = self->state.with, what, boss = instances_handle(self)] {
     const works_for its_request(what->trace);
+    const auto name = what->is_own ? std::string{} : logged_name(*with, *what);
     auto how = carry_out(*with, *what);
-    if (!what->is_own)  // of its own, the actor tells what fails
-      with->log(container_name(what->key.id) + ": " + words[what->what.index()] +
-                (how ? " is done" : ": " + how.error().detail));
+    if (how) write_record_after(*with, *what);
+    if (!what->is_own) log_order(*with, name, *what, how);  // see `note_end` for the others
     caf::anon_send(boss, order_done{what, how});
     what->answer.set_value(std::move(how));
   });
@@ -114,8 +109,7 @@ void stop_at_once(self_pointer self, const order_ptr& what) {
   begin_work(self, [with = self->state.with, one = what] {
     const works_for its_request(one->trace);
     auto how = stop_beside(*with, *one);
-    with->log(container_name(one->key.id) + ": stop" +
-              (how ? " is done" : ": " + how.error().detail));
+    log_order(*with, logged_name(*with, *one), *one, how);
     one->answer.set_value(std::move(how));
   });
 }
@@ -161,12 +155,12 @@ void note_end(instances_state& state, const order& what, const status& how) {
     known.failures = 0;
     known.failing_since_ms = 0;
     known.not_before_ms = 0;
+    state.logged_failures.erase(what.key.id);
   } else if (what.is_own) {
     const auto wait = wait_after_ms(++known.failures);
     known.not_before_ms = now_ms(*state.with) + wait;
     if (known.failing_since_ms == 0) known.failing_since_ms = now_ms(*state.with);
-    state.with->log(container_name(what.key.id) + ": " + how.error().detail + "; tried again in " +
-                    std::to_string(wait / 1000) + " s");
+    log_own_failure(state, what, how.error());
   }
 }
 
@@ -567,6 +561,7 @@ void look(self_pointer self) {
     const auto row = now.rows.find(t.id);
     carry_out_task(self, t, row == now.rows.end() ? nullptr : &row->second);
   }
+  write_changed_records(state, *me, now.rows);
   tend(self, *me, now);
   sweep(self);
 }

@@ -77,6 +77,8 @@ struct instances_state {
   std::shared_ptr<const instances_settings> with;
   std::map<object_id, std::deque<order_ptr>> queues;  ///< first: under way, or next
   std::map<object_id, memory> known;
+  std::map<object_id, std::string> logged_failures;  ///< the last reason, until an order succeeds
+  log_index records_written_at;                      ///< the entry that the record files follow
   volume_rounds volumes;
   node_watch nodes;
   std::uint64_t forced_ends = 0;   ///< as at the last look

@@ -42,6 +42,8 @@ constexpr auto tick_every = 200ms;      // while there is no session
 constexpr auto look_every = 500ms;      // while there is one
 constexpr auto held_up_after = 1000ms;  // a look that comes so late says that this process stood
 constexpr auto knock_after = 2000ms;
+/// Failed dials are not logged for so long: a member that joins or starts is not known everywhere.
+constexpr auto first_contact_within = 10s;
 constexpr auto knock_after_max = 30s;
 constexpr auto clock_period = 5000ms;  // a beat that tells the time, whatever else was sent
 
@@ -133,7 +135,7 @@ void link_driver::on_tick(steady::time_point due) {
   with_.board->times_lost = static_cast<std::uint32_t>(lost_at_.size());
   if (session_) {
     with_.board->has_fallen_silent = is_silent(now);
-    if (with_.board->has_fallen_silent) return close_session("silent");
+    if (with_.board->has_fallen_silent) return close_session("timed out", log_level::warning);
     set_patient(with_.circle->is_in_reserve(with_.remote.id));
     if (now >= next_beat_ || now >= next_clock_) {
       next_clock_ = now + clock_period;
@@ -259,7 +261,8 @@ void link_driver::on_dialled(const stream_dialled& m) {
   with_.board->is_other = m.is_other;
   if (!stream || session_ || stream_) give_place_back();
   if (!stream) {
-    tell("cannot be reached: " + m.why);
+    const bool is_early = !seen_ && steady::now() - created_ < first_contact_within;
+    if (!is_early) tell(log_level::info, "failed: " + m.why);
     return on_failed(m.was_reached);
   }
   if (session_ || stream_) return;
@@ -311,7 +314,7 @@ void link_driver::on_hello(const flat& message, const caf::actor& remote) {
     if (!dials()) return say_hello(remote, m->session);  // the dialler is to hear why, and ends it
   }
   if (auto good = check_hello(own, theirs, with_.remote.id, seen_); !good) {
-    tell("its greeting is refused: " + good.error().detail);
+    tell(log_level::warning, "was refused: " + good.error().detail);
     close_stream();
     return on_failed(false);
   }
@@ -323,12 +326,14 @@ void link_driver::open_session(const caf::actor& remote, std::uint64_t session,
                                const codec::hello& theirs) {
   close_session("replaced");
   seen_ = theirs.started;
+  with_.board->run = theirs.started.value;
   with_.board->level = theirs.level;
   remote_ = remote;
   self_->monitor(remote_);
   session_ = std::make_unique<session_window>(session);
   give_place_back();
   retries_.succeeded();
+  if (!told_.empty()) tell(log_level::info, "is up");
   told_.clear();
   knock_pause_ = knock_after;
   with_.board->is_doubted = with_.board->has_fallen_silent = false;
@@ -343,15 +348,15 @@ void link_driver::open_session(const caf::actor& remote, std::uint64_t session,
   tell_presence();
 }
 
-void link_driver::tell(const std::string& what) {
+void link_driver::tell(log_level level, const std::string& what) {
   if (what == std::exchange(told_, what)) return;
-  log_line(log_part::server, log_level::info, "link to " + with_.remote.name + ": " + what);
+  log_line(log_part::server, level, "Connection to member \"" + with_.remote.name + "\" " + what);
 }
 
-void link_driver::close_session(const char* why) {
+void link_driver::close_session(const char* why, log_level level) {
   if (!session_) return;
   const bool is_loss = with_.board->is_wanted;
-  if (is_loss) tell(std::string("the session has ended: ") + why);
+  if (is_loss) tell(level, std::string("ended: ") + why);
   session_.reset();
   set_patient(false);
   with_.board->is_rarely_heard = false;

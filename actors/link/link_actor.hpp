@@ -2,6 +2,7 @@
 #include "actors/link/dials/dials.hpp"
 #include "actors/link/flat.hpp"
 #include "actors/link/links.hpp"
+#include "schemas/basic/log_lines.hpp"
 
 #include <caf/actor.hpp>
 #include <caf/allowed_unsafe_message_type.hpp>
@@ -26,7 +27,8 @@ struct link_board {
   std::atomic<std::uint32_t> times_lost{0};               ///< within `losses_told_for`
   std::atomic<std::int64_t> skew_ms{0};
   std::atomic<std::uint32_t> level{0};
-  std::atomic<std::size_t> queued_bytes{0};                   ///< of writes, before they are sent
+  std::atomic<std::uint64_t> run{0};         ///< the member's incarnation in the last session
+  std::atomic<std::size_t> queued_bytes{0};  ///< of writes, before they are sent
   std::atomic<std::size_t> unacknowledged_bytes{0};           ///< of the session
   std::atomic<std::chrono::steady_clock::rep> round_trip{0};  ///< of the last heartbeat
 };
@@ -134,10 +136,10 @@ private:
   std::function<void()> adopt(const std::shared_ptr<tls::stream>& stream);
   void say_hello(const caf::actor& remote, std::uint64_t session);
   void open_session(const caf::actor& remote, std::uint64_t session, const codec::hello& theirs);
-  void close_session(const char* why);
+  void close_session(const char* why, log_level level = log_level::info);
   void close_stream();
   /// Into the log, once until it is something else.
-  void tell(const std::string& what);
+  void tell(log_level level, const std::string& what);
   void show_window();
   void note_clock(const codec::beat& beat);
   void note_answer(const codec::link_body& body);
@@ -173,6 +175,7 @@ private:
   std::optional<dial_places::time> place_;         ///< of the dial under way
   dial_retries retries_;
   std::string told_;
+  const std::chrono::steady_clock::time_point created_ = std::chrono::steady_clock::now();
   std::deque<std::chrono::steady_clock::time_point> lost_at_;  ///< sessions
   std::chrono::milliseconds knock_pause_{2000};
 };

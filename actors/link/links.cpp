@@ -368,6 +368,13 @@ std::vector<peer_health> links::health() const {
   return all;
 }
 
+incarnation links::run_of(member_id other) const {
+  const std::lock_guard guard(impl_->lock);
+  const auto at = impl_->all.find(other);
+  if (at == impl_->all.end() || !at->second.is_up()) return {};
+  return {at->second.board->run.load()};
+}
+
 void links::stop() {
   {
     const std::lock_guard guard(impl_->lock);

@@ -101,6 +101,8 @@ public:
   /// Others that have a session with this member, or with the leader if none is wanted here.
   [[nodiscard]] std::set<member_id> reachable() const;
   [[nodiscard]] std::vector<peer_health> health() const;
+  /// Returns the incarnation of the member's run that has a session here; 0 without a session.
+  [[nodiscard]] incarnation run_of(member_id other) const;
   /// Afterwards none of the callbacks runs; a dial under way is cut off, or waited for until
   /// somebody is reached (limits::dial_deadline).
   void stop();

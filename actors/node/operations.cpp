@@ -1,5 +1,6 @@
 #include "actors/node/operations.hpp"
 
+#include "actors/events/narration.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -8,6 +9,26 @@
 #include <thread>
 
 namespace muster::node {
+
+namespace {
+
+/// Logs why an operation failed. A cancellation or a client's mistake is not a warning.
+void log_failed_operation(const operation& o) {
+  std::string objects;
+  for (const auto& [kind, urls] : o.resources)
+    for (const auto& url : urls)
+      objects += (objects.empty() ? " for " : ", ") + events::describe_object(url);
+  const bool is_cancelled = o.now == op_status::cancelled;
+  const bool is_mistake = o.error_code == errc::bad_request || o.error_code == errc::conflict ||
+                          o.error_code == errc::forbidden;
+  log_line(log_part::server,
+           is_cancelled || (is_mistake && !o.is_due) ? log_level::info : log_level::warning,
+           "Operation " + events::quoted_for_log(o.description) + objects +
+               (is_cancelled ? " was cancelled: " : " failed: ") + o.error + " (operation " +
+               o.uuid + ")");
+}
+
+}  // namespace
 
 namespace {
 
@@ -117,8 +138,7 @@ void operations::run(const std::string& uuid, std::function<status(handle&)> wor
   } catch (const std::exception& e) {  // a library's; ours are results
     done = fail(errc::refused, std::string("Internal error: ") + e.what());
   }
-  log_line(log_part::server, done ? log_level::debug : log_level::info,
-           "operation " + uuid + (done ? " is done" : " ends: " + done.error().detail));
+  if (done) log_line(log_part::server, log_level::debug, "operation " + uuid + " is done");
   work = nullptr;  // what it holds goes before others hear of its end
   forget_how_to_stop(uuid);
   change(uuid, [&](operation& o) {
@@ -128,6 +148,7 @@ void operations::run(const std::string& uuid, std::function<status(handle&)> wor
       o.now = o.now == op_status::cancelling ? op_status::cancelled : op_status::failure;
       o.error = done.error().detail;
       o.error_code = done.error().code;
+      log_failed_operation(o);
     }
     o.may_cancel = false;
     o.private_json.clear();

@@ -137,6 +137,7 @@ void runtime::spawn_actors(caf::actor_system& system) {
   drive.is_blocked = [this] { return is_blocked(); };
   drive.show_standing = with_.show_standing;
   drive.note_standing = with_.note_standing;
+  drive.show_lost_entries = with_.show_lost_entries;
   auto raft = system.middleman().spawn_broker(raft::raft_actor, std::move(drive));
   {
     const std::lock_guard guard(raft_lock_);
@@ -393,7 +394,9 @@ void runtime::begin_write(command_body body, const requestor& who, const std::st
   c.id.sequence = *opened;
   auto words = codec::encode(c);
   if (words.size_bytes() > limits::command_bytes_max) {
-    waiters_->refuse(*opened, fail(errc::too_large, "the object is too large"));
+    waiters_->refuse(*opened, fail(errc::too_large, "The object is too large: a change may have " +
+                                                        std::to_string(limits::command_bytes_max) +
+                                                        " bytes at most"));
     return;
   }
   auto write = std::make_shared<raft::pending_write>();

@@ -49,6 +49,7 @@ struct runtime_settings {
   /// As driver_settings: `show_standing` is also told at the start if the state is wrong.
   std::function<void(bool is_condemned)> show_standing;
   std::function<void(member_id, bool is_condemned)> note_standing;
+  std::function<void(log_index last, log_index acknowledged)> show_lost_entries;
   /// Gives a command of the cluster itself to the log; `ended` is called once.
   std::function<void(command_body, std::function<void()> ended)> note;
   std::string version;
@@ -93,6 +94,8 @@ public:
   /// After a crash: waits until all is applied again that was before, then turns to the others.
   /// False: nothing was missing.
   [[nodiscard]] bool replay();
+  /// Returns the last entry that an earlier run had applied and this run applies again.
+  [[nodiscard]] log_index replayed_to() const { return replays_to_; }
   /// The records here may be older than those that this member has acted on before its start.
   [[nodiscard]] bool may_have_gone_back() const {
     return !is_current_ && view()->applied() < acted_on_;

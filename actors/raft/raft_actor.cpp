@@ -1,5 +1,6 @@
 #include "actors/raft/raft_actor.hpp"
 
+#include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/wall_clock.hpp"
 
@@ -105,10 +106,33 @@ void driver::carry_out_now() {
   const auto leader = core_.leader();
   const auto term = core_.hard().term;
   if (leader == last_leader_ && term == last_term_) return;
+  if (leader) log_reelection(leader, term);
   last_leader_ = leader;
   last_term_ = term;
   writes_.say_again();  // a new leader may not have them
   look();
+}
+
+/// Logs that the leader has won another term. A change of the leader has a lifecycle event instead.
+void driver::log_reelection(member_id leader, raft_term term) {
+  const auto facts = with_.facts();
+  const auto* known = facts->find(leader);
+  const auto before = std::exchange(logged_term_, term);
+  if (!before || before == term || !known || known->role != "leader") return;
+  log_line(log_part::state, log_level::info,
+           "Cluster member \"" + known->name + "\" was elected leader again for term " +
+               std::to_string(term.value));
+}
+
+/// A heartbeat names only entries that this member has acknowledged as durable. If the log lacks
+/// them, its disk was set back: the member may have forgotten votes too, and must take no part.
+void driver::check_log_is_whole(const message& m) {
+  const auto* beat = std::get_if<heartbeat>(&m.body);
+  if (has_lost_entries_ || !beat || m.term < core_.hard().term) return;
+  if (beat->commit <= core_.last_index()) return;
+  has_lost_entries_ = true;
+  core_.forbid_leading();
+  if (with_.show_lost_entries) with_.show_lost_entries(core_.last_index(), beat->commit);
 }
 
 /// A leader learns from its commits how far away a quorum is.
@@ -256,7 +280,9 @@ void driver::send_copy(const write_orders::copy& c) {
 
 void driver::on_link(member_id peer, const codec::link_body& body) {
   if (const auto* m = std::get_if<message>(&body)) {
-    if (m->from == peer && m->to == with_.core.self && !is_beyond_its_level(*m)) {
+    if (m->from != peer || m->to != with_.core.self) return;
+    check_log_is_whole(*m);
+    if (!has_lost_entries_ && !is_beyond_its_level(*m)) {
       step(received{*m});
       look_at_roles();
     }

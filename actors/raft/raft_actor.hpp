@@ -46,6 +46,8 @@ struct driver_settings {
   std::function<void(bool is_condemned)> show_standing;
   /// Leader: so has the state of another member.
   std::function<void(member_id, bool is_condemned)> note_standing;
+  /// The log ends before an entry that this member has acknowledged; must not block.
+  std::function<void(log_index last, log_index acknowledged)> show_lost_entries;
   /// How far the clock that most members agree on is ahead of this one's.
   std::function<std::int64_t()> clock_offset_ms;
   stop_member stop;
@@ -81,6 +83,8 @@ public:
   void on_awaited() { step(awaited{}); }
 
 private:
+  void log_reelection(member_id leader, raft_term term);
+  void check_log_is_whole(const message& m);
   void tick_core();
   void step(const input& in);
   void look_at_writes();
@@ -127,6 +131,8 @@ private:
   std::chrono::milliseconds tick_period_{};
   clock::time_point next_tick_;
   bool is_condemned_ = false;  ///< as the node was told
+  bool has_lost_entries_ = false;
+  raft_term logged_term_;  ///< the last one with a known leader
   append_pace pace_;
   bool is_group_timed_ = false;
 };

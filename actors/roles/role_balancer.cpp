@@ -55,7 +55,7 @@ std::vector<candidate> balancer::candidates(const raft::board_view& board,
     c.id = m.id;
     c.name = m.name;
     c.failure_domain = m.failure_domain;
-    c.is_online = m.id == with_.self || is_up(board, m.id);
+    c.is_online = m.id == with_.self || (is_up(board, m.id) && !m.is_stalled);
     c.is_caught_up = m.id == with_.self;
     for (const auto& p : board.raft.progress)
       if (p.peer == m.id)

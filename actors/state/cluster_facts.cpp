@@ -74,6 +74,7 @@ cluster_facts facts_of(const state_view& state) {
                                  [&](const member_facts& m) { return m.id == w.location; });
     if (w.status == warning_status::resolved || of == f.members.end()) continue;
     if (w.type == clock_off) of->is_clock_off = true;
+    if (w.type == voter_stalled) of->is_stalled = true;
     if (w.type == certificate_missed) of->certificate_missed = w.head.modified;
   }
   f.level = state.only<cluster>().value_or(cluster{}).level;

@@ -18,6 +18,7 @@ struct member_facts {
   log_index certificate_missed;  ///< when it was warned that it has not got it; 0: it has
   bool is_drained = false;       ///< it is taken out of service, or on the way there or back
   bool owes = false;             ///< not all that pools and networks want of it is done
+  bool is_stalled = false;       ///< there is a warning that it does not accept log entries
   bool operator==(const member_facts&) const = default;
 };
 

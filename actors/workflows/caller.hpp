@@ -31,8 +31,6 @@ struct caller {
 };
 
 /// The cluster's own work, which nobody has asked for.
-inline caller the_cluster(std::string trace) {
-  return {{"root", "unix", "@", principal_kind::system}, std::move(trace)};
-}
+inline caller the_cluster(std::string trace) { return {automatic_requestor(), std::move(trace)}; }
 
 }  // namespace muster::workflows

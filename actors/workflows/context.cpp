@@ -1,5 +1,6 @@
 #include "actors/workflows/context.hpp"
 
+#include "actors/instances/lost/record_files.hpp"
 #include "actors/instances/trees/shown_names.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/commands/lifecycle.hpp"
@@ -50,6 +51,10 @@ void context::show_files_of(const std::string& project, const std::string& url) 
   const auto name =
       url.substr(before.size(), url.find_first_of("/?", before.size()) - before.size());
   instances::show_name([&] { return server().acting(); }, server().data_dir(), project, name);
+  const auto me = server().acting();
+  const auto in = me ? me->view->by_name<muster::project>({}, project) : std::nullopt;
+  if (const auto row = in ? me->view->by_name<instance>({in->head.id.value}, name) : std::nullopt)
+    instances::write_record_of(*me, *row, server().data_dir());
 }
 
 result<node::operation> context::begin(node::operation what,

@@ -1,3 +1,4 @@
+#include "actors/events/narration.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -69,6 +70,34 @@ requestor identity_of(const request& r) {
     if (const auto forwarded = r.header(told + "username"); !forwarded.empty())
       return {forwarded, r.header(told + "protocol"), r.header(told + "address")};
   return {r.peer.fingerprint, "tls", r.peer.address};
+}
+
+/// Logs a request that lacks the rights. Anybody can send those, so only a few a second are logged.
+/// Internal routes are left out: they refuse a member for a moment after its join.
+void log_denied_request(const request& r) {
+  constexpr unsigned lines_per_second = 5;
+  constexpr std::size_t target_bytes_shown = 200;
+  static std::mutex lock;
+  static clock::time_point second_ends;
+  static unsigned logged = 0;
+  static std::uint64_t skipped = 0;
+  if (r.path.starts_with("/internal/")) return;
+  const std::lock_guard guard(lock);
+  if (const auto now = clock::now(); now >= second_ends) {
+    second_ends = now + std::chrono::seconds(1);
+    logged = 0;
+  }
+  if (++logged > lines_per_second) {
+    ++skipped;
+    return;
+  }
+  const auto project = r.parameter("project");  // other parameters may be secrets
+  const auto target = r.method + " " + r.path + (project.empty() ? "" : "?project=" + project);
+  const auto unlogged = std::exchange(skipped, 0);
+  log_line(log_part::http, log_level::info,
+           "Request " + events::quoted_for_log(target.substr(0, target_bytes_shown)) +
+               " denied; by " + events::describe_requestor(identity_of(r)) +
+               (unlogged == 0 ? "" : " (" + std::to_string(unlogged) + " more were not logged)"));
 }
 
 }  // namespace
@@ -291,6 +320,7 @@ std::optional<response> api::refused(const request& r, const caller& asks) const
   if (!is_read(r) && r.query.contains("placement") && !is_of_member(r))
     return error(400, "only members tell each other of a \"placement\"");
   if (may(r, asks)) return std::nullopt;
+  log_denied_request(r);
   return error(403, "not authorized");
 }
 

@@ -1,9 +1,11 @@
 #include "http/routing/api.hpp"
 
+#include "actors/events/event_log.hpp"
 #include "actors/link/tls/https_client.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
+#include "http/message/when_answered.hpp"
 #include "http/resources/exec/exec_session.hpp"
 #include "http/resources/files/file_sessions.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
@@ -100,24 +102,10 @@ node::freshness wanted_of(const request& r) {
 
 namespace {
 
-/// Has the answer go through `then` once it is made.
-response last(response answer, const std::function<void(response&)>& then) {
-  if (!answer.later) {
-    then(answer);
-    return answer;
-  }
-  answer.later = [later = std::move(answer.later), then](const deliver& give) {
-    later([give, then](std::function<response()> make) {
-      give([make = std::move(make), then] { return last(make(), then); });
-    });
-  };
-  return answer;
-}
-
 response with_headers(response answer, const std::map<std::string, std::string>& more) {
   if (more.empty()) return answer;
-  return last(std::move(answer),
-              [more](response& made) { made.headers.insert(more.begin(), more.end()); });
+  return when_answered(std::move(answer),
+                       [more](response& made) { made.headers.insert(more.begin(), more.end()); });
 }
 
 }  // namespace
@@ -149,7 +137,9 @@ void api::tell(const request& r, const char* action, std::string source, string_
   e.context = std::move(context);
   e.who = requestor_of(r);
   const auto c = node_.local_view()->only<cluster>();
-  const auto json = render::event(e, c && c->enabled ? node_.name() : "none");
+  const auto location = c && c->enabled ? node_.name() : "none";
+  events::log_event(e, location);
+  const auto json = render::event(e, location);
   with_.events.say({events::kind::lifecycle, e.project, 0}, [&] { return json; });
   node_.tell_others(json);
 }
@@ -159,7 +149,7 @@ response api::dispatch_and_tell(request& r) {
   auto answer = router::dispatch(r);
   const auto* const what = r.way && !is_of_member(r) ? act_of(*r.way->row) : nullptr;
   if (!what) return answer;
-  return last(std::move(answer), [this, what, asked = r.keep()](const response& made) {
+  return when_answered(std::move(answer), [this, what, asked = r.keep()](const response& made) {
     if (made.status >= 300) return;
     std::string source;
     for (std::size_t i = 0; i < what->about; ++i)

@@ -11,9 +11,18 @@
 /// which request. tools/log writes the lines.
 namespace muster {
 
-enum class log_part : std::uint8_t { server, http, state, instances, images, keeper, scriptlet };
-constexpr std::array<std::string_view, 7> log_parts{"server", "http",   "state",    "instances",
-                                                    "images", "keeper", "scriptlet"};
+enum class log_part : std::uint8_t {
+  server,
+  http,
+  state,
+  instances,
+  images,
+  keeper,
+  scriptlet,
+  events
+};
+constexpr std::array<std::string_view, 8> log_parts{"server", "http",   "state",     "instances",
+                                                    "images", "keeper", "scriptlet", "events"};
 enum class log_level : std::uint8_t { debug, info, warning, error };
 constexpr std::array<std::string_view, 4> log_levels{"debug", "info", "warning", "error"};
 
@@ -28,7 +37,7 @@ std::optional<Word> named_in(const std::array<std::string_view, N>& words, std::
 /// The least that each part says; changed while the server runs.
 inline std::array<std::atomic<log_level>, log_parts.size()> least_logged{
     log_level::info, log_level::info, log_level::info, log_level::info,
-    log_level::info, log_level::info, log_level::info};
+    log_level::info, log_level::info, log_level::info, log_level::info};
 inline bool is_logged(log_part part, log_level level) {
   return level >= least_logged[static_cast<std::size_t>(part)].load(std::memory_order_relaxed);
 }

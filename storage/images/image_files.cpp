@@ -19,6 +19,7 @@ namespace muster::storage {
 namespace {
 
 constexpr std::uint64_t image_bytes_max = 64ull << 30;
+constexpr const char* damaged_image_words = " is damaged: its fingerprint is ";
 
 std::string images_directory(const std::string& data_dir) { return data_dir + "/images"; }
 
@@ -65,8 +66,12 @@ status check_fingerprint(const std::string& path, const std::string& fingerprint
     digest.take({part.data(), static_cast<std::size_t>(n)});
   }
   if (const auto found = hex(digest.finish()); found != fingerprint)
-    return fail(errc::corrupt, "the file " + path + " is damaged: its fingerprint is " + found);
+    return fail(errc::corrupt, "the file " + path + damaged_image_words + found);
   return ok();
+}
+
+bool reports_damage(const failure& why) {
+  return why.detail.find(damaged_image_words) != std::string::npos;
 }
 
 std::vector<std::string> images_older_than(const std::string& data_dir, std::chrono::minutes age) {

@@ -26,6 +26,8 @@ void remove_image(const std::string& data_dir, const std::string& fingerprint,
                   const std::function<bool()>& is_wanted);
 /// Reads the whole file. @errors errc::corrupt: its fingerprint is another
 status check_fingerprint(const std::string& path, const std::string& fingerprint);
+/// Returns whether a failure is that of `check_fingerprint`, also as a helper process reports it.
+bool reports_damage(const failure& why);
 /// Fingerprints of the files here that were written at least `age` ago.
 std::vector<std::string> images_older_than(const std::string& data_dir, std::chrono::minutes age);
 /// What a crash has left half received, but what comes from members: it is gone on with within an

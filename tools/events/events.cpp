@@ -1,9 +1,8 @@
 #include "tools/events/events.hpp"
 
-#include "actors/link/tls/tls_stream.hpp"
-#include "actors/link/websocket/websocket.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "tools/events/event_reader.hpp"
 
 #include <iostream>
 #include <thread>
@@ -14,71 +13,7 @@ namespace muster::tools {
 namespace {
 
 using namespace std::chrono_literals;
-constexpr auto answer_time_max = 15s;
-constexpr auto silence_max = 60s;  ///< members ask more often whether somebody is there
 constexpr auto try_again = 500ms;
-
-/// The client's end of a WebSocket that is only listened to.
-class event_reader {
-public:
-  explicit event_reader(std::shared_ptr<tls::stream> on) : on_(std::move(on)) {}
-
-  /// @errors errc::refused: the answer is another than 101, and its text
-  status begin(const std::string& target) {
-    const auto hello = "GET " + target +
-                       " HTTP/1.1\r\nHost: muster\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-                       "Sec-WebSocket-Key: bXVzdGVyIGV2ZW50cyEhIQ==\r\n"
-                       "Sec-WebSocket-Version: 13\r\n\r\n";
-    const auto until = tls::clock::now() + answer_time_max;
-    if (auto sent = on_->write_all(hello, until); !sent) return sent;
-    std::size_t end = std::string::npos;
-    while ((end = in_.find("\r\n\r\n")) == std::string::npos)
-      if (auto more = read_more(until); !more) return more;
-    const auto head = in_.substr(0, end);
-    in_.erase(0, end + 4);
-    if (head.starts_with("HTTP/1.1 101")) return ok();
-    while (read_more(tls::clock::now() + 1s)) {
-    }
-    return fail(errc::refused, json_at(in_, "error").value_or(head));
-  }
-
-  /// The next text. @errors errc::unavailable: it is over
-  result<std::string> next() {
-    for (;;) {
-      if (auto head = need(2); !head) return head.error();
-      const auto op = static_cast<ws_op>(in_[0] & 15);
-      std::size_t size = in_[1] & 127;
-      const std::size_t more = size == 126 ? 2 : size == 127 ? 8 : 0;
-      if (auto head = need(2 + more); !head) return head.error();
-      if (more != 0) size = 0;
-      for (std::size_t i = 0; i < more; ++i)
-        size = size << 8 | static_cast<unsigned char>(in_[2 + i]);
-      if (auto whole = need(2 + more + size); !whole) return whole.error();
-      auto text = in_.substr(2 + more, size);
-      in_.erase(0, 2 + more + size);
-      if (op == ws_op::text) return text;
-      if (op == ws_op::close) return fail(errc::unavailable, "the member has ended it");
-    }
-  }
-
-private:
-  status read_more(tls::clock::time_point until) {
-    char part[65536];
-    const auto got = on_->read(part, sizeof part, until);
-    if (!got) return got.error();
-    if (*got == 0) return fail(errc::unavailable, "the member has gone");
-    in_.append(part, *got);
-    return ok();
-  }
-  status need(std::size_t bytes) {
-    while (in_.size() < bytes)
-      if (auto more = read_more(tls::clock::now() + silence_max); !more) return more;
-    return ok();
-  }
-
-  std::shared_ptr<tls::stream> on_;
-  std::string in_;
-};
 
 /// Returns whether a refusal says that `since` is just before the oldest kept event. Such a user
 /// asks for all that is left of the history.

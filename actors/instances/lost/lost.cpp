@@ -1,6 +1,7 @@
 #include "actors/instances/lost/lost.hpp"
 
 #include "actors/instances/trash.hpp"
+#include "actors/instances/travel/parcel.hpp"
 #include "actors/state/restrictions/notes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/codec/codec.hpp"
@@ -10,10 +11,12 @@
 #include "storage/owners/set_back.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <mutex>
 #include <set>
 #include <sys/stat.h>
 
@@ -74,6 +77,15 @@ bool has_record(const state_view& s, object_id id, const container_identity& who
   const auto rows = s.referring<instance>(by_id(table::instance, id));
   return !rows.empty() && rows[0].uuid == who.instance &&
          (is_born_here || rows[0].generation <= who.generation);
+}
+
+/// Returns whether a directory belongs to an instance in the records, or holds no instance's files.
+bool is_accounted_for(const state_view& s, const fs::path& directory,
+                      const result<container_identity>& who) {
+  const auto id = container_of_name(directory.filename().string());
+  const auto rows = s.referring<instance>(by_id(table::instance, id));
+  if (!id || (!rows.empty() && (!who || rows[0].uuid == who->instance))) return true;
+  return !who && holds_nothing_own(directory.string());
 }
 
 /// Its link, unless that number is another's by now.
@@ -137,8 +149,15 @@ void note_record(const state_view& s, const object& row, const std::string& fold
   append(text, row);
   for (const auto& one : all_kept) append(text, one);
   const auto path = folder + record_name;
-  if (const auto before = storage::read_file(path, record_bytes_max); before && *before == text)
+  static std::array<std::mutex, 16> writers;  // they share the temporary file
+  const std::lock_guard alone(writers[head_of(row).id.value % writers.size()]);
+  const auto before = storage::read_file(path, record_bytes_max);
+  if (before && *before == text) return;
+  // The first record must survive a power cut. Later ones fall back to an earlier record.
+  if (!before) {
+    if (!storage::write_file_durably(path, text)) noted = {};  // the next upkeep tries again
     return;
+  }
   const auto unfinished = path + ".new";
   std::ofstream out(unfinished, std::ios::binary);
   out << text;
@@ -187,6 +206,40 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
     look_in(pool.name, place + "/containers", table::instance);
     look_in(pool.name, place + "/custom", table::volume);
   }
+  return all;
+}
+
+std::vector<unusable_directory> find_unusable(const state_view& s, const std::string& data_dir) {
+  auto accounted = volumes_known(s);
+  for (const auto& one : s.all<volume_snapshot>()) accounted.insert(one.uuid);
+  std::vector<unusable_directory> all;
+  const auto look_in = [&](const std::string& pool, const std::string& above, table what) {
+    std::error_code none;
+    for (const auto& entry : fs::directory_iterator(above, none)) {
+      const auto name = entry.path().filename().string();
+      if (entry.is_symlink(none) || !entry.is_directory(none) ||
+          name.find('.') != std::string::npos || accounted.contains(name) ||
+          fs::is_empty(entry.path(), none))
+        continue;
+      const auto who = load_container_identity(entry.path());
+      const auto was = read_last_record(entry.path());
+      if (what == table::instance && is_accounted_for(s, entry.path(), who)) continue;
+      if (was && what == table::volume)
+        for (const auto& one : was->kept) accounted.insert(std::get<volume_snapshot>(one).uuid);
+      if (!who || !was)
+        all.push_back({pool, entry.path(), (who ? was.error() : who.error()).detail});
+    }
+  };
+  for (const auto& containers : own_containers(data_dir))
+    look_in("default", containers, table::instance);
+  for (const auto& pool : s.all<storage_pool>()) {
+    const auto place = data_dir + "/storage-pools/" + pool.name;
+    look_in(pool.name, place + "/containers", table::instance);
+    look_in(pool.name, place + "/custom", table::volume);
+  }
+  std::erase_if(all, [&](const unusable_directory& d) {
+    return accounted.contains(fs::path(d.path).filename().string());  // a snapshot of a lost volume
+  });
   return all;
 }
 

@@ -32,6 +32,15 @@ struct lost_one {
 /// the records say that their files are lost.
 std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir);
 
+/// A directory of an instance or volume that has no record and cannot be recovered.
+struct unusable_directory {
+  std::string pool;
+  std::string path;
+  std::string reason;
+};
+/// Returns the directories on this member's pools that `find_lost` has to leave out.
+std::vector<unusable_directory> find_unusable(const state_view& s, const std::string& data_dir);
+
 /// What was deleted lately and is not thrown away yet, the newest first.
 struct deleted_one {
   lost_one what;

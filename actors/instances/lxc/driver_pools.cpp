@@ -48,8 +48,14 @@ std::shared_ptr<std::mutex> lxc_driver::lock_of(const std::string& tree) {
 }
 
 status lxc_driver::unpack(const std::string& pool, const container& c) {
-  return make_unpacked(pool, c.image,
-                       [&](const std::string& into) { return unpack_into(into, c); });
+  return make_unpacked(pool, c.image, [&](const std::string& into) -> status {
+    auto unpacked = unpack_into(into, c);  // checks the file before it writes anything
+    if (unpacked || !replace_damaged_image || !storage::reports_damage(unpacked.error()))
+      return unpacked;
+    if (auto replaced = replace_damaged_image(c.image); !replaced)
+      return fail(unpacked.error().code, unpacked.error().detail + ". " + replaced.error().detail);
+    return unpack_into(into, c);
+  });
 }
 
 /// @param fill makes what lies there; never half under its name
@@ -120,8 +126,8 @@ status lxc_driver::check_pool(const std::string& pool) {
   if (known == pools_.end()) return ok();
   auto why = known->second.why;
   const auto above = data_dir_ + "/storage-pools";
-  struct stat here {};
-  struct stat over {};
+  struct stat here{};
+  struct stat over{};
   if (why.empty() && known->second.is_mounted &&
       (::stat((above + "/" + pool).c_str(), &here) != 0 || ::stat(above.c_str(), &over) != 0 ||
        here.st_dev == over.st_dev))

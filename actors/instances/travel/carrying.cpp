@@ -48,7 +48,7 @@ std::vector<object_id> left_arrivals(const std::string& data_dir) {
   for (const auto& entry :
        std::filesystem::directory_iterator(containers_directory(data_dir), failed)) {
     const auto id = container_of_name(entry.path().filename().string());
-    struct stat about {};
+    struct stat about{};
     if (id && ::stat(entry.path().c_str(), &about) == 0 &&
         std::time(nullptr) - about.st_mtim.tv_sec >= left_after_s &&
         holds_nothing_own(entry.path().string()))
@@ -186,7 +186,8 @@ void drop_left_arrivals(const instances_settings& with, const acting_member& me)
         (rows[0].owner == me.self ||
          !with.write(want_instance{key_of(rows[0]), rows[0].wanted, {}}, {}, "reconcile")))
       continue;
-    with.log(container_name(id) + ": what has come for it goes to the trash: it did not follow");
+    with.log("Moving " + container_directory(with.data_dir, id) +
+             " to the trash: the move of its instance to this member was not completed");
     if (auto moved = move_to_trash(with.data_dir, id); !moved) with.log(moved.error().detail);
   }
 }

@@ -41,11 +41,12 @@ outcome handle(transaction& tx, const requestor& who, const move_instance& b) {
     row->status = instance_status::creating;
     resume_intent(tx, *row);
   }
+  const auto origin = origin_of_move(tx, row->owner, b.lost_generation != 0);
   change_owner(tx, *row, b.owner);
   row->tree.clear();  // its files stay behind
   row->carried = 0;
   tx.put(*row);
-  emit_for(tx, who, *row, "migrated");
+  emit_for(tx, who, *row, "migrated", origin);
   return done(row->head.id);
 }
 
@@ -65,10 +66,11 @@ outcome handle(transaction& tx, const requestor& who, const carry_instance& b) {
   if (row->carried == 0) row->carried = row->generation;
   // Who had a replica and gets the instance leaves its place to the one that has nearly all of it.
   std::replace(row->holders.begin(), row->holders.end(), b.owner, row->owner);
+  const auto origin = origin_of_move(tx, row->owner, false);
   change_owner(tx, *row, b.owner);
   row->status = instance_status::creating;
   tx.put(*row);
-  emit_for(tx, who, *row, "migrated");
+  emit_for(tx, who, *row, "migrated", origin);
   return done(row->head.id);
 }
 

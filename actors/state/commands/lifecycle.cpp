@@ -59,6 +59,12 @@ std::string_view verb_of(const object* old, const object& next) {
   return old && !spread_of(*old)->is_pending ? "updated" : "created";
 }
 
+string_map origin_of_move(transaction& tx, member_id from, bool is_failover) {
+  if (tx.level() < levels::sixth) return {};
+  return {{is_failover ? "from" : "old_location",
+           tx.row<member>({}, {from.value}).value_or(member{}).name}};
+}
+
 void emit_for(transaction& tx, const requestor& who, const object& row, std::string_view verb,
               string_map context) {
   event e;
@@ -68,6 +74,9 @@ void emit_for(transaction& tx, const requestor& who, const object& row, std::str
   e.project = project_name(tx, project_of(row));
   if (std::holds_alternative<instance>(row)) e.name = name_of(row);
   e.context = std::move(context);
+  if (const auto* moved = std::get_if<instance>(&row);
+      moved && verb == "migrated" && tx.level() >= levels::sixth)
+    e.context["location"] = tx.row<member>({}, {moved->owner.value}).value_or(member{}).name;
   e.who = who;
   tx.emit(std::move(e));
 }

@@ -1,7 +1,7 @@
 #pragma once
 #include "schemas/state_view.hpp"
 
-/// Whom a warning concerns. Apply does not depend on this. Pure.
+/// Whom a warning concerns. Apply uses `project_of_warning` for the warning's events. Pure.
 namespace muster::state {
 
 /// Type of the advisory warning about a network that tenants' traffic is not isolated on.

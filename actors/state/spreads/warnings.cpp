@@ -1,7 +1,9 @@
 #include "actors/state/spreads/warnings.hpp"
 
 #include "actors/state/commands/handlers.hpp"
+#include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/log_rules.hpp"
+#include "actors/state/spreads/warning_scope.hpp"
 #include "schemas/codec/levels.hpp"
 
 #include <algorithm>
@@ -12,6 +14,8 @@ namespace muster::state {
 namespace {
 
 constexpr std::uint64_t settled_kept_ms = 24 * 3'600'000;  ///< since it was seen last
+/// An open warning that is raised again after this time is a new event.
+constexpr std::uint64_t warning_repeats_after_ms = 600'000;
 
 std::optional<warning> find_warning(const state_view& s, std::string_view type, member_id location,
                                     const row_key& about) {
@@ -38,10 +42,35 @@ std::string uuid_of(object_id id, std::uint64_t stamp_ms) {
   return text;
 }
 
+/// Emits the event for a warning that was raised or resolved. An offline member has its own events.
+void emit_warning_event(transaction& tx, const warning& w) {
+  if (tx.level() < levels::sixth || w.type == member_offline) return;
+  event e;
+  e.source = "/1.0/warnings";
+  e.project = project_of_warning(tx, w);
+  e.context = {{"uuid", w.uuid}, {"type", w.type}};
+  if (const auto about = w.about.id ? tx.get(w.about) : nullptr)
+    e.context["entity_url"] = path_of(tx, *about);
+  if (const auto on = tx.row<member>({}, {w.location.value})) e.context["member"] = on->name;
+  if (w.status == warning_status::resolved) {
+    e.action = "warning-resolved";
+  } else {
+    e.action = "warning-raised";
+    e.context["message"] = w.message;
+    e.context["severity"] = w.weight == severity::high       ? "high"
+                            : w.weight == severity::moderate ? "moderate"
+                                                             : "low";
+  }
+  tx.emit(std::move(e));
+}
+
 }  // namespace
 
 void raise(transaction& tx, const raise_warning& what) {
   auto row = find_warning(tx, what.type, what.location, what.about);
+  const bool is_news = !row || row->status == warning_status::resolved ||
+                       row->last_seen_ms + warning_repeats_after_ms <= tx.stamp_ms() ||
+                       (what.weight == severity::high && row->message != what.message);
   if (row) {
     ++row->count;
     if (row->status == warning_status::resolved) row->status = warning_status::fresh;
@@ -57,6 +86,7 @@ void raise(transaction& tx, const raise_warning& what) {
   row->weight = what.weight;
   row->last_seen_ms = tx.stamp_ms();
   tx.put(*row);
+  if (is_news) emit_warning_event(tx, *row);
 }
 
 void settle(transaction& tx, std::string_view type, member_id location, const row_key& about) {
@@ -64,6 +94,7 @@ void settle(transaction& tx, std::string_view type, member_id location, const ro
   if (!row || row->status == warning_status::resolved) return;
   row->status = warning_status::resolved;
   tx.put(*row);
+  emit_warning_event(tx, *row);
 }
 
 bool is_raised(const state_view& s, std::string_view type, member_id location,

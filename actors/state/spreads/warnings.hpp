@@ -13,6 +13,11 @@ constexpr const char* member_offline = "Offline cluster member";
 /// It shows clients the one before.
 constexpr const char* certificate_missed = "Unable to update cluster certificate";
 constexpr const char* clock_off = "Time skew detected between leader and local";
+constexpr const char* voter_stalled = "Cluster member does not accept log entries";
+constexpr const char* identity_duplicated = "Cluster member identity is duplicated";
+constexpr const char* log_went_back = "Cluster member has an outdated disk";
+/// It is resolved at once: for the history.
+constexpr const char* instances_fenced = "Protected instances were stopped without a quorum";
 
 /// It is settled at once: for `muster status`, which tells of it for a while.
 constexpr const char* mended_network = "Network was not as it should be";

@@ -7,6 +7,7 @@
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
 #include "http/config/instance_keys.hpp"
+#include "http/message/when_answered.hpp"
 #include "http/resources/instances/applications.hpp"
 #include "http/resources/instances/copies.hpp"
 #include "http/resources/instances/imports.hpp"
@@ -550,7 +551,12 @@ response change_instance(api& a, const request& r, const std::string& name) {
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
   if (r.method == "DELETE") return delete_instance(a, r, s, *i);
   if (r.method == "POST") return rename_instance(a, r, s, *i);
-  return update_instance(a, r, s, *i);
+  if (r.method == "PUT") return update_instance(a, r, s, *i);
+  // An operation updates the instance's record file when it ends. A PATCH has none.
+  return when_answered(update_instance(a, r, s, *i),
+                       [&a, in = project_name(s, i->head.project), name](const response&) {
+                         a.work().show_files_of(in, "/1.0/instances/" + name);
+                       });
 }
 
 }  // namespace

@@ -46,8 +46,9 @@ const char* name_of(node::op_class c) {
   return "task";
 }
 
-void write_requestor(json_writer& w, const requestor& who) {
-  if (who.protocol.empty()) return;
+/// Commands without a requestor are the cluster's own.
+void write_requestor(json_writer& w, const requestor& stated) {
+  const auto who = stated.protocol.empty() ? automatic_requestor() : stated;
   w.key("requestor").begin_object();
   w.field("username", who.username).field("protocol", who.protocol).field("address", who.address);
   w.end_object();

@@ -226,6 +226,7 @@ private:
     if (s.role.empty()) s.role = "joining";
     if (m.id() == board_.raft.leader) s.role = "leader";
     s.is_reachable = online_.contains(m.id());
+    s.is_stalled = state::is_raised(*state_, state::voter_stalled, m.id(), {});
     const auto shown = status_of(api_, *state_, m);
     s.status = shown.status;
     s.message = shown.message;

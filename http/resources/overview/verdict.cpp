@@ -54,7 +54,7 @@ verdict judge(const seen_cluster& c) {
   verdict v;
   for (const auto& m : c.members) {
     if (m.is_voter) ++v.voters;
-    if (m.is_voter && m.is_reachable) ++v.reachable;
+    if (m.is_voter && m.is_reachable && !m.is_stalled) ++v.reachable;
     if (auto why = wrong_with(m, c.has_quorum); !why.empty())
       v.reasons.push_back(m.name + ": " + why);
     for (const auto& worry : worries(m)) v.reasons.push_back(m.name + ": " + worry);

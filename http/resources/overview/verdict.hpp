@@ -22,6 +22,7 @@ struct seen_member {
   bool has_full_disk = false;
   std::uint64_t without_files = 0;  ///< instances whose files are not there
   std::int64_t days_left = 1000;    ///< of its own certificate; below 0: it has ended
+  bool is_stalled = false;          ///< it answers, but accepts no log entries
   /// It is here, and has not got everything yet.
   [[nodiscard]] bool is_catching_up() const {
     return is_reachable && (role == "joining" || is_condemned || status == "Offline");

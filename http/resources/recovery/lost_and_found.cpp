@@ -1,6 +1,7 @@
 #include "actors/instances/lost/lost.hpp"
 #include "actors/workflows/recovery/take_up.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/basic/log_lines.hpp"
 #include "schemas/json/json_writer.hpp"
 
 #include <algorithm>
@@ -17,8 +18,13 @@ namespace {
 using instances::lost_one;
 using strings = std::vector<std::string>;
 
+struct found_on_pools {
+  std::vector<lost_one> usable;
+  strings skipped;  ///< each directory that cannot be recovered, with the reason
+};
+
 /// On the pools that the request names. @errors errc::bad_request
-result<std::vector<lost_one>> find_asked(api& a, const request& r, const state_view& s) {
+result<found_on_pools> find_asked(api& a, const request& r, const state_view& s) {
   const auto body = json_object::parse(r.body);
   if (!body) return body.error();
   std::set<std::string> names;
@@ -38,16 +44,25 @@ result<std::vector<lost_one>> find_asked(api& a, const request& r, const state_v
   std::stable_partition(all.begin(), all.end(), [](const lost_one& one) {
     return table_of(one.was.row) == table::volume;  // instances have them
   });
-  return all;
+  strings skipped;
+  for (const auto& d : instances::find_unusable(s, a.server().data_dir()))
+    if (names.contains(d.pool)) {
+      skipped.push_back("directory " + d.path + " cannot be recovered (" + d.reason +
+                        "): copy its files by hand, or move it out of the pool");
+      log_line(log_part::instances, log_level::warning, "Recovery: " + skipped.back());
+    }
+  return found_on_pools{std::move(all), std::move(skipped)};
 }
 
 response validate(api& a, const request& r, const state_view& s) {
   const auto found = find_asked(a, r, s);
   if (!found) return error(found.error());
   std::set<std::string> missing;
+  // The client would say that there is nothing to do. Otherwise the import names them.
+  if (found->usable.empty()) missing.insert(found->skipped.begin(), found->skipped.end());
   json_writer w;
   w.begin_object().key("UnknownVolumes").begin_array();
-  for (const auto& one : *found) {
+  for (const auto& one : found->usable) {
     const bool is_instance = table_of(one.was.row) == table::instance;
     w.begin_object().field("name", std::string(name_of(one.was.row)));
     w.field("type", is_instance ? "container" : "custom");
@@ -56,6 +71,7 @@ response validate(api& a, const request& r, const state_view& s) {
     for (auto& what : workflows::missing_for(s, one)) missing.insert(std::move(what));
   }
   w.end_array().field("DependencyErrors", strings(missing.begin(), missing.end()));
+  if (!found->skipped.empty()) w.field("SkippedDirectories", found->skipped);
   return sync(w.end_object().take());
 }
 
@@ -69,9 +85,10 @@ response import_found(api& a, const request& r) {
   const auto found = find_asked(a, r, s);
   if (!found) return error(found.error());
   std::string failed;
-  for (const auto& one : *found)
+  for (const auto& one : found->usable)
     if (const auto done = workflows::take_up_lost(a.work(), a.for_whom(r), s, one); !done)
       failed += "; " + std::string(name_of(one.was.row)) + ": " + done.error().detail;
+  for (const auto& directory : found->skipped) failed += "; " + directory;
   return failed.empty() ? empty_sync() : error(400, "Not everything was recovered" + failed);
 }
 

@@ -3,6 +3,7 @@
 #include "actors/scheduler/wishes.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/script_functions.hpp"
+#include "schemas/basic/log_lines.hpp"
 
 namespace muster::http {
 
@@ -11,8 +12,9 @@ result<member_id> placement_scripts::choose(const state_view& s,
   const auto source = value_in(s.only<server_config>().value_or(server_config{}).config,
                                "instances.placement.scriptlet");
   if (source.empty() || !api_.server().is_clustered()) return member_id{};
-  auto set = run(placing_, source, about, [this](const auto& level, const auto& line) {
-    api_.log(level, "Instance placement scriptlet: " + line);
+  auto set = run(placing_, source, about, [](const auto& level, const auto& line) {
+    log_line(log_part::scriptlet, named_in<log_level>(log_levels, level).value_or(log_level::info),
+             "Instance placement scriptlet: " + line);
   });
   if (set) return set->set;
   const auto code = set.error().code;  // that it cannot be loaded is no fault of the request

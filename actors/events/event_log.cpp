@@ -1,0 +1,98 @@
+#include "actors/events/event_log.hpp"
+
+#include "actors/events/narration.hpp"
+#include "schemas/basic/wall_clock.hpp"
+
+#include <chrono>
+#include <pthread.h>
+
+namespace muster::events {
+
+namespace {
+
+constexpr auto log_gathers_for = std::chrono::milliseconds(20);
+constexpr std::size_t queued_events_max = 50'000;
+/// An event that is older when it is logged says so: this member was away, or is catching up.
+constexpr std::uint64_t late_event_ms = 10'000;
+
+/// Adds the destination of a move, which clusters below level 11 do not record.
+void add_destination(const state_view& view, event& e) {
+  if (e.action != "instance-migrated" || e.context.contains("location")) return;
+  const auto in = view.by_name<project>({}, e.project);
+  const auto moved = in ? view.by_name<instance>({in->head.id.value}, e.name) : std::nullopt;
+  if (const auto owner = moved ? view.row<member>({}, {moved->owner.value}) : std::nullopt)
+    e.context["location"] = owner->name;
+}
+
+}  // namespace
+
+void log_event(const event& e, std::string_view location) {
+  auto line = narrate(e, location);
+  if (const auto now = wall_ms(); now > e.head.created_ms + late_event_ms)
+    line.text += " (" + std::to_string((now - e.head.created_ms) / 1000) + " s ago)";
+  log_line(log_part::events, line.level, line.text);
+}
+
+event_log::event_log(std::function<logging_member()> member_now)
+    : member_now_(std::move(member_now)), thread_([this] { run(); }) {}
+
+void event_log::put(const std::vector<event>& events) {
+  const std::lock_guard guard(lock_);
+  if (is_stopping_) return;
+  if (queued_.size() >= queued_events_max) {
+    dropped_ += events.size();
+    return;
+  }
+  if (queued_.empty()) changed_.notify_one();
+  queued_.insert(queued_.end(), events.begin(), events.end());
+}
+
+void event_log::stop() {
+  {
+    const std::lock_guard guard(lock_);
+    if (std::exchange(is_stopping_, true)) return;
+  }
+  changed_.notify_one();
+  thread_.join();
+}
+
+void event_log::run() {
+  ::pthread_setname_np(::pthread_self(), "event log");
+  for (bool is_last = false; !is_last;) {
+    std::unique_lock guard(lock_);
+    changed_.wait(guard, [this] { return is_stopping_ || !queued_.empty(); });
+    is_last = changed_.wait_for(guard, log_gathers_for, [this] { return is_stopping_; });
+    auto events = std::exchange(queued_, {});
+    const auto dropped = std::exchange(dropped_, 0);
+    guard.unlock();
+    write(events);
+    if (dropped != 0)
+      log_line(log_part::events, log_level::warning,
+               std::to_string(dropped) +
+                   " events came too fast to be logged; `muster history` shows them");
+  }
+}
+
+/// Skips the events that an earlier run has logged, and those from before this member joined.
+void event_log::write(std::vector<event>& events) {
+  const auto now = member_now_();
+  if (now.view) {
+    const auto own = now.view->row<member>({}, {now.self.value});
+    first_logged_.reset();
+    if (own) first_logged_ = std::max(own->head.created, now.replayed_to + 1);
+    names_.clear();
+  }
+  for (auto& e : events) {
+    if (!first_logged_ || e.head.created < *first_logged_) continue;
+    if (now.view) add_destination(*now.view, e);
+    log_event(e, name_of_member(now.view.get(), e.by));
+  }
+}
+
+const std::string& event_log::name_of_member(const state_view* view, member_id id) {
+  const auto [at, is_new] = names_.try_emplace(id);
+  if (is_new && view) at->second = view->row<member>({}, {id.value}).value_or(member{}).name;
+  return at->second;
+}
+
+}  // namespace muster::events

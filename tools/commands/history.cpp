@@ -1,0 +1,83 @@
+#include "actors/events/narration.hpp"
+#include "tools/commands/commands.hpp"
+#include "tools/events/event_reader.hpp"
+
+#include <deque>
+#include <iostream>
+
+namespace muster::tools {
+
+namespace {
+
+struct history_options {
+  std::string data_dir;
+  std::string object;
+  std::string project;
+  std::size_t last = 0;  ///< 0: all
+  bool only_warnings = false;
+};
+
+event event_in(const json_object& json) {
+  const auto metadata = json.object("metadata");
+  const auto who = metadata.object("requestor");
+  event e;
+  e.action = metadata.text("action");
+  e.source = metadata.text("source");
+  e.project = json.text("project");
+  e.context = metadata.map("context").value_or(string_map{});
+  e.who = {who.text("username"), who.text("protocol"), who.text("address")};
+  return e;
+}
+
+/// Returns the event's line of the timeline, or nothing if the options exclude it.
+std::string timeline_line(const history_options& with, const json_object& json) {
+  const auto e = event_in(json);
+  if (!with.object.empty() && !events::concerns(e, with.object)) return {};
+  if (!with.project.empty() && e.project != with.project) return {};
+  const auto line = events::narrate(e, json.text("location"));
+  if (with.only_warnings && line.level < log_level::warning) return {};
+  constexpr std::size_t without_fraction = 19;
+  std::string level(log_levels[static_cast<std::size_t>(line.level)]);
+  level.resize(std::string_view("warning").size(), ' ');
+  return json.text("timestamp").substr(0, without_fraction) + "Z " + level + " " + line.text;
+}
+
+/// Reads the kept events. The member sends a mark after the last one.
+status show_history(const history_options& with) {
+  const auto stream =
+      tls::dial_unix(with.data_dir + "/unix.socket", tls::clock::now() + std::chrono::seconds(1));
+  if (!stream) return fail(errc::unavailable, "no member runs in " + with.data_dir);
+  event_reader from(*stream);
+  if (auto begun = from.begin("/1.0/events?all-projects=true&type=lifecycle&since=0&partial=true");
+      !begun)
+    return begun;
+  std::deque<std::string> lines;
+  for (;;) {
+    const auto text = from.next();
+    const auto json = text ? json_object::parse(*text) : text.error();
+    if (!json) return fail(json.error().code, "Failed to read the history: " + json.error().detail);
+    if (json->text("type") == "mark") break;
+    if (auto line = timeline_line(with, *json); !line.empty()) lines.push_back(std::move(line));
+    if (with.last != 0 && lines.size() > with.last) lines.pop_front();
+  }
+  for (const auto& line : lines) std::cout << line << "\n";
+  if (lines.empty()) std::cerr << "The history has no such events\n";
+  return ok();
+}
+
+}  // namespace
+
+void add_history(CLI::App& app, ended& how) {
+  const auto with = std::make_shared<history_options>();
+  auto* to =
+      app.add_subcommand("history", "Show what happened in the cluster, and who asked for it");
+  add_data_dir(to, with->data_dir);
+  to->add_option("object", with->object,
+                 "Show only the instance, member or other object of this name");
+  to->add_option("--project", with->project, "Show only events of this project");
+  to->add_option("-n,--last", with->last, "Show only this many of the newest events");
+  to->add_flag("--warnings", with->only_warnings, "Show only warnings and errors");
+  to->callback([with, &how] { how = end_of(show_history(*with)); });
+}
+
+}  // namespace muster::tools

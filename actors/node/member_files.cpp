@@ -41,7 +41,7 @@ status remove(const std::string& path) {
 
 bool is_running(const std::string& data_dir) {
   const storage::descriptor file(::open((data_dir + "/raft/LOCK").c_str(), O_RDWR | O_CLOEXEC));
-  struct flock held {};
+  struct flock held{};
   held.l_type = F_WRLCK;
   return file.fd >= 0 && ::fcntl(file.fd, F_GETLK, &held) == 0 && held.l_type != F_UNLCK;
 }
@@ -93,15 +93,6 @@ status create_member(const std::string& data_dir, const storage::identity& who,
   auto found = find_identity(data_dir);
   if (!found) return found.error();
   return ok();
-}
-
-result<storage::identity> begin_incarnation(const std::string& data_dir) {
-  auto who = storage::load_identity(at(data_dir, "identity"));
-  if (!who) return who.error();
-  ++who->started.value;
-  if (auto stored = storage::store_identity(at(data_dir, "identity"), *who); !stored)
-    return stored.error();
-  return *who;
 }
 
 status store_intent(const std::string& data_dir, const join_intent& intent) {

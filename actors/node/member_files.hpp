@@ -32,9 +32,6 @@ log_beginning begin_alone(member_id voter);
 status create_member(const std::string& data_dir, const storage::identity& who,
                      const log_beginning& log);
 
-/// Raises the incarnation, durably. Once at each start, before anything is said to others.
-result<storage::identity> begin_incarnation(const std::string& data_dir);
-
 /// A join that was asked for and not yet finished: the token and what else is needed to ask again.
 struct join_intent {
   std::string token;

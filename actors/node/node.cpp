@@ -2,7 +2,6 @@
 
 #include "actors/instances/running.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/snapshots/https_source.hpp"
 #include "actors/state/cluster/outdated.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/limits.hpp"
@@ -52,7 +51,10 @@ node::node(caf::actor_system& system, node_settings with)
     : system_(system),
       with_(std::move(with)),
       contexts_(std::make_shared<tls::server_contexts>()),
-      operations_([this](const operation& o) { with_.show_operation(o); }) {}
+      operations_([this](const operation& o) { with_.show_operation(o); }),
+      identity_(*this, [this](const member& m) {
+        return knock({m.id(), m.name, address_of(m, load_edited(with_.data_dir)), m.fingerprint});
+      }) {}
 
 node::~node() { stop(); }
 
@@ -130,7 +132,7 @@ status node::begin_new(bool bootstrap) {
 }
 
 status node::run_member() {
-  auto who = begin_incarnation(with_.data_dir);
+  auto who = identity_.begin_run();
   if (!who) return who.error();
   runtime_settings r;
   r.data_dir = with_.data_dir;
@@ -146,6 +148,7 @@ status node::run_member() {
   r.show_members = [this] { when_members_changed(); };
   r.show_changes = [this](const row_changes& changes) { when_changed(changes); };
   r.show_replaced = [this] {
+    identity_.check_recorded_run(*local_view());
     when_members_changed();
     follow_certificate();
     with_.show_replaced();
@@ -161,10 +164,17 @@ status node::run_member() {
   r.stop_member = with_.stop_member;
   r.show_standing = [this](bool is_condemned) { show_standing(is_condemned); };
   r.note_standing = [this](member_id id, bool is_condemned) { note_standing(id, is_condemned); };
+  r.show_lost_entries = [this](log_index last, log_index acknowledged) {
+    identity_.exclude("its log has gone backwards: it ends at entry " + std::to_string(last.value) +
+                      ", but the member had acknowledged entry " +
+                      std::to_string(acknowledged.value));
+  };
   r.version = build_version;
   r.level = with_.level;
   auto started = runtime::start(system_, std::move(r));
   if (!started) return started.error();
+  // Before anything acts here. An open question is asked again when the address is announced.
+  (void)identity_.check_recorded_address(*(*started)->view()).ok();
   {
     const std::unique_lock guard(lock_);
     runtime_ = *started;
@@ -206,6 +216,7 @@ void node::hand_over() {
 
 void node::stop() {
   if (stopping_.exchange(true)) return;
+  identity_.stop();
   operations_.stop(clock::now() + limits::shutdown_deadline);
   {
     std::thread last_reset;
@@ -265,6 +276,7 @@ void node::begin_write(command_body body, const requestor& who, const std::strin
   auto r = now();
   if (!r) return answer(r.error());
   if ((*r)->is_blocked()) return answer(blocked_failure());
+  if (auto why = identity_.exclusion()) return answer(*std::move(why));
   (*r)->begin_write(std::move(body), who, trace, deadline, std::move(answer));
 }
 
@@ -320,6 +332,7 @@ status node::wait_readable() const {
   const auto r = now();
   if (auto how = read(freshness::strict); !how) return how.error();
   if (r) (*r)->note_current();
+  identity_.record_run();
   return ok();
 }
 
@@ -410,6 +423,7 @@ void node::keep_house() {
     begin_write(std::move(body), system_requestor(), "expiry",
                 clock::now() + limits::write_deadline, [](const auto&) {});
   };
+  identity_.resolve_old_warnings(*(*r)->view());
   for (const auto& key : state::outlived_warnings(*(*r)->view(), wall))
     begin(erase_object{key, {}});
   if (state::has_outdated(*(*r)->view(), wall)) begin(drop_outdated{});
@@ -427,6 +441,7 @@ void node::show_standing(bool is_condemned) {
 std::optional<failure> node::barred() const {
   if (is_removed_)
     if (const auto why = why_removed()) return fail(errc::unavailable, *why);
+  if (auto why = identity_.exclusion()) return why;
   if (is_condemned_) return raft::condemned_failure();
   if (is_superseded_)
     return fail(errc::unavailable,
@@ -439,10 +454,6 @@ std::optional<failure> node::barred() const {
 
 /// A lifecycle event tells everybody.
 void node::note_standing(member_id id, bool is_condemned) const {
-  with_.log("member " + std::to_string(id.value) +
-            (is_condemned ? " is condemned: its state differs from the one of most voters; it will "
-                            "fetch another"
-                          : " has a right state again"));
   begin_write(note_member{id, is_condemned}, system_requestor(), "standing",
               clock::now() + limits::write_deadline, [](const result<outcome>&) {});
 }
@@ -467,134 +478,10 @@ void node::when_members_changed() {
 }
 
 void node::when_changed(const row_changes& changes) {
+  identity_.check_recorded_run(changes);
   if (touches(changes, table::certificate)) refresh_trust();
   if (touches(changes, table::cluster)) follow_certificate();
   with_.show_changes(changes);
-}
-
-// --- links
-
-result<std::shared_ptr<tls::stream>> node::dial_member(const std::string& address,
-                                                       const std::string& fingerprint,
-                                                       clock::time_point deadline) const {
-  tls::dial_options with;
-  with.host_port = address;
-  with.server_name = tls::member_name;
-  with.pinned_fingerprint = fingerprint;
-  with.own = &own_;
-  with.deadline = deadline;
-  auto stream = tls::dial(with);
-  if (stream) (*stream)->probe_while_silent();  // the line may be cut while the leader hears both
-  return stream;
-}
-
-result<tls::way> node::way_to(const member& to, clock::time_point deadline) const {
-  const auto who = to.address + " " + to.fingerprint;
-  const auto r = now();
-  const bool is_heard = r && (*r)->peers().reachable().contains(to.id());
-  const auto facts = r ? (*r)->facts() : nullptr;
-  const auto* noted = facts ? facts->find(to.id()) : nullptr;
-  if (!is_heard && noted && noted->is_offline)
-    return fail(errc::unavailable, "it has been offline for a while");
-  auto stream = is_heard ? kept_.take(who) : nullptr;
-  if (stream) return tls::way(std::move(stream), kept_, who);
-  auto fresh = dial_member(to.address, to.fingerprint, deadline);
-  return fresh ? tls::way(*std::move(fresh), kept_, who) : result<tls::way>(fresh.error());
-}
-
-link::links_settings node::link_settings() {
-  link::links_settings links;
-  links.dial = [this](const link::peer& to,
-                      const link::dial_patience& patience) -> result<std::shared_ptr<tls::stream>> {
-    tls::dial_options with;
-    with.host_port = to.address;
-    with.server_name = tls::member_name;
-    with.pinned_fingerprint = to.fingerprint;
-    with.own = &own_;
-    with.deadline = patience.done_by;
-    with.reached_by = patience.reached_by;
-    with.stop = patience.stop;
-    auto stream = tls::dial(with);
-    if (!stream) return stream;
-    const std::stop_callback cut_off(patience.stop, [&] { (*stream)->shutdown(); });
-    tls::http_request ask;
-    ask.target = "/internal/link";
-    if (auto up = tls::upgrade(**stream, ask, "muster-link", patience.done_by); !up) {
-      if (up.error().code == errc::forbidden) {
-        knock(to);  // says why, if it was taken out
-        note_refusal(to);
-      }
-      return up.error();
-    }
-    return stream;
-  };
-  links.on_other_epoch = [this](const link::peer& of, const codec::hello& own,
-                                const codec::hello& theirs) { note_epoch(of, own, theirs); };
-  links.knock = [this](const link::peer& to) {
-    if (knock(to) == 403) note_refusal(to);
-  };
-  return links;
-}
-
-/// A member of another epoch: the cluster was recovered, without it or without this one. Said once
-/// of each.
-void node::note_epoch(const link::peer& of, const codec::hello& own, const codec::hello& theirs) {
-  {
-    const std::lock_guard guard(refused_lock_);
-    if (!other_epochs_.insert(of.id).second) return;
-  }
-  if (theirs.epoch_counter > own.epoch_counter) {
-    is_superseded_ = true;
-    return with_.log(barred()->detail);
-  }
-  if (theirs.epoch_counter < own.epoch_counter)
-    return with_.log(of.name +
-                     " is refused: it has not taken part in the recovery of the cluster. "
-                     "On it: `muster reset`; then `muster token " +
-                     of.name + " --replace` on this member, and let it join again");
-  with_.log("the cluster was recovered twice: here, on " + name() + ", and on " + of.name +
-            ". They stay apart. Keep one of them, `muster reset` the other and let it join again");
-}
-
-bool node::shows_known_certificate() const {
-  const auto known = local_view()->row<member>({}, {self().value});
-  return !known || known->fingerprint == *tls::fingerprint_of(own_.certificate);
-}
-
-/// Said once of each. The first refusals are usual: who has just joined is not known everywhere.
-void node::note_refusal(const link::peer& by) {
-  if (is_removed_) return;
-  {
-    const std::lock_guard guard(refused_lock_);
-    if (++refused_by_[by.id] != limits::refusals_unsaid) return;
-  }
-  if (!shows_known_certificate())
-    return with_.log(by.name + " does not let this member in: server.crt in " + with_.data_dir +
-                     " is not the one that the cluster knows. Put the old server.crt and "
-                     "server.key back, and restart it");
-  with_.log(by.name +
-            " does not let this member in: if it was replaced, run `muster reset --data-dir " +
-            with_.data_dir + " --yes` and let it join again with a new token");
-}
-
-status node::accept_link(const std::string& fingerprint, std::shared_ptr<tls::stream> stream) {
-  const auto who = find_trusted(fingerprint);
-  if (!who || !who->member) return fail(errc::forbidden, "not a member of this cluster");
-  auto r = now();
-  if (!r) return r.error();
-  return (*r)->peers().accept(who->member, std::move(stream));
-}
-
-status node::fetch_snapshot(const link::peer& leader, log_index offered,
-                            const std::stop_token& stop) const {
-  const auto dial = [this, leader] {
-    return dial_member(leader.address, leader.fingerprint, clock::now() + limits::dial_deadline);
-  };
-  const auto log = [&](const std::string& text) { with_.log(leader.name + ": " + text); };
-  auto done =
-      snapshots::fetch(snapshots::https_source(dial, stop), with_.data_dir, offered, stop, log);
-  log(done ? "the snapshot is here" : "the snapshot did not come: " + done.error().detail);
-  return done;
 }
 
 }  // namespace muster::node

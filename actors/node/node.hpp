@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/link/tls/kept_streams.hpp"
+#include "actors/node/identity/identity_guard.hpp"
 #include "actors/node/join_token.hpp"
 #include "actors/node/member_files.hpp"
 #include "actors/node/operations.hpp"
@@ -107,6 +108,7 @@ public:
   [[nodiscard]] std::optional<trusted> find_trusted(const std::string& fingerprint) const {
     return trust_.find(fingerprint);
   }
+  identity_guard& identity() { return identity_; }
   operations& ops() { return operations_; }
   /// Since when a member is offline, ms since the epoch; none: it is online.
   [[nodiscard]] std::optional<std::uint64_t> silent_since_ms(member_id id,
@@ -188,6 +190,8 @@ private:
   status ask_to_join(const join_intent& intent, const join_token& token);
   status take_over(const codec::join_accepted& accepted);
   [[nodiscard]] link::links_settings link_settings();
+  result<std::shared_ptr<tls::stream>> dial_link(const link::peer& to,
+                                                 const link::dial_patience& patience);
   void note_refusal(const link::peer& by);
   int knock(const link::peer& at);
   void look_for_own_removal();
@@ -202,7 +206,7 @@ private:
   void show_certificate(const tls::pem_pair& pair);
   void fetch_certificate(const std::string& certificate);
   [[nodiscard]] bool is_known_here() const;
-  [[nodiscard]] status announce_to(const member& other) const;
+  [[nodiscard]] status announce_to(const member& other);
   [[nodiscard]] status announce_to_any();
   void announce_address();
   void announce_until_known();
@@ -241,6 +245,7 @@ private:
   std::atomic<bool> fetching_certificate_{false};
   std::mutex fetching_lock_;
   std::thread fetching_;
+  identity_guard identity_;
 };
 
 }  // namespace muster::node

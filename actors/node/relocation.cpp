@@ -21,7 +21,7 @@ bool node::is_known_here() const {
   return !is_clustered() || !m || address().empty() || m->address == address();
 }
 
-status node::announce_to(const member& other) const {
+status node::announce_to(const member& other) {
   const auto deadline = clock::now() + limits::dial_deadline + limits::write_deadline;
   auto stream = dial_member(address_of(other, load_edited(with_.data_dir)), other.fingerprint,
                             clock::now() + limits::dial_deadline);
@@ -30,7 +30,7 @@ status node::announce_to(const member& other) const {
   ask.method = "POST";
   ask.target = "/internal/cluster/address";
   ask.body = address();
-  auto answer = tls::ask(**stream, ask, {deadline, 4096, {}});
+  auto answer = identity_.ask_with_claim(**stream, other.id(), ask, {deadline, 4096, {}});
   if (!answer) return answer.error();
   if (answer->status == 409) return fail(errc::conflict, answer->body);
   if (answer->status != 200) return fail(errc::unavailable, answer->body);
@@ -40,6 +40,7 @@ status node::announce_to(const member& other) const {
 /// Through the log if a leader can be heard. Else any member that is reached passes it on: it knows
 /// this one by its certificate.
 status node::announce_to_any() {
+  if (auto alone = identity_.check_recorded_address(*local_view()); !alone) return alone;
   if (const auto r = now(); r && (*r)->board().raft.leader)
     return relocate(self(), address(), {name(), "cluster", address()});
   status told = fail(errc::unavailable, "no member is reached");
@@ -70,14 +71,18 @@ void node::announce_address() {
 
 void node::announce_until_known() {
   bool is_said = false;
+  bool is_delay_said = false;
   const auto is_over = [this] {
     const std::lock_guard guard(announcing_lock_);
-    is_announcing_ = !stopping_ && !is_known_here();
+    is_announcing_ = !stopping_ && !identity_.is_excluded() && !is_known_here();
     return !is_announcing_;
   };
   while (!is_over()) {
     const auto told = announce_to_any();
-    if (!told && told.error().code == errc::conflict && !std::exchange(is_said, true))
+    if (!told && told.error().code == errc::busy && !std::exchange(is_delay_said, true))
+      with_.log("The move to the address " + address() + " is delayed: " + told.error().detail);
+    if (!told && told.error().code == errc::conflict && !identity_.is_excluded() &&
+        !std::exchange(is_said, true))
       with_.log("the address " + address() +
                 " is still that of another member: " + told.error().detail);
     for (int i = 0; i < 10 && !stopping_ && !is_known_here(); ++i)

@@ -166,7 +166,9 @@ result<std::uint64_t> recover(const std::string& data_dir, const offline_view& h
   auto ids = ids_of(here, dead);
   if (!ids) return ids.error();
   auto who = here.who;
-  ++who.started.value;  // the command below is its only write
+  // The command below is this run's only write. It follows runs from other copies of the disk too.
+  constexpr std::uint64_t beyond_other_runs = (1ULL << 36) + 1;
+  who.started.value += beyond_other_runs;
   ++who.epoch_counter;
   who.epoch_random = random_number();
   const auto kept = data_dir + "/before-recover-" + std::to_string(who.epoch_counter);

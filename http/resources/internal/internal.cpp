@@ -90,6 +90,9 @@ response show_status(api& a) {
   w.field("tick_ms", static_cast<std::uint64_t>(board.tick_period.count()));
   w.field("condemned", raft.condemned);
   w.field("removed", a.server().why_removed().value_or(""));
+  w.field("excluded", a.server().identity().exclusion().value_or(failure{}).detail);
+  w.field("incarnation", std::to_string((*r)->who().started.value));
+  w.field("address", a.server().address());
   w.field("runs_for", node::why_to_run(*view, a.server().self()));
   w.field("voters", static_cast<std::uint64_t>(raft.members.voters.size()));
   show_snapshots(w.key("snapshots"));
@@ -182,6 +185,39 @@ response give_instance(api& a, const request& r, const std::string& name) {
   return a.submitted(r, move_instance{key_of(*i), to->id()});
 }
 
+/// Returns the refusal for a server that has a member's certificate and may not act as the member.
+std::optional<response> refusal_of_claim(api& a, const request& r,
+                                         const std::string& new_address = {}) {
+  const auto who = a.server().find_trusted(r.peer.fingerprint);
+  if (!who || !who->member) return std::nullopt;
+  const auto admitted =
+      a.server().identity().admit(who->member, r.header(node::claim_header), new_address);
+  if (admitted) return std::nullopt;
+  if (admitted.error().code != errc::conflict) return error(503, admitted.error().detail);
+  response out;
+  out.status = 409;
+  out.content_type = "text/plain";
+  out.headers[node::excluded_header] = "true";
+  out.body = admitted.error().detail;
+  return out;
+}
+
+response record_address(api& a, const request& r) {
+  const auto who = a.server().find_trusted(r.peer.fingerprint);
+  if (!who || !who->member) return error(403, "not authorized");
+  if (auto refusal = refusal_of_claim(a, r, r.body)) return *std::move(refusal);
+  auto done = a.server().relocate(who->member, r.body, api::requestor_of(r));
+  return done ? empty_sync() : error(done.error());
+}
+
+response answer_knock(api& a, const request& r) {
+  if (auto refusal = refusal_of_claim(a, r)) return *std::move(refusal);
+  const auto who = a.server().find_trusted(r.peer.fingerprint);
+  auto now = a.server().now();
+  if (who && who->member && now) (*now)->peers().dial_now(who->member);
+  return empty_sync();
+}
+
 }  // namespace
 
 void add_internal_routes(router& routes, api& a) {
@@ -240,18 +276,10 @@ void add_internal_routes(router& routes, api& a) {
              [&a](const request&, const captures& c) { return send_chunk(a, c); });
   routes.add("POST", "/internal/cluster/join",
              [&a](const request& r, const captures&) { return accept_join(a, r); });
-  routes.add("POST", "/internal/cluster/address", [&a](const request& r, const captures&) {
-    const auto who = a.server().find_trusted(r.peer.fingerprint);
-    if (!who || !who->member) return error(403, "not authorized");
-    auto done = a.server().relocate(who->member, r.body, api::requestor_of(r));
-    return done ? empty_sync() : error(done.error());
-  });
-  routes.add("POST", "/internal/knock", [&a](const request& r, const captures&) {
-    const auto who = a.server().find_trusted(r.peer.fingerprint);
-    auto now = a.server().now();
-    if (who && who->member && now) (*now)->peers().dial_now(who->member);
-    return empty_sync();
-  });
+  routes.add("POST", "/internal/cluster/address",
+             [&a](const request& r, const captures&) { return record_address(a, r); });
+  routes.add("POST", "/internal/knock",
+             [&a](const request& r, const captures&) { return answer_knock(a, r); });
 }
 
 upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
@@ -269,6 +297,7 @@ upgrade_answer api::on_upgrade(const std::string& protocol, request& r) {
   if (protocol == "muster-link") {
     if (who.may != access::member || r.path != "/internal/link")
       return refuse(error(403, "not authorized"));
+    if (auto refusal = refusal_of_claim(*this, r)) return refuse(*std::move(refusal));
     answer.take_stream = [this, print = r.peer.fingerprint](std::shared_ptr<tls::stream> s) {
       (void)node_.accept_link(print, std::move(s)).ok();
     };

@@ -1,0 +1,295 @@
+#include "actors/node/identity/identity_guard.hpp"
+
+#include "actors/node/node.hpp"
+#include "actors/node/secrets.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "schemas/basic/limits.hpp"
+#include "schemas/basic/log_lines.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/json/json_reader.hpp"
+
+#include <condition_variable>
+
+namespace muster::node {
+
+namespace {
+
+/// Half of the time that the claiming server waits for its answer.
+constexpr auto holder_answers_within = std::chrono::milliseconds(limits::dial_deadline) / 2;
+constexpr auto exclusion_reported_every = std::chrono::seconds(10);
+constexpr auto identity_warning_renewed_every = std::chrono::seconds(60);
+constexpr auto identity_warning_retried_after = std::chrono::seconds(1);
+constexpr std::uint64_t identity_warning_lasts_ms = 150'000;
+
+constexpr const char* outdated_disk_reason =
+    "its disk is an outdated copy: the member has run since the copy was made";
+
+std::string second_holder_reason(const std::string& recorded) {
+  return "another server with the same identity is running at " + recorded;
+}
+
+}  // namespace
+
+incarnation recorded_run(const state_view& view, member_id of) {
+  return view.row<proposer>({}, {of.value}).value_or(proposer{}).current;
+}
+
+result<storage::identity> identity_guard::begin_run() {
+  auto who = storage::load_identity(server_.data_dir() + "/identity");
+  auto history = who ? load_run_history(server_.data_dir(), *who) : who.error();
+  if (!history) return history.error();
+  add_run(*history, random_number());
+  if (auto stored = store_run_history(server_.data_dir(), *history); !stored) return stored.error();
+  who->started = history->runs.back();
+  const auto reason = std::exchange(history->exclusion, {});
+  {
+    const std::lock_guard guard(lock_);
+    who_ = *who;
+    history_ = *std::move(history);
+    is_excluded_ = false;
+    *is_run_recorded_ = false;
+  }
+  if (!reason.empty()) exclude(reason);
+  return who;
+}
+
+void identity_guard::stop() {
+  std::jthread last;  // joined after the lock is released
+  const std::lock_guard guard(lock_);
+  is_stopped_ = true;
+  last = std::move(reporter_);
+}
+
+// --- this server
+
+std::optional<failure> identity_guard::exclusion() const {
+  if (!is_excluded_) return std::nullopt;
+  const auto name = server_.name();
+  const std::lock_guard guard(lock_);
+  return fail(errc::unavailable,
+              "This server cannot act as cluster member " + in_quotes(name) + ", because " +
+                  history_.exclusion +
+                  ". It neither votes nor starts instances. If it is an unwanted copy, turn it "
+                  "off. Otherwise stop it, run `muster reset --data-dir " +
+                  server_.data_dir() + " --yes`, and let it join again (`muster token " + name +
+                  " --replace` on another member)");
+}
+
+void identity_guard::exclude(const std::string& reason) {
+  std::jthread earlier;  // joined after the lock is released
+  const std::lock_guard guard(lock_);
+  if (is_excluded_ || is_stopped_) return;
+  history_.exclusion = reason.substr(0, reason.find('\n'));
+  is_excluded_ = true;
+  earlier = std::exchange(
+      reporter_, std::jthread([this](const std::stop_token& stop) { report_exclusion(stop); }));
+}
+
+/// Stores the exclusion, closes the links, and keeps the cluster's warning open.
+void identity_guard::report_exclusion(const std::stop_token& stop) {
+  std::unique_lock guard(lock_);
+  const auto history = history_;
+  const auto self = who_.member;
+  guard.unlock();
+  if (auto stored = store_run_history(server_.data_dir(), history); !stored)
+    log_line(log_part::server, log_level::error,
+             "Failed to store that this server is excluded: " + stored.error().detail);
+  if (const auto r = server_.now()) (*r)->peers().set_peers({});
+  if (const auto why = exclusion()) log_line(log_part::server, log_level::error, why->detail);
+  std::condition_variable_any never_notified;
+  while (is_excluded_ && !stop.stop_requested()) {
+    bool is_heard = false;
+    for (const auto& m : server_.local_view()->all<member>())
+      if (!is_heard && !stop.stop_requested() && m.id() != self) is_heard = knock_(m) == 409;
+    guard.lock();
+    never_notified.wait_for(guard, stop,
+                            is_heard ? exclusion_reported_every : identity_warning_retried_after,
+                            [] { return false; });
+    guard.unlock();
+  }
+}
+
+void identity_guard::check_run(incarnation recorded) {
+  {
+    const std::lock_guard guard(lock_);
+    if (history_.explains(recorded)) return;
+  }
+  exclude(outdated_disk_reason);
+}
+
+void identity_guard::check_recorded_run(const state_view& view) {
+  std::unique_lock guard(lock_);
+  const auto self = who_.member;
+  guard.unlock();
+  check_run(recorded_run(view, self));
+}
+
+void identity_guard::check_recorded_run(const row_changes& changes) {
+  std::unique_lock guard(lock_);
+  const auto own = changes.rows.find({table::proposer, {}, {who_.member.value}});
+  guard.unlock();
+  if (own != changes.rows.end() && own->second) check_run(std::get<proposer>(*own->second).current);
+}
+
+status identity_guard::check_recorded_address(const state_view& view) {
+  std::unique_lock guard(lock_);
+  const auto own = view.row<member>({}, {who_.member.value});
+  const auto run = who_.started;
+  guard.unlock();
+  const auto address = server_.address();
+  // A server without other members may be cloned: the clone is a server of its own.
+  if (!own || address.empty() || own->address == address || view.all<member>().size() < 2)
+    return ok();
+  const auto recorded = recorded_address(*own);
+  if (recorded == address) return ok();
+  const auto holder = holder_of_address(*own, recorded);
+  if (holder.found == address_holder::kind::nobody) return ok();
+  if (holder.found == address_holder::kind::unknown || address != server_.address())
+    return fail(errc::busy, "a server at " + recorded + " accepts connections but does not answer");
+  if (holder.run == run && holder.address == address) return ok();
+  exclude(second_holder_reason(recorded));
+  return fail(errc::conflict, second_holder_reason(recorded));
+}
+
+/// Any write records the run. This one also ends the warning about an outdated disk.
+void identity_guard::record_run() const {
+  if (is_run_recorded_->exchange(true)) return;
+  const auto r = server_.now();
+  if (!r || (*r)->facts()->members.size() < 2) return;  // it writes when another member joins
+  server_.begin_write(settle_warning{state::log_went_back, (*r)->who().member, {}}, {}, "start",
+                      clock::now() + limits::write_deadline,
+                      [is_recorded = is_run_recorded_](const result<outcome>& done) {
+                        if (!done) *is_recorded = false;  // the next read tries again
+                      });
+}
+
+std::string identity_guard::claim_for(member_id receiver) const {
+  const auto run = recorded_run(*server_.local_view(), receiver);
+  const auto address = server_.address();
+  const std::lock_guard guard(lock_);
+  return to_header({who_.member, who_.epoch_random, address, history_, receiver, run});
+}
+
+result<tls::http_response> identity_guard::ask_with_claim(tls::stream& on, member_id receiver,
+                                                          tls::http_request request,
+                                                          const tls::http_options& options) {
+  const auto claimed = server_.address();
+  request.headers[claim_header] = claim_for(receiver);
+  auto answer = tls::ask(on, request, options);
+  // A server whose address changed meanwhile may have been taken for its own copy.
+  if (answer && answer->headers.contains(excluded_header) && claimed == server_.address())
+    exclude(answer->body);
+  return answer;
+}
+
+// --- other servers
+
+std::string identity_guard::recorded_address(const member& m) const {
+  return address_of(m, load_edited(server_.data_dir()));
+}
+
+identity_guard::address_holder identity_guard::holder_of_address(const member& m,
+                                                                 const std::string& at) const {
+  using kind = address_holder::kind;
+  const auto deadline = clock::now() + holder_answers_within;
+  const auto stream = server_.dial_member(at, m.fingerprint, deadline);
+  if (!stream) return {stream.error().code == errc::timed_out ? kind::unknown : kind::nobody};
+  tls::http_request ask;
+  ask.target = "/internal/status";
+  const auto answer = tls::ask(**stream, ask, {deadline, limits::answer_bytes_max, {}});
+  if (answer && answer->status == 403) return {kind::nobody};  // it was reset
+  if (!answer || answer->status != 200) return {kind::unknown};
+  const auto field = [&](const std::string& name) {
+    return json_at(answer->body, "metadata." + name).value_or("");
+  };
+  if (!field("excluded").empty()) return {kind::nobody};
+  return {kind::server, {units::number(field("incarnation")).value_or(0)}, field("address")};
+}
+
+status identity_guard::admit(member_id who, const std::string& header,
+                             const std::string& new_address) {
+  const auto r = server_.now();
+  if (!r) return r.error();
+  const auto view = (*r)->view();
+  const auto m = view->row<member>({}, {who.value});
+  const auto claim = parse_claim(header);
+  // The link's greeting refuses servers of another epoch, with its own explanation.
+  const bool is_comparable =
+      claim && claim->member == who && claim->epoch == (*r)->who().epoch_random;
+  if (is_comparable && claim->receiver == (*r)->who().member) check_run(claim->receiver_run);
+  if (auto why = exclusion()) return *std::move(why);
+  if (!m) return ok();  // it is joining or leaving
+  if (is_comparable)
+    return check_claim(*m, *claim, recorded_run(*view, who), (*r)->peers().run_of(who));
+  if (claim || new_address.empty() || new_address == m->address) return ok();
+  // The sender is an older build, so a newer build at the recorded address is another server.
+  const auto recorded = recorded_address(*m);
+  if (!holder_of_address(*m, recorded).run) return ok();
+  return reject(*m, state::identity_duplicated,
+                second_holder_reason(recorded) + ", and this one is at " + new_address);
+}
+
+/// @param linked the run of that member that has a session here
+status identity_guard::check_claim(const member& m, const member_claim& claim, incarnation recorded,
+                                   incarnation linked) {
+  using kind = address_holder::kind;
+  const auto run = claim.history.runs.back();
+  const auto at = recorded_address(m);
+  const bool is_elsewhere =
+      !claim.address.empty() && claim.address != at && claim.address != m.address;
+  const bool has_other_session = linked && linked != run;
+  const auto holder =
+      is_elsewhere || has_other_session ? holder_of_address(m, at) : address_holder{};
+  const bool is_holder = holder.run == run && holder.address == claim.address;
+  if (holder.found == kind::server && !is_holder)
+    return reject(m, state::identity_duplicated,
+                  second_holder_reason(at) + ", and this one is at " + claim.address);
+  if (!claim.history.exclusion.empty() || !claim.history.explains(recorded))
+    return is_elsewhere
+               ? reject(m, state::identity_duplicated,
+                        std::string(outdated_disk_reason) + ". The member is recorded at " + at +
+                            ", and this server is at " + claim.address)
+               : reject(m, state::log_went_back, outdated_disk_reason);
+  if (!is_holder && (holder.found == kind::unknown || has_other_session))
+    return fail(errc::busy, "Cluster member " + in_quotes(m.name) + " may still be running at " +
+                                at + "; try again");
+  return ok();
+}
+
+failure identity_guard::reject(const member& m, const char* warning_type,
+                               const std::string& reason) {
+  const bool is_open = state::is_raised(*server_.local_view(), warning_type, m.id(), {});
+  const auto now = clock::now();
+  {
+    const std::lock_guard guard(lock_);
+    const auto [at, is_first] = warned_at_.try_emplace({m.id(), warning_type}, now);
+    const auto pause = is_open ? identity_warning_renewed_every : identity_warning_retried_after;
+    if (!is_first && now - at->second < pause) return fail(errc::conflict, reason);
+    at->second = now;
+  }
+  const auto message =
+      "a server was refused as this member, because " + reason +
+      ". It neither votes nor starts instances; `muster status` on it says what to do";
+  server_.begin_write(raise_warning{warning_type, m.id(), {}, message, severity::high}, {},
+                      "identity", now + limits::write_deadline,
+                      [name = m.name, message](const result<outcome>& done) {
+                        if (!done)  // else the warning's event is logged
+                          log_line(log_part::server, log_level::error,
+                                   "Cluster member " + in_quotes(name) + ": " + message);
+                      });
+  return fail(errc::conflict, reason);
+}
+
+void identity_guard::resolve_old_warnings(const state_view& view) const {
+  for (const auto& w : view.referring<warning>(by_subject({})))
+    if ((w.type == state::identity_duplicated || w.type == state::log_went_back) &&
+        w.status != warning_status::resolved &&
+        w.last_seen_ms + identity_warning_lasts_ms < wall_ms())
+      server_.begin_write(settle_warning{w.type, w.location, {}}, {}, "identity",
+                          clock::now() + limits::write_deadline,
+                          [](const result<outcome>&) {});  // a failure is retried in a minute
+}
+
+}  // namespace muster::node

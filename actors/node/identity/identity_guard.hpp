@@ -1,0 +1,88 @@
+#pragma once
+#include "actors/link/tls/https_client.hpp"
+#include "actors/node/identity/member_claim.hpp"
+#include "schemas/row_changes.hpp"
+#include "schemas/state_view.hpp"
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <thread>
+
+namespace muster::node {
+
+class node;
+
+/// Keeps a copy of a member's disk from acting as that member. It checks the claims of other
+/// servers, and excludes this server when it turns out to be such a copy. An excluded server has no
+/// links, so it does not vote, and it serves nothing. Thread-safe.
+class identity_guard {
+public:
+  /// @param knock sends this server's claim to a member, and returns the HTTP status
+  identity_guard(node& server, std::function<int(const member&)> knock)
+      : server_(server), knock_(std::move(knock)) {}
+
+  /// Stores a new incarnation, and returns the identity of the run that begins.
+  result<storage::identity> begin_run();
+  void stop();
+
+  // --- this server
+  /// Returns why this server must not act as its member, with what to do.
+  [[nodiscard]] std::optional<failure> exclusion() const;
+  [[nodiscard]] bool is_excluded() const { return is_excluded_; }
+  /// Excludes this server until it is reset or recovers the cluster. Does not block.
+  void exclude(const std::string& reason);
+  /// Excludes this server if the records name a run of its member that this disk does not know.
+  void check_recorded_run(const state_view& view);
+  void check_recorded_run(const row_changes& changes);
+  /// Excludes this server if another one answers at its member's recorded address. Blocks.
+  /// @errors errc::conflict if so; errc::busy if that cannot be told yet
+  status check_recorded_address(const state_view& view);
+  /// Has the cluster record this run, once. Does not block.
+  void record_run() const;
+  /// Sends a request with this server's claim, and follows a rejection.
+  result<tls::http_response> ask_with_claim(tls::stream& on, member_id receiver,
+                                            tls::http_request request,
+                                            const tls::http_options& options);
+  [[nodiscard]] std::string claim_for(member_id receiver) const;
+
+  // --- other servers
+  /// Decides whether the sender of a claim may act as the member `who`. Blocks.
+  /// @param new_address the address that it asks to be recorded at, if it does
+  /// @errors errc::conflict: never, and a warning says so; errc::busy, errc::unavailable: not now
+  status admit(member_id who, const std::string& header, const std::string& new_address = {});
+  /// Leader: resolves the warnings about servers that have stopped making their claims.
+  void resolve_old_warnings(const state_view& view) const;
+
+private:
+  /// Who answers with a member's certificate at its recorded address.
+  struct address_holder {
+    enum class kind : std::uint8_t { nobody, unknown, server };
+    kind found = kind::nobody;
+    incarnation run{};  ///< 0: an older build
+    std::string address{};
+  };
+  [[nodiscard]] address_holder holder_of_address(const member& m, const std::string& at) const;
+  [[nodiscard]] std::string recorded_address(const member& m) const;
+  void check_run(incarnation recorded);
+  status check_claim(const member& m, const member_claim& claim, incarnation recorded,
+                     incarnation linked);
+  failure reject(const member& m, const char* warning_type, const std::string& reason);
+  void report_exclusion(const std::stop_token& stop);
+
+  node& server_;
+  std::function<int(const member&)> knock_;
+  mutable std::mutex lock_;
+  storage::identity who_;
+  run_history history_;
+  std::map<std::pair<member_id, std::string>, std::chrono::steady_clock::time_point> warned_at_;
+  bool is_stopped_ = false;
+  std::atomic<bool> is_excluded_{false};
+  std::shared_ptr<std::atomic<bool>> is_run_recorded_ = std::make_shared<std::atomic<bool>>(false);
+  std::jthread reporter_;
+};
+
+/// Returns the incarnation of a member's last write; 0 if it has made none.
+incarnation recorded_run(const state_view& view, member_id of);
+
+}  // namespace muster::node

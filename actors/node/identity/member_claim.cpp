@@ -1,0 +1,34 @@
+#include "actors/node/identity/member_claim.hpp"
+
+#include "schemas/basic/text_rules.hpp"
+
+#include <sstream>
+
+namespace muster::node {
+
+std::string to_header(const member_claim& claim) {
+  std::ostringstream text;
+  text << claim.member.value << ' ' << claim.epoch << " @"
+       << text_rules::percent_encode(claim.address) << ' ' << !claim.history.exclusion.empty()
+       << ' ' << claim.receiver.value << ' ' << claim.receiver_run.value;
+  for (const auto run : claim.history.runs) text << ' ' << run.value;
+  return text.str();
+}
+
+std::optional<member_claim> parse_claim(const std::string& header) {
+  std::istringstream text(header);
+  member_claim claim;
+  std::string address;  // "@" comes first, because it may be empty
+  bool is_excluded = false;
+  text >> claim.member.value >> claim.epoch >> address >> is_excluded >> claim.receiver.value >>
+      claim.receiver_run.value;
+  for (incarnation run; text >> run.value;) claim.history.runs.push_back(run);
+  if (claim.history.runs.empty()) return std::nullopt;
+  auto decoded = text_rules::percent_decode(address.substr(1), false);
+  if (!decoded || !text_rules::is_line(*decoded)) return std::nullopt;
+  claim.address = *std::move(decoded);
+  if (is_excluded) claim.history.exclusion = "excluded";
+  return claim;
+}
+
+}  // namespace muster::node

@@ -1,0 +1,143 @@
+#include "actors/node/node.hpp"
+#include "actors/snapshots/https_source.hpp"
+#include "schemas/basic/limits.hpp"
+
+/// The connections of this server to other members.
+namespace muster::node {
+
+result<std::shared_ptr<tls::stream>> node::dial_member(const std::string& address,
+                                                       const std::string& fingerprint,
+                                                       clock::time_point deadline) const {
+  tls::dial_options with;
+  with.host_port = address;
+  with.server_name = tls::member_name;
+  with.pinned_fingerprint = fingerprint;
+  with.own = &own_;
+  with.deadline = deadline;
+  auto stream = tls::dial(with);
+  if (stream) (*stream)->probe_while_silent();  // the line may be cut while the leader hears both
+  return stream;
+}
+
+result<tls::way> node::way_to(const member& to, clock::time_point deadline) const {
+  const auto r = now();
+  // A connection to an earlier run looks intact after a power cut, so it is never used again.
+  auto run = r ? (*r)->peers().run_of(to.id()) : incarnation{};
+  if (r && !run) run = recorded_run(*(*r)->view(), to.id());
+  const auto who = to.address + " " + to.fingerprint + " " + std::to_string(run.value);
+  const bool is_heard = r && (*r)->peers().reachable().contains(to.id());
+  const auto facts = r ? (*r)->facts() : nullptr;
+  const auto* noted = facts ? facts->find(to.id()) : nullptr;
+  if (!is_heard && noted && noted->is_offline)
+    return fail(errc::unavailable, "it has been offline for a while");
+  auto stream = is_heard ? kept_.take(who) : nullptr;
+  if (stream) return tls::way(std::move(stream), kept_, who);
+  auto fresh = dial_member(to.address, to.fingerprint, deadline);
+  return fresh ? tls::way(*std::move(fresh), kept_, who) : result<tls::way>(fresh.error());
+}
+
+result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
+                                                     const link::dial_patience& patience) {
+  // The first dials begin a moment before the member runs, and their claims need its records.
+  while (!now() && !patience.stop.stop_requested() && clock::now() < patience.reached_by)
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  if (const auto r = now(); !r) return r.error();
+  if (identity_.is_excluded()) return fail(errc::unavailable, "this server is excluded");
+  tls::dial_options with;
+  with.host_port = to.address;
+  with.server_name = tls::member_name;
+  with.pinned_fingerprint = to.fingerprint;
+  with.own = &own_;
+  with.deadline = patience.done_by;
+  with.reached_by = patience.reached_by;
+  with.stop = patience.stop;
+  auto stream = tls::dial(with);
+  if (!stream) return stream;
+  const std::stop_callback cut_off(patience.stop, [&] { (*stream)->shutdown(); });
+  tls::http_request ask;
+  ask.target = "/internal/link";
+  ask.headers[claim_header] = identity_.claim_for(to.id);
+  const auto up = tls::upgrade(**stream, ask, "muster-link", patience.done_by);
+  if (up) return stream;
+  if (up.error().code != errc::forbidden) return up.error();
+  if (up.error().detail.starts_with("refused with 503"))
+    return fail(errc::unavailable, up.error().detail);
+  if (knock(to) != 409) note_refusal(to);  // the answer says if this server is removed or excluded
+  return up.error();
+}
+
+link::links_settings node::link_settings() {
+  link::links_settings links;
+  links.dial = [this](const link::peer& to, const link::dial_patience& patience) {
+    return dial_link(to, patience);
+  };
+  links.on_other_epoch = [this](const link::peer& of, const codec::hello& own,
+                                const codec::hello& theirs) { note_epoch(of, own, theirs); };
+  links.knock = [this](const link::peer& to) {
+    if (!identity_.is_excluded() && knock(to) == 403) note_refusal(to);
+  };
+  return links;
+}
+
+/// A member of another epoch: the cluster was recovered, without it or without this one. Said once
+/// of each.
+void node::note_epoch(const link::peer& of, const codec::hello& own, const codec::hello& theirs) {
+  {
+    const std::lock_guard guard(refused_lock_);
+    if (!other_epochs_.insert(of.id).second) return;
+  }
+  if (theirs.epoch_counter > own.epoch_counter) {
+    is_superseded_ = true;
+    return with_.log(barred()->detail);
+  }
+  if (theirs.epoch_counter < own.epoch_counter)
+    return with_.log(of.name +
+                     " is refused: it has not taken part in the recovery of the cluster. "
+                     "On it: `muster reset`; then `muster token " +
+                     of.name + " --replace` on this member, and let it join again");
+  with_.log("the cluster was recovered twice: here, on " + name() + ", and on " + of.name +
+            ". They stay apart. Keep one of them, `muster reset` the other and let it join again");
+}
+
+bool node::shows_known_certificate() const {
+  const auto known = local_view()->row<member>({}, {self().value});
+  return !known || known->fingerprint == *tls::fingerprint_of(own_.certificate);
+}
+
+/// Said once of each. The first refusals are usual: who has just joined is not known everywhere.
+void node::note_refusal(const link::peer& by) {
+  if (is_removed_) return;
+  {
+    const std::lock_guard guard(refused_lock_);
+    if (++refused_by_[by.id] != limits::refusals_unsaid) return;
+  }
+  if (!shows_known_certificate())
+    return with_.log(by.name + " does not let this member in: server.crt in " + with_.data_dir +
+                     " is not the one that the cluster knows. Put the old server.crt and "
+                     "server.key back, and restart it");
+  with_.log(by.name +
+            " does not let this member in: if it was replaced, run `muster reset --data-dir " +
+            with_.data_dir + " --yes` and let it join again with a new token");
+}
+
+status node::accept_link(const std::string& fingerprint, std::shared_ptr<tls::stream> stream) {
+  const auto who = find_trusted(fingerprint);
+  if (!who || !who->member) return fail(errc::forbidden, "not a member of this cluster");
+  auto r = now();
+  if (!r) return r.error();
+  return (*r)->peers().accept(who->member, std::move(stream));
+}
+
+status node::fetch_snapshot(const link::peer& leader, log_index offered,
+                            const std::stop_token& stop) const {
+  const auto dial = [this, leader] {
+    return dial_member(leader.address, leader.fingerprint, clock::now() + limits::dial_deadline);
+  };
+  const auto log = [&](const std::string& text) { with_.log(leader.name + ": " + text); };
+  auto done =
+      snapshots::fetch(snapshots::https_source(dial, stop), with_.data_dir, offered, stop, log);
+  log(done ? "the snapshot is here" : "the snapshot did not come: " + done.error().detail);
+  return done;
+}
+
+}  // namespace muster::node

@@ -37,8 +37,10 @@ bool times_show_all(int fd) {
   return ::fstatfs(fd, &disk) == 0 && timestamps_show_all_writes(disk);
 }
 
+/// Whiteouts do not count: overlayfs links them to each other only to save inodes.
 bool has_other_names(const struct stat& about) {
-  return S_ISREG(about.st_mode) && about.st_nlink > 1;
+  const bool is_whiteout = S_ISCHR(about.st_mode) && about.st_rdev == 0;
+  return !S_ISDIR(about.st_mode) && !is_whiteout && about.st_nlink > 1;
 }
 
 /// Those of the list, unless the folder has changed.
@@ -223,14 +225,19 @@ private:
       if (auto* to = was_so ? nullptr : writer()) say(*to, step::alias).text(name).text(first.path);
       return ok();
     }
-    if (was_so) {
+    const bool is_file = S_ISREG(about.st_mode);
+    if (was_so && !is_file && facts_of(fd, about) == listed.facts) {
+      listed.stamp = lasting_stamp(about);
+      return ok();
+    }
+    if (was_so && is_file) {
       const auto before = listed;
       if (auto read = scan_file(fd, about, name, listed, false); !read) return read;
       if (listed.facts == before.facts && listed.blocks == before.blocks) return ok();
     }
     first.is_new = true;
     listed = {{}, {}, first.path};
-    return scan_file(fd, about, name, listed, true);
+    return is_file ? scan_file(fd, about, name, listed, true) : scan_other(fd, about, name, listed);
   }
 
   const tree_place& tree_;

@@ -30,7 +30,7 @@ std::string picture_of(const fs::path& root) {
   std::map<ino_t, std::string> first;
   std::ostringstream out;
   for (const auto& path : all) {
-    struct stat about {};
+    struct stat about{};
     ::lstat(path.c_str(), &about);
     const auto name = path.lexically_relative(root).string();
     char note[16]{};
@@ -38,11 +38,11 @@ std::string picture_of(const fs::path& root) {
     out << name << ' ' << about.st_mode << ' ' << about.st_uid << ' ' << about.st_mtim.tv_sec << '.'
         << about.st_mtim.tv_nsec << ' ' << note << ' ';
     if (S_ISLNK(about.st_mode)) out << fs::read_symlink(path);
+    if (!S_ISDIR(about.st_mode)) out << first.try_emplace(about.st_ino, name).first->second << ' ';
     if (S_ISREG(about.st_mode)) {
       std::ostringstream content;
       content << std::ifstream(path).rdbuf();
-      out << first.try_emplace(about.st_ino, name).first->second << ' '
-          << std::hash<std::string>{}(content.str());
+      out << std::hash<std::string>{}(content.str());
     }
     out << '\n';
   }
@@ -182,13 +182,25 @@ BOOST_FIXTURE_TEST_CASE(any_changes_come_there_also_if_they_are_replayed_twice, 
   BOOST_TEST(pauses > 0);
 }
 
+BOOST_FIXTURE_TEST_CASE(hard_links_between_symlinks_and_between_fifos_survive, two_trees) {
+  fs::create_symlink("nowhere", from / "link");
+  BOOST_REQUIRE(::mkfifo((from / "fifo").c_str(), 0600) == 0);
+  bring();
+  for (const std::string name : {"link", "fifo"})
+    fs::create_hard_link(from / name, from / (name + "2"));
+  bring();
+  ::chmod((from / "fifo2").c_str(), 0640);
+  bring();
+  BOOST_TEST(fs::hard_link_count(to / "fifo") == 2U);
+}
+
 BOOST_FIXTURE_TEST_CASE(only_blocks_that_differ_are_sent, two_trees) {
   write_at(from / "large", 0, std::string(8U << 20, 'x'));
   write_at(from / "large", 32 << 20, "behind a hole");
   let_a_tick_pass();
   BOOST_TEST(bring() < (8U << 20) * 101 / 100);
   BOOST_TEST(bring() == 16U);  // the end alone
-  struct statfs disk {};
+  struct statfs disk{};
   ::statfs(above.c_str(), &disk);
   const std::set<long> believed{EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC};
   BOOST_TEST(pauses == (believed.contains(disk.f_type) ? 0 : 2));

@@ -458,10 +458,7 @@ status daemon::start() {
   if (auto started = node_->start(with_.bootstrap); !started) return started;
   if (auto heard = addresses_->start(with_.address, node_->address()); !heard) return heard;
   const auto own = node_->local_view()->row<member>({}, {node_->self().value});
-  if (auto heard = addresses_->serve_metrics(
-          value_in(own.value_or(member{}).own_config, "core.metrics_address"));
-      !heard)
-    log_error("metrics are not served: " + heard.error().detail);
+  listen_at_own_addresses(own.value_or(member{}).own_config);
   const auto socket = with_.data_dir + "/unix.socket";
   is_socket_kept_ = http::kept_socket(socket) >= 0;
   if (auto listening = front_->listen_unix(socket); !listening) return listening;

@@ -82,6 +82,8 @@ private:
   void settle_syslog();
   status serve_guests();
   void follow_address();
+  /// Opens the listeners that this member's own keys ask for, and logs those that fail.
+  void listen_at_own_addresses(const string_map& own_config);
   status move_to(const std::string& address);
 
   daemon_settings with_;

@@ -26,6 +26,14 @@ void daemon::make_listeners() {
   addresses_ = std::make_unique<http::listeners>(std::move(l));
 }
 
+void daemon::listen_at_own_addresses(const string_map& own_config) {
+  if (auto heard = addresses_->serve_metrics(value_in(own_config, "core.metrics_address")); !heard)
+    log_error("metrics are not served: " + heard.error().detail);
+  if (auto heard = addresses_->serve_transfers(value_in(own_config, "cluster.transfer_address"));
+      !heard)
+    log_error("Failed to listen at cluster.transfer_address: " + heard.error().detail);
+}
+
 void daemon::follow_address() {
   constexpr auto between_looks = std::chrono::seconds(5);
   address_watch watch(with_.address_as_given);

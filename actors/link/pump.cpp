@@ -226,6 +226,8 @@ pump::~pump() {
 }
 
 void pump::join(std::shared_ptr<tls::stream> a, std::shared_ptr<tls::stream> b, std::string of) {
+  a->limit_queueing();
+  b->limit_queueing();
   impl_->add(std::move(a), std::move(b), std::move(of));
 }
 

@@ -2,7 +2,7 @@ muster_core(muster_renewal_core SOURCES applications/renewal_core.cpp)
 
 muster_library(muster_workflows
   SOURCES context.cpp
-          peers/ask_member.cpp peers/ask_others.cpp peers/heard_while.cpp peers/parcel_post.cpp
+          peers/ask_member.cpp peers/ask_others.cpp peers/heard_while.cpp peers/parcel_post.cpp peers/transfers.cpp
           placement/placement.cpp placement/placement_messages.cpp placement/loads.cpp placement/older_loads.cpp
           instances/creation.cpp instances/copies.cpp instances/moves.cpp instances/remakes.cpp
           members/evacuation.cpp members/healing.cpp members/healer.cpp members/rebalancing.cpp

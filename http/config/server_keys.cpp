@@ -1,5 +1,6 @@
 #include "http/config/server_keys.hpp"
 
+#include "actors/instances/limits/rates.hpp"
 #include "actors/workflows/images/remote/web_proxy.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
@@ -193,6 +194,12 @@ verdict address(std::string& value) {
   return std::nullopt;
 }
 
+verdict bandwidth(std::string& value) {
+  constexpr std::uint64_t bits_min = 1'000'000;
+  if (instances::bit_rate(value).value_or(0) >= bits_min) return std::nullopt;
+  return "Value must be a rate of at least 1Mbit, such as 200Mbit or 1Gbit";
+}
+
 verdict proxy(std::string& value) {
   if (!workflows::read_proxy(value)) return "Not a proxy: http://[USER:PASSWORD@]HOST[:PORT]";
   return std::nullopt;
@@ -232,6 +239,8 @@ constexpr server_key server_table[] = {
     {"cluster.max_standby", standbys, "integer", acts, harmless, denied,
      "How many members are stand-bys", "2"},
     {"cluster.max_voters", voters, "integer", acts, harmless, denied, "How many members vote", "3"},
+    {"cluster.move_bandwidth", bandwidth, "string", acts, harmless, denied,
+     "Limit for the moves and copies that each member sends, such as 500Mbit"},
     {"cluster.offline_threshold", threshold, "integer", acts, harmless, denied,
      "Seconds without a sign of life after which a member is shown Offline", "20"},
     {"cluster.rebalance.batch", integer<1, any>, "integer", acts, harmless, denied,
@@ -244,6 +253,11 @@ constexpr server_key server_table[] = {
      "Difference between the fullest and the emptiest member, in percent, from which instances "
      "move",
      "20"},
+    {"cluster.sync_bandwidth", bandwidth, "string", acts, harmless, denied,
+     "Limit for the replica syncs that each member sends, such as 200Mbit"},
+    {"cluster.transfer_address", address, "string", acts, harmless, denied,
+     "Address on a separate network at which this member receives replica syncs and moves", "",
+     true},
     {"core.bgp_address", address, "string", none, harmless, denied, "Address of the BGP server", "",
      true},
     {"core.bgp_asn", integer<0, 4'294'967'294>, "string", none, harmless, denied,

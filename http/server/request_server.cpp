@@ -33,7 +33,9 @@ public:
   }
   ssize_t write(const char* from, size_t size) override {
     out_.append(from, size);
-    if (out_.size() > (64u << 10) && !flush()) return -1;
+    const bool is_large = out_.size() > (64u << 10);
+    if (is_large) c_.stream->limit_queueing();
+    if (is_large && !flush()) return -1;
     return static_cast<ssize_t>(size);
   }
   bool flush() {

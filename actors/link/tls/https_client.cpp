@@ -190,6 +190,7 @@ result<http_response> ask(stream& on, const http_request& request, const http_op
 }
 
 result<upload> upload::begin(stream& on, http_request request, clock::duration silence_max) {
+  on.limit_queueing();
   request.headers[chunked_header] = "chunked";
   if (auto sent = on.write_all(head_of(request), clock::now() + silence_max); !sent)
     return sent.error();

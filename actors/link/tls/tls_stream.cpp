@@ -112,6 +112,11 @@ void stream::probe_while_silent() const {
   ::setsockopt(fd_, IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof times);
 }
 
+void stream::limit_queueing() {
+  const std::lock_guard guard(lock_);
+  if (!window_ && asked_name() == member_name) window_.emplace();
+}
+
 void stream::push_back(std::string bytes) {
   const std::lock_guard guard(lock_);
   pushed_back_.insert(0, bytes);
@@ -187,9 +192,10 @@ io stream::try_write(const char* from, std::size_t size, std::size_t& given) {
   if (ssl_) {
     ERR_clear_error();
     const int r = SSL_write(ssl_, from, static_cast<int>(std::min<std::size_t>(size, 1u << 30)));
-    if (r <= 0) return map_error(r);
-    given = static_cast<std::size_t>(r);
-    return io::done;
+    const io outcome = r > 0 ? io::done : map_error(r);
+    given = static_cast<std::size_t>(std::max(r, 0));
+    if (window_) window_->after_write(fd_, given, outcome == io::wants_write);
+    return outcome;
   }
   const auto r = ::send(fd_, from, size, MSG_NOSIGNAL | MSG_DONTWAIT);
   if (r >= 0) {

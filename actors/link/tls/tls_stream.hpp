@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/link/tls/send_window.hpp"
 #include "actors/link/tls/tls_identity.hpp"
 #include "schemas/basic/result.hpp"
 
@@ -54,6 +55,8 @@ public:
   void end_writing();
   /// From now on a line that is cut ends the connection within 16 s, also while nothing is sent.
   void probe_while_silent() const;
+  /// Between members, keeps large writes from filling the queue of a slow link: see `send_window`.
+  void limit_queueing();
 
   /// Bytes read too far by whoever parsed the head; the next read gives them first.
   void push_back(std::string bytes);
@@ -75,6 +78,7 @@ private:
   std::string pushed_back_;
   std::string fingerprint_;
   std::string certificate_;
+  std::optional<send_window> window_;
 };
 
 /// What a member shows to those who connect; may be replaced while it serves.

@@ -148,10 +148,10 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
 }
 
 status bring_image(const context& ctx, const caller& by, const instance& i, const member& to,
-                   const instances::container& box) {
+                   const instances::container& box, transfer_kind kind) {
   if (ask_member(ctx, by, to, "GET", arrival_path(i))) return ok();
   const auto post = parcel_post::begin(ctx, by, to, arrival_path(i) + "&image=1",
-                                       instances::pool_of(box.data_dir, box.id));
+                                       instances::pool_of(box.data_dir, box.id), kind);
   auto sent = ctx.driver().send_image(box, [&](std::string_view part) { return post->take(part); });
   return sent ? post->take({}) : sent;
 }

@@ -93,9 +93,13 @@ private:
 
   /// A socket whose other end is the QEMU there.
   result<int> line_for(const char* what, link::pump& carrier) const {
-    const auto way = ctx_.server().dial_member(to_.address, to_.fingerprint,
-                                               clock::now() + limits::dial_deadline);
-    if (!way) return unreachable(to_.name, way.error());
+    const auto way = dial_for_transfer(ctx_, to_);
+    if (!way) return way.error();
+    // QEMU's data does not pass through a `transfer_pace`, so the kernel enforces the limit.
+    const auto limit = bandwidth_limit(*ctx_.server().local_view(), transfer_kind::move);
+    if (limit != 0 &&
+        ::setsockopt((*way)->fd(), SOL_SOCKET, SO_MAX_PACING_RATE, &limit, sizeof limit) != 0)
+      return machines::cannot("apply cluster.move_bandwidth");
     tls::http_request request;
     request.target = path("/internal/machines/") + "&line=" + what;
     if (auto up =

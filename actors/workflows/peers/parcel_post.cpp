@@ -19,22 +19,16 @@ constexpr std::size_t kept_bytes = 32u << 20;
 
 }  // namespace
 
-parcel_post::parcel_post(const context& ctx, const caller& by, member to, const std::string& target)
-    : ctx_(ctx), to_(std::move(to)), id_(node::random_hex(16)) {
+parcel_post::parcel_post(const context& ctx, const caller& by, member to, const std::string& target,
+                         transfer_kind kind)
+    : ctx_(ctx), to_(std::move(to)), id_(node::random_hex(16)), pace_(ctx, kind) {
   ask_.method = "PUT";
   ask_.target = target + "&parcel=" + id_;
   ask_.headers = headers_of_member(by);
 }
 
-result<std::shared_ptr<tls::stream>> parcel_post::dial() const {
-  auto way =
-      ctx_.server().dial_member(to_.address, to_.fingerprint, clock::now() + limits::dial_deadline);
-  if (!way) return unreachable(to_.name, way.error());
-  return way;
-}
-
 status parcel_post::connect(const std::string& more) {
-  auto way = dial();
+  auto way = dial_for_transfer(ctx_, to_);
   if (!way) return way.error();
   auto ask = ask_;
   ask.target += more;
@@ -47,7 +41,7 @@ status parcel_post::connect(const std::string& more) {
 }
 
 result<std::uint64_t> parcel_post::ask_how_much_came() const {
-  auto way = dial();
+  auto way = dial_for_transfer(ctx_, to_);
   if (!way) return way.error();
   auto ask = ask_;
   ask.method = "GET";
@@ -95,6 +89,7 @@ status parcel_post::take(std::string_view part) {
     std::this_thread::sleep_until(next_at_);
     next_at_ = clock::now() + std::chrono::nanoseconds(part.size() * std::nano::den / rate_);
   }
+  pace_.wait_for(part.size());
   if (!body_)
     if (auto there = connect({}); !there) return there;
   given_ += part.size();
@@ -105,6 +100,7 @@ status parcel_post::take(std::string_view part) {
     // Who takes no more has said why.
     const auto answer = ask_end(part.empty() ? part_time_max : limits::dial_deadline);
     const int said = answer ? answer->status : parcel_too_early;
+    was_rejected_ = said != parcel_too_early && said != 200;
     if (said != parcel_too_early && (part.empty() || said != 200)) return told_by(answer);
     if (auto on = go_on(); !on) return on;
     if (!part.empty()) return ok();
@@ -113,8 +109,10 @@ status parcel_post::take(std::string_view part) {
 
 std::shared_ptr<parcel_post> parcel_post::begin(const context& ctx, const caller& by,
                                                 const member& to, const std::string& target,
-                                                const std::string& pool) {
-  std::shared_ptr<parcel_post> post(new parcel_post(ctx, by, to, target));
+                                                const std::string& pool, transfer_kind kind,
+                                                const std::string& attempt_query) {
+  std::shared_ptr<parcel_post> post(new parcel_post(ctx, by, to, target, kind));
+  post->ask_.target += attempt_query;
   if (const auto row = ctx.server().local_view()->by_name<storage_pool>({}, pool))
     post->rate_ = instances::copy_rate(value_in(row->config, "rsync.bwlimit")).value_or(0);
   return post;

@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/workflows/peers/ask_member.hpp"
+#include "actors/workflows/peers/transfers.hpp"
 
 /// Files on their way to another member.
 namespace muster::workflows {
@@ -14,14 +15,19 @@ class parcel_post {
 public:
   /// @param target path and query of the request
   /// @param pool it comes from: how fast it may go
+  /// @param attempt_query parameters that differ between attempts to send the same thing
   static std::shared_ptr<parcel_post> begin(const context& ctx, const caller& by, const member& to,
-                                            const std::string& target, const std::string& pool);
+                                            const std::string& target, const std::string& pool,
+                                            transfer_kind kind = transfer_kind::move,
+                                            const std::string& attempt_query = {});
   /// An empty part is the end, and asks what has become of it.
   status take(std::string_view part);
+  /// Returns whether the other member answered with an error, as opposed to not answering.
+  [[nodiscard]] bool was_rejected() const { return was_rejected_; }
 
 private:
-  parcel_post(const context& ctx, const caller& by, member to, const std::string& target);
-  [[nodiscard]] result<std::shared_ptr<tls::stream>> dial() const;
+  parcel_post(const context& ctx, const caller& by, member to, const std::string& target,
+              transfer_kind kind);
   status connect(const std::string& more);
   [[nodiscard]] result<std::uint64_t> ask_how_much_came() const;
   status give_rest();
@@ -40,6 +46,8 @@ private:
   std::string kept_;             ///< the last that was given
   std::uint64_t rate_ = 0;       ///< most bytes a second; 0: as it comes
   clock::time_point next_at_{};  ///< before that no part goes
+  transfer_pace pace_;
+  bool was_rejected_ = false;
 };
 
 }  // namespace muster::workflows

@@ -2,6 +2,7 @@
 
 #include "storage/identity.hpp"
 
+#include <algorithm>
 #include <sstream>
 
 namespace muster::http {
@@ -41,11 +42,13 @@ addresses listeners::now() const {
   return now_;
 }
 
-status listeners::set(const addresses& wanted) {
-  const std::lock_guard guard(lock_);
-  if (wanted == now_) return ok();
+status listeners::reopen(const addresses& wanted, const std::string& transfers,
+                         const std::function<status()>& commit) {
   const auto list = listeners_of(wanted);
-  const std::set<std::string> next(list.begin(), list.end());
+  std::set<std::string> next(list.begin(), list.end());
+  const auto covers_transfers = [&](const std::string& one) { return covers(one, transfers); };
+  if (!transfers.empty() && std::none_of(list.begin(), list.end(), covers_transfers))
+    next.insert(transfers);
   std::vector<std::string> opened;
   // One that covers another cannot be opened beside it.
   std::vector<std::string> closed;
@@ -58,13 +61,37 @@ status listeners::set(const addresses& wanted) {
     done = with_.open(address, false);
     if (done) opened.push_back(address);
   }
-  if (done) done = store_addresses(with_.file, wanted);
+  if (done) done = commit();
   if (!done) {
     for (const auto& address : opened) with_.close(address);
     for (const auto& address : closed) (void)with_.open(address, false).ok();
     return done;
   }
   open_ = next;
+  return ok();
+}
+
+status listeners::serve_transfers(const std::string& address) {
+  const auto checked = address.empty() ? result<std::string>(address) : checked_address(address);
+  if (!checked) return checked.error();
+  if (!address.empty() && is_wildcard(*checked))
+    return fail(errc::bad_request, "Cannot use the wildcard \"" + address +
+                                       "\" for cluster.transfer_address: name an address that "
+                                       "the other members can connect to");
+  const std::lock_guard guard(lock_);
+  if (*checked == transfers_) return ok();
+  return reopen(now_, *checked, [&] {
+    transfers_ = *checked;
+    return ok();
+  });
+}
+
+status listeners::set(const addresses& wanted) {
+  const std::lock_guard guard(lock_);
+  if (wanted == now_) return ok();
+  if (auto done = reopen(wanted, transfers_, [&] { return store_addresses(with_.file, wanted); });
+      !done)
+    return done;
   {
     const std::lock_guard shown(now_lock_);
     now_ = wanted;

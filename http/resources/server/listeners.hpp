@@ -33,14 +33,22 @@ public:
   status set(const addresses& wanted);
   /// Where metrics alone are served (core.metrics_address); empty: nowhere.
   status serve_metrics(const std::string& address);
+  /// Also listens at `address` (cluster.transfer_address), unless it is empty or another listener
+  /// covers it. Nothing changes if it cannot be opened.
+  status serve_transfers(const std::string& address);
 
 private:
+  /// Opens and closes listeners to match, then calls `commit`. Undoes all if any step fails.
+  status reopen(const addresses& wanted, const std::string& transfers,
+                const std::function<status()>& commit);
+
   const listeners_settings with_;
   std::mutex lock_;              ///< one change at a time; held over names and disks
   mutable std::mutex now_lock_;  ///< the loop asks
   addresses now_;
   std::set<std::string> open_;
   std::string metrics_;
+  std::string transfers_;
   bool is_fixed_ = false;
 };
 

@@ -7,6 +7,7 @@
 #include "http/resources/networks/followed.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
+#include "schemas/codec/levels.hpp"
 
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -356,9 +357,21 @@ status move_listeners(api& a, const request& r, const string_map& sent) {
             a.addresses().serve_metrics(metrics == sent.end() ? std::string{} : metrics->second);
         !moved)
       return moved;
+  if (const std::string key = "cluster.transfer_address"; sent.contains(key) || is_whole)
+    if (auto moved = a.addresses().serve_transfers(value_in(sent, key)); !moved) return moved;
   if (a.addresses().is_fixed()) return ok();
   auto wanted = after_config(a.addresses().now(), sent, is_whole, a.server().is_clustered());
   return wanted ? a.addresses().set(*wanted) : status(wanted.error());
+}
+
+/// Members of older builds would ignore these keys.
+status check_transfer_keys(const state_view& s, const string_map& sent) {
+  if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
+  for (const std::string key :
+       {"cluster.move_bandwidth", "cluster.sync_bandwidth", "cluster.transfer_address"})
+    if (!value_in(sent, key).empty())
+      return fail(errc::bad_request, "Cannot set " + key + ": upgrade all cluster members first");
+  return ok();
 }
 
 /// One that is stored already was found good.
@@ -424,6 +437,8 @@ response change_config(api& a, const request& r) {
   auto checked = checked_config(sent, kept.config);
   if (!checked) return error(checked.error());
   if (auto good = check_scriptlet(a, checked->global); !good) return error(good.error());
+  if (auto good = check_transfer_keys(*a.server().local_view(), sent); !good)
+    return error(good.error());
   const auto before = a.addresses().now();  // what If-Match speaks of
   const auto how = [&a, before, sent, checked = *checked](const request& q,
                                                           const state_view& s) -> api::change {

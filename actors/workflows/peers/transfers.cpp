@@ -1,0 +1,57 @@
+#include "actors/workflows/peers/transfers.hpp"
+
+#include "actors/instances/limits/rates.hpp"
+#include "actors/workflows/peers/ask_member.hpp"
+#include "schemas/basic/limits.hpp"
+
+#include <mutex>
+#include <ratio>
+#include <thread>
+
+namespace muster::workflows {
+
+namespace {
+
+/// Books `duration` of the kind's bandwidth, in the order of the calls, and returns when it begins.
+clock::time_point book_bandwidth(transfer_kind kind, clock::duration duration) {
+  constexpr std::chrono::milliseconds catch_up_max{20};  // makes up for sleeping too long
+  static std::mutex lock;
+  static std::map<transfer_kind, clock::time_point> free_at;
+  const std::lock_guard guard(lock);
+  const auto begin = std::max(free_at[kind], clock::now() - catch_up_max);
+  free_at[kind] = begin + duration;
+  return begin;
+}
+
+}  // namespace
+
+result<std::shared_ptr<tls::stream>> dial_for_transfer(const context& ctx, const member& to) {
+  const auto separate = value_in(to.own_config, "cluster.transfer_address");
+  auto connection = ctx.server().dial_member(separate.empty() ? to.address : separate,
+                                             to.fingerprint, clock::now() + limits::dial_deadline);
+  if (connection) return connection;
+  if (separate.empty()) return unreachable(to.name, connection.error());
+  return fail(errc::unavailable, "Failed to connect to cluster member \"" + to.name + "\" at " +
+                                     separate + ": " + connection.error().detail +
+                                     ". Check that network, or unset its cluster.transfer_address");
+}
+
+std::uint64_t bandwidth_limit(const state_view& s, transfer_kind kind) {
+  constexpr std::uint64_t byte_bits = 8;
+  const auto config = s.only<server_config>().value_or(server_config{}).config;
+  const auto* key =
+      kind == transfer_kind::sync ? "cluster.sync_bandwidth" : "cluster.move_bandwidth";
+  return instances::bit_rate(value_in(config, key)).value_or(0) / byte_bits;
+}
+
+void transfer_pace::wait_for(std::size_t bytes) {
+  if (clock::now() >= read_limit_at_) {
+    limit_ = bandwidth_limit(*ctx_.server().local_view(), kind_);
+    read_limit_at_ = clock::now() + std::chrono::seconds(1);
+  }
+  if (limit_ == 0) return;
+  std::this_thread::sleep_until(
+      book_bandwidth(kind_, std::chrono::nanoseconds(bytes * std::nano::den / limit_)));
+}
+
+}  // namespace muster::workflows

@@ -3,6 +3,7 @@
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/container_files.hpp"
 #include "schemas/basic/fault_point.hpp"
+#include "storage/disk/disk_room.hpp"
 #include "storage/identity.hpp"
 #include "storage/moments/kept_moment.hpp"
 #include "storage/owners/pool_mark.hpp"
@@ -17,6 +18,7 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <sstream>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -107,14 +109,16 @@ void remove_thrown(const fs::path& path, std::error_code& failed) {
   fs::remove_all(path, failed);
 }
 
-std::uint64_t kept_s_of(const fs::path& thrown) {
-  return ::access((thrown.string() + lost_name).c_str(), F_OK) == 0 ? lost_kept_s : kept_s;
+bool is_kept_after_failover(const fs::path& thrown) {
+  return ::access((thrown.string() + lost_name).c_str(), F_OK) == 0;
 }
 
 void sweep(const fs::path& trash, std::uint64_t now) {
   bool has_removed = false;
   for (const auto& [at, path] : thrown_into(trash)) {
-    if (at + kept_s_of(path) > now && !is_short_of_room(trash)) continue;
+    const bool stays = is_kept_after_failover(path) ? at + lost_kept_s > now
+                                                    : at + kept_s > now && !is_short_of_room(trash);
+    if (stays) continue;
     std::error_code ignored;
     if (!mounts_below(path.string()).empty()) continue;
     remove_thrown(path, ignored);
@@ -129,6 +133,28 @@ std::vector<fs::path> trashes_of(const std::string& data_dir) {
   for (const auto& pool : storage::own_pools(data_dir))
     all.push_back(data_dir + "/storage-pools/" + pool + "/trash");
   return all;
+}
+
+/// Returns the trash of all pools for which `wanted` is true, the oldest first.
+std::vector<std::string> trash_where(const std::string& data_dir,
+                                     const std::function<bool(const fs::path&)>& wanted) {
+  std::vector<std::pair<std::uint64_t, fs::path>> all;
+  for (const auto& trash : trashes_of(data_dir))
+    for (auto& one : thrown_into(trash))
+      if (wanted(one.second)) all.push_back(std::move(one));
+  std::sort(all.begin(), all.end());
+  std::vector<std::string> paths;
+  paths.reserve(all.size());
+  for (const auto& one : all) paths.push_back(one.second);
+  return paths;
+}
+
+std::vector<std::string> ordinary_trash_beside(const std::string& data_dir,
+                                               const std::string& path) {
+  return trash_where(data_dir, [&](const fs::path& thrown) {
+    return !is_kept_after_failover(thrown) && storage::is_same_disk(thrown, path) &&
+           mounts_below(thrown).empty();
+  });
 }
 
 }  // namespace
@@ -257,7 +283,7 @@ void drop_old_outputs(const std::string& data_dir) {
   for (const auto& logs : fs::directory_iterator(data_dir + "/logs", none)) {
     std::error_code no_outputs;
     for (const auto& file : fs::directory_iterator(logs.path() / "exec-output", no_outputs)) {
-      struct stat about {};
+      struct stat about{};
       if (::lstat(file.path().c_str(), &about) == 0 && S_ISREG(about.st_mode) &&
           static_cast<std::uint64_t>(about.st_mtime) * 1000 + kept_ms < now)
         ::unlink(file.path().c_str());
@@ -284,8 +310,41 @@ void sweep_trash(const std::string& data_dir) {
 bool is_trash_in_the_way(const std::string& data_dir) {
   const auto all = trashes_of(data_dir);
   return std::any_of(all.begin(), all.end(), [](const fs::path& trash) {
-    return is_short_of_room(trash) && !thrown_into(trash).empty();
+    if (!is_short_of_room(trash)) return false;
+    const auto thrown = thrown_into(trash);
+    return std::any_of(thrown.begin(), thrown.end(),
+                       [](const auto& one) { return !is_kept_after_failover(one.second); });
   });
+}
+
+std::vector<std::string> kept_after_failover(const std::string& data_dir) {
+  return trash_where(data_dir, is_kept_after_failover);
+}
+
+status release_kept_files(const std::string& path) {
+  if (::unlink((path + lost_name).c_str()) == 0) return ok();
+  return fail(errc::refused, "Failed to remove " + path + lost_name + ": " + std::strerror(errno));
+}
+
+bool has_ordinary_trash(const std::string& data_dir, const std::string& path) {
+  return !ordinary_trash_beside(data_dir, path).empty();
+}
+
+status reclaim_trash(const std::string& data_dir, const std::string& path, std::uint64_t bytes) {
+  std::vector<std::string> chosen;
+  const auto fits = [&] { return storage::check_room(path, bytes).ok(); };
+  for (auto& thrown : ordinary_trash_beside(data_dir, path)) {
+    if (fits()) break;
+    bytes -= std::min(bytes, storage::allocated_bytes(thrown));
+    chosen.push_back(std::move(thrown));
+  }
+  if (!fits()) return ok();
+  for (const auto& thrown : chosen) {
+    std::error_code failed;
+    remove_thrown(thrown, failed);
+    if (failed) return fail(errc::refused, "Failed to remove " + thrown + ": " + failed.message());
+  }
+  return ok();
 }
 
 void keep_trash(const std::string& data_dir, const std::string& trash) {

@@ -40,8 +40,17 @@ constexpr const char* record_name = "/record";
 /// Makes it, if these are such files, before they go to the trash.
 status note_if_lost(const std::string& data_dir, const instance& row);
 /// What has lain there for an hour, on all pools; where a disk is nearly full, the oldest as well.
-/// Recorded output of commands goes after two days.
+/// Recorded output of commands goes after two days. Files with `lost_name` never go early.
 void sweep_trash(const std::string& data_dir);
+/// Returns the paths in the trash that have `lost_name`, the oldest first.
+std::vector<std::string> kept_after_failover(const std::string& data_dir);
+/// Turns one of those into ordinary trash.
+status release_kept_files(const std::string& path);
+/// Returns whether the disk of `path` holds trash that a sweep may delete early.
+bool has_ordinary_trash(const std::string& data_dir, const std::string& path);
+/// Deletes the oldest ordinary trash on the disk of `path` until `bytes` fit there. Deletes nothing
+/// if all of it would not be enough.
+status reclaim_trash(const std::string& data_dir, const std::string& path, std::uint64_t bytes);
 struct thrown_away {
   std::string pool;  ///< "default" for what lies in the data directory
   std::string path;

@@ -11,7 +11,7 @@ muster_library(muster_workflows
           volumes/volume_work.cpp volumes/volume_moments.cpp volumes/volume_backups.cpp volumes/volume_arrivals.cpp volumes/volume_journeys.cpp
           migration/wire.cpp migration/carry.cpp migration/lines.cpp migration/talks.cpp migration/instances.cpp migration/volumes.cpp
           replicas/held_replicas.cpp replicas/own_replicas.cpp replicas/holders.cpp replicas/replica_healing.cpp replicas/replica_keeper.cpp replicas/replica_report.cpp replicas/journeys.cpp
-          replicas/confirmations.cpp replicas/round_ways.cpp replicas/subvolume_rounds.cpp replicas/mirror_rounds.cpp instances/refresh_changes.cpp
+          replicas/confirmations.cpp replicas/kept_files.cpp replicas/sync_schedule.cpp replicas/sync_space.cpp replicas/round_ways.cpp replicas/subvolume_rounds.cpp replicas/mirror_rounds.cpp instances/refresh_changes.cpp
           machines/abilities.cpp machines/live_moves.cpp
           vaults/restic.cpp vaults/saved_record.cpp stage.cpp vaults/saving.cpp vaults/vault_runs.cpp vaults/restoring.cpp vaults/way_back.cpp
           applications/application_keeper.cpp applications/health_keeper.cpp images/remote/registry.cpp images/remote/runtime_config.cpp periodic.cpp

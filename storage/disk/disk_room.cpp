@@ -1,6 +1,9 @@
 #include "storage/disk/disk_room.hpp"
 
 #include <algorithm>
+#include <filesystem>
+#include <set>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 namespace muster::storage {
@@ -12,7 +15,7 @@ std::uint64_t reserve_of(std::uint64_t total_bytes) {
 }
 
 status check_room(const std::string& path, std::uint64_t bytes) {
-  struct statvfs disk {};
+  struct statvfs disk{};
   if (::statvfs(path.c_str(), &disk) != 0) return ok();  // whoever writes there finds out
   const auto free = std::uint64_t{disk.f_bavail} * disk.f_frsize;
   const auto reserve = reserve_of(std::uint64_t{disk.f_blocks} * disk.f_frsize);
@@ -22,6 +25,38 @@ status check_room(const std::string& path, std::uint64_t bytes) {
               "No space left on the disk of " + path + ": " + std::to_string(free >> 20) +
                   " MiB are free, of which " + std::to_string(reserve >> 20) +
                   " MiB are kept for the cluster's log; free some space and try again");
+}
+
+std::optional<disk_space> space_of(const std::string& path) {
+  struct statvfs disk{};
+  if (::statvfs(path.c_str(), &disk) != 0) return std::nullopt;
+  return disk_space{std::uint64_t{disk.f_bavail} * disk.f_frsize,
+                    reserve_of(std::uint64_t{disk.f_blocks} * disk.f_frsize)};
+}
+
+/// The paths themselves may be btrfs subvolumes, which each have their own device number.
+bool is_same_disk(const std::string& one, const std::string& other) {
+  struct stat first{};
+  struct stat second{};
+  return ::stat(std::filesystem::path(one).parent_path().c_str(), &first) == 0 &&
+         ::stat(std::filesystem::path(other).parent_path().c_str(), &second) == 0 &&
+         first.st_dev == second.st_dev;
+}
+
+std::uint64_t allocated_bytes(const std::string& directory) {
+  constexpr std::uint64_t sector_bytes = 512;
+  std::uint64_t bytes = 0;
+  std::set<std::pair<dev_t, ino_t>> linked;
+  std::error_code unreadable;
+  std::filesystem::recursive_directory_iterator at(directory, unreadable);
+  for (; !unreadable && at != decltype(at)(); at.increment(unreadable)) {
+    struct stat file{};
+    if (::lstat(at->path().c_str(), &file) != 0) continue;
+    if (S_ISDIR(file.st_mode) || file.st_nlink == 1 ||
+        linked.emplace(file.st_dev, file.st_ino).second)
+      bytes += static_cast<std::uint64_t>(file.st_blocks) * sector_bytes;
+  }
+  return bytes;
 }
 
 }  // namespace muster::storage

@@ -67,6 +67,24 @@ status keep_moment(const std::string& folder, const std::string& as) {
   return ::ioctl(above.fd, BTRFS_IOC_SNAP_CREATE_V2, &args) == 0 ? ok() : cannot("make", as);
 }
 
+status mark_as_received(const std::string& folder) {
+  const descriptor it(open_subvolume(folder));
+  btrfs_ioctl_get_subvol_info_args info{};
+  if (it.fd < 0 || ::ioctl(it.fd, BTRFS_IOC_GET_SUBVOL_INFO, &info) < 0)
+    return cannot("inspect", folder);
+  if (!text_of_uuid(info.received_uuid).empty()) return ok();
+  btrfs_ioctl_received_subvol_args received{};
+  std::memcpy(received.uuid, info.uuid, BTRFS_UUID_SIZE);
+  received.stransid = info.ctransid;
+  std::uint64_t flags = 0;
+  if (::ioctl(it.fd, BTRFS_IOC_SUBVOL_SETFLAGS, &flags) != 0) return cannot("unlock", folder);
+  const auto marked = ::ioctl(it.fd, BTRFS_IOC_SET_RECEIVED_SUBVOL, &received) == 0
+                          ? ok()
+                          : status(cannot("set the received uuid of", folder));
+  flags = BTRFS_SUBVOL_RDONLY;
+  return ::ioctl(it.fd, BTRFS_IOC_SUBVOL_SETFLAGS, &flags) == 0 ? marked : cannot("lock", folder);
+}
+
 status drop_subvolume(const std::string& folder) {
   const std::filesystem::path path = folder;
   const descriptor above(open_subvolume(path.parent_path()));

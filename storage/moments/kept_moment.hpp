@@ -21,6 +21,9 @@ struct subvolume_facts {
 std::optional<subvolume_facts> look_at_subvolume(const std::string& folder);
 /// @errors errc::refused: it is no subvolume, or has others in it, which would be missing
 status keep_moment(const std::string& folder, const std::string& as);
+/// Gives a read-only subvolume that was created here its own uuid as received uuid. `btrfs receive`
+/// finds the source of cloned extents only by that. The subvolume is writable for an instant.
+status mark_as_received(const std::string& folder);
 /// Its space comes back some time later.
 status drop_subvolume(const std::string& folder);
 /// Kept moments in a folder go, and what lies in it goes with them: nobody can remove them

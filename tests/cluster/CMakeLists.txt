@@ -6,7 +6,7 @@ muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
 set(extended acknowledged history identity addresses advisories advisories_images bounded certificate changes crash_alone crowd data_dir disks doors
   effects footprint fresh front habits host_safety ids image_files images joins keep lan large link_names live_devices
   memory_pools metacharacters mirrors nic_rules overlay_members owners pool_files power private random_changes remake replay
-  replicas_of_folders rounds server_networks split_images spreads states stops travel vanish web_images)
+  replicas_of_folders rounds server_networks split_images spreads states stops syncs travel vanish web_images)
 
 # Slow tests of which the cluster tier runs these cases only.
 set(core_of_exec Exec.test_control_is_not_needed_and_the_order_is_free Exec.test_signals_go_to_the_command

@@ -86,6 +86,17 @@ class Mirrors(Helper):
         self.assertIn(b"inodes", self.box("take-changes", self.store, "1", data=self.make_round(2)).stderr)
         self.check_whole(1)
 
+    def test_a_former_owner_seeds_its_replica_only_if_both_copies_fit(self) -> None:
+        store, former = f"{self.holder}/storage-pools/fast/replicas/i8", f"{self.holder}/containers/i8"
+        for place in (store, f"{former}/upper"):
+            os.makedirs(place)
+        write(f"{store}/sent", note_of(1).encode())
+        write(f"{former}/identity", b"cluster: c1\ninstance: u1\ngeneration: 1\nlayout: overlay\n")
+        for mib, is_seeded in ((40, False), (1, True)):
+            write(f"{former}/upper/table", os.urandom(mib << 20))
+            self.done("list-mirror", store, former)
+            self.assertEqual(os.path.exists(f"{store}/own"), is_seeded)
+
     def test_it_goes_on_though_a_round_of_the_lost_server_never_ends(self) -> None:
         with subprocess.Popen([f"{BIN}/muster-box", "take-changes", self.store, "1"], stdin=subprocess.PIPE) as waits:
             wait_for(lambda: os.path.exists(f"{self.store}/waiting") and os.path.getsize(f"{self.store}/waiting"))

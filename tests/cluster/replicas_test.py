@@ -53,7 +53,8 @@ def end_of(member: Member) -> float:
     return time.time()
 
 
-class Replicas(unittest.TestCase):
+class ReplicaCluster(unittest.TestCase):
+    """Three members with the pool `fast`, and helpers for tests of replicas."""
     size = "400MiB"  # of the pools
     disks = "btrfs"  # their file system
     servers = Cluster
@@ -142,6 +143,8 @@ class Replicas(unittest.TestCase):
         lines = self.lines(name)
         self.assertEqual([line for line in seen if line not in lines], [])
 
+
+class Replicas(ReplicaCluster):
     def test_a_replica_from_an_earlier_stay_is_not_shown(self) -> None:
         """Healing would not take it. The interval is long: the first round does not wait for it."""
         self.launch("b1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "1H"})

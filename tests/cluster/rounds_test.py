@@ -1,4 +1,5 @@
 """Rounds of replicas, made by the helper between two btrfs of their own: each is whole, or not there. Needs root."""
+import glob
 import os
 import shutil
 import subprocess
@@ -140,6 +141,53 @@ class Rounds(Helper):
         run("btrfs", "subvolume", "delete", f"{self.live[0]}/within")
         self.done("take-round", store, "1", data=self.make_round(3, 1))
         self.check_like_source(store, 3)
+
+    def sync(self, number: int, snapshots: tuple[str, ...] = (), backwards: bool = False, verb: str = "send-round") -> int:
+        """Syncs against all parts that the receiver has. Returns the size of the stream."""
+        owner, receiver = (self.holder, self.source) if backwards else (self.source, self.holder)
+        note = note_of(number).replace("volume:", "".join(f"snapshot: {name}\n" for name in snapshots) + "volume:")
+        self.done("begin-round", f"{owner}/{STORE}", f"{owner}/containers/i7", "still", message=note)
+        for part in glob.glob(f"{receiver}/{STORE}/*-*"):
+            fields = dict(line.strip().split(":", 1) for line in run("btrfs", "subvolume", "show", part).splitlines() if ":" in line)
+            received, own = (fields[key].strip().replace("-", "") for key in ("Received UUID", "UUID"))
+            note += f"{os.path.basename(part)} {received or own}\n"
+        stream = self.done(verb, f"{owner}/{STORE}", f"{owner}/containers/i7", message=note)
+        self.done("take-round", f"{receiver}/{STORE}", "1", data=stream)
+        run("diff", "--recursive", "--brief", f"{owner}/containers/i7/upper", f"{receiver}/{STORE}/round-1-{number}")
+        return len(stream)
+
+    def test_with_snapshots_a_sync_holds_only_changes_since_the_newest_common_state(self) -> None:
+        snapshot = f"{self.source}/containers/i7/snapshots/s1"
+        os.mkdir(os.path.dirname(snapshot))
+        run("btrfs", "subvolume", "snapshot", self.live[0], snapshot)
+        self.sync(1, ("s1",))
+        write(f"{self.live[0]}/large", os.urandom(4 << 20))
+        self.assertGreater(self.sync(2, ("s1",)), 4 << 20)
+        write(f"{self.live[0]}/small1", b"changed")
+        self.assertLess(self.sync(3, ("s1",)), 100_000)
+        run("btrfs", "subvolume", "snapshot", self.live[0], snapshot.replace("s1", "s2"))
+        self.assertLess(self.sync(4, ("s1", "s2")), 100_000)
+        run("btrfs", "subvolume", "delete", self.live[0])
+        run("btrfs", "subvolume", "snapshot", snapshot, self.live[0])  # a restore
+        self.assertLess(self.sync(5, ("s1", "s2")), 100_000)
+        self.assertGreater(self.sync(6, ("s1", "s2"), verb="send-round-in-full"), 8 << 20)
+
+    def test_a_snapshot_that_is_a_plain_directory_is_synced(self) -> None:
+        snapshot = f"{self.source}/containers/i7/snapshots/s1"
+        shutil.copytree(self.live[0], snapshot)
+        self.sync(1, ("s1",))
+        run("diff", "--recursive", "--brief", snapshot, f"{self.holder}/{STORE}/snapshot-s1/files")
+        run("btrfs", "subvolume", "delete", f"{self.source}/{STORE}/snapshot-s1")  # the next one has another origin
+        self.assertLess(self.sync(2, ("s1",)), 100_000)
+
+    def test_a_former_owner_accepts_an_incremental_sync_with_cloned_data(self) -> None:
+        self.sync(1)
+        for part, live in zip(("round-1-1", "volume-12-1-1"), self.live):
+            there = live.replace(self.source, self.holder)
+            os.makedirs(os.path.dirname(there), exist_ok=True)
+            run("btrfs", "subvolume", "snapshot", f"{self.holder}/{STORE}/{part}", there)
+            run("cp", "--reflink=always", f"{there}/large", f"{there}/clone")
+        self.assertLess(self.sync(2, backwards=True), 100_000)
 
     def test_it_goes_on_from_there(self) -> None:
         store, there = f"{self.holder}/{STORE}", f"{self.holder}/containers/i7"

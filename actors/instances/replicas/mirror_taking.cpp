@@ -5,6 +5,7 @@
 #include "actors/instances/trees/copy_tree.hpp"
 #include "storage/differences/demands.hpp"
 #include "storage/differences/difference.hpp"
+#include "storage/differences/file_systems.hpp"
 #include "storage/differences/replay.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/disk/write_all.hpp"
@@ -12,6 +13,7 @@
 #include "storage/sizes/counted_folder.hpp"
 
 #include <algorithm>
+#include <map>
 
 namespace muster::instances {
 
@@ -127,11 +129,16 @@ std::string find_former(const std::string& place, const std::string& uuid,
   return {};
 }
 
-/// A former owner copies what it had. Whatever comes of that is listed, and put right by a round.
+/// A former owner copies what it had, if both fit on the disk. Whatever comes of that is listed,
+/// and put right by a sync.
 void seed_mirror(const std::string& store, const std::string& directory) {
   const auto had = load_round(store, sent_name);
   if (!had) return;
   const auto data_dir = data_dir_above(directory);
+  struct statfs disk{};
+  const bool can_share = ::statfs(store.c_str(), &disk) == 0 && storage::shares_blocks(disk);
+  std::map<std::string, std::string> sources;  // by part
+  std::uint64_t bytes = 0;
   for (const auto& part : mirror_parts(*had)) {
     if (part.is_volume && part.is_snapshot) continue;  // it has another name by now
     const auto former = part.is_volume ? find_former(volumes_beside(store) + "/" + part.folder,
@@ -139,9 +146,13 @@ void seed_mirror(const std::string& store, const std::string& directory) {
                                        : find_former(directory, had->instance, data_dir);
     if (former.empty()) continue;
     const auto from = part.is_volume ? former + "/files" : files_in(former + "/" + part.folder);
-    if (const auto to = begin_part(store, part.name); to && is_in_store(from))
-      (void)copy_tree(from, *to, [] {}).ok();
+    if (!is_in_store(from)) continue;
+    sources[part.name] = from;
+    if (!can_share) bytes += storage::allocated_bytes(from);
   }
+  if (!storage::check_room(store, bytes)) return;
+  for (const auto& [name, from] : sources)
+    if (const auto to = begin_part(store, name)) (void)copy_tree(from, *to, [] {}).ok();
 }
 
 }  // namespace

@@ -50,7 +50,7 @@ bool take_line(round_note& note, std::string_view key, std::string_view value) {
       {"cluster", &round_note::cluster}, {"instance", &round_note::instance},
       {"layout", &round_note::layout},   {"base", &round_note::base},
       {"mark", &round_note::mark},       {"folder", &round_note::folder},
-{"image", &round_note::image}};
+      {"image", &round_note::image}};
   for (const auto& [name, member] : names)
     if (key == name) {
       note.*member = value;

@@ -4,9 +4,12 @@
 #include "actors/instances/files/file_server.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/instances/trash.hpp"
+#include "actors/instances/trees/copy_tree.hpp"
 #include "storage/disk/disk_room.hpp"
+#include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "storage/owners/set_back.hpp"
+#include "storage/sizes/counted_folder.hpp"
 
 #include <csignal>
 #include <cstring>
@@ -49,6 +52,29 @@ result<round_note> read_note_from(int fd) {
     text += c;
   }
   return read_round(text);
+}
+
+/// A file system that counts a directory knows its size, also with compressed or shared data.
+status print_sizes(const std::vector<std::string>& directories) {
+  for (const auto& directory : directories) {
+    const auto counted = storage::bytes_in(directory);
+    const auto bytes = counted ? counted->used : storage::allocated_bytes(directory);
+    if (!storage::write_all(STDOUT_FILENO, std::to_string(bytes) + "\n"))
+      return fail(errc::unavailable, "Failed to report sizes: the output stream was closed");
+  }
+  return ok();
+}
+
+/// `btrfs send` takes inodes of two subvolumes for the same if they have the same number and were
+/// created in the same transaction, so the copy begins in a new one.
+status copy_into_subvolume(const std::string& plain, const std::string& tree) {
+  if (auto committed = storage::written_disk(plain).sync(); !committed) return committed;
+  const auto files = begin_files(tree);
+  if (!files) return files.error();
+  struct stat root{};
+  if (::stat(plain.c_str(), &root) != 0 || ::chown(tree.c_str(), root.st_uid, root.st_gid) != 0)
+    return cannot_make_part(tree);
+  return copy_tree(plain, *files, [] {});
 }
 
 status end_file_sessions(const std::string& directory) {

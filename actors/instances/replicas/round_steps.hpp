@@ -15,6 +15,11 @@ result<round_note> note_in_message();
 /// Nothing behind it is read.
 result<round_note> read_note_from(int fd);
 
+/// Writes one line for each directory to descriptor 1: the bytes that it occupies.
+status print_sizes(const std::vector<std::string>& directories);
+/// Creates the btrfs subvolume `tree` with the contents of a plain directory. Data is shared.
+status copy_into_subvolume(const std::string& plain, const std::string& tree);
+
 /// Ends sessions with its files: what they wrote later would stay behind.
 status end_file_sessions(const std::string& directory);
 

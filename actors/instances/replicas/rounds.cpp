@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <functional>
@@ -75,29 +76,84 @@ std::string common_base(const std::string& store, const std::map<std::string, st
   return base;
 }
 
-/// Orders that send what the holder lacks of a chain. Snapshots of an instance are each like the
-/// one before. Those of a volume are copies that share its blocks: the volume itself is like its
-/// last round.
-status plan_chain(const std::string& store, const part_chain& chain,
-                  const std::map<std::string, std::string>& held, std::vector<names>& commands) {
-  const auto shared_part = common_base(store, held, chain.volume);
-  auto all = chain.snapshots;
-  all.push_back(chain.last);
-  auto base = shared_part;
-  for (const auto& name : all) {
-    const auto part = store + "/" + name;
-    const auto here = storage::look_at_subvolume(part);
-    if (!here) return fail(errc::changed, part + " has gone meanwhile");
+/// Decides which parts a sync sends, and against which parent.
+struct send_plan {
+  std::string store;
+  std::map<std::string, std::string> held;
+  bool is_full = false;  ///< no held part is a parent, and the current state has none
+  std::optional<storage::subvolume_facts> live{};  ///< the instance's writable subvolume
+  std::vector<names> commands{};
+
+  [[nodiscard]] bool is_common(const std::string& name) const {
+    const auto here = storage::look_at_subvolume(store + "/" + name);
     const auto there = held.find(name);
-    if (there == held.end() || there->second != here->origin) {
-      names words{"btrfs", "-q", "send"};
-      if (!base.empty()) words.insert(words.end(), {"-p", base});
-      words.push_back(part);
-      commands.push_back(std::move(words));
-    }
-    if (chain.volume == 0 || shared_part.empty()) base = part;
+    return !is_full && here && there != held.end() && there->second == here->origin;
   }
+
+  /// Returns whether the instance was restored from this snapshot after the sync `base`.
+  [[nodiscard]] bool was_restored_from(const std::string& snapshot, const std::string& base) const {
+    const auto synced = storage::look_at_subvolume(base);
+    const auto saved = storage::look_at_subvolume(snapshot);
+    return live && synced && saved && synced->parent != live->uuid && !live->parent.empty() &&
+           saved->parent == live->parent;
+  }
+
+  /// The parent is the last common sync, or a snapshot that is closer to the part: one that was
+  /// taken since, or restored since. Snapshots of a volume are copies with other inode numbers, so
+  /// they are parents only if there is no common sync.
+  status add(const part_chain& chain) {
+    const auto last_sync = is_full ? std::string{} : common_base(store, held, chain.volume);
+    auto all = chain.snapshots;
+    all.push_back(chain.last);
+    auto base = last_sync;
+    for (const auto& name : all) {
+      const auto part = store + "/" + name;
+      if (!storage::look_at_subvolume(part))
+        return fail(errc::changed, part + " has gone meanwhile");
+      // A snapshot never changes, so one that came there by another path is as good.
+      const bool is_sent = !held.contains(name);
+      if (is_sent) {
+        names words{"btrfs", "-q", "send"};
+        if (!base.empty() && !(is_full && name == chain.last))
+          words.insert(words.end(), {"-p", base});
+        words.push_back(part);
+        commands.push_back(std::move(words));
+      }
+      if (!is_sent && !is_common(name)) continue;
+      if (last_sync.empty() ||
+          (chain.volume == 0 && (is_sent || was_restored_from(part, last_sync))))
+        base = part;
+    }
+    return ok();
+  }
+};
+
+status send_planned(const std::string& store, const std::string& directory, bool is_full) {
+  const auto message = take_message();
+  if (!message) return message.error();
+  const auto note_end = message->find("\n" + std::string(round_end));
+  const bool has_note = note_end != std::string::npos;
+  auto note = has_note ? read_round(*message) : load_round(store, sent_name);
+  if (!note) return note.error();
+  send_plan plan{store, read_held(message->substr(has_note ? note_end + round_end.size() : 0)),
+                 is_full, storage::look_at_subvolume(directory + "/" + note->folder)};
+  for (const auto& chain : chains_of(*note))
+    if (auto planned = plan.add(chain); !planned) return planned;
+  note->coming = plan.commands.size();
+  if (!storage::write_all(STDOUT_FILENO, text_of(*note)))
+    return fail(errc::unavailable, "Failed to send replica data: the output stream was closed");
+  for (auto& words : plan.commands)
+    if (auto sent = run_btrfs(std::move(words)); !sent) return sent;
   return ok();
+}
+
+/// Lets an incremental stream clone from the syncs that this member made while it was the owner.
+/// If that fails, so does the stream, and the owner sends a full copy.
+void offer_own_syncs_as_parents(const std::string& store) {
+  for (const auto& [name, origin] : held_parts(store))
+    if (!name.starts_with(snapshot_part("")))
+      if (auto marked = storage::mark_as_received(store + "/" + name); !marked)
+        std::fprintf(stderr, "%s\n", marked.error().detail.c_str());
 }
 
 /// What `goes`; if it cannot, the next round tries again.
@@ -137,6 +193,23 @@ status keep_all(const kept_folders& all) {
   return ok();
 }
 
+/// Snapshots that came in a tarball are plain directories, which btrfs cannot send.
+status keep_snapshots(const std::string& store, const kept_folders& all) {
+  const auto converted = store + "/converted";
+  for (const auto& [folder, part] : all) {
+    if (storage::look_at_subvolume(folder)) {
+      if (auto kept = storage::keep_moment(folder, part); !kept) return kept;
+      continue;
+    }
+    auto done = storage::look_at_subvolume(converted) ? storage::drop_subvolume(converted) : ok();
+    if (done) done = copy_into_subvolume(folder, converted);
+    if (done) done = storage::keep_moment(converted, part);
+    if (done) done = storage::drop_subvolume(converted);
+    if (!done) return done;
+  }
+  return ok();
+}
+
 }  // namespace
 
 status begin_round(const std::string& store, const std::string& directory, bool is_running) {
@@ -164,28 +237,17 @@ status begin_round(const std::string& store, const std::string& directory, bool 
     now.emplace_back(volumes + v.uuid, store + "/" + volume_part(*note, v.id));
     for (const auto& uuid : v.snapshots) add_snapshot(volumes + uuid, uuid);
   }
-  auto kept = keep_all(snapshots);
+  auto kept = keep_snapshots(store, snapshots);
   const auto keep_now = [&] { return keep_all(now); };
   if (kept) kept = is_running && now.size() > 1 ? while_still(directory, keep_now) : keep_now();
   return kept ? storage::write_passing_file(store + sent_name, text_of(*note)) : kept;
 }
 
-status send_round(const std::string& store) {
-  const auto message = take_message();
-  if (!message) return message.error();
-  auto note = load_round(store, sent_name);
-  if (!note) return note.error();
-  const auto held = read_held(*message);
-  std::vector<names> commands;
-  for (const auto& chain : chains_of(*note))
-    if (auto planned = plan_chain(store, chain, held, commands); !planned) return planned;
-  note->coming = commands.size();
-  if (!storage::write_all(STDOUT_FILENO, text_of(*note)))
-    return fail(errc::unavailable, "nobody takes the round");
-  for (auto& words : commands)
-    if (auto sent = run_btrfs(std::move(words)); !sent) return sent;
-  return ok();
+status send_round(const std::string& store, const std::string& directory) {
+  return send_planned(store, directory, false);
 }
+
+status send_round_in_full(const std::string& store) { return send_planned(store, store, true); }
 
 status take_round(const std::string& store, const std::string& came_ms) {
   const auto alone = take_store(store);
@@ -193,6 +255,7 @@ status take_round(const std::string& store, const std::string& came_ms) {
   const auto note = accept_round(store, came_ms);
   if (!note) return note.error();
   const storage::written_disk disk(store);
+  offer_own_syncs_as_parents(store);
   drop_unfinished(store);
   if (auto taken = note->coming == 0 ? ok() : run_btrfs({"btrfs", "-q", "receive", "-C", store});
       !taken) {

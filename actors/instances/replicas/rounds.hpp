@@ -14,9 +14,14 @@ namespace muster::instances {
 /// The message is the round's note, which the store has as `sent` then.
 /// @param is_running it stands still, so that all is of one moment
 status begin_round(const std::string& store, const std::string& directory, bool is_running);
-/// The round that was begun last to descriptor 1. The message has a line for each part that the
-/// holder has: its name and where it was kept first.
-status send_round(const std::string& store);
+/// Writes a sync to descriptor 1, as changes since the newest state that both members have. The
+/// message begins with the sync's note; without one, the store's `sent` is used. Then it has a line
+/// for each part that the replica member holds: its name and the uuid of its origin.
+/// @param directory of the instance; it tells which snapshot the instance was restored from
+status send_round(const std::string& store, const std::string& directory);
+/// Writes a sync that depends on nothing that the replica member holds. Takes the message of
+/// `send_round`.
+status send_round_in_full(const std::string& store);
 /// From descriptor 0. It counts once all of it is on the disk, and those before go.
 /// @param came_ms now, by this member's clock
 status take_round(const std::string& store, const std::string& came_ms);

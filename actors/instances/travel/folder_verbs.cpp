@@ -4,6 +4,7 @@
 #include "actors/instances/replicas/replica_copy.hpp"
 #include "actors/instances/replicas/round_steps.hpp"
 #include "actors/instances/replicas/rounds.hpp"
+#include "actors/instances/trash.hpp"
 #include "actors/instances/travel/foreign.hpp"
 #include "actors/instances/travel/parcel.hpp"
 #include "actors/instances/travel/refreshing.hpp"
@@ -50,7 +51,16 @@ const std::map<std::string, folder_verb>& folder_verbs() {
       {"begin-round",
        {3, [](const texts& of,
               const teller&) { return begin_round(of[0], of[1], of[2] == "running"); }}},
-      {"send-round", {1, [](const texts& of, const teller&) { return send_round(of[0]); }}},
+      {"send-round",
+       {1, [](const texts& of, const teller&) { return send_round(of[0], of.back()); }}},
+      {"send-round-in-full",
+       {1, [](const texts& of, const teller&) { return send_round_in_full(of[0]); }}},
+      {"measure", {1, [](const texts& of, const teller&) { return print_sizes(of); }}},
+      {"reclaim-trash",
+       {3,
+        [](const texts& of, const teller&) {
+          return reclaim_trash(of[0], of[1], std::strtoull(of[2].c_str(), nullptr, 10));
+        }}},
       {"take-round", {2, [](const texts& of, const teller&) { return take_round(of[0], of[1]); }}},
       {"open-round",
        {3, [](const texts& of, const teller&) { return open_round(of[0], of[1], of[2]); }}},

@@ -2,6 +2,7 @@
 
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
+#include "actors/instances/replicas/round_steps.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/refreshing.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
@@ -11,6 +12,7 @@
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/images/image_writer.hpp"
+#include "storage/moments/kept_moment.hpp"
 #include "storage/sizes/counted_folder.hpp"
 
 #include <cstring>
@@ -145,6 +147,22 @@ result<std::vector<std::string>> begin_own(const std::string& into, const std::s
                                   "/files\\1,S"};
 }
 
+/// Turns the snapshots of a VM, which arrive as plain directories, into subvolumes on btrfs.
+status make_snapshots_subvolumes(const std::string& arrived, const std::string& own_tree) {
+  if (!storage::look_at_subvolume(arrived + "/" + own_tree)) return ok();
+  const auto plain = arrived + "/plain";
+  for (const auto& tree : trees_in(arrived)) {
+    if (!tree.starts_with("snapshots/")) continue;
+    const auto snapshot = arrived + "/" + tree;
+    if (::rename(snapshot.c_str(), plain.c_str()) != 0) return cannot_make(plain);
+    if (auto copied = copy_into_subvolume(plain, snapshot); !copied) return copied;
+    std::error_code failed;
+    fs::remove_all(plain, failed);
+    if (failed) return fail(errc::refused, "Failed to remove " + plain + ": " + failed.message());
+  }
+  return ok();
+}
+
 }  // namespace
 
 status take_parcel(const helper_wish& w, layout how) {
@@ -166,6 +184,9 @@ status take_parcel(const helper_wish& w, layout how) {
   if (!own) return own.error();
   if (auto bound = bind_unshifted(unfinished, seen, owners); !bound) return bound;
   if (auto written = take_folder(seen, *own); !written) return written;
+  if (w.what.is_machine)
+    if (auto made = make_snapshots_subvolumes(unfinished, tree_name(w.what, how)); !made)
+      return made;
   if (::rename(unfinished.c_str(), whole.c_str()) != 0) return cannot_make(whole);
   return storage::sync_directory(directory);
 }

@@ -5,6 +5,7 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/replicas/confirmations.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
+#include "actors/workflows/replicas/sync_space.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -142,14 +143,29 @@ std::optional<described_replica> read_description(const std::string& json, membe
 }
 
 status take_replica(const context& ctx, const instance& i, const std::string& pool,
-                    const instances::part_source& read) {
+                    const announced_sync& sync, const instances::part_source& read) {
+  const auto now = wall_ms();
+  const auto captured_ms = now - std::min(now, sync.age_ms);
   const auto store = store_for(ctx, i, pool);
   if (!store) return store.error();
   const bool is_mirror = !has_subvolume_rounds(*ctx.server().local_view(), pool);
+  auto bytes = sync.bytes;
+  if (is_mirror && bytes != 0) {  // a seeded or interrupted first sync continues in place
+    const auto present = measure_directories({*store});
+    if (!present) return present.error();
+    bytes -= std::min(bytes, present->front());
+  }
+  auto space = space_reservation::take(ctx.server().data_dir(), *store, bytes);
+  if (!space) return space.error();
   fault_point("arrival.before_files");
   auto taken = instances::ended_well(instances::run_box_from(
-      {is_mirror ? "take-changes" : "take-round", *store, std::to_string(wall_ms())},
-      is_mirror ? mirror_time_max : round_silence_max, {}, read));
+      {is_mirror ? "take-changes" : "take-round", *store, std::to_string(captured_ms)},
+      is_mirror ? mirror_time_max : round_silence_max, {}, [&](const auto& write) {
+        return read([&](std::string_view part) {
+          const auto fits = space->consume(part.size());
+          return fits ? write(part) : fits;
+        });
+      }));
   fault_point("arrival.after_files");
   return taken;
 }

@@ -22,9 +22,14 @@ struct described_replica {
 };
 std::optional<described_replica> read_description(const std::string& json, member_id on);
 
-/// A round comes from its owner. Blocks. @errors errc::unavailable: it has no room, or no such pool
+/// What the owner says about a sync before its data. Older owners say nothing.
+struct announced_sync {
+  std::uint64_t bytes = 0;   ///< size of the whole replica, if the sync is a full copy
+  std::uint64_t age_ms = 0;  ///< how long ago its state was captured
+};
+/// Receives a sync from the owner. Blocks. @errors errc::unavailable: no space, or no such pool
 status take_replica(const context& ctx, const instance& i, const std::string& pool,
-                    const instances::part_source& read);
+                    const announced_sync& sync, const instances::part_source& read);
 /// What lies in its mirror, as a `storage::tree_list`. Blocks. @errors the same
 result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool);
 /// What a helper writes that lists trees. Blocks.

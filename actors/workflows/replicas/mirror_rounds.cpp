@@ -2,11 +2,14 @@
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/replicas/round_ways.hpp"
+#include "actors/workflows/replicas/sync_space.hpp"
 #include "storage/differences/tree_list.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
 #include <cstdio>
+#include <numeric>
+#include <unistd.h>
 
 /// Rounds where the file system keeps no moments: files are compared with a list of each mirror.
 namespace muster::workflows {
@@ -28,32 +31,59 @@ status have_list(const context& ctx, const caller& by, const replicated& r, cons
   return theirs ? storage::write_passing_file(list, *theirs) : theirs.error();
 }
 
+/// Returns the size of a whole mirror, in which snapshots share nothing.
+result<std::uint64_t> size_of_mirror(const replicated& r) {
+  std::vector<std::string> paths;
+  for (const auto& part : instances::mirror_parts(r.next))
+    paths.push_back((part.is_volume ? instances::volumes_beside(r.store) : r.directory) + "/" +
+                    part.folder);
+  const auto sizes = measure_directories(paths);
+  if (!sizes) return sizes.error();
+  return std::accumulate(sizes->begin(), sizes->end(), std::uint64_t{0});
+}
+
+/// Makes the next sync ask the member what its mirror holds.
+void forget_list(const std::string& list) {
+  for (const auto& path : {list, list + instances::next_list}) ::unlink(path.c_str());
+}
+
+/// A full copy compares all files anew, and sends those that differ.
 result<sent_round> send_to_mirror(const context& ctx, const caller& by, const replicated& r,
-                                  const round_taker& to) {
+                                  round_taker& to) {
   const auto list = instances::list_of_mirror(r.store, to.who.id());
+  if (to.is_full_copy) forget_list(list);
   if (auto known = have_list(ctx, by, r, to, list); !known) return known.error();
   const auto held = to.has.whole ? to.has.whole->number : 0;
   auto note = r.next;
   note.number = std::max(note.number, held + 1);
   note.is_ahead = r.purpose == round_for::going_ahead && !to.has.whole &&
                   std::count(r.row.holders.begin(), r.row.holders.end(), to.who.id()) == 0;
-  const auto bytes = post_round(ctx, by, r, to.who,
-                                {"send-changes", r.store, r.directory, list,
-                                 r.purpose == round_for::the_rest ? "at-rest" : "in-use"},
-                                text_of(note));
+  sync_source source{{"send-changes", r.store, r.directory, list,
+                      r.purpose == round_for::the_rest ? "at-rest" : "in-use"},
+                     text_of(note)};
+  if (!to.has.whole && r.purpose == round_for::replicas) {
+    const auto size = size_of_mirror(r);
+    if (!size) return size.error();
+    source.announced.bytes = *size;
+  }
+  const auto posted = post_round(ctx, by, r, to.who, source);
+  const auto& bytes = posted.bytes;
   if (!bytes) {
     instances::end_left_pause(r.directory);
+    to.needs_full_copy = posted.was_rejected && !posted.has_helper_failed;
     return bytes.error();
   }
   if (*bytes != 0 || note.is_ahead) return sent_round{note.number, *bytes};
   const auto told = ask_holder(ctx, r, to.who, held);
   if (!told) return told.error();
   if (told->whole && told->whole->number == held) return sent_round{held};
-  instances::drop_lists(r.store, {});
+  forget_list(list);
   return fail(errc::changed, "its replica on \"" + to.who.name + "\" was changed meanwhile");
 }
 
-status begin_mirrors(const context& ctx, replicated& r) { return claim_store_of(ctx, r); }
+status begin_mirrors(const context& ctx, replicated& r, const round_taker&) {
+  return claim_store_of(ctx, r);
+}
 
 void drop_other_lists(const context&, const replicated& r, const replica_board::of_holders& all) {
   std::vector<member_id> kept;

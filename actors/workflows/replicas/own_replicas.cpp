@@ -10,6 +10,7 @@
 #include "actors/workflows/replicas/round_ways.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/attached_volumes.hpp"
+#include "schemas/basic/limits.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/replica_wish.hpp"
@@ -23,14 +24,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Numbers of rounds rise, whatever the clock says.
-std::uint64_t next_number(const std::vector<std::string>& parts, std::uint64_t generation) {
-  auto next = wall_ms();
-  for (const auto& name : parts)
-    if (const auto n = instances::number_of_part(name); n && n->generation == generation)
-      next = std::max(next, n->number + 1);
-  return next;
-}
+constexpr std::chrono::minutes store_wait_max{15};  ///< longer than a capture may take
+constexpr std::chrono::minutes full_copy_pause{10};
 
 void note_volumes(const state_view& s, replicated& r) {
   for (const auto& v : volumes_of(s, r.row)) {
@@ -75,101 +70,240 @@ result<replicated> look_at_files(const context& ctx, const acting_member& me, in
     return fail(errc::refused,
                 "its files were made before btrfs kept them apart: move it to another pool, and "
                 "back");
-  r.next.number = next_number(instances::parts_in(r.store), r.row.generation);
+  r.next.number = wall_ms();
+  r.shared = ctx.replicas().store_of(r.row.head.id);
   return r;
 }
 
-/// The holder has all that was written by `r.as_of` when it succeeds. Gives its round.
-result<std::uint64_t> bring_to(const context& ctx, const caller& by, const replicated& r,
-                               const member& to, replica_standing& now) {
-  const auto begun = clock::now();
-  const auto there = ask_holder(ctx, r, to, r.next.number);
-  if (!there) return there.error();
-  now.has_image = there->has_image;
-  now.volumes = there->volumes;
-  const bool is_first = !there->whole || there->whole->of != r.next.of;
-  if ((is_first || !there->has_image) && r.next.layout == "overlay") {
+/// Inspects an instance of this member as it is now.
+result<replicated> inspect_instance(const context& ctx, const row_key& of) {
+  const auto me = ctx.server().acting();
+  if (!me) return fail(errc::unavailable, "this server does not act as a cluster member now");
+  auto row = me->view->row<instance>(of.project, of.id);
+  if (!row) return fail(errc::not_found, "Instance not found");
+  if (row->owner != me->self) return fail(errc::changed, "The instance has moved meanwhile");
+  return look_at_files(ctx, *me, *std::move(row));
+}
+
+/// One sync of an instance to one member. The caller holds the lock of that stream.
+class sync_run {
+public:
+  sync_run(const context& ctx, caller by, replicated source, member to)
+      : ctx_(ctx), by_(std::move(by)), r_(std::move(source)), to_(std::move(to)) {}
+
+  /// On success the member has everything that was written by `source().as_of`.
+  status run() {
+    const auto begun = clock::now();
+    update([&](replica_standing& now) {
+      if (std::exchange(now.of, r_.next.of) != r_.next.of) now = {.parts = now.parts, .of = now.of};
+      now.is_moving = r_.purpose != round_for::replicas;
+    });
+    const auto sent = transfer();
+    if (sent) note_success(*sent, clock::now() - begun);
+    const auto done = sent ? record_first_sync() : status(sent.error());
+    note_result(done);
+    return done;
+  }
+  [[nodiscard]] const replicated& source() const { return r_; }
+
+private:
+  void update(const std::function<void(replica_standing&)>& change) const {
+    ctx_.replicas().update(r_.row.head.id, to_.id(), change);
+  }
+  [[nodiscard]] std::string title() const {
+    return "sync of instance \"" + r_.row.name + "\" to \"" + to_.name + "\"";
+  }
+
+  result<sent_round> transfer() {
+    if (r_.purpose == round_for::replicas && !ctx_.online().contains(to_.id()))
+      return fail(errc::unavailable, "\"" + to_.name + "\" is offline");
+    auto there = ask_holder(ctx_, r_, to_, 0);
+    if (!there) return there.error();
+    if (auto brought = bring_base_image(*there); !brought) return brought.error();
+    round_taker first{to_, *there};
+    auto sent = attempt(first);
+    if (sent || !first.needs_full_copy || !claim_full_copy()) return sent;
+    ctx_.log("warning",
+             "The incremental " + title() + " failed, sending a full copy: " + sent.error().detail);
+    there = ask_holder(ctx_, r_, to_, 0);
+    if (!there) return there.error();
+    round_taker second{to_, *there, true};
+    return attempt(second);
+  }
+
+  /// A full copy that keeps failing must not occupy the link at every interval.
+  [[nodiscard]] bool claim_full_copy() const {
+    bool may = r_.is_requested || r_.purpose == round_for::the_rest;
+    update([&](replica_standing& now) {
+      may = may || clock::now() >= now.next_full_copy;
+      if (may) now.next_full_copy = clock::now() + full_copy_pause;
+    });
+    return may;
+  }
+
+  [[nodiscard]] status bring_base_image(const described_replica& there) const {
+    update([&](replica_standing& now) {
+      now.has_image = there.has_image;
+      now.volumes = there.volumes;
+    });
+    const bool is_first = !there.whole || there.whole->of != r_.next.of;
+    if (r_.next.layout != "overlay" || (!is_first && there.has_image)) return ok();
     const auto box =
-        instances::container_of(*ctx.server().local_view(), r.row, ctx.server().data_dir());
-    if (auto brought = bring_image(ctx, by, r.row, to, box); !brought) return brought.error();
+        instances::container_of(*ctx_.server().local_view(), r_.row, ctx_.server().data_dir());
+    const auto kind = r_.purpose == round_for::replicas ? transfer_kind::sync : transfer_kind::move;
+    if (auto brought = bring_image(ctx_, by_, r_.row, to_, box, kind); !brought)
+      return fail(brought.error().code, "Failed to send the base image: " + brought.error().detail);
+    update([](replica_standing& now) { now.has_image = true; });
+    return ok();
   }
-  const auto sent = r.way->send(ctx, by, r, {to, *there, now.parts});
-  if (!sent) return sent.error();
-  if (sent->bytes != 0) {
-    now.bytes = sent->bytes;
-    now.took = std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - begun);
+
+  result<sent_round> attempt(round_taker& taker) {
+    std::unique_lock store(r_.shared->lock, std::min(r_.deadline, clock::now() + store_wait_max));
+    if (!store) return fail(errc::timed_out, "Timed out waiting for another sync's snapshot");
+    if (auto begun = r_.way->begin(ctx_, r_, taker); !begun) return begun.error();
+    store.unlock();
+    return r_.way->send(ctx_, by_, r_, taker);
   }
-  now.as_of = r.as_of;
-  now.has_image = true;
-  now.volumes.clear();
-  for (const auto& v : r.next.volumes) now.volumes[v.uuid] = std::to_string(v.id);
-  const auto is_among = [&](const std::vector<member_id>& all) {
-    return std::find(all.begin(), all.end(), to.id()) != all.end();
-  };
-  if (is_among(r.row.seeded) || !is_among(r.row.holders)) return sent->number;
-  const auto noted =
-      ctx.submit(by, seed_replica{key_of(r.row), r.next.of.generation, r.next.of.tree, to.id()});
-  return noted ? result<std::uint64_t>(sent->number) : noted.error();
+
+  void note_success(const sent_round& sent, clock::duration took) {
+    r_.next.number = sent.number;
+    update([&](replica_standing& now) {
+      if (sent.bytes != 0) {
+        now.bytes = sent.bytes;
+        now.took = std::chrono::duration_cast<std::chrono::milliseconds>(took);
+      }
+      now.as_of = r_.as_of;
+      now.next_full_copy = {};
+      now.volumes.clear();
+      for (const auto& v : r_.next.volumes) now.volumes[v.uuid] = std::to_string(v.id);
+    });
+  }
+
+  [[nodiscard]] status record_first_sync() const {
+    const auto is_among = [&](const std::vector<member_id>& all) {
+      return std::find(all.begin(), all.end(), to_.id()) != all.end();
+    };
+    if (is_among(r_.row.seeded) || !is_among(r_.row.holders)) return ok();
+    const auto noted = ctx_.submit(
+        by_, seed_replica{key_of(r_.row), r_.next.of.generation, r_.next.of.tree, to_.id()});
+    return noted ? ok() : status(noted.error());
+  }
+
+  /// Logs the first of a series of failures, and its end. An offline member has its own log line.
+  void note_result(const status& done) const {
+    const bool is_online = ctx_.online().contains(to_.id());
+    unsigned before = 0;
+    update([&](replica_standing& now) {
+      now.failed = done ? "" : done.error().detail;
+      now.in_use.clear();
+      before = std::exchange(now.failures, done || !is_online ? 0 : now.failures + 1);
+    });
+    if (r_.purpose != round_for::replicas || !is_online) return;
+    if (!done && before == 0)
+      ctx_.log(done.error().code == errc::changed ? "info" : "warning",
+               "The " + title() + " failed: " + done.error().detail);
+    if (done && before != 0) ctx_.log("info", "The " + title() + " succeeds again");
+  }
+
+  const context& ctx_;
+  const caller by_;
+  replicated r_;
+  const member to_;
+};
+
+/// Drops what no stream of the instance needs. It inspects the instance again, which may have
+/// changed during a long sync. If another stream is using the store, that one does it later.
+void tidy_store(const context& ctx, const row_key& of) {
+  const auto shared = ctx.replicas().store_of(of.id);
+  const std::unique_lock store(shared->lock, std::try_to_lock);
+  if (!store) return;
+  const auto r = inspect_instance(ctx, of);
+  if (!r) return;  // the next sync reports why
+  auto all = ctx.replicas().find(of.id);
+  const auto& wanted = r->row.holders;
+  std::erase_if(all, [&](const auto& one) {
+    const bool is_stale = !one.second.is_moving && one.second.in_use.empty() &&
+                          std::count(wanted.begin(), wanted.end(), one.first) == 0;
+    if (is_stale) ctx.replicas().erase(of.id, one.first);
+    return is_stale;
+  });
+  for (const auto id : wanted) all.try_emplace(id);
+  r->way->tidy(ctx, *r, all);
+}
+
+/// Inspects an instance for a sync to its replica members. @errors errc::not_found: it has no files
+result<replicated> inspect_for_replicas(const context& ctx, const row_key& of) {
+  const auto row = ctx.server().local_view()->row<instance>(of.project, of.id);
+  if (row && (row->status == instance_status::creating || row->status == instance_status::error))
+    return fail(errc::not_found, "it is still being created, or its creation has failed");
+  auto r = inspect_instance(ctx, of);
+  return r && !r->tied.empty() ? fail(errc::refused, r->tied) : r;
+}
+
+status run_requested_sync(const context& ctx, const row_key& of, const member& to,
+                          clock::time_point deadline) {
+  const auto turn = ctx.replicas().turn_of(of.id, to.id());
+  const std::unique_lock alone(*turn, deadline);
+  if (!alone) return fail(errc::timed_out, "an earlier sync is still running: try again later");
+  auto r = inspect_for_replicas(ctx, of);
+  if (!r) return r.error();
+  r->is_requested = true;
+  r->deadline = deadline;
+  auto by = the_cluster("replica");
+  by.until = deadline;
+  auto done = sync_run(ctx, std::move(by), *std::move(r), to).run();
+  tidy_store(ctx, of);
+  return done;
 }
 
 }  // namespace
 
-status bring_up_to_date(const context& ctx, const row_key& of) {
-  const auto turn = ctx.replicas().turn_of(of.id);
+void run_scheduled_sync(const context& ctx, const row_key& of, member_id to) {
+  const auto turn = ctx.replicas().turn_of(of.id, to);
   const std::unique_lock alone(*turn, std::try_to_lock);
-  const auto me = alone ? ctx.server().acting() : std::nullopt;  // else it is on its way
-  auto row = me ? me->view->row<instance>(of.project, of.id) : std::nullopt;
-  if (!row || row->owner != me->self || row->holders.empty()) return ok();
-  // It may have been here before: what holders had then would put its first round off.
+  const auto me = alone ? ctx.server().acting() : std::nullopt;
+  const auto row = me ? me->view->row<instance>(of.project, of.id) : std::nullopt;
+  auto target = me ? me->view->row<member>({}, {to.value}) : std::nullopt;
+  if (!row || !target || row->owner != me->self) return;
+  // It may have been here before, and what replica members had then no longer counts.
   if (row->status == instance_status::creating) ctx.replicas().put(of.id, {});
-  if (row->status == instance_status::creating || row->status == instance_status::error)
-    return ok();
-  const auto by = the_cluster("replica");
-  auto r = look_at_files(ctx, *me, *std::move(row));
-  if (!r && r.error().code == errc::not_found) return ok();
-  if (!r) return r.error();
-  if (!r->tied.empty()) return fail(errc::refused, r->tied);
-  const auto online = ctx.online();
-  const auto& holders = r->row.holders;
-  // What nobody can take would only push out what they have.
-  const bool is_anybody_there = std::any_of(holders.begin(), holders.end(),
-                                            [&](member_id id) { return online.contains(id); });
-  if (is_anybody_there)
-    if (auto kept = r->way->begin(ctx, *r); !kept) return kept;
-  std::vector<std::pair<member, replica_standing>> all;
-  auto now = ctx.replicas().find(of.id);
-  for (const auto id : holders)
-    if (auto m = me->view->row<member>({}, {id.value}))
-      all.emplace_back(*std::move(m), std::exchange(now[id], {}));
-  at_once(all.size(), all.size(), [&] {
-    return [&](std::size_t n) {
-      auto& [to, standing] = all[n];
-      const auto done = online.contains(to.id())
-                            ? bring_to(ctx, by, *r, to, standing)
-                            : fail(errc::unavailable, "\"" + to.name + "\" is offline");
-      standing.failed = done ? "" : done.error().detail;
-      standing.is_moving = false;
-    };
-  });
-  std::erase_if(now, [](const auto& one) { return !one.second.is_moving; });
-  for (auto& [m, standing] : all) now[m.id()] = std::move(standing);
-  r->way->tidy(ctx, *r, now);
-  ctx.replicas().put(of.id, std::move(now));
-  return ok();
+  auto r = inspect_for_replicas(ctx, of);
+  const auto why = r || r.error().code == errc::not_found ? std::string{} : r.error().detail;
+  if (ctx.replicas().note_failure(of.id, why) && !why.empty())
+    ctx.log("warning", "Cannot sync the replicas of instance \"" + row->name + "\": " + why);
+  if (!r) return;
+  // The run logs a failure, and leaves it on the board.
+  (void)sync_run(ctx, the_cluster("replica"), *std::move(r), *std::move(target)).run().ok();
+  tidy_store(ctx, of);
 }
 
-status sync_now(const context& ctx, const row_key& instance, std::optional<member_id> only) {
-  const auto row = ctx.server().local_view()->row<muster::instance>(instance.project, instance.id);
+status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only) {
+  const auto deadline = clock::now() + limits::order_time_max;
+  const auto s = ctx.server().local_view();
+  const auto row = s->row<instance>(of.project, of.id);
   if (!row) return fail(errc::not_found, "Instance not found");
-  if (row->holders.empty() || (only && std::ranges::count(row->holders, *only) == 0))
-    return fail(errc::bad_request, "Instance \"" + row->name + "\" has no such replica member");
-  for (const auto id : row->holders) {
-    const auto to = ctx.server().local_view()->row<member>({}, {id.value});
-    if (!to || (only && id != *only)) continue;
-    const auto made = bring_round(ctx, the_cluster("replica"), instance, *to, round_for::replicas);
-    if (!made) return made.error();
+  std::vector<member> targets;
+  for (const auto id : row->holders)
+    if (auto m = s->row<member>({}, {id.value}); m && (!only || id == *only))
+      targets.push_back(*std::move(m));
+  if (targets.empty())
+    return fail(errc::bad_request, "Cannot sync instance \"" + row->name + "\": " +
+                                       (only ? "that member is not one of its replica members"
+                                             : "it has no replica members; set cluster.replicas"));
+  std::vector<status> results(targets.size(), ok());
+  at_once(targets.size(), targets.size(), [&] {
+    return [&](std::size_t n) { results[n] = run_requested_sync(ctx, of, targets[n], deadline); };
+  });
+  std::string failures;
+  auto code = errc::unavailable;
+  for (std::size_t n = 0; n < targets.size(); ++n) {
+    if (results[n]) continue;
+    code = results[n].error().code;
+    failures += (failures.empty() ? " to \"" : "; to \"") + targets[n].name +
+                "\": " + results[n].error().detail;
   }
-  return ok();
+  if (failures.empty()) return ok();
+  return fail(code, "Failed to sync instance \"" + row->name + "\"" + failures);
 }
 
 status check_rounds(const context& ctx, const instance& i) {
@@ -194,33 +328,28 @@ std::chrono::milliseconds interval_here(const context& ctx, const state_view& s,
 
 result<made_round> bring_round(const context& ctx, const caller& by, const row_key& of,
                                const member& to, round_for purpose) {
-  const auto turn = ctx.replicas().turn_of(of.id);
-  const std::lock_guard alone(*turn);
-  const auto me = ctx.server().acting();
-  auto row = me ? me->view->row<instance>(of.project, of.id) : std::nullopt;
-  if (!row) return fail(errc::not_found, "Instance not found");
+  const auto turn = ctx.replicas().turn_of(of.id, to.id());
+  const std::unique_lock alone(*turn, by.end_of(limits::order_time_max));
+  if (!alone)
+    return fail(errc::timed_out, "Timed out waiting for the running sync to \"" + to.name +
+                                     "\": move the instance when that has finished");
   const auto begun = clock::now();
-  auto r = look_at_files(ctx, *me, *std::move(row));
+  auto r = inspect_instance(ctx, of);
   if (!r) return r.error();
   r->purpose = purpose;
-  for (const auto& v : volumes_of(*me->view, r->row))
-    if (has_namesake(*me->view, v.row, to.id()))  // it finds that one
+  const auto s = ctx.server().local_view();
+  for (const auto& v : volumes_of(*s, r->row))
+    if (has_namesake(*s, v.row, to.id()))  // it finds that one
       std::erase_if(r->next.volumes, [&](const auto& one) { return one.uuid == v.row.uuid; });
   if (purpose == round_for::the_rest)
     if (auto ended = instances::ended_well(
             instances::run_box({"end-sessions", r->directory}, keep_time_max));
         !ended)
       return ended.error();
-  if (auto kept = r->way->begin(ctx, *r); !kept) return kept.error();
-  auto all = ctx.replicas().find(of.id);
-  auto standing = all[to.id()];
-  standing.is_moving = purpose != round_for::replicas;
-  auto done = bring_to(ctx, by, *r, to, standing);
-  standing.failed = done ? "" : done.error().detail;
-  ctx.replicas().put(of.id, to.id(), standing);
-  if (!done) return done.error();
-  r->next.number = *done;
-  return made_round{r->next.number, clock::now() - begun, volumes_there(r->next)};
+  sync_run sync(ctx, by, *std::move(r), to);
+  if (auto done = sync.run(); !done) return done.error();
+  const auto& sent = sync.source().next;
+  return made_round{sent.number, clock::now() - begun, volumes_there(sent)};
 }
 
 }  // namespace muster::workflows

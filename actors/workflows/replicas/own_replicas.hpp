@@ -3,15 +3,15 @@
 
 namespace muster::workflows {
 
-/// Each holder of an instance of this member gets what has changed since it was asked last. Blocks.
-/// How that went stands on the replica board. @errors what keeps all holders from it
-status bring_up_to_date(const context& ctx, const row_key& of);
+/// Runs the scheduled sync of an instance of this member to one replica member, unless one is
+/// running. Blocks. The result goes to the replica board, and to the log if it is a new failure.
+void run_scheduled_sync(const context& ctx, const row_key& of, member_id to);
 
 /// Syncs an instance of this member to all its replica members, or to `only`. Blocks, for at most
 /// `limits::order_time_max`. On success those replicas hold everything written before the call.
 /// @errors errc::not_found, errc::bad_request if there is no such replica member, errc::timed_out,
 /// or the reason why a sync failed
-status sync_now(const context& ctx, const row_key& instance, std::optional<member_id> only);
+status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only);
 
 /// Whether what has changed in an instance of this member can be told. @errors why not
 status check_rounds(const context& ctx, const instance& i);

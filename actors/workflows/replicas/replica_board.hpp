@@ -21,9 +21,22 @@ struct replica_standing {
   std::string failed{};     ///< why the last round has not come there; empty: it has
   std::uint64_t bytes = 0;  ///< of the last round that went there
   std::chrono::milliseconds took{};
-  bool is_moving = false;  ///< it is no holder: the instance is about to go there
-  bool has_image = true;   ///< as in `described_replica`
-  string_map volumes{};    ///< of the last complete sync, as in `described_replica`
+  bool is_moving = false;     ///< it is no holder: the instance is about to go there
+  bool has_image = true;      ///< as in `described_replica`
+  string_map volumes{};       ///< of the last complete sync, as in `described_replica`
+  instances::file_line of{};  ///< the files that `as_of` and `volumes` refer to
+  unsigned failures = 0;      ///< consecutive failed syncs
+  /// Parts that the running sync reads on the owner.
+  std::vector<std::string> in_use{};
+  /// No full copy is tried before this time, because the last one failed.
+  std::chrono::steady_clock::time_point next_full_copy{};
+};
+
+/// The owner's store of one instance, which all its sync streams share.
+struct shared_store {
+  std::timed_mutex lock;     ///< held while snapshots are taken or dropped, and for the fields
+  std::uint64_t newest = 0;  ///< number of the last state that was captured
+  std::chrono::steady_clock::time_point captured_at{};
 };
 
 /// What this member knows of replicas of its own instances, and of those that it holds for others.
@@ -42,21 +55,20 @@ public:
     const std::lock_guard guard(lock_);
     own_[of] = std::move(now);
   }
-  void put(object_id of, member_id on, replica_standing now) {
+  /// Changes one standing atomically. `change` must be quick and must not use the board.
+  void update(object_id of, member_id on, const std::function<void(replica_standing&)>& change) {
     const std::lock_guard guard(lock_);
-    own_[of][on] = std::move(now);
+    change(own_[of][on]);
   }
   void erase(object_id of, member_id on) {
     const std::lock_guard guard(lock_);
     own_[of].erase(on);
   }
-  /// Held by whoever makes a round of it: one at a time.
-  std::shared_ptr<std::timed_mutex> turn_of(object_id of) {
-    const std::lock_guard guard(lock_);
-    auto& turn = turns_[of];
-    if (!turn) turn = std::make_shared<std::timed_mutex>();
-    return turn;
+  /// Returns the lock that is held during a sync of the instance to that member.
+  std::shared_ptr<std::timed_mutex> turn_of(object_id of, member_id to) {
+    return shared_in(turns_, std::pair(of, to));
   }
+  std::shared_ptr<shared_store> store_of(object_id of) { return shared_in(stores_, of); }
   /// Held by whoever moves it while it runs. Null: somebody else does.
   std::shared_ptr<void> begin_move(object_id of) {
     const std::lock_guard guard(lock_);
@@ -95,13 +107,14 @@ public:
 
   /// What was written in a pool shows once it is on the disk. Instances there share one look at it.
   /// @return when it was on the disk last
-  clock::time_point settle_pool(const std::string& pool, const std::function<void()>& sync) {
-    constexpr std::chrono::seconds shared_for{2};
+  /// @param not_before an earlier look is not shared
+  clock::time_point settle_pool(const std::string& pool, clock::time_point not_before,
+                                const std::function<void()>& sync) {
     std::unique_lock guard(lock_);
     auto& [turn, at] = settled_[pool];
     guard.unlock();
     const std::lock_guard one_at_a_time(turn);
-    if (at != clock::time_point{} && clock::now() - at < shared_for) return at;
+    if (at != clock::time_point{} && at >= not_before) return at;
     const auto begun = clock::now();
     sync();
     return at = begun;
@@ -118,13 +131,24 @@ public:
   }
 
 private:
+  /// Returns the object for `key`, which lives as long as somebody holds it.
+  template <class Key, class Value>
+  std::shared_ptr<Value> shared_in(std::map<Key, std::weak_ptr<Value>>& all, const Key& key) {
+    const std::lock_guard guard(lock_);
+    std::erase_if(all, [](const auto& one) { return one.second.expired(); });
+    auto found = all[key].lock();
+    if (!found) all[key] = found = std::make_shared<Value>();
+    return found;
+  }
+
   mutable std::mutex lock_;
   std::map<std::string, std::pair<std::mutex, clock::time_point>> settled_;
   std::map<std::string, clock::time_point> forgot_;
   std::map<object_id, std::weak_ptr<void>> moves_;
   std::map<object_id, of_holders> own_;
   std::map<object_id, std::string> failed_;
-  std::map<object_id, std::shared_ptr<std::timed_mutex>> turns_;
+  std::map<std::pair<object_id, member_id>, std::weak_ptr<std::timed_mutex>> turns_;
+  std::map<object_id, std::weak_ptr<shared_store>> stores_;
   std::map<object_id, std::pair<std::uint64_t, clock::time_point>> held_;
 };
 

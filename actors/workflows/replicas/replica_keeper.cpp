@@ -5,8 +5,10 @@
 #include "actors/workflows/replicas/held_replicas.hpp"
 #include "actors/workflows/replicas/holders.hpp"
 #include "actors/workflows/replicas/journeys.hpp"
+#include "actors/workflows/replicas/kept_files.hpp"
 #include "actors/workflows/replicas/own_replicas.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
+#include "schemas/attached_volumes.hpp"
 
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
@@ -19,7 +21,6 @@ using namespace std::chrono_literals;
 using replicas_pointer = replicas_handle::stateful_pointer<replicas_state>;
 using replica_settings_pointer = std::shared_ptr<const replica_settings>;
 constexpr auto rounds_look_every = 500ms;
-constexpr std::size_t rounds_at_once = 4;
 constexpr std::chrono::milliseconds place_every = 2s;
 constexpr std::chrono::milliseconds tend_every_so_often = 20s;
 
@@ -29,32 +30,12 @@ void begin_beside(replicas_pointer self, const replica_settings_pointer& with,
   self->spawn<caf::detached>([](const std::function<void()>& what) { what(); }, std::move(work));
 }
 
-/// Who has waited longest comes first: those whose rounds take longer than their interval are
-/// always due.
-void begin_due_rounds(replicas_pointer self, const replica_settings_pointer& with) {
-  auto& state = self->state;
-  const auto now = with->now();
-  std::map<object_id, std::chrono::steady_clock::time_point> next;
-  auto own = with->own();
-  const auto due_at = [&](const due_replica& one) {
-    return state.next.try_emplace(one.key.id, now).first->second;
-  };
-  std::stable_sort(own.begin(), own.end(),
-                   [&](const auto& a, const auto& b) { return due_at(a) < due_at(b); });
-  for (const auto& one : own) {
-    auto& at = next[one.key.id] = due_at(one);
-    at = std::min(at, now + one.interval);  // it may have been made shorter
-    if (at > now || state.under_way.contains(one.key.id) ||
-        state.under_way.size() >= rounds_at_once)
-      continue;
-    at = now + one.interval;
-    state.under_way[one.key.id] = now;
-    begin_beside(self, with, [with, key = one.key, boss = replicas_handle(self)] {
-      with->bring_up_to_date(key);
-      caf::anon_send(boss, round_ended{key.id});
+void start_due_syncs(replicas_pointer self, const replica_settings_pointer& with) {
+  for (const auto& stream : self->state.schedule.start_due(with->streams(), with->now()))
+    begin_beside(self, with, [with, stream, boss = replicas_handle(self)] {
+      with->sync(stream);
+      caf::anon_send(boss, round_ended{stream.instance.id, stream.to});
     });
-  }
-  state.next = std::move(next);
 }
 
 void do_chore(replicas_pointer self, const replica_settings_pointer& with, replica_chore what,
@@ -71,14 +52,30 @@ void do_chore(replicas_pointer self, const replica_settings_pointer& with, repli
   });
 }
 
-/// A holder that has nothing whole does not wait for a long interval.
-std::chrono::milliseconds until_next(const context& ctx, const state_view& s, const instance& i) {
-  const auto usual = interval_here(ctx, s, i);
-  const auto standings = ctx.replicas().find(i.head.id);
-  const bool is_untried = std::any_of(i.holders.begin(), i.holders.end(),
-                                      [&](member_id id) { return !standings.contains(id); });
-  if (is_untried && ctx.replicas().why_not(i.head.id).empty()) return 2s;
-  return i.seeded.empty() ? std::min<std::chrono::milliseconds>(usual, 30s) : usual;
+/// Adds one stream for each replica member of the instance. Its trigger names everything that makes
+/// the replica unusable when it changes, and whether the member is online.
+void add_sync_streams(const context& ctx, const state_view& s, const instance& i,
+                      const std::set<member_id>& online, std::vector<sync_stream>& all) {
+  constexpr unsigned lasting_failure = 100;
+  const auto interval = interval_here(ctx, s, i);
+  const auto volumes = volumes_of(s, i);
+  auto files = std::to_string(i.generation) + " " + i.tree + " " + i.image_fingerprint +
+               (i.status == instance_status::creating ? " creating" : "");
+  for (const auto& v : volumes) files += " " + v.row.uuid + (v.is_shared ? " shared" : "");
+  const bool is_blocked = !ctx.replicas().why_not(i.head.id).empty();
+  auto standings = ctx.replicas().find(i.head.id);
+  for (const auto id : i.holders) {
+    const auto& there = standings[id];
+    const bool is_seeded = std::find(i.seeded.begin(), i.seeded.end(), id) != i.seeded.end();
+    const bool is_usable = is_seeded && there.as_of && there.has_image &&
+                           std::all_of(volumes.begin(), volumes.end(), [&](const auto& v) {
+                             return there.volumes.contains(v.row.uuid);
+                           });
+    const bool is_online = online.contains(id);
+    const auto failures = is_blocked || !is_online ? lasting_failure : there.failures;
+    all.push_back({key_of(i), id, files + (is_online ? "" : " offline"),
+                   sync_delay(interval, is_usable, failures), !is_seeded});
+  }
 }
 
 }  // namespace
@@ -88,38 +85,35 @@ replicas_handle::behavior_type replica_keeper(replicas_pointer self, replica_set
   const auto all = std::make_shared<const replica_settings>(std::move(with));
   self->send(self, look_at_replicas{});
   return {[=](look_at_replicas) {
-            begin_due_rounds(self, all);
+            start_due_syncs(self, all);
             do_chore(self, all, replica_chore::place, place_every);
             do_chore(self, all, replica_chore::tend, tend_every_so_often);
             self->delayed_send(self, rounds_look_every, look_at_replicas{});
           },
           [=](const round_ended& m) {
-            self->state.under_way.erase(m.of);
-            begin_due_rounds(self, all);
+            self->state.schedule.ended(m.of, m.to);
+            start_due_syncs(self, all);
           },
           [=](const chore_ended& m) { self->state.is_at[m.what] = false; }};
 }
 
 replica_settings replicas_of(const context& ctx, raft::stop_member stop) {
   replica_settings with;
-  with.own = [&ctx] {
-    std::vector<due_replica> all;
+  with.streams = [&ctx] {
+    std::vector<sync_stream> all;
     const auto me = ctx.server().acting();
     if (!me) return all;
+    const auto online = ctx.online();
     for (const auto& i : me->view->referring<instance>(by_id(table::member, me->self)))
-      if (!i.holders.empty()) all.push_back({key_of(i), until_next(ctx, *me->view, i)});
+      if (!i.holders.empty()) add_sync_streams(ctx, *me->view, i, online, all);
     return all;
   };
-  with.bring_up_to_date = [&ctx](const row_key& of) {
-    const auto done = bring_up_to_date(ctx, of);
-    const auto why = done ? std::string{} : done.error().detail;
-    if (ctx.replicas().note_failure(of.id, why) && !done)
-      ctx.log("warning", "replicas of " + instances::container_name(of.id) + ": " + why);
-  };
+  with.sync = [&ctx](const sync_stream& one) { run_scheduled_sync(ctx, one.instance, one.to); };
   with.place = [&ctx, none_wants_at = std::make_shared<log_index>()] {
     if (leads(ctx)) place_replicas_of_all(ctx, *none_wants_at);
   };
-  with.tend = [&ctx] {
+  with.tend = [&ctx, warned_at = std::make_shared<std::optional<clock::time_point>>()] {
+    guard_kept_files(ctx, *warned_at);
     end_cut_moves(ctx);
     tend_replicas(ctx);
   };

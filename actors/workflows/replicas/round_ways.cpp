@@ -3,7 +3,30 @@
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/workflows/peers/parcel_post.hpp"
 
+#include <algorithm>
+
 namespace muster::workflows {
+
+namespace {
+
+/// A sync that went on would delay the one that is due, and might read files that are being
+/// deleted. @param checked_at the state that was checked last
+status check_still_wanted(const context& ctx, const replicated& r, const member& to,
+                          log_index& checked_at) {
+  if (r.purpose != round_for::replicas) return ok();
+  if (clock::now() > r.deadline)
+    return fail(errc::timed_out, "The sync did not finish in time: follow it with `muster status`");
+  const auto s = ctx.server().local_view();
+  if (std::exchange(checked_at, s->applied()) == s->applied()) return ok();
+  const auto now = s->row<instance>(r.row.head.project, r.row.head.id);
+  if (now && instances::file_line{now->generation, now->tree} == r.next.of &&
+      std::count(now->holders.begin(), now->holders.end(), to.id()) != 0)
+    return ok();
+  return fail(errc::changed,
+              "The sync was cancelled because the instance or its replica members changed");
+}
+
+}  // namespace
 
 std::string path_of_replica(const replicated& r) {
   return "/internal/replicas/" + std::to_string(r.row.head.id.value) +
@@ -27,14 +50,19 @@ result<described_replica> ask_holder(const context& ctx, const replicated& r, co
   return *std::move(there);
 }
 
-result<std::uint64_t> post_round(const context& ctx, const caller& by, const replicated& r,
-                                 const member& to, const std::vector<std::string>& helper,
-                                 const std::string& message) {
+posted_sync post_round(const context& ctx, const caller& by, const replicated& r, const member& to,
+                       const sync_source& source) {
   constexpr std::chrono::minutes send_silence_max{2};
   std::uint64_t bytes = 0;
-  const auto post = parcel_post::begin(ctx, by, to, path_of_replica(r), r.pool);
-  const auto ended =
-      instances::run_box_into(helper, send_silence_max, message, [&](std::string_view part) {
+  log_index checked_at{};
+  const auto post = parcel_post::begin(
+      ctx, by, to, path_of_replica(r), r.pool,
+      r.purpose == round_for::replicas ? transfer_kind::sync : transfer_kind::move,
+      "&needs=" + std::to_string(source.announced.bytes) +
+          "&ago=" + std::to_string(source.announced.age_ms));
+  const auto ended = instances::run_box_into(
+      source.helper, send_silence_max, source.message, [&](std::string_view part) {
+        if (auto wanted = check_still_wanted(ctx, r, to, checked_at); !wanted) return wanted;
         bytes += part.size();
         return post->take(part);
       });
@@ -42,7 +70,9 @@ result<std::uint64_t> post_round(const context& ctx, const caller& by, const rep
   const auto taken = ended && bytes != 0 ? post->take({}) : ok();
   auto sent = instances::ended_well(ended);
   if (sent) sent = taken;
-  return sent ? result<std::uint64_t>(bytes) : sent.error();
+  if (sent) return {bytes};
+  const bool is_full = sent.error().detail.find("No space left") != std::string::npos;
+  return {sent.error(), ended && ended->code != 0, post->was_rejected() && !is_full};
 }
 
 }  // namespace muster::workflows

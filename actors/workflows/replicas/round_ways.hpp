@@ -18,14 +18,19 @@ struct replicated {
   const round_way* way = nullptr;
   round_for purpose = round_for::replicas;
   instances::round_note next;
-  std::string tied;         ///< why a volume of it stays on its member; empty: none does
-  clock::time_point as_of;  ///< the round has all that was written by then
+  std::string tied;           ///< why a volume of it stays on its member; empty: none does
+  clock::time_point as_of;    ///< the round has all that was written by then
+  bool is_requested = false;  ///< by an operator: `as_of` must not be moved back
+  std::shared_ptr<shared_store> shared{};
+  clock::time_point deadline = clock::time_point::max();
 };
 
 struct round_taker {
   const member& who;
   const described_replica& has;
-  instances::may_have& parts;  ///< kept up to date for `tidy`
+  bool is_full_copy = false;  ///< nothing that the member has is relied on
+  /// Set by `send`: it failed in a way that a full copy may avoid.
+  bool needs_full_copy = false;
 };
 
 struct sent_round {
@@ -34,11 +39,11 @@ struct sent_round {
 };
 
 struct round_way {
-  /// What is done once for all who get it.
-  status (*begin)(const context& ctx, replicated& r);
+  /// Captures the state to send, and keeps `tidy` from dropping it. `r.shared` is locked.
+  status (*begin)(const context& ctx, replicated& r, const round_taker& to);
   result<sent_round> (*send)(const context& ctx, const caller& by, const replicated& r,
-                             const round_taker& to);
-  /// What none of them needs goes.
+                             round_taker& to);
+  /// Drops what no replica member needs. `r.shared` is locked.
   void (*tidy)(const context& ctx, const replicated& r, const replica_board::of_holders& all);
 };
 extern const round_way subvolume_rounds;
@@ -49,9 +54,21 @@ status claim_store_of(const context& ctx, const replicated& r);
 /// @param still a round that is as the files were at `r.as_of`
 result<described_replica> ask_holder(const context& ctx, const replicated& r, const member& to,
                                      std::uint64_t still);
-/// What a helper writes goes to that member, if it writes anything. Gives how many bytes.
-result<std::uint64_t> post_round(const context& ctx, const caller& by, const replicated& r,
-                                 const member& to, const std::vector<std::string>& helper,
-                                 const std::string& message);
+
+/// A helper process that writes a sync, and what the receiver is told about it.
+struct sync_source {
+  std::vector<std::string> helper;
+  std::string message;
+  announced_sync announced{};
+};
+struct posted_sync {
+  result<std::uint64_t> bytes;
+  bool has_helper_failed = false;
+  bool was_rejected = false;  ///< by the receiver, for another reason than space
+};
+/// Sends what the helper writes to that member, if it writes anything. Ends early if the replica is
+/// no longer wanted there, or if the instance gets other files or another owner.
+posted_sync post_round(const context& ctx, const caller& by, const replicated& r, const member& to,
+                       const sync_source& source);
 
 }  // namespace muster::workflows

@@ -1,11 +1,14 @@
 #include "actors/instances/replicas/pauses.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/workflows/replicas/round_ways.hpp"
+#include "actors/workflows/replicas/sync_space.hpp"
+#include "schemas/basic/wall_clock.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/moments/kept_moment.hpp"
 #include "storage/written_disk.hpp"
 
 #include <algorithm>
+#include <unistd.h>
 
 /// Rounds on btrfs, which keeps moments and tells what differs between two.
 namespace muster::workflows {
@@ -18,64 +21,169 @@ bool is_still(const std::string& kept, const storage::subvolume_facts& now) {
   return then && then->parent == now.uuid && then->changed == now.changed;
 }
 
-/// Since the round that was begun last.
-bool has_changed(const replicated& r, const storage::subvolume_facts& own) {
-  const auto last = instances::load_round(r.store, instances::sent_name);
-  if (!last || last->of != r.next.of || last->snapshots != r.next.snapshots ||
-      last->volumes != r.next.volumes || last->image != r.next.image || !is_still(r.store + "/" + own_part(*last), own))
-    return true;
-  return std::any_of(last->volumes.begin(), last->volumes.end(), [&](const auto& v) {
-    const auto now = storage::look_at_subvolume(instances::volumes_beside(r.store) + "/" + v.uuid);
-    return !now || !is_still(r.store + "/" + volume_part(*last, v.id), *now);
-  });
+/// Returns whether two syncs are of the same files, snapshots and volumes.
+bool has_same_parts(const instances::round_note& one, const instances::round_note& other) {
+  return one.of == other.of && one.snapshots == other.snapshots && one.volumes == other.volumes &&
+         one.image == other.image;
+}
+
+/// Returns whether the instance or one of its volumes was written to since the sync `last`.
+bool has_changed(const replicated& r, const instances::round_note& last) {
+  const auto differs = [&](const std::string& part, const std::string& live) {
+    const auto now = storage::look_at_subvolume(live);
+    return !now || !is_still(r.store + "/" + part, *now);
+  };
+  return differs(own_part(last), r.directory + "/" + last.folder) ||
+         std::any_of(last.volumes.begin(), last.volumes.end(), [&](const auto& v) {
+           return differs(volume_part(last, v.id),
+                          instances::volumes_beside(r.store) + "/" + v.uuid);
+         });
 }
 
 /// What was written shows once it is on the disk.
 clock::time_point settle_written(const context& ctx, const replicated& r) {
-  return ctx.replicas().settle_pool(r.pool, [&] {
+  const std::chrono::seconds shared_for(r.is_requested ? 0 : 2);
+  return ctx.replicas().settle_pool(r.pool, clock::now() - shared_for, [&] {
     (void)storage::written_disk(r.directory).sync().ok();  // else a round says what is wrong
   });
 }
 
-/// The next round is the last one if nothing was written since.
-bool is_as_last(const context& ctx, replicated& r) {
-  const auto settled = settle_written(ctx, r);
-  const auto now = storage::look_at_subvolume(r.directory + "/" + r.next.folder);
+/// Uses the last captured state again if another stream has just captured it, or if nothing was
+/// written since.
+bool reuse_last_capture(const context& ctx, replicated& r) {
   const auto last = instances::load_round(r.store, instances::sent_name);
-  if (!now || !last || has_changed(r, *now)) return false;
-  r.as_of = settled;
-  r.next.number = last->number;
+  if (!last || !has_same_parts(*last, r.next)) return false;
+  if (r.shared->newest == last->number && r.shared->captured_at >= r.as_of) {
+    r.as_of = r.shared->captured_at;
+  } else {
+    const auto settled = settle_written(ctx, r);
+    if (has_changed(r, *last)) return false;
+    r.as_of = settled;
+  }
+  r.next = *last;
   return true;
 }
 
-/// What runs with volumes stands still for a moment. A move always has a new round: what was
-/// written last may not show yet.
-status keep_files(const context& ctx, replicated& r) {
-  if (r.purpose == round_for::replicas && is_as_last(ctx, r)) return ok();
+/// Numbers of syncs rise, whatever the clock says.
+std::uint64_t next_number(const replicated& r, const described_replica& there) {
+  auto next = wall_ms();
+  if (there.whole && there.whole->of.generation == r.next.of.generation)
+    next = std::max(next, there.whole->number + 1);
+  for (const auto& name : instances::parts_in(r.store))
+    if (const auto n = instances::number_of_part(name); n && n->generation == r.next.of.generation)
+      next = std::max(next, n->number + 1);
+  return next;
+}
+
+/// Takes read-only snapshots. An instance that runs with volumes is paused for a moment.
+status capture_state(const context& ctx, replicated& r, const described_replica& there) {
+  constexpr std::chrono::seconds convert_time_max{600};  // for snapshots that are no subvolumes
   if (auto ours = claim_store_of(ctx, r); !ours) return ours;
   const bool pauses = !r.next.volumes.empty() && ctx.driver().pid_of(r.row.head.id) != 0;
   if (pauses) (void)settle_written(ctx, r);  // so little is left to be written meanwhile
-  auto kept = instances::ended_well(
-      instances::run_box({"begin-round", r.store, r.directory, pauses ? "running" : "still"},
-                         keep_time_max, text_of(r.next)));
-  if (!kept) instances::end_left_pause(r.directory);
-  return kept;
+  const auto snapshots = instances::snapshots_in(r.next);
+  const bool has_new = std::any_of(snapshots.begin(), snapshots.end(), [&](const auto& uuid) {
+    return ::access((r.store + "/" + instances::snapshot_part(uuid)).c_str(), F_OK) != 0;
+  });
+  r.next.number = next_number(r, there);
+  r.as_of = clock::now();
+  if (auto kept = instances::ended_well(
+          instances::run_box({"begin-round", r.store, r.directory, pauses ? "running" : "still"},
+                             has_new ? convert_time_max : keep_time_max, text_of(r.next)));
+      !kept) {
+    instances::end_left_pause(r.directory);
+    return kept;
+  }
+  auto captured = instances::load_round(r.store, instances::sent_name);
+  if (!captured) return captured.error();
+  r.next = *std::move(captured);
+  r.shared->newest = r.next.number;
+  r.shared->captured_at = r.as_of;
+  return ok();
+}
+
+/// After a restart of the daemon, a member that has not answered yet may hold any stored sync.
+void protect_unknown_bases(const context& ctx, const replicated& r) {
+  auto stored = instances::parts_in(r.store);
+  std::erase_if(stored, [](const auto& name) { return !instances::number_of_part(name); });
+  for (const auto id : r.row.holders)
+    ctx.replicas().update(r.row.head.id, id, [&](replica_standing& standing) {
+      if (!standing.parts) standing.parts = stored;
+    });
+}
+
+/// A move always captures a new state: what was written last may not show yet.
+status begin_subvolumes(const context& ctx, replicated& r, const round_taker& to) {
+  protect_unknown_bases(ctx, r);
+  if (r.purpose != round_for::replicas || !reuse_last_capture(ctx, r))
+    if (auto captured = capture_state(ctx, r, to.has); !captured) return captured;
+  ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_standing& standing) {
+    standing.parts.emplace(1, own_part(r.next));
+    standing.in_use = parts_of(r.next);
+    for (const auto& [name, origin] : to.has.parts) {
+      standing.parts->push_back(name);  // should no answer come, it has one of these
+      standing.in_use.push_back(name);
+    }
+  });
+  return ok();
+}
+
+/// Returns the least size of a full copy. Snapshots share data, so each chain needs at least as
+/// much as its largest part.
+result<std::uint64_t> size_of_subvolumes(const replicated& r, const described_replica& there) {
+  std::uint64_t bytes = 0;
+  for (const auto& chain : chains_of(r.next)) {
+    std::vector<std::string> paths{r.store + "/" + chain.last};
+    for (const auto& name : chain.snapshots)
+      if (!there.parts.contains(name)) paths.push_back(r.store + "/" + name);
+    const auto sizes = measure_directories(paths);
+    if (!sizes) return sizes.error();
+    bytes += *std::max_element(sizes->begin(), sizes->end());
+  }
+  return bytes;
+}
+
+bool has_common_part(const replicated& r, const described_replica& there) {
+  return std::any_of(there.parts.begin(), there.parts.end(), [&](const auto& part) {
+    const auto here = storage::look_at_subvolume(r.store + "/" + part.first);
+    return here && here->origin == part.second;
+  });
+}
+
+result<std::uint64_t> post_subvolumes(const context& ctx, const caller& by, const replicated& r,
+                                      round_taker& to) {
+  sync_source source{{to.is_full_copy ? "send-round-in-full" : "send-round", r.store, r.directory},
+                     text_of(r.next)};
+  for (const auto& [name, origin] : to.has.parts) source.message += name + " " + origin + "\n";
+  const bool is_incremental = !to.is_full_copy && has_common_part(r, to.has);
+  if (!is_incremental && r.purpose == round_for::replicas) {
+    const auto size = size_of_subvolumes(r, to.has);
+    if (!size) return size.error();
+    source.announced.bytes = *size;
+  }
+  source.announced.age_ms = static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - r.as_of).count());
+  const auto posted = post_round(ctx, by, r, to.who, source);
+  const bool has_parent = is_incremental || !instances::snapshots_in(r.next).empty();
+  to.needs_full_copy = has_parent && (posted.was_rejected || posted.has_helper_failed);
+  return posted.bytes;
 }
 
 result<sent_round> send_subvolumes(const context& ctx, const caller& by, const replicated& r,
-                                   const round_taker& to) {
-  to.parts.emplace(1, own_part(r.next));
-  if (to.has.whole && to.has.whole->of == r.next.of && to.has.whole->number == r.next.number)
-    return sent_round{r.next.number};
-  std::string held = "\n";
-  for (const auto& [name, origin] : to.has.parts) {
-    held += name + " " + origin + "\n";
-    to.parts->push_back(name);  // should no answer come, it has one of these
+                                   round_taker& to) {
+  sent_round sent{r.next.number};
+  if (to.has.whole && to.has.whole->of == r.next.of && to.has.whole->number == r.next.number) {
+    if (auto confirmed = ask_holder(ctx, r, to.who, sent.number); !confirmed)
+      return confirmed.error();
+  } else {
+    const auto bytes = post_subvolumes(ctx, by, r, to);
+    if (!bytes) return bytes.error();
+    sent.bytes = *bytes;
   }
-  const auto bytes = post_round(ctx, by, r, to.who, {"send-round", r.store}, held);
-  if (!bytes) return bytes.error();
-  to.parts->resize(1);
-  return sent_round{r.next.number, *bytes};
+  ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_standing& standing) {
+    standing.parts.emplace(1, own_part(r.next));
+  });
+  return sent;
 }
 
 /// What no holder needs to get only what has changed, and what is not whole. What is kept holds
@@ -94,6 +202,8 @@ void drop_spare(const context& ctx, const replicated& r, const replica_board::of
   for (auto& name : instances::spare_parts(whole, instances::snapshots_in(r.next), told))
     spare.push_back(std::move(name));
   if (told.empty()) spare = instances::parts_in(r.store);
+  for (const auto& [id, one] : all)
+    for (const auto& name : one.in_use) std::erase(spare, name);
   if (spare.empty()) return;
   std::vector<std::string> words{"drop-parts", r.store};
   words.insert(words.end(), spare.begin(), spare.end());
@@ -103,6 +213,6 @@ void drop_spare(const context& ctx, const replicated& r, const replica_board::of
 
 }  // namespace
 
-const round_way subvolume_rounds{keep_files, send_subvolumes, drop_spare};
+const round_way subvolume_rounds{begin_subvolumes, send_subvolumes, drop_spare};
 
 }  // namespace muster::workflows

@@ -32,8 +32,11 @@ response take_round(api& a, const request& r) {
   const auto i = arrival_in(a, r);
   if (!i) return error(i.error());
   if (!is_from_owner(a, r, *i)) return error(409, "The instance belongs to another member now");
+  constexpr std::uint64_t most = 1ULL << 56;
+  const workflows::announced_sync announced{units::number(r.parameter("needs"), most).value_or(0),
+                                            units::number(r.parameter("ago"), most).value_or(0)};
   return a.parcels().take(r, [&](const body_reader& read) {
-    return answer_of(workflows::take_replica(a.work(), *i, r.parameter("pool"), read));
+    return answer_of(workflows::take_replica(a.work(), *i, r.parameter("pool"), announced, read));
   });
 }
 

@@ -1,0 +1,50 @@
+#pragma once
+#include "schemas/records.hpp"
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <vector>
+
+/// Decides when each sync starts. Pure.
+namespace muster::workflows {
+
+/// The syncs of one instance to one replica member.
+struct sync_stream {
+  row_key instance;
+  member_id to;
+  /// Changes whenever the next sync must not wait for the interval.
+  std::string trigger{};
+  std::chrono::milliseconds interval{};
+  bool is_first = false;  ///< the member has no complete replica of the current files
+};
+
+/// Returns the time from the start of one sync to the start of the next.
+/// @param is_usable a failover could use the replica as it is
+/// @param failures consecutive failed syncs
+std::chrono::milliseconds sync_delay(std::chrono::milliseconds interval, bool is_usable,
+                                     unsigned failures);
+
+/// Runs at most one sync per stream. Slow members and large first syncs cannot take all slots.
+class sync_schedule {
+public:
+  using time_point = std::chrono::steady_clock::time_point;
+  /// Returns the streams whose sync starts now, and forgets those that are not in `all`.
+  std::vector<sync_stream> start_due(std::vector<sync_stream> all, time_point now);
+  void ended(object_id instance_id, member_id to) { running_.erase({instance_id, to}); }
+
+private:
+  using stream_id = std::pair<object_id, member_id>;
+  struct started {
+    time_point at;
+    std::string trigger;
+    bool is_first = false;
+  };
+  [[nodiscard]] time_point due_at(const sync_stream& stream) const;
+  [[nodiscard]] bool has_slot(const sync_stream& stream, time_point now) const;
+
+  std::map<stream_id, started> last_;
+  std::map<stream_id, started> running_;
+};
+
+}  // namespace muster::workflows

@@ -1,0 +1,94 @@
+#include "actors/workflows/replicas/sync_space.hpp"
+
+#include "actors/instances/box/process.hpp"
+#include "actors/instances/trash.hpp"
+#include "actors/workflows/replicas/held_replicas.hpp"
+#include "storage/disk/disk_room.hpp"
+
+#include <algorithm>
+#include <list>
+#include <mutex>
+#include <sstream>
+
+namespace muster::workflows {
+
+namespace {
+
+using reserved_bytes = std::shared_ptr<std::atomic<std::uint64_t>>;
+
+/// Registers the reservation if it fits. Returns 0 then, and otherwise how many bytes must be free
+/// for it and the other reservations.
+std::uint64_t try_to_reserve(const std::string& store, const reserved_bytes& wanted) {
+  static std::mutex lock;
+  static std::list<std::pair<std::string, reserved_bytes::weak_type>> all;
+  const std::lock_guard guard(lock);
+  all.remove_if([](const auto& one) { return one.second.expired(); });
+  std::uint64_t total = *wanted;
+  for (const auto& [other_store, reservation] : all)
+    if (const auto other = reservation.lock();
+        other && other_store != store && storage::is_same_disk(store, other_store))
+      total += *other;
+  if (!storage::check_room(store, total)) return total;
+  all.emplace_back(store, wanted);
+  return 0;
+}
+
+failure first_sync_does_not_fit(const std::string& data_dir, const std::string& store,
+                                std::uint64_t bytes, std::uint64_t with_others) {
+  const auto mib = [](std::uint64_t n) { return std::to_string(n >> 20) + " MiB"; };
+  const auto disk = storage::space_of(store).value_or(storage::disk_space{});
+  auto text = "No space left for the replica in " + store + ": its first sync needs " + mib(bytes) +
+              ", and the disk has " + mib(disk.free - std::min(disk.free, disk.reserve)) +
+              " available";
+  if (with_others > bytes)
+    text += ", with " + mib(with_others - bytes) + " reserved for other syncs";
+  text += ". Free some space there";
+  for (const auto& kept : instances::kept_after_failover(data_dir))
+    if (storage::is_same_disk(store, kept))
+      return fail(errc::unavailable, text + ", or delete the files kept after a failover in " +
+                                         kept + " if `muster undelete` is not needed for them");
+  return fail(errc::unavailable, text);
+}
+
+}  // namespace
+
+result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::string>& paths) {
+  std::vector<std::string> words{"measure"};
+  words.insert(words.end(), paths.begin(), paths.end());
+  const auto answer = list_by_helper(words);
+  if (!answer) return answer.error();
+  std::istringstream numbers(*answer);
+  std::vector<std::uint64_t> sizes(paths.size());
+  for (auto& size : sizes)
+    if (!(numbers >> size))
+      return fail(errc::corrupt, "Failed to measure " + paths.front() + ": incomplete output");
+  return sizes;
+}
+
+result<space_reservation> space_reservation::take(const std::string& data_dir,
+                                                  const std::string& store, std::uint64_t bytes) {
+  constexpr std::chrono::minutes reclaim_time_max{10};
+  space_reservation made;
+  made.store_ = store;
+  made.remaining_ = std::make_shared<std::atomic<std::uint64_t>>(bytes);
+  auto missing = bytes == 0 ? 0 : try_to_reserve(store, made.remaining_);
+  if (missing == 0) return made;
+  if (auto reclaimed = instances::ended_well(instances::run_box(
+          {"reclaim-trash", data_dir, store, std::to_string(missing)}, reclaim_time_max));
+      !reclaimed)
+    return reclaimed.error();
+  missing = try_to_reserve(store, made.remaining_);
+  if (missing == 0) return made;
+  return first_sync_does_not_fit(data_dir, store, bytes, missing);
+}
+
+status space_reservation::consume(std::size_t bytes) {
+  constexpr std::uint64_t check_each_bytes = 4U << 20;
+  *remaining_ -= std::min<std::uint64_t>(*remaining_, bytes);
+  unchecked_ += bytes;
+  if (unchecked_ < check_each_bytes) return ok();
+  unchecked_ = 0;
+  return storage::check_room(store_, 0);
+}
+
+}  // namespace muster::workflows

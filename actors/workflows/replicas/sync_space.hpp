@@ -1,0 +1,33 @@
+#pragma once
+#include "schemas/basic/result.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+/// Disk space for the syncs that this member receives.
+namespace muster::workflows {
+
+/// Returns the bytes that each directory occupies; 0 for one that does not exist. Blocks.
+result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::string>& paths);
+
+/// Space that is promised to one incoming sync, for as long as this object lives.
+class space_reservation {
+public:
+  /// Reserves `bytes` on the disk of `store`, beside other reservations and the disk's reserve.
+  /// Empties ordinary trash early if that makes them fit. Blocks.
+  /// @errors errc::unavailable: they do not fit
+  static result<space_reservation> take(const std::string& data_dir, const std::string& store,
+                                        std::uint64_t bytes);
+  /// Counts received bytes against the reservation. @errors errc::unavailable: the disk is full
+  status consume(std::size_t bytes);
+
+private:
+  std::string store_;
+  std::shared_ptr<std::atomic<std::uint64_t>> remaining_;
+  std::uint64_t unchecked_ = 0;  ///< bytes received since the free space was last checked
+};
+
+}  // namespace muster::workflows

@@ -1,0 +1,76 @@
+#include "actors/workflows/replicas/sync_schedule.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+using namespace muster;
+using namespace muster::workflows;
+using namespace std::chrono_literals;
+
+namespace {
+
+const sync_schedule::time_point start = sync_schedule::time_point{} + 1h;
+
+sync_stream stream(std::uint64_t instance_id, std::uint64_t to, bool is_first = false) {
+  return {{table::instance, {1}, {instance_id}}, {to}, "files", 10s, is_first};
+}
+
+std::vector<sync_stream> streams_to(std::uint64_t to, std::uint64_t count, bool is_first) {
+  std::vector<sync_stream> all;
+  for (std::uint64_t n = 1; n <= count; ++n) all.push_back(stream(n, to, is_first));
+  return all;
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(a_running_sync_delays_only_its_own_stream) {
+  sync_schedule schedule;
+  const std::vector all{stream(1, 2), stream(1, 3)};
+  BOOST_TEST(schedule.start_due(all, start).size() == 2U);
+  schedule.ended({1}, {2});
+  BOOST_TEST(schedule.start_due(all, start + 9s).empty());
+  const auto next = schedule.start_due(all, start + 10s);
+  BOOST_REQUIRE(next.size() == 1U);
+  BOOST_TEST(next[0].to.value == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(a_trigger_that_changes_during_a_sync_starts_the_next_when_it_ends) {
+  sync_schedule schedule;
+  std::vector all{stream(1, 2)};
+  BOOST_TEST(schedule.start_due(all, start).size() == 1U);
+  all[0].trigger = "files and a volume";
+  BOOST_TEST(schedule.start_due(all, start + 1s).empty());
+  schedule.ended({1}, {2});
+  BOOST_TEST(schedule.start_due(all, start + 2s).size() == 1U);
+  schedule.ended({1}, {2});
+  BOOST_TEST(schedule.start_due(all, start + 3s).empty());
+}
+
+BOOST_AUTO_TEST_CASE(stalled_syncs_to_one_member_leave_slots_for_the_others) {
+  sync_schedule schedule;
+  auto all = streams_to(2, 100, false);
+  all.push_back(stream(1, 3));
+  for (auto now = start; now < start + 10min; now += 10s) {
+    const auto starting = schedule.start_due(all, now);
+    BOOST_REQUIRE(std::ranges::any_of(starting, [](const auto& s) { return s.to.value == 3; }));
+    schedule.ended({1}, {3});
+  }
+}
+
+BOOST_AUTO_TEST_CASE(long_first_syncs_leave_slots_for_incremental_syncs_to_the_same_member) {
+  sync_schedule schedule;
+  auto all = streams_to(2, 100, true);
+  BOOST_TEST(schedule.start_due(all, start).size() == 4U);
+  all.push_back(stream(101, 2));
+  const auto next = schedule.start_due(all, start + 6s);
+  BOOST_REQUIRE(next.size() == 1U);
+  BOOST_TEST(next[0].instance.id.value == 101U);
+}
+
+BOOST_AUTO_TEST_CASE(failed_syncs_are_retried_before_a_long_interval_ends) {
+  BOOST_TEST((sync_delay(1h, true, 0) == 1h));
+  BOOST_TEST((sync_delay(1h, true, 1) == 30s));
+  BOOST_TEST((sync_delay(1h, true, 3) == 5min));
+  BOOST_TEST((sync_delay(1h, false, 1) == 2s));
+  BOOST_TEST((sync_delay(1h, false, 3) == 30s));
+  BOOST_TEST((sync_delay(5s, true, 3) == 5s));
+}

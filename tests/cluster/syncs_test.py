@@ -1,0 +1,230 @@
+"""Sync streams between three members with their own network interfaces: schedules, fallback, space and bandwidth. Needs root,
+btrfs and tc."""
+import fcntl
+import glob
+import os
+import shutil
+import struct
+import subprocess
+import time
+import unittest
+from typing import Any
+
+from apart import Apart, sh
+from clients import run_in
+from loopback import Member, upload_image, wait_for
+from replicas_test import POOLS, ReplicaCluster
+
+OFTEN = {"cluster.replicas": "1", "cluster.replicas.interval": "5s"}
+SELDOM = {"cluster.replicas": "1", "cluster.replicas.interval": "1H"}
+
+
+def fill(folder: str, leave: int) -> str:
+    """Fills the disk of a directory until `leave` bytes are free. Returns the file that does it."""
+    with open(f"{folder}/filler", "ab") as filler:
+        os.posix_fallocate(filler.fileno(), filler.tell(), max(1, shutil.disk_usage(folder).free - leave))
+    return filler.name
+
+
+def set_read_only(subvolume: str, is_read_only: bool) -> None:
+    """Keeps the received uuid, which `btrfs property set` would clear."""
+    set_flags, read_only = 0x4008941a, 2
+    fd = os.open(subvolume, os.O_RDONLY)
+    try:
+        fcntl.ioctl(fd, set_flags, struct.pack("Q", read_only if is_read_only else 0))
+    finally:
+        os.close(fd)
+
+
+class Syncs(ReplicaCluster):
+    servers = Apart
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.unix = cls.cluster[0].unix(60)  # n1 is never stopped
+        cls.disk = {m.name: cls.make_small_disk(m) for m in cls.cluster.members}
+        for name, folder in cls.disk.items():
+            cls.unix.done("POST", f"{POOLS}?target={name}", {"name": "small", "driver": "dir", "config": {"source": f"{folder}/pool"}})
+        cls.unix.done("POST", POOLS, {"name": "small", "driver": "dir"})
+
+    @classmethod
+    def make_small_disk(cls, member: Member) -> str:
+        place = f"{cls.cluster.folder}/small-{member.name}"
+        sh("mkfs.ext4", "-q", "-m0", f"{place}.img", "100M")
+        sh("mount", "--mkdir", "-o", "loop", f"{place}.img", place)
+        os.mkdir(f"{place}/pool")
+        return place
+
+    def begin(self, name: str, config: dict[str, str], mib: int = 0, target: str = "n1", pool: str = "fast", image: str = "tiny") -> None:
+        self.unix.done("POST", f"/1.0/instances?target={target}", {
+            "name": name, "start": True, "source": {"type": "image", "alias": image},
+            "devices": {"root": {"type": "disk", "path": "/", "pool": pool}}})
+        self.addCleanup(self.remove, name)
+        self.shell(name, f"dd if=/dev/urandom of=/table bs=1M count={mib}; sync")
+        self.configure(name, config)
+
+    def remove(self, name: str) -> None:
+        if self.unix.get(f"/1.0/instances/{name}").status == 200:
+            self.unix.done("PUT", f"/1.0/instances/{name}/state", {"action": "stop", "force": True})
+            self.unix.done("DELETE", f"/1.0/instances/{name}")
+
+    def shell(self, name: str, script: str) -> None:
+        self.assertEqual(run_in(self.unix, name, "sh", "-ec", script)[0], 0)
+
+    def configure(self, name: str, config: dict[str, str]) -> None:
+        self.unix.done("PATCH", f"/1.0/instances/{name}", {"config": config})
+
+    def set_key(self, key: str, value: str, target: str = "n1") -> None:
+        self.unix.done("PATCH", f"/1.0?target={target}", {"config": {key: value}})
+        self.addCleanup(self.unix.done, "PATCH", f"/1.0?target={target}", {"config": {key: ""}})
+
+    def member(self, name: str) -> Member:
+        return self.cluster[int(name[1:]) - 1]
+
+    def place(self, name: str, owner: str = "n1") -> str:
+        """Returns the instance's directory name, such as i7."""
+        return os.path.basename(os.readlink(f"{self.member(owner).dir}/containers/{name}"))
+
+    def replica_on(self, name: str, on: str) -> dict[str, Any]:
+        return next((r for r in self.replicas(name) if r["on"] == on), {"age_ms": None, "why": ""})
+
+    def next_sync(self, name: str, on: str = "", since: float = 0) -> dict[str, Any]:
+        """Waits for a complete replica whose state is newer than `since`, by default now."""
+        begun = since or time.monotonic()
+
+        def find() -> list[dict[str, Any]]:
+            waited_ms = (time.monotonic() - begun) * 1000
+            return [r for r in self.replicas(name) if on in ("", r["on"]) and r["age_ms"] is not None and r["age_ms"] < waited_ms]
+        return wait_for(find, 40, 0.1)[0]
+
+    def first_sync(self, name: str) -> dict[str, Any]:
+        wait_for(lambda: self.is_whole(name), 40, 0.1)
+        return self.replicas(name)[0]
+
+    def described(self, place: str, on: str) -> dict[str, Any]:
+        return self.member(on).unix().get(f"/internal/replicas/{place[1:]}").json
+
+    def test_a_slow_replica_member_does_not_delay_another(self) -> None:
+        self.begin("slow", OFTEN, 20)
+        good = self.first_sync("slow")["on"]
+        other = "n2" if good == "n3" else "n3"
+        sh("tc", "qdisc", "add", "dev", f"v{other[1:]}", "root", "tbf", "rate", "3mbit", "burst", "32kb", "latency", "50ms")
+        self.addCleanup(sh, "tc", "qdisc", "del", "dev", f"v{other[1:]}", "root")
+        self.configure("slow", {"cluster.replicas": "2"})
+        wait_for(lambda: glob.glob(f"{self.member(other).dir}/storage-pools/fast/replicas/{self.place('slow')}/round-*"))
+        self.shell("slow", "echo more >> /log")
+        self.next_sync("slow", good)
+        self.assertIsNone(self.replica_on("slow", other)["age_ms"])
+
+    def test_a_failed_incremental_sync_is_followed_by_a_full_copy(self) -> None:
+        self.begin("broken", OFTEN, 1)
+        on = self.first_sync("broken")["on"]
+        self.next_sync("broken")
+        parts = f"{self.member(on).dir}/storage-pools/fast/replicas/{self.place('broken')}/round-*"
+        [base] = glob.glob(parts)
+        set_read_only(base, False)
+        os.remove(f"{base}/files/table")
+        set_read_only(base, True)
+        self.shell("broken", "echo more >> /table")
+        self.next_sync("broken")
+        self.assertEqual([os.path.getsize(path) for path in glob.glob(f"{parts}/files/table")], [2**20 + 5])
+        self.assertIn("sending a full copy", self.cluster[0].log_text())
+
+    def test_changes_that_invalidate_a_replica_start_a_sync_at_once(self) -> None:
+        self.begin("changed", SELDOM)
+        on, place = self.first_sync("changed")["on"], self.place("changed")
+        self.unix.done("POST", f"{POOLS}/fast/volumes/custom?target=n1", {"name": "data"})
+        self.unix.done("POST", f"{POOLS}/fast/volumes/custom/data/snapshots?target=n1", {"name": "empty"})
+        self.unix.done("PATCH", "/1.0/instances/changed", {"devices": {"v": {"type": "disk", "path": "/v", "pool": "fast", "source": "data"}}})
+        attached = wait_for(lambda: self.described(place, on)["volumes"])
+        self.unix.done("POST", "/1.0/instances/changed/snapshots", {"name": "before"})
+        tree = self.described(place, on)["tree"]
+        self.unix.done("PUT", "/1.0/instances/changed", {**self.shown("changed"), "restore": "before"})
+        wait_for(lambda: self.described(place, on)["tree"] != tree)
+        self.unix.done("PUT", "/1.0/instances/changed/state", {"action": "stop", "force": True})
+        self.unix.done("PUT", f"{POOLS}/fast/volumes/custom/data?target=n1", {"restore": "empty"})
+        wait_for(lambda: self.described(place, on)["volumes"] != attached)
+        self.unix.done("DELETE", "/1.0/instances/changed")
+
+    def test_a_missing_base_image_is_sent_again_after_its_record_was_deleted(self) -> None:
+        fingerprint = upload_image(self.unix, self.cluster.folder, "doomed", "2")
+        self.begin("based", OFTEN, image="doomed")
+        on, place = self.first_sync("based")["on"], self.place("based")
+        self.assertEqual(self.described(place, on)["image"], fingerprint)
+        self.unix.done("DELETE", f"/1.0/images/{fingerprint}")
+        unpacked = f"{self.member(on).dir}/storage-pools/fast/images/{fingerprint}"
+        wait_for(lambda: not glob.glob(f"{self.member(on).dir}/images/{fingerprint}"))
+        subprocess.run(["mv", unpacked, f"{self.member(on).dir}/storage-pools/fast/gone"], check=False, capture_output=True)
+        wait_for(lambda: os.path.exists(unpacked))
+
+    def test_the_last_confirmation_survives_a_restart_of_the_replica_member(self) -> None:
+        self.begin("idle", OFTEN, target="n2")
+        self.configure("idle", {"cluster.replicas": "2"})
+        wait_for(lambda: self.replica_on("idle", "n3")["age_ms"] is not None, 40, 0.1)
+        place = self.place("idle", "n2")
+        wait_for(lambda: (now := self.described(place, "n3"))["number"] + 4000 < time.time() * 1000 - now["age_ms"], 40, 0.2)
+        self.cluster[1].kill()
+        self.addCleanup(wait_for, lambda: all(one["reachable"] for m in self.cluster.members for one in m.status()["members"]))
+        self.addCleanup(self.cluster.restart, self.cluster[1])
+        confirmed = time.time() - self.described(place, "n3")["age_ms"] / 1000
+        self.cluster.restart(self.cluster[2])
+        self.assertAlmostEqual(time.time() - self.described(place, "n3")["age_ms"] / 1000, confirmed, delta=2)
+
+    def test_a_first_sync_that_does_not_fit_is_refused_until_there_is_space(self) -> None:
+        filler = fill(self.disk["n2"], 25 << 20)
+        self.begin("large", {"cluster.replicas": "2"}, 20, pool="small")
+        wait_for(lambda: "its first sync needs 20 MiB" in self.replica_on("large", "n2")["why"], 40, 0.05)
+        self.assertGreater(shutil.disk_usage(filler).free, 15 << 20)
+        os.remove(filler)
+        wait_for(lambda: self.replica_on("large", "n2")["age_ms"] is not None, 45, 0.2)
+
+    def test_files_kept_after_a_failover_outlast_other_trash_and_cause_a_warning(self) -> None:
+        thrown = {}
+        for name in ("kept", "plain"):
+            self.begin(name, {}, target="n3", pool="small")
+            pattern = f"{self.disk['n3']}/pool/trash/{self.place(name, 'n3')}.*"
+            self.remove(name)
+            [thrown[name]] = wait_for(lambda paths=pattern: glob.glob(paths))
+        with open(f"{thrown['kept']}/lost", "w", encoding="ascii"):
+            self.addCleanup(os.remove, fill(self.disk["n3"], 3 << 20))
+
+        def warnings() -> list[dict[str, Any]]:
+            fill(self.disk["n3"], 3 << 20)  # deleted trash frees space
+            return [w for w in self.unix.get("/1.0/warnings?recursion=1").metadata if "may be deleted early" in w["type"]]
+        wait_for(lambda: warnings() and not os.path.exists(thrown["plain"]), 60, 0.2)
+        self.assertIn("kept-before-failover", warnings()[0]["last_message"])
+        self.assertTrue(os.path.exists(thrown["kept"]))
+
+    def test_syncs_and_moves_have_separate_bandwidth_limits(self) -> None:
+        self.assertEqual(self.unix.ask("PATCH", "/1.0", {"config": {"cluster.sync_bandwidth": "fast"}}).status, 400)
+        self.set_key("cluster.sync_bandwidth", "16Mbit")
+        self.set_key("cluster.move_bandwidth", "1Mbit")
+        self.begin("limited", SELDOM, 4)
+        first = self.first_sync("limited")
+        self.assertTrue(1900 < first["took_ms"] < 25000, first)
+        self.set_key("cluster.move_bandwidth", "12Mbit")
+        begun = time.monotonic()
+        self.unix.done("POST", f"/1.0/instances/limited?target={'n2' if first['on'] == 'n3' else 'n3'}", {"migration": True, "live": True})
+        self.assertGreater(time.monotonic() - begun, 2.6)
+
+    def test_syncs_use_the_transfer_address_and_report_when_it_is_unreachable(self) -> None:
+        inside = self.cluster[1].prefix
+        sh("ip", "link", "add", "bulk", "type", "veth", "peer", "name", "eth1", "netns", str(self.cluster.hosts[0].pid))
+        for prefix, device, address in (([], "bulk", "10.77.1.1/24"), (inside, "eth1", "10.77.1.2/24")):
+            sh(*prefix, "ip", "addr", "add", address, "dev", device)
+            sh(*prefix, "ip", "link", "set", device, "up")
+        for wrong in ("0.0.0.0:9443", "10.77.1.99:9443"):
+            self.assertNotEqual(self.unix.ask("PATCH", "/1.0?target=n2", {"config": {"cluster.transfer_address": wrong}}).status, 200)
+        self.set_key("cluster.transfer_address", "10.77.1.2", "n2")
+        self.begin("apart", {**OFTEN, "cluster.replicas": "2"}, 3)
+        wait_for(lambda: self.replica_on("apart", "n2")["age_ms"] is not None, 40, 0.1)
+        with open("/proc/self/net/dev", encoding="ascii") as devices:
+            self.assertGreater(next(int(line.split()[9]) for line in devices if "bulk:" in line), 3 << 20)
+        sh(*inside, "ip", "addr", "flush", "dev", "eth1")
+        self.shell("apart", "echo more >> /log")
+        wait_for(lambda: "cluster.transfer_address" in self.replica_on("apart", "n2")["why"], 40, 0.2)
+
+
+if __name__ == "__main__":
+    unittest.main()

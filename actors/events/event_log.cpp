@@ -13,7 +13,7 @@ namespace {
 constexpr auto log_gathers_for = std::chrono::milliseconds(20);
 constexpr std::size_t queued_events_max = 50'000;
 /// An event that is older when it is logged says so: this member was away, or is catching up.
-constexpr std::uint64_t late_event_ms = 10'000;
+constexpr std::uint64_t late_event_ms = 3'000;
 
 /// Adds the destination of a move, which clusters below level 11 do not record.
 void add_destination(const state_view& view, event& e) {

@@ -310,7 +310,7 @@ BOOST_AUTO_TEST_SUITE(log_keepings)
 
 BOOST_AUTO_TEST_CASE(the_log_is_cut_at_the_flush_before) {
   log_keeping k({10, 1u << 20}, meta(0));
-  const log kept(meta(0), entries(1, 60));
+  const muster::raft::log kept(meta(0), entries(1, 60));
   k.committed(entries(1, 9));
   BOOST_TEST(!k.begin_flush());
   k.committed(entries(10, 10));
@@ -340,7 +340,7 @@ BOOST_AUTO_TEST_CASE(the_log_stays_while_somebody_needs_it) {
   };
   for (const auto& c : cases) {
     log_keeping k({10, c.bytes}, meta(0));
-    const log kept(meta(0), entries(1, 60));
+    const muster::raft::log kept(meta(0), entries(1, 60));
     k.committed(entries(1, 10));
     BOOST_TEST(k.begin_flush());
     BOOST_TEST(!k.flushed(meta(10), kept, {}, false));
@@ -352,7 +352,7 @@ BOOST_AUTO_TEST_CASE(the_log_stays_while_somebody_needs_it) {
 
 BOOST_AUTO_TEST_CASE(a_flush_of_a_state_that_is_gone_cuts_nothing) {
   log_keeping k({10, 1u << 20}, meta(0));
-  const log kept(meta(0), entries(1, 60));
+  const muster::raft::log kept(meta(0), entries(1, 60));
   k.committed(entries(1, 20));
   BOOST_TEST(k.begin_flush());
   BOOST_TEST(k.begin_fetch());

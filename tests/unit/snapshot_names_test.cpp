@@ -31,7 +31,9 @@ BOOST_AUTO_TEST_CASE(snapshot_names_use_the_time_zone_of_the_schedule) {
 BOOST_AUTO_TEST_CASE(weekday_ranges_may_end_in_sunday) {
   const auto days_of = [](const std::string& field) {
     std::string days;
-    for (std::tm at{}; at.tm_wday < 7; ++at.tm_wday)
+    std::tm at{};
+    at.tm_mday = 1;
+    for (; at.tm_wday < 7; ++at.tm_wday)
       if (muster::instances::names_minute("* * * * " + field, at, 0))
         days += std::to_string(at.tm_wday);
     return days;

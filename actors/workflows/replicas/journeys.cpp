@@ -111,6 +111,7 @@ status send_rest(const context& ctx, const caller& by, const instance& i, const 
     if (!held) return held.error();
     rest.push_back(*std::move(held));
   }
+  if (auto may = check_volumes_go(ctx, i, to); !may) return may;  // a backup may have come first
   instances::parcel_wish parcel{i, "", true, to.id(), {}, is_there};
   parcel.bring = [&ctx, by, key = key_of(i), to, go]() -> result<string_map> {
     const auto last = bring_round(ctx, by, key, to, round_for::the_rest);

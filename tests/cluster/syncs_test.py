@@ -179,6 +179,20 @@ class Syncs(ReplicaCluster):
         os.remove(filler)
         wait_for(lambda: self.replica_on("large", "n2")["age_ms"] is not None, 45, 0.2)
 
+    def test_a_new_snapshot_in_a_dir_pool_is_sent_as_its_differences(self) -> None:
+        self.begin("saved", SELDOM, 8, pool="small")
+        self.shell("saved", "echo old > /gone")
+        first, place = self.first_sync("saved"), self.place("saved")
+        self.shell("saved", "rm /gone; echo new >> /table")
+        self.unix.done("POST", "/1.0/instances/saved/snapshots", {"name": "before"})
+        self.unix.done("PUT", "/1.0/instances/saved", {**self.shown("saved"), "restore": "before"})  # starts a sync
+        later = wait_for(lambda: [r for r in self.replicas("saved") if r["age_ms"] is not None and r["bytes"] != first["bytes"]], 40, 0.1)
+        self.assertLess(later[0]["bytes"], 1 << 20)
+        [there] = glob.glob(f"{self.disk[first['on']]}/pool/replicas/{place}/snapshot-*/files")
+        [here] = glob.glob(f"{self.disk['n1']}/pool/containers/{place}/snapshots/*")
+        sh("cmp", f"{here}/table", f"{there}/table")
+        self.assertEqual(sorted(os.listdir(here)), sorted(os.listdir(there)))
+
     def test_files_kept_after_a_failover_outlast_other_trash_and_cause_a_warning(self) -> None:
         thrown = {}
         for name in ("kept", "plain"):

@@ -55,6 +55,31 @@ void drop_own_mirror(const std::string& store) {
 
 }  // namespace
 
+status print_unlisted(const std::string& list, const std::vector<std::string>& parts) {
+  const auto listed = storage::load_list(list);
+  if (!listed) {
+    ::unlink(list.c_str());  // the next sync asks the replica member for it
+    return listed.error();
+  }
+  auto text = std::to_string(listed->seed) + "\n";
+  for (const auto& name : parts)
+    if (!listed->trees.contains(name)) text += name + "\n";
+  if (storage::write_all(STDOUT_FILENO, text)) return ok();
+  return fail(errc::unavailable, "Failed to report snapshots: the output stream was closed");
+}
+
+status extend_list(const std::string& list, const std::string& answer) {
+  auto known = storage::load_list(list);
+  auto added = storage::load_list(answer);
+  ::unlink(answer.c_str());
+  if (!known || !added) return known ? added.error() : known.error();
+  if (added->seed == known->seed) {
+    added->about = known->about;
+    added->trees.merge(known->trees);
+  }
+  return keep_list(*added, list);
+}
+
 status send_changes(const std::string& store, const std::string& directory,
                     const std::string& list_path, bool is_at_rest) {
   auto note = note_in_message();

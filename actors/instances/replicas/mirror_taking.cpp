@@ -3,6 +3,7 @@
 #include "actors/instances/replicas/round_steps.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
+#include "schemas/basic/units.hpp"
 #include "storage/differences/demands.hpp"
 #include "storage/differences/difference.hpp"
 #include "storage/differences/file_systems.hpp"
@@ -129,14 +130,18 @@ std::string find_former(const std::string& place, const std::string& uuid,
   return {};
 }
 
+bool can_share_blocks(const std::string& store) {
+  struct statfs disk{};
+  return ::statfs(store.c_str(), &disk) == 0 && storage::shares_blocks(disk);
+}
+
 /// A former owner copies what it had, if both fit on the disk. Whatever comes of that is listed,
 /// and put right by a sync.
 void seed_mirror(const std::string& store, const std::string& directory) {
   const auto had = load_round(store, sent_name);
   if (!had) return;
   const auto data_dir = data_dir_above(directory);
-  struct statfs disk{};
-  const bool can_share = ::statfs(store.c_str(), &disk) == 0 && storage::shares_blocks(disk);
+  const bool can_share = can_share_blocks(store);
   std::map<std::string, std::string> sources;  // by part
   std::uint64_t bytes = 0;
   for (const auto& part : mirror_parts(*had)) {
@@ -155,7 +160,58 @@ void seed_mirror(const std::string& store, const std::string& directory) {
     if (const auto to = begin_part(store, name)) (void)copy_tree(from, *to, [] {}).ok();
 }
 
+/// Copies the part `source` of a complete mirror to a new part, unless the copy does not fit.
+/// Returns whether it did.
+result<bool> copy_part(const std::string& store, const std::string& source,
+                       const std::string& name) {
+  const auto held = held_parts(store);
+  if (!held.contains(source) || !name.starts_with(snapshot_part("")) ||
+      name.find('/') != std::string::npos || is_in_store(store + "/" + name))
+    return fail(errc::bad_request, "Cannot create the part " + name + " from " + source);
+  const auto from = store + "/" + source + "/files";
+  if (!storage::check_room(store, can_share_blocks(store) ? 0 : storage::allocated_bytes(from)))
+    return false;
+  const auto to = begin_part(store, name);
+  if (!to) return to.error();
+  const auto copied = copy_tree(from, *to, [] {});
+  return copied ? result<bool>(true) : copied.error();
+}
+
 }  // namespace
+
+/// Until the new mark is written there is none, so after any failure the owner lists the whole
+/// mirror. The replica stays complete meanwhile, and a failover may end this process.
+status seed_snapshots(const std::string& store, const std::string& request) {
+  const auto alone = take_store(store);
+  if (!alone) return alone.error();
+  if (auto finished = finish_journal(store); !finished) return finished;
+  const auto words = units::list(request);
+  const auto seed = words.size() < 2 ? std::nullopt : units::number(words[1]);
+  if (!seed || words[0] != mirror_mark(store))
+    return fail(errc::changed, "The replica has changed since the owner listed it");
+  ::unlink((store + mirror_mark_name).c_str());
+  if (auto synced = storage::sync_directory(store); !synced) return synced;
+  note_waiting(store, true);
+  auto list = storage::new_list();
+  list.seed = *seed;
+  storage::scan_wish how{nullptr, list.seed};
+  how.is_hurried = true;
+  for (std::size_t n = 2; n + 1 < words.size(); n += 2) {
+    const auto& name = words[n];
+    const auto copied = copy_part(store, words[n + 1], name);
+    if (!copied) return copied.error();
+    if (!*copied) continue;
+    const auto read =
+        storage::scan_tree({name, store + "/" + name + "/files"}, list.trees[name], how);
+    if (!read) return read.error();
+  }
+  note_waiting(store, false);
+  if (auto noted = storage::write_passing_file(store + mirror_mark_name, list.mark); !noted)
+    return noted;
+  if (storage::write_list(storage::sink_of(STDOUT_FILENO), list, storage::list_for::another))
+    return ok();
+  return fail(errc::unavailable, "Failed to list new snapshots: the output stream was closed");
+}
 
 status finish_journal(const std::string& store) { return replay_journal(store, true); }
 

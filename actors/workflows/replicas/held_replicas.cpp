@@ -170,9 +170,11 @@ status take_replica(const context& ctx, const instance& i, const std::string& po
   return taken;
 }
 
-result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool) {
+result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool,
+                                 const std::string& seed_request) {
   const auto store = store_for(ctx, i, pool);
   if (!store) return store.error();
+  if (!seed_request.empty()) return list_by_helper({"seed-snapshots", *store, seed_request});
   return list_by_helper(
       {"list-mirror", *store, instances::container_directory(ctx.server().data_dir(), i.head.id)});
 }

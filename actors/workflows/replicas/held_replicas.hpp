@@ -31,7 +31,9 @@ struct announced_sync {
 status take_replica(const context& ctx, const instance& i, const std::string& pool,
                     const announced_sync& sync, const instances::part_source& read);
 /// What lies in its mirror, as a `storage::tree_list`. Blocks. @errors the same
-result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool);
+/// @param seed_request if not empty, only new snapshots are listed: see `seed_snapshots`
+result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool,
+                                 const std::string& seed_request);
 /// What a helper writes that lists trees. Blocks.
 result<std::string> list_by_helper(const std::vector<std::string>& words);
 /// The instance is about to go on here: its files lie ready. Blocks. @errors errc::changed

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <numeric>
+#include <sstream>
 #include <unistd.h>
 
 /// Rounds where the file system keeps no moments: files are compared with a list of each mirror.
@@ -29,6 +30,51 @@ status have_list(const context& ctx, const caller& by, const replicated& r, cons
   if (is_true(next) ? std::rename(next.c_str(), list.c_str()) == 0 : is_true(list)) return ok();
   const auto theirs = fetch_from_member(ctx, by, to.who, "POST", path_of_replica(r) + "&list=1");
   return theirs ? storage::write_passing_file(list, *theirs) : theirs.error();
+}
+
+/// Returns the snapshots that the member lacks, each with the part that it is a snapshot of.
+string_map new_snapshots(const replicated& r, const described_replica& there) {
+  string_map all;
+  const auto parts = instances::mirror_parts(r.next);
+  for (const auto& part : parts) {
+    const auto above = part.is_volume ? instances::volumes_beside(r.store) : r.directory;
+    if (!part.is_snapshot || there.parts.contains(part.name) ||
+        ::access((above + "/" + part.folder).c_str(), F_OK) != 0)
+      continue;
+    std::string folder = r.next.folder;
+    for (const auto& v : r.next.volumes)
+      if (std::count(v.snapshots.begin(), v.snapshots.end(), part.folder) != 0) folder = v.uuid;
+    for (const auto& live : parts)
+      if (live.folder == folder && there.parts.contains(live.name)) all[part.name] = live.name;
+  }
+  return all;
+}
+
+/// Has the member start new snapshots as copies of what it holds, so that only their differences
+/// are sent. An older member answers with its whole list, and gets them in full.
+status seed_new_snapshots(const context& ctx, const caller& by, const replicated& r,
+                          const round_taker& to, const std::string& list) {
+  constexpr std::size_t request_bytes_max = 4000;  // it is part of a URL
+  const auto sources = to.has.whole && !to.is_full_copy ? new_snapshots(r, to.has) : string_map{};
+  if (sources.empty()) return ok();
+  std::vector<std::string> words{"print-unlisted", list};
+  for (const auto& [name, source] : sources) words.push_back(name);
+  const auto unlisted = list_by_helper(words);
+  if (!unlisted) return unlisted.error();
+  std::istringstream lines(*unlisted);
+  std::string seed;
+  std::string pairs;
+  lines >> seed;
+  for (std::string name; lines >> name && pairs.size() < request_bytes_max;)
+    pairs += "," + name + "," + value_in(sources, name);
+  if (pairs.empty()) return ok();
+  const auto answer = fetch_from_member(
+      ctx, by, to.who, "POST",
+      path_of_replica(r) + "&list=1&seed=" + storage::mark_of_list(list) + "," + seed + pairs);
+  if (!answer) return answer.error();
+  const auto path = list + ".added";
+  if (auto written = storage::write_passing_file(path, *answer); !written) return written;
+  return instances::ended_well(instances::run_box({"extend-list", list, path}, keep_time_max));
 }
 
 /// Returns the size of a whole mirror, in which snapshots share nothing.
@@ -53,6 +99,10 @@ result<sent_round> send_to_mirror(const context& ctx, const caller& by, const re
   const auto list = instances::list_of_mirror(r.store, to.who.id());
   if (to.is_full_copy) forget_list(list);
   if (auto known = have_list(ctx, by, r, to, list); !known) return known.error();
+  if (auto seeded = seed_new_snapshots(ctx, by, r, to, list); !seeded) {
+    to.needs_full_copy = true;
+    return seeded.error();
+  }
   const auto held = to.has.whole ? to.has.whole->number : 0;
   auto note = r.next;
   note.number = std::max(note.number, held + 1);

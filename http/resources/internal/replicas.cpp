@@ -42,7 +42,7 @@ response take_round(api& a, const request& r) {
 
 response list_replica(api& a, const request& r, const instance& i) {
   if (!is_from_owner(a, r, i)) return error(409, "The instance belongs to another member now");
-  auto list = workflows::list_replica(a.work(), i, r.parameter("pool"));
+  auto list = workflows::list_replica(a.work(), i, r.parameter("pool"), r.parameter("seed"));
   if (!list) return error(list.error());
   response out;
   out.body = *std::move(list);

@@ -193,7 +193,13 @@ class Syncs(ReplicaCluster):
         sh("cmp", f"{here}/table", f"{there}/table")
         self.assertEqual(sorted(os.listdir(here)), sorted(os.listdir(there)))
 
-    def test_files_kept_after_a_failover_outlast_other_trash_and_cause_a_warning(self) -> None:
+    def warnings_on_full_disk(self, words: str, free_mib: float) -> list[dict[str, Any]]:
+        """Fills n3's disk again, because deleted trash frees space, and returns the warnings with these words."""
+        fill(self.disk["n3"], int(free_mib * 2**20))
+        return [w for w in self.unix.get("/1.0/warnings?recursion=1").metadata if words in w["type"]]
+
+    def fill_beside_kept_files(self) -> str:
+        """Returns the directory of the kept files, once the other trash is gone and the warning is raised."""
         thrown = {}
         for name in ("kept", "plain"):
             self.begin(name, {}, target="n3", pool="small")
@@ -202,13 +208,12 @@ class Syncs(ReplicaCluster):
             [thrown[name]] = wait_for(lambda paths=pattern: glob.glob(paths))
         with open(f"{thrown['kept']}/lost", "w", encoding="ascii"):
             self.addCleanup(os.remove, fill(self.disk["n3"], 3 << 20))
+        wait_for(lambda: self.warnings_on_full_disk("may be deleted early", 3) and not os.path.exists(thrown["plain"]), 60, 0.2)
+        return thrown["kept"]
 
-        def warnings() -> list[dict[str, Any]]:
-            fill(self.disk["n3"], 3 << 20)  # deleted trash frees space
-            return [w for w in self.unix.get("/1.0/warnings?recursion=1").metadata if "may be deleted early" in w["type"]]
-        wait_for(lambda: warnings() and not os.path.exists(thrown["plain"]), 60, 0.2)
-        self.assertIn("kept-before-failover", warnings()[0]["last_message"])
-        self.assertTrue(os.path.exists(thrown["kept"]))
+    def test_files_kept_after_a_failover_outlast_other_trash_and_cause_a_warning(self) -> None:
+        self.assertTrue(os.path.exists(self.fill_beside_kept_files()))
+        self.assertIn("kept-before-failover", self.warnings_on_full_disk("may be deleted early", 3)[0]["last_message"])
 
     def test_syncs_and_moves_have_separate_bandwidth_limits(self) -> None:
         self.assertEqual(self.unix.ask("PATCH", "/1.0", {"config": {"cluster.sync_bandwidth": "fast"}}).status, 400)

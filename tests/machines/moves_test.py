@@ -1,4 +1,6 @@
 """A machine that writes goes from member to member while it runs, and goes on from its replica. Emulated."""
+import glob
+import os
 import unittest
 
 from clients import run_in
@@ -36,6 +38,19 @@ class Moves(unittest.TestCase):
         member.start(env={"MUSTER_TEST_FAULT": at}).wait_ready()
         self.yard.wait_agent("v1")
         wait_for(lambda: self.incus.run("move", "v1", "--target", self.others()[1].name, timeout=120) and not member.is_running(), 60, 0.5)
+
+    def test_0_snapshots_that_are_sent_as_a_tarball_arrive_as_subvolumes(self) -> None:
+        """A copy sends them as a live move does, and needs no boot."""
+        for member in self.yard.members:
+            self.incus("storage", "create", "fast", "btrfs", "size=400MiB", "--target", member.name)
+        self.incus("storage", "create", "fast", "btrfs")
+        self.incus("init", "--empty", "--vm", "blank", "-s", "fast", "-d", "root,size=16MiB", "--target", "n2", given="")
+        self.incus("snapshot", "create", "blank", "first")
+        self.incus("copy", "blank", "copied", "--target", "n3")
+        subvolume_inode = 256
+        self.assertEqual([os.stat(path).st_ino for path in glob.glob(f"{self.yard[2].dir}/storage-pools/fast/containers/*/snapshots/*")], [subvolume_inode])
+        self.incus("snapshot", "restore", "copied", "first")
+        self.incus("delete", "blank", "copied")
 
     def test_1_it_moves_with_its_snapshots_its_hardware_and_its_address(self) -> None:
         upload_image(self.yard[0].unix(60), self.yard.folder, "box")

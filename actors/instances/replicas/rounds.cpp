@@ -13,7 +13,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <functional>
@@ -153,7 +152,7 @@ void offer_own_syncs_as_parents(const std::string& store) {
   for (const auto& [name, origin] : held_parts(store))
     if (!name.starts_with(snapshot_part("")))
       if (auto marked = storage::mark_as_received(store + "/" + name); !marked)
-        std::fprintf(stderr, "%s\n", marked.error().detail.c_str());
+        storage::write_all(STDERR_FILENO, marked.error().detail + "\n");
 }
 
 /// What `goes`; if it cannot, the next round tries again.

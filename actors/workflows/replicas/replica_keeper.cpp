@@ -10,6 +10,7 @@
 #include "actors/workflows/replicas/replica_board.hpp"
 #include "schemas/attached_volumes.hpp"
 
+#include <caf/event_based_actor.hpp>
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
 

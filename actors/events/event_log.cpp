@@ -82,7 +82,9 @@ void event_log::write(std::vector<event>& events) {
     if (own) first_logged_ = std::max(own->head.created, now.replayed_to + 1);
     names_.clear();
   }
+  const bool is_standalone = now.view && !now.view->only<cluster>().value_or(cluster{}).enabled;
   for (auto& e : events) {
+    if (is_standalone && e.action == "cluster-member-role-changed") continue;  // it elects itself
     if (!first_logged_ || e.head.created < *first_logged_) continue;
     if (now.view) add_destination(*now.view, e);
     log_event(e, name_of_member(now.view.get(), e.by));

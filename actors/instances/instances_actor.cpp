@@ -309,7 +309,7 @@ std::optional<acting_member> certain_member(instances_state& state) {
   };
   auto me = with.acting();
   if (me && as(*me) == state.looked_as) return me;
-  if (!state.looked_as.empty())
+  if (!state.looked_as.empty() && !state.known.empty())
     with.log("this server does not act as the member that it was: containers here are left alone");
   state.looked_as.clear();
   for (auto& [id, m] : state.known) m.absent_since_ms = 0;

@@ -21,7 +21,8 @@ class History(WithImage):
     def test_1_joins_log_no_failures(self):
         logged(self.cluster[0], 'info: events: Cluster member "n3" added')
         for member in self.cluster.members:
-            self.assertNotRegex(member.log_text(), "with 403|Connection to member|denied|offline")
+            self.assertNotRegex(member.log_text(), "with 403|Connection to member|denied|offline|left alone")
+        self.assertNotRegex(self.cluster[2].log_text(), "is now the leader.* via n3\n.*added")
         self.assertNotIn('"n2" added', self.cluster[2].log_text(), "a joiner logs only what happens after its join")
 
     def test_2_every_member_logs_a_deletion_once_with_its_client(self):

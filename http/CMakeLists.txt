@@ -19,6 +19,7 @@ muster_library(muster_http
           resources/cluster/cluster.cpp resources/cluster/cluster_certificate.cpp resources/cluster/evacuation.cpp resources/cluster/groups.cpp resources/cluster/host_state.cpp resources/cluster/member_edit.cpp resources/cluster/member_status.cpp resources/cluster/members.cpp resources/cluster/raft_node.cpp resources/cluster/removal.cpp resources/cluster/what_if.cpp
           resources/exec/console.cpp resources/exec/exec.cpp resources/exec/exec_recorded.cpp resources/exec/exec_session.cpp
           resources/files/file_sessions.cpp resources/files/file_streams.cpp resources/files/files.cpp resources/files/logs.cpp resources/files/metadata.cpp resources/files/sftp_client.cpp
+          resources/failover/failover.cpp resources/failover/failover_json.cpp
           resources/guest/guest_api.cpp
           resources/images/image_aliases.cpp resources/images/image_copies.cpp resources/images/image_import.cpp resources/images/image_lookup.cpp resources/images/images.cpp resources/images/send_file.cpp
           resources/instances/backups.cpp resources/instances/copies.cpp resources/instances/imports.cpp resources/instances/instance_json.cpp resources/instances/instance_state.cpp resources/instances/instances.cpp resources/instances/moves.cpp resources/instances/places.cpp resources/instances/rebuild.cpp resources/instances/requests.cpp resources/instances/snapshots.cpp resources/instances/snapshots_json.cpp resources/instances/sources.cpp

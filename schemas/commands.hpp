@@ -153,8 +153,8 @@ struct heal_instance {
 };
 #define FIELDS_heal_instance(F)                                                         \
   F(key, Healed), F(owner, To), F(lost_generation, LostGeneration), F(lost_ms, LostMs), \
-      F(volumes, Volumes, fourth, 1), F(is_requested, IsRequested, sixth, 2), \
- F(wanted, Wanted, sixth, 3), F(tree, Tree, sixth, 4)
+      F(volumes, Volumes, fourth, 1), F(is_requested, IsRequested, sixth, 2),           \
+      F(wanted, Wanted, sixth, 3), F(tree, Tree, sixth, 4)
 /// An instance or volume becomes `value`, whose files are on the disk of its owner: in another
 /// project or pool, from another image, or as another one is. It is still as it was when that was
 /// begun: `expected` is the record's `modified`. An instance keeps its owner; if its generation is
@@ -185,7 +185,8 @@ struct want_instance {
   power resume = power::stopped;  ///< of a temporary stop: see instance::resume
   bool operator==(const want_instance&) const = default;
 };
-#define FIELDS_want_instance(F) F(key, Key), F(wanted, Wanted), F(action, Action), F(resume, Resume, sixth, 1)
+#define FIELDS_want_instance(F) \
+  F(key, Key), F(wanted, Wanted), F(action, Action), F(resume, Resume, sixth, 1)
 /// What the owner saw. An older generation is dropped.
 struct report_instance {
   row_key key;
@@ -414,7 +415,7 @@ struct plan_evacuation {
   C(heal_instance, HealInstance, fourth)                   \
   C(lease_addresses, LeaseAddresses, fourth)               \
   V(note_vault, NoteVault, fifth)                          \
-  V(report_host, ReportHost, sixth) \
+  V(report_host, ReportHost, sixth)                        \
   V(plan_evacuation, PlanEvacuation, sixth)
 using command_body = one_of_many<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
 

@@ -286,8 +286,8 @@ struct instance {
       F(owner, Owner), F(generation, Generation), F(wanted, Wanted), F(status, Status),           \
       F(last_used_ms, LastUsedMs), F(operation, Operation), F(tree, Tree, second, 0),             \
       F(carried, Carried, second, 0), F(holders, Holders, fourth, 1),                             \
-      F(seeded, Seeded, fourth, 2), F(lost, Lost, fourth, 3), \
- F(resume, Resume, sixth, 4), F(origin, Origin, sixth, 5)
+      F(seeded, Seeded, fourth, 2), F(lost, Lost, fourth, 3), F(resume, Resume, sixth, 4),        \
+      F(origin, Origin, sixth, 5)
 
 constexpr const char* machine_type = "virtual-machine";  ///< of instances and images
 inline bool is_machine(const instance& i) { return i.type == machine_type; }
@@ -543,7 +543,7 @@ struct leftover {
   R(vault, Vault, fifth)                         \
   R(vault_note, VaultNote, fifth)                \
   R(host_report, HostReport, sixth)              \
-  R(event_share, EventShare, sixth) \
+  R(event_share, EventShare, sixth)              \
   R(evacuation_plan, EvacuationPlan, sixth)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none

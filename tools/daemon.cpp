@@ -6,8 +6,10 @@
 #include "actors/volumes/server_folders.hpp"
 #include "actors/workflows/applications/application_keeper.hpp"
 #include "actors/workflows/applications/health_keeper.hpp"
+#include "actors/workflows/failover/protection_monitor.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
-#include "actors/workflows/members/evacuation.hpp"
+#include "actors/workflows/instances/stored_backups.hpp"
+#include "actors/workflows/members/member_return.hpp"
 #include "actors/workflows/members/rebalancing.hpp"
 #include "actors/workflows/networks/in_force.hpp"
 #include "actors/workflows/placement/loads.hpp"
@@ -503,10 +505,10 @@ void daemon::ready() {
   replicas_ = system_.spawn<caf::detached>(workflows::replica_keeper,
                                            workflows::replicas_of(*work_, stop_member));
   for (const auto of :
-       {workflows::vault_keeper_of, workflows::application_keeper_of, workflows::health_keeper_of})
+       {workflows::vault_keeper_of, workflows::application_keeper_of, workflows::health_keeper_of,
+        workflows::member_return_of, workflows::stored_backups_of, failover::protection_monitor_of})
     periodic_.push_back(caf::actor_cast<caf::actor>(
         system_.spawn<caf::detached>(workflows::periodic, of(*work_, stop_member))));
-  workflows::go_on_evacuating(*work_);
 }
 
 void daemon::tell_of_links() {

@@ -6,7 +6,6 @@
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
-#include "schemas/replica_wish.hpp"
 
 namespace muster::fence {
 
@@ -32,10 +31,6 @@ std::uint64_t noted_lease(const acting_member& me) {
   return own ? number_at(own->own_config, lease_key) : 0;
 }
 
-bool is_marked(const instance& i) {
-  return value_in(i.config, guarded_key) == std::to_string(i.generation);
-}
-
 /// Returns the names of this member's protected instances that are meant to run.
 std::string protected_names(const acting_member& me) {
   std::string names;
@@ -48,16 +43,6 @@ std::string protected_names(const acting_member& me) {
 }
 
 }  // namespace
-
-bool wants_healing(const state_view& s, const instance& i) {
-  const auto how = replica_wish_of(s, i).healing;
-  if (how == "replica") return !i.holders.empty();
-  return how == "recreate" && s.all<instance_snapshot>(project_id{i.head.id.value}).empty();
-}
-
-bool may_be_healed(const state_view& s, const instance& i) {
-  return is_marked(i) && wants_healing(s, i);
-}
 
 status fence::open() {
   const std::lock_guard guard(lock_);

@@ -1,5 +1,6 @@
 #pragma once
 #include "actors/fence/guard.hpp"
+#include "actors/fence/marks.hpp"
 #include "actors/raft/guarded.hpp"
 #include "schemas/acting_member.hpp"
 #include "schemas/commands.hpp"
@@ -14,18 +15,6 @@
 #include <mutex>
 
 namespace muster::fence {
-
-/// Server key of one member, hidden from users: how long its lease may be, in ms. Without it the
-/// member is not healed.
-constexpr const char* lease_key = "volatile.healing.lease";
-/// Key of an instance: the generation that its owner has under guard.
-constexpr const char* guarded_key = "volatile.healing.guarded";
-
-/// Whether it is to go on elsewhere when its member is lost. One without replicas is made anew: who
-/// has snapshots has something to lose.
-bool wants_healing(const state_view& s, const instance& i);
-/// And its owner knows, so that it does not run on there.
-bool may_be_healed(const state_view& s, const instance& i);
 
 struct fence_settings {
   std::string data_dir;

@@ -1,10 +1,10 @@
 #include "actors/images/images_actor.hpp"
 
 #include "actors/images/image_places.hpp"
+#include "actors/state/references/reference_table.hpp"
 #include "schemas/basic/limits.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/owners/set_back.hpp"
-#include "actors/state/references/reference_table.hpp"
 
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -28,7 +28,8 @@ bool is_wanted(const state_view& view, const std::string& fingerprint) {
 /// A server that is no member any more, or whose state is wrong, knows nothing.
 bool is_free(const images_settings& with, const std::string& fingerprint) {
   const auto now = with.server->acting();
-  return now && !is_wanted(*now->view, fingerprint) && !state::is_image_pinned(*now->view, fingerprint);
+  return now && !is_wanted(*now->view, fingerprint) &&
+         !state::is_image_pinned(*now->view, fingerprint);
 }
 
 void drop(const images_settings& with, const state_view& view, const std::string& fingerprint) {

@@ -22,5 +22,5 @@ muster_library(muster_box_verbs
 
 muster_library(muster_instances
   SOURCES lxc/container_watch.cpp box/group_moves.cpp lxc/lxc_driver.cpp lxc/driver_pools.cpp exec.cpp instance_kinds.cpp machines/machine_driver.cpp trees/upkeep.cpp trees/shown_names.cpp trees/keeping.cpp travel/carrying.cpp travel/settling.cpp travel/remaking.cpp
-          applications/addresses.cpp applications/endings.cpp applications/probes.cpp turns/turns.cpp worker.cpp instances_actor.cpp container_of.cpp devices/node_watch.cpp limits/holding.cpp lost/lost.cpp lost/record_files.cpp order_log.cpp volumes/volume_rounds.cpp
+          applications/addresses.cpp applications/endings.cpp applications/probes.cpp turns/turns.cpp worker.cpp instances_actor.cpp boot/boot_intent.cpp boot/priorities.cpp container_of.cpp devices/node_watch.cpp limits/holding.cpp lost/lost.cpp lost/record_files.cpp order_log.cpp volumes/volume_rounds.cpp
   LINKS muster_box_verbs muster_state_core muster_volumes muster_codec CAF::core)

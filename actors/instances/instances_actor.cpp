@@ -1,6 +1,7 @@
 #include "actors/instances/instances_actor.hpp"
 
 #include "actors/instances/applications/endings.hpp"
+#include "actors/instances/boot/boot_intent.hpp"
 #include "actors/instances/limits/disk_size.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
@@ -22,6 +23,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_wish.hpp"
 #include "storage/owners/set_back.hpp"
@@ -40,7 +42,6 @@ constexpr auto look_every = std::chrono::milliseconds(1000);
 constexpr auto sweep_every = std::chrono::minutes(10);
 constexpr auto short_sweep_every = std::chrono::seconds(10);
 constexpr auto tend_every = std::chrono::seconds(10);
-constexpr std::uint64_t seconds_max = 86'400;  ///< between two starts
 constexpr std::size_t fits_at_once_max = 500;  ///< each is a process
 
 /// On a thread of its own, unless whoever has made this actor sees to that.
@@ -469,40 +470,6 @@ std::map<object_id, log_index> changes_of(const acting_member& me,
   return all;
 }
 
-/// What is to start with the server is wanted from now on, and what is not to is not. None: this
-/// could not be written, and is tried again.
-std::optional<boot_order> begin_boot(const instances_settings& with, const acting_member& me) {
-  std::vector<boot_wish> all;
-  const auto seen = with.driver->observe();
-  const auto own = me.view->row<member>({}, {me.self.value});
-  const bool is_out = own && own->state == member_state::evacuated;  // nothing starts here
-  for (const auto& row : me.view->referring<instance>(by_id(table::member, me.self))) {
-    const auto here = seen.find(row.head.id);
-    if (row.status == instance_status::creating || (here != seen.end() && here->second.is_running))
-      continue;
-    const auto config = expand(*me.view, row).config;
-    const bool was_wanted = row.wanted != power::stopped;
-    const bool is_wanted =
-        is_out ? was_wanted : units::flag(value_in(config, "boot.autostart")).value_or(was_wanted);
-    if (is_wanted != was_wanted) {
-      const auto done = with.write(
-          want_instance{key_of(row), is_wanted ? power::running : power::stopped, {}}, {}, "boot");
-      if (!done && done.error().code != errc::not_found) return std::nullopt;
-    }
-    const auto number = [&](const char* key) {
-      return units::number(value_in(config, key), seconds_max).value_or(0);
-    };
-    const auto in = me.view->row<project>({}, {row.head.project.value});
-    const auto delay = in && state::may_hold_back(*in) ? number("boot.autostart.delay") : 0;
-    // Who asks for no place in the order starts before it, with all others of that kind.
-    const bool has_place = !value_in(config, "boot.autostart.priority").empty() ||
-                           !value_in(config, "boot.autostart.delay").empty();
-    const auto priority = has_place ? number("boot.autostart.priority") : boot_order::before_all;
-    if (is_wanted) all.push_back({row.head.id, priority, 1000 * delay});
-  }
-  return boot_order(std::move(all));
-}
-
 bool is_settled(const situation& now, object_id id) {
   const auto row = now.rows.find(id);
   if (row == now.rows.end() || row->second.wanted == power::stopped) return true;
@@ -521,8 +488,7 @@ void note_absence(const acting_member& me, situation& now) {
     const auto here = now.seen.find(id);
     const bool is_running = here != now.seen.end() && here->second.is_running;
     if (is_out && row.owner == me.self && !is_running) now.held_back.insert(id);
-    const bool came_from_here =
-        own && value_in(row.config, "volatile.evacuate.origin") == own->name;
+    const bool came_from_here = origin_of(*me.view, row) == me.self;
     if (row.owner != me.self &&
         (came_from_here || replica_wish_of(*me.view, row).healing == "recreate"))
       now.made_anew.insert(id);
@@ -562,6 +528,7 @@ void look(self_pointer self) {
     carry_out_task(self, t, row == now.rows.end() ? nullptr : &row->second);
   }
   write_changed_records(state, *me, now.rows);
+  resume_interrupted(*state.with, *me, now);
   tend(self, *me, now);
   sweep(self);
 }

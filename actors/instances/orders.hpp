@@ -56,6 +56,7 @@ struct stop {
   bool force = false;
   int timeout_s = 30;
   bool keeps_record = false;  ///< an ephemeral one stays, as it is to go on later
+  bool is_temporary = false;  ///< part of a restart or a move: the instance is still to run
 };
 struct restart {
   bool force = false;

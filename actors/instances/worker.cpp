@@ -17,6 +17,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::instances {
@@ -50,6 +51,7 @@ public:
     if (row_.status == instance_status::creating)  // cut short
       if (auto made = (*this)(orders::create{}); !made) return made;
     if (what_.is_own) return start_again(action);
+    if (is_member_evacuated()) return fail(errc::forbidden, "Cluster member is evacuated");
     const bool was_wanted = row_.wanted != power::stopped;  // then it is tried again by itself
     if (auto wanted = want(power::running); !wanted) return wanted;
     auto started = begin();
@@ -74,10 +76,15 @@ public:
       auto wanted = want(power::stopped);
       return wanted ? end_ephemeral() : wanted;
     }
-    if (!is_running && has_files && row_.wanted == power::stopped)
+    const bool ends_intent = !how.is_temporary && !what_.is_own;
+    if (!is_running && has_files && row_.wanted == power::stopped &&
+        (row_.resume == power::stopped || !ends_intent))
       return what_.may_be_done ? ok()
                                : status(fail(errc::bad_request, "The instance is already stopped"));
-    if (auto wanted = want(power::stopped); !wanted) return wanted;
+    const auto is_restart = std::holds_alternative<orders::restart>(what_.what);
+    const auto resume = is_restart ? power::running : intent_of(row_);
+    if (auto wanted = want(power::stopped, ends_intent ? power::stopped : resume); !wanted)
+      return wanted;
     if (!is_running)  // it was to be tried again
       return has_files ? report(instance_status::stopped, action) : ok();
     auto stopped = driver().stop(box_, how.force, how.timeout_s);
@@ -89,7 +96,7 @@ public:
     return report(instance_status::stopped, action);
   }
   status operator()(const orders::restart& how) {
-    if (auto stopped = stop({how.force, how.timeout_s}, ""); !stopped) return stopped;
+    if (auto stopped = stop({how.force, how.timeout_s, false, true}, ""); !stopped) return stopped;
     return start("restarted");
   }
   status operator()(const orders::freeze&) { return freeze(true); }
@@ -182,6 +189,8 @@ public:
       if (row->owner != self_)
         return fail(errc::refused, "The instance lives on another member by now; try again");
       row_ = *std::move(row);
+      if (awaits_promotion(row_) && !orders::is_one_of<orders::stop, orders::tidy>(what_.what))
+        return needs_promotion(row_);
     }
     box_ = container_of(*view, row_, with_.data_dir);
     driver().find_again(box_);
@@ -232,7 +241,7 @@ private:
   /// A machine may stand still because another member is about to take it over. That member names
   /// the record as it was: after one more change it has done so, or never will.
   status call_off_move() {
-    if (auto changed = want(row_.wanted); !changed) return changed;
+    if (auto changed = want(row_.wanted, row_.resume); !changed) return changed;
     const auto me = with_.acting();
     const auto now = me ? me->view->row<instance>(row_.head.project, row_.head.id) : std::nullopt;
     if (now && now->generation == row_.generation) return ok();
@@ -356,6 +365,11 @@ private:
     const auto own = me ? me->view->row<member>({}, {self_.value}) : std::nullopt;
     return !own || own->state == member_state::evacuated;
   }
+  [[nodiscard]] bool is_member_evacuated() const {
+    const auto me = with_.acting();
+    const auto own = me ? me->view->row<member>({}, {self_.value}) : std::nullopt;
+    return own && own->state == member_state::evacuated;
+  }
   /// Nothing is wrong with it any more.
   void settle() {
     const auto me = with_.acting();
@@ -369,8 +383,9 @@ private:
     return erased ? driver().remove(box_) : status(erased.error());
   }
   instance_driver& driver() { return *with_.driver; }
-  status want(power wanted) {
-    auto done = with_.write(want_instance{key_of(row_), wanted, {}}, what_.who, what_.trace);
+  status want(power wanted, power resume = power::stopped) {
+    auto done =
+        with_.write(want_instance{key_of(row_), wanted, {}, resume}, what_.who, what_.trace);
     return done ? ok() : status(done.error());
   }
   status report(instance_status seen, const char* action) {

@@ -76,9 +76,9 @@ void scheduler::look_at_hosts() {
   are_hosts_old_ = false;
 }
 
-fleet scheduler::show() {
+fleet scheduler::show(bool is_urgent) {
   follow();
-  measure(long_wait);
+  measure(is_urgent ? short_wait : long_wait);
   look_at_hosts();
   return taken_.members();
 }
@@ -115,7 +115,7 @@ scheduler_handle::behavior_type scheduler_actor(
   self->state.what = std::make_unique<scheduler>(std::move(with));
   return {
       [self](const place_next& m) { m.what->answer.set_value(self->state.what->choose(*m.what)); },
-      [self](const show_fleet& m) { m.answer->set_value(self->state.what->show()); },
+      [self](const show_fleet& m) { m.answer->set_value(self->state.what->show(m.is_urgent)); },
       [self](look_at_rows) { self->state.what->follow(); },
       [self](const rows_replaced&) { self->state.what->count_all(); },
   };

@@ -36,6 +36,7 @@ struct place_next {
 /// Somebody plans with the members as they are, measured lately.
 struct show_fleet {
   std::shared_ptr<std::promise<fleet>> answer;
+  bool is_urgent = false;  ///< do not wait for a silent member's measurement
 };
 
 /// Many records have changed.
@@ -63,7 +64,7 @@ public:
   explicit scheduler(scheduler_settings with) : with_(std::move(with)) {}
   /// @errors errc::not_leader
   result<placement> choose(const placement_order& order);
-  fleet show();
+  fleet show(bool is_urgent = false);
   void follow();
   void count_all();
 

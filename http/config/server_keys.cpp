@@ -228,6 +228,9 @@ constexpr server_key server_table[] = {
      "How long lifecycle events are kept; empty: as long as there is room"},
     {"cluster.events_kept", event_bytes, "string", acts, harmless, denied,
      "Size of the history of lifecycle events", "16MiB"},
+    {"cluster.healing_failback", boolean, "bool", acts, harmless, denied,
+     "Whether instances that have failed over move back when their member returns to service",
+     "false"},
     {"cluster.healing_threshold", healing, "integer", acts, harmless, denied,
      "Seconds without a sign of life of a member after which its instances with cluster.healing "
      "are made anew elsewhere: 0 (never), or at least 3",

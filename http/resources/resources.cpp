@@ -28,6 +28,7 @@ void add_resources(api& a) {
       add_travel_routes,
       add_machine_routes,
       add_replica_routes,
+      add_failover_routes,
       add_evacuation_routes,
       add_scriptlet_routes,
       add_instance_state_routes,

@@ -28,6 +28,7 @@ void add_placement_routes(router& routes, api& a);
 void add_travel_routes(router& routes, api& a);
 void add_machine_routes(router& routes, api& a);
 void add_replica_routes(router& routes, api& a);
+void add_failover_routes(router& routes, api& a);
 void add_rebuild_routes(router& routes, api& a);
 void add_recovery_routes(router& routes, api& a);
 void add_undelete_routes(router& routes, api& a);

@@ -333,6 +333,9 @@ constexpr std::array of_members{
     endpoint{"GET", "/internal/status", open_to::members},
     endpoint{"POST", "/internal/applications/{id}", open_to::members},
     endpoint{"POST", "/internal/vaults/{id}", open_to::members},
+    endpoint{"GET", "/internal/failover/facts", open_to::members},
+    endpoint{"GET", "/internal/failover/replicas", open_to::members},
+    endpoint{"POST", "/internal/failover/replicas", open_to::members},
     endpoint{"GET", "/internal/what-if", open_to::members}};
 
 std::string_view shown(open_to may) {

@@ -4,8 +4,8 @@ muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
 
 # Further tests of features that the cluster tier already covers.
 set(extended acknowledged forwarding history identity addresses advisories advisories_images bounded certificate changes crash_alone crowd data_dir disks doors
-  effects footprint fresh front habits host_safety ids image_files images joins keep lan large link_names live_devices
-  memory_pools metacharacters mirrors nic_rules overlay_members owners pool_files power private random_changes remake replay
+  effects evacuation_plans footprint fresh front habits host_safety ids image_files images joins keep lan large link_names live_devices
+  memory_pools metacharacters mirrors nic_rules overlay_members owners pool_files power private promotion protection random_changes remake replay
   replicas_of_folders rounds server_networks split_images spreads states stops syncs travel vanish web_images)
 
 # Slow tests of which the cluster tier runs these cases only.
@@ -26,7 +26,7 @@ set(launcher_of_lxcfs ${CMAKE_SOURCE_DIR}/tests/support/own-pid-namespace)
 
 set(serial crowd failover replicas replicas_of_folders)  # they measure time, or keep both cores busy
 set(busy data_dir healing joins large power quorum roles scriptlets security snapshot upgrade)
-set(longest advisories healing images keep kept metacharacters remake snapshot volumes)  # they begin first
+set(longest advisories healing images keep kept metacharacters promotion protection remake snapshot volumes)  # they begin first
 set(with_client certificate files members removal sql)
 
 file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)

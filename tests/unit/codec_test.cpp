@@ -110,7 +110,8 @@ std::vector<object> samples() {
   all.emplace_back(vault_note{head, {3}, "u", "p/c", "n1", 4, 5, 6, "n2", "e", 7, 8, "c", {"f"}});
   all.emplace_back(host_report{head, {"a"}, {"r"}, {"g"}, {"l"}, {"s"}, "t"});
   all.emplace_back(event_share{head, 3, 2, 1});
-  all.emplace_back(evacuation_plan{head, "m", true, {{{table::instance, {1}, {2}}, {3}, true, true, true, "r"}}});
+  all.emplace_back(evacuation_plan{
+      head, "m", true, {{{table::instance, {1}, {2}}, {3}, true, true, true, "r"}}});
   return all;
 }
 

@@ -1,6 +1,7 @@
 #include "tools/placement/placement.hpp"
 
 #include "tools/commands/commands.hpp"
+#include "tools/failover/what_if.hpp"
 
 namespace muster::tools {
 
@@ -43,12 +44,23 @@ void add_scriptlet(CLI::App& app, ended& how) {
 void add_what_if(CLI::App& app, ended& how) {
   const auto data_dir = std::make_shared<std::string>();
   const auto lost = std::make_shared<std::vector<std::string>>();
-  auto* to = app.add_subcommand("what-if", "roles, quorum and instances if members were lost");
+  const auto evacuated = std::make_shared<std::string>();
+  const auto mode = std::make_shared<std::string>();
+  auto* to =
+      app.add_subcommand("what-if", "Show what the loss or the evacuation of members would do");
   add_data_dir(to, *data_dir);
-  to->add_option("--lose", *lost, "members, or domain=NAME for all of a failure domain")
-      ->delimiter(',')
-      ->required();
-  to->callback([data_dir, lost, &how] { how = what_if(*data_dir, *lost); });
+  auto* lose =
+      to->add_option("--lose", *lost, "members, or domain=NAME for all of a failure domain")
+          ->delimiter(',');
+  auto* evacuate =
+      to->add_option("--evacuate", *evacuated, "Show the evacuation plan of this member")
+          ->excludes(lose);
+  to->add_option("--action", *mode, "As in incus cluster evacuate")->needs(evacuate);
+  to->callback([data_dir, lost, evacuated, mode, &how] {
+    if (lost->empty() && evacuated->empty()) throw CLI::RequiredError("--lose or --evacuate");
+    how = evacuated->empty() ? what_if_lost(*data_dir, *lost)
+                             : what_if_evacuated(*data_dir, *evacuated, *mode);
+  });
 }
 
 void add_rebalance(CLI::App& app, ended& how) {

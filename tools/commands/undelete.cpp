@@ -1,6 +1,7 @@
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "tools/commands/commands.hpp"
+#include "tools/failover/replicas.hpp"
 #include "tools/own_member.hpp"
 
 #include <iostream>
@@ -26,7 +27,10 @@ std::string span_of(std::int64_t seconds) {
 
 void print_one(const json_object& one) {
   std::cout << one.text("type") << "  " << one.text("project") << "/" << one.text("name") << "  on "
-            << one.text("member") << (one.flag("left_behind") ? "  left behind " : "  deleted ")
+            << one.text("member")
+            << (one.flag("replica")       ? "  replica kept "
+                : one.flag("left_behind") ? "  left behind "
+                                          : "  deleted ")
             << span_of(one.number("seconds_ago")) << " ago, " << one.number("snapshots")
             << " snapshots\n";
 }
@@ -54,6 +58,11 @@ status undelete(const undelete_options& with) {
     return fail(errc::not_found, "no \"" + with.name + "\" was deleted in the project \"" +
                                      with.project +
                                      "\" in the last hour; muster undelete lists what was");
+  if (newest->flag("replica"))
+    return promote_replica({.data_dir = with.data_dir,
+                            .name = with.name,
+                            .project = with.project,
+                            .stays_stopped = true});
   json_writer w;
   w.begin_object().field("name", with.name).field("project", with.project);
   w.field("type", newest->text("type")).field("member", newest->text("member")).end_object();

@@ -53,22 +53,6 @@ status explain_new(const explain_options& with) {
   return ok();
 }
 
-/// How `muster what-if` ends, for scripts; docs/cluster.md says what each means.
-enum loss : int { goes_well = 0, leaves_some_down = 1, stops_writes = 2, not_asked = 3 };
-
-void print_places(const std::vector<json_object>& instances) {
-  std::map<std::string, std::size_t> counts;
-  for (const auto& i : instances) ++counts[i.text("to")];
-  if (!instances.empty())
-    std::printf("instances  %zu stop until their member is back. Elsewhere there is room for:\n",
-                instances.size());
-  for (const auto& [to, count] : counts)
-    if (!to.empty()) std::printf("  %-20s %zu\n", to.c_str(), count);
-  for (const auto& i : instances)
-    if (i.text("to").empty())
-      std::printf("  no room for %s (%s)\n", i.text("name").c_str(), i.text("why").c_str());
-}
-
 }  // namespace
 
 status explain(const explain_options& with) {
@@ -149,31 +133,6 @@ status try_scriptlet(const explain_options& with, const scriptlet_options& what)
   else
     std::printf("sets no member; %s would be taken\n", said->text("otherwise").c_str());
   return ok();
-}
-
-int what_if(const std::string& data_dir, const std::vector<std::string>& lose) {
-  std::string all;
-  for (const auto& one : lose) all += (all.empty() ? "" : ",") + one;
-  const auto answer =
-      ask_member(data_dir, "GET", "/internal/what-if?lose=" + http::percent_encode(all), "");
-  const auto then = answer ? json_object::parse(*answer) : answer.error();
-  if (!then) {
-    std::fprintf(stderr, "muster: %s\n", then.error().detail.c_str());
-    return not_asked;
-  }
-  const auto voters = then->number("voters");
-  std::printf("writes     %s: %lld of %lld voters left, %lld needed\n",
-              then->flag("quorum") ? "go on" : "stop", static_cast<long long>(then->number("left")),
-              static_cast<long long>(voters), static_cast<long long>(voters / 2 + 1));
-  for (const auto& r : then->objects("roles").value_or(std::vector<json_object>{}))
-    std::printf("%-10s %s -> %s: %s\n", r.text("name").c_str(), r.text("before").c_str(),
-                r.text("after").c_str(), r.text("why").c_str());
-  const auto instances = then->objects("instances").value_or(std::vector<json_object>{});
-  print_places(instances);
-  if (!then->flag("quorum")) return stops_writes;
-  const bool have_room = std::none_of(instances.begin(), instances.end(),
-                                      [](const auto& i) { return i.text("to").empty(); });
-  return have_room ? goes_well : leaves_some_down;
 }
 
 status rebalance(const std::string& data_dir, bool only_look) {

@@ -30,10 +30,6 @@ status try_scriptlet(const explain_options& with, const scriptlet_options& what)
 /// Prints where one would have each instance go if its member were evacuated.
 status try_on_all(explain_options with, scriptlet_options what);
 
-/// Prints what the loss of members would come to.
-/// @param lose names, and domain=NAME for all of a failure domain
-/// @return how the program ends
-int what_if(const std::string& data_dir, const std::vector<std::string>& lose);
 /// Prints how full the members are and which instances go elsewhere, and has that begun.
 status rebalance(const std::string& data_dir, bool only_look);
 

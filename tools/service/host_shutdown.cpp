@@ -1,11 +1,11 @@
 #include "tools/service/host_shutdown.hpp"
 
+#include "actors/instances/boot/priorities.hpp"
 #include "schemas/records.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <map>
 #include <mutex>
 #include <thread>
 
@@ -16,11 +16,6 @@ namespace {
 constexpr std::size_t at_once_max = 16;
 constexpr std::chrono::seconds whole_max(480);  ///< muster-containers.service waits 540 s
 using clock = std::chrono::steady_clock;
-
-int number_in(const string_map& config, const char* key, int otherwise) {
-  const auto text = value_in(config, key);
-  return text.empty() ? otherwise : std::atoi(text.c_str());
-}
 
 /// Those behind it get as much at least.
 int patience_with(const instances::container& c, clock::time_point until) {
@@ -59,13 +54,16 @@ std::string end_together(instances::instance_driver& driver,
 
 status end_in_order(instances::instance_driver& driver,
                     const std::vector<instances::container>& all) {
-  std::map<int, std::vector<const instances::container*>, std::greater<>> by_priority;
-  for (const auto& c : all) by_priority[number_in(c.config, "boot.stop.priority", 0)].push_back(&c);
+  std::vector<string_map> configs;
+  for (const auto& c : all) configs.push_back(c.config);
   const auto until = clock::now() + whole_max;
   std::string left;
-  for (const auto& [priority, group] : by_priority)
+  for (const auto& indices : instances::stop_groups(configs)) {
+    std::vector<const instances::container*> group;
+    for (const auto n : indices) group.push_back(&all[n]);
     if (const auto more = end_together(driver, group, until); !more.empty())
       left += (left.empty() ? "" : "; ") + more;
+  }
   return left.empty() ? ok() : status(fail(errc::refused, "instances still run: " + left));
 }
 

@@ -1,5 +1,6 @@
 #include "tools/status/screen.hpp"
 
+#include "tools/failover/replicas.hpp"
 #include "tools/vault/vault_screens.hpp"
 
 #include <algorithm>
@@ -104,11 +105,33 @@ std::string replicas_line(const json_object& seen) {
                           std::to_string(oldest) + " s ago: muster status replicas\n";
 }
 
+std::string out_of_service(const json_object& seen) {
+  std::string text;
+  for (const auto& m : list(seen, "members"))
+    if (m.text("status") == "Evacuated")
+      text += "  " +
+              one_line(m.text("name") + ": " + m.text("message") +
+                       ". To bring back its instances: incus cluster restore " + m.text("name")) +
+              "\n";
+  return text;
+}
+
+std::string failover_line(const json_object& seen) {
+  std::size_t all = 0;
+  std::size_t possible = 0;
+  for (const auto& verdict : list(seen, "failover")) {
+    all += verdict.flag("protected") ? 1U : 0U;
+    possible += verdict.flag("possible") ? 1U : 0U;
+  }
+  return all == 0 ? ""
+                  : "failover " + std::to_string(possible) + " of " + std::to_string(all) +
+                        " protected instances can fail over: muster replica list\n";
+}
+
 }  // namespace
 
 std::string one_line(std::string text) {
-  std::replace_if(
-      text.begin(), text.end(), [](unsigned char c) { return c < ' '; }, ' ');
+  std::replace_if(text.begin(), text.end(), [](unsigned char c) { return c < ' '; }, ' ');
   return text;
 }
 
@@ -139,7 +162,10 @@ std::string replicas_of(const json_object& seen) {
                     r.text("on").empty() ? "-" : one_line(r.text("on")), age, last,
                     one_line(r.text("why"))});
   }
-  return rows.size() == 1 ? "no instance is to have replicas: cluster.replicas\n" : table_of(rows);
+  const auto verdicts = list(seen, "failover");
+  return (rows.size() == 1 ? "no instance is to have replicas: cluster.replicas\n"
+                           : table_of(rows)) +
+         (verdicts.empty() ? "" : "\n" + verdict_table(verdicts));
 }
 
 std::string screen_of(const json_object& seen) {
@@ -154,7 +180,7 @@ std::string screen_of(const json_object& seen) {
   text += "quorum   " + quorum_sentence(seen.object("quorum"), state) + "\n";
   text += "leader   " + (leader.empty() ? "none" : leader) + ", term " +
           std::to_string(seen.number("term")) + ", entry " + std::to_string(seen.number("commit")) +
-          "\n" + replicas_line(seen);
+          "\n" + replicas_line(seen) + failover_line(seen);
   for (const auto& v : list(seen, "vaults")) text += "vault    " + vault_sentence(v) + "\n";
   text += "\n";
   std::vector<row> rows{
@@ -168,7 +194,8 @@ std::string screen_of(const json_object& seen) {
                         m.text("role_since").substr(0, 19) + ", " + why) +
                "\n";
   }
-  return text + table_of(rows) + part("ROLES", roles) + part("UNDER WAY", work_of(seen)) +
+  return text + table_of(rows) + part("OUT OF SERVICE", out_of_service(seen)) +
+         part("ROLES", roles) + part("UNDER WAY", work_of(seen)) +
          part("WARNINGS", warnings_of(seen));
 }
 

@@ -1,3 +1,4 @@
+#include "schemas/basic/limits.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"
@@ -49,7 +50,7 @@ result<std::string> look(const std::string& data_dir) {
 
 ended show_once(const status_options& with) {
   const auto json = look(with.data_dir);
-  const auto seen = json ? json_object::parse(*json) : json.error();
+  const auto seen = json ? json_object::parse(*json, limits::answer_bytes_max) : json.error();
   if (!seen) {
     std::fprintf(stderr, "muster: %s\n", seen.error().detail.c_str());
     return not_asked;
@@ -65,7 +66,7 @@ ended show_once(const status_options& with) {
 /// Instance by instance: who has its replicas, and how old they are.
 status show_replicas(const std::string& data_dir) {
   const auto json = ask_member(data_dir, "GET", "/internal/overview", "");
-  const auto seen = json ? json_object::parse(*json) : json.error();
+  const auto seen = json ? json_object::parse(*json, limits::answer_bytes_max) : json.error();
   if (!seen) return seen.error();
   std::fputs(replicas_of(*seen).c_str(), stdout);
   return ok();

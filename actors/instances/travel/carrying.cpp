@@ -80,7 +80,8 @@ void end_left_machines(const instances_settings& with) {
       return std::nullopt;
     };
     const auto row = of_another();
-    if (row && with.write(want_instance{key_of(*row), row->wanted, {}}, {}, "reconcile") &&
+    if (row &&
+        with.write(want_instance{key_of(*row), row->wanted, {}, row->resume}, {}, "reconcile") &&
         of_another())
       machines::end_incoming(entry.path());
   }
@@ -184,7 +185,8 @@ void drop_left_arrivals(const instances_settings& with, const acting_member& me)
     const auto rows = me.view->referring<instance>(by_id(table::instance, id));
     if (!rows.empty() &&
         (rows[0].owner == me.self ||
-         !with.write(want_instance{key_of(rows[0]), rows[0].wanted, {}}, {}, "reconcile")))
+         !with.write(want_instance{key_of(rows[0]), rows[0].wanted, {}, rows[0].resume}, {},
+                     "reconcile")))
       continue;
     with.log("Moving " + container_directory(with.data_dir, id) +
              " to the trash: the move of its instance to this member was not completed");

@@ -213,6 +213,7 @@ status take_copy(const subject& of, const orders::create& how) {
 status drop_kept(const subject& of, const object& gone) {
   if (const auto* s = std::get_if<instance_snapshot>(&gone))
     return of.with.driver->drop(of.box, {snapshot_tree(*s)});
+  if (std::get<backup>(gone).stored_on) return ok();  // the member that has the file removes it
   const auto path = backup_path(of.with.data_dir, of.row, std::get<backup>(gone));
   return move_backup_to_trash(of.with.data_dir, path);
 }

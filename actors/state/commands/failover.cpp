@@ -42,7 +42,8 @@ void detach_missing_volumes(const state_view& s, instance& row, const string_map
 
 /// The lost member becomes a replica member, because it has nearly all of the data.
 outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
-  auto row = b.key.where == table::instance ? tx.row<instance>(b.key.project, b.key.id) : std::nullopt;
+  auto row =
+      b.key.where == table::instance ? tx.row<instance>(b.key.project, b.key.id) : std::nullopt;
   if (!row) return refuse(errc::not_found, "Instance not found");
   const auto target = tx.row<member>({}, {b.owner.value});
   if (!target) return refuse(errc::not_found, "Cluster member not found");
@@ -85,10 +86,12 @@ outcome handle(transaction& tx, const requestor& who, const plan_evacuation& b) 
   const auto m = tx.row<member>({}, plan->head.id);
   if (!m) return refuse(errc::not_found, "Cluster member not found");
   if (m->state != member_state::evacuating) {
-    const bool is_in_service = m->state == member_state::created || m->state == member_state::returned;
+    const bool is_in_service =
+        m->state == member_state::created || m->state == member_state::returned;
     if (plan->is_decided || !is_in_service)
       return refuse(errc::changed, "the member's state was changed meanwhile");
-    if (auto turned = handle(tx, who, turn_member{m->id(), m->state, member_state::evacuating}); !turned.done)
+    if (auto turned = handle(tx, who, turn_member{m->id(), m->state, member_state::evacuating});
+        !turned.done)
       return turned;
   }
   auto row = *plan;

@@ -3,11 +3,11 @@
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/commands/removal.hpp"
 #include "actors/state/networks/network_changes.hpp"
+#include "actors/state/references/kept_instances.hpp"
+#include "actors/state/references/reference_table.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "actors/state/spreads/spreads.hpp"
 #include "schemas/codec/levels.hpp"
-#include "actors/state/references/kept_instances.hpp"
-#include "actors/state/references/reference_table.hpp"
 #include "schemas/intent.hpp"
 
 namespace muster::state {

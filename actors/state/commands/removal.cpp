@@ -4,13 +4,13 @@
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/log_rules.hpp"
+#include "actors/state/references/kept_instances.hpp"
+#include "actors/state/references/reference_table.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/spreads/spreads.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/codec/levels.hpp"
-#include "actors/state/references/kept_instances.hpp"
-#include "actors/state/references/reference_table.hpp"
 
 #include <algorithm>
 
@@ -164,7 +164,7 @@ outcome handle(transaction& tx, const requestor& who, const remove_member& b) {
   remember_removed(tx, who.username, *m, b.force);
   tx.erase({table::member_standing, {}, m->head.id});
   emit_for(tx, who, *m, "removed",
- kept.empty() ? string_map{} : string_map{{"kept_instances", kept}});
+           kept.empty() ? string_map{} : string_map{{"kept_instances", kept}});
   tx.erase(key_of(*m));
   return done(m->head.id);
 }

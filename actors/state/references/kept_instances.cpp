@@ -54,7 +54,9 @@ std::string keep_replicated_instances(transaction& tx, const member& gone) {
     std::string names;
     for (const auto& m : members) names += (names.empty() ? "" : ", ") + m.name;
     const auto in = project_name(tx, i.head.project);
-    raise(tx, {promotion_awaited, {}, key_of(i),
+    raise(tx, {promotion_awaited,
+               {},
+               key_of(i),
                "Cluster member " + gone.name + " was removed. The replicas on " + names +
                    " are kept. To start from the newest, run: muster replica promote " + i.name +
                    (in == default_project ? "" : " --project " + in),

@@ -44,9 +44,9 @@ bool is_plan_of(const object& row, const object& target) {
 }
 
 bool is_planned_target(const object& row, const object& target) {
-  return std::ranges::any_of(std::get<evacuation_plan>(row).steps, [&](const evacuation_step& step) {
-    return step.target == id_of_member(target);
-  });
+  return std::ranges::any_of(
+      std::get<evacuation_plan>(row).steps,
+      [&](const evacuation_step& step) { return step.target == id_of_member(target); });
 }
 
 void drop_planned_target(object& row, const object& target, const object*) {
@@ -144,6 +144,11 @@ std::vector<object> rows_referring(const state_view& s, const declared_reference
   return rows;
 }
 
+void erase_all(transaction& tx, const declared_reference& reference, const object& target) {
+  const auto rows = rows_referring(tx, reference, target);
+  for (const auto& row : rows) tx.erase(key_of(row));
+}
+
 void retarget_all(transaction& tx, const declared_reference& reference, const object& target,
                   const object* next) {
   for (auto& row : rows_referring(tx, reference, target)) {
@@ -175,7 +180,7 @@ void release_member(transaction& tx, const member& gone, const member* successor
     if (reference.retarget)
       retarget_all(tx, reference, target, what == reaction::follow ? &next : nullptr);
     else if (reference.from != table::instance && reference.from != table::volume)
-      for (const auto& row : rows_referring(tx, reference, target)) tx.erase(key_of(row));
+      erase_all(tx, reference, target);
   }
 }
 
@@ -193,7 +198,8 @@ bool is_image_pinned(const state_view& s, const std::string& fingerprint) {
 void resolve_origin(transaction& tx, const instance* before, instance& next) {
   const auto name = value_in(next.config, origin_key);
   next.origin = before ? before->origin : member_id{};
-  if (tx.level() < levels::sixth || (before && name == value_in(before->config, origin_key))) return;
+  if (tx.level() < levels::sixth || (before && name == value_in(before->config, origin_key)))
+    return;
   if (name.empty()) {
     next.origin = {};
   } else if (const auto id = tx.find(table::member, {}, name)) {

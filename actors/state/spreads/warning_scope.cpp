@@ -9,13 +9,14 @@ namespace muster::state {
 
 namespace {
 
-constexpr std::string_view advisory_warning_types[]{network_not_isolated};
+constexpr std::string_view advisory_warning_types[]{network_not_isolated, too_few_voters};
 
 /// Faults that follow from the configuration or the programs of the warning's object.
 constexpr std::string_view workload_warning_types[]{"Application container ends by itself",
                                                     "Application container is unhealthy",
                                                     "Application is not as its profile says",
                                                     "Failed to autostart instance",
+                                                    failover_impossible,
                                                     "Network zones are not answered",
                                                     "Scheduled snapshot finds no name",
                                                     "Scheduled snapshot of a storage volume waits",

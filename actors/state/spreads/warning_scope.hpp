@@ -6,6 +6,8 @@ namespace muster::state {
 
 /// Type of the advisory warning about a network that tenants' traffic is not isolated on.
 inline constexpr const char* network_not_isolated = "Network is not isolated";
+inline constexpr const char* failover_impossible = "Instance cannot fail over";
+inline constexpr const char* too_few_voters = "Failover needs three voters";  ///< advisory
 
 /// Returns whether warnings of this type recommend a setting and report no fault.
 bool is_advisory(std::string_view type);

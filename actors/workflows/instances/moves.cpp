@@ -74,11 +74,16 @@ instance arriving(const context& ctx, instance i) {
 }  // namespace
 
 status make_run(const context& ctx, const caller& by, const instance& i) {
+  const auto before =
+      ctx.server().local_view()->row<instance>(i.head.project, i.head.id).value_or(i);
+  const bool was_paused =
+      before.resume == power::frozen || value_in(before.config, was_running_key) == stopped_paused;
   auto started = ctx.order(by, key_of(i), instances::orders::start{});
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
-  const bool is_so = now && now->owner == ctx.server().self() && now->wanted == power::running &&
+  const bool is_so = now && now->owner == ctx.server().self() && now->wanted != power::stopped &&
                      ctx.driver().pid_of(i.head.id) != 0;
-  return is_so ? ok() : started;
+  if (!is_so) return started;
+  return was_paused ? ctx.order(by, key_of(i), instances::orders::freeze{}) : ok();
 }
 
 result<instance> find_arrival(const context& ctx, project_id home, object_id id) {
@@ -141,7 +146,9 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
   if (to.id() == i.owner)
     return fail(errc::bad_request, "Requested target server is the same as current server");
   if (auto runs = scheduler::check_architecture(i, *now); !runs) return runs;
-  if (!s.all<backup>(within(i)).empty())
+  if (awaits_promotion(i)) return needs_promotion(i);
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth &&
+      !s.all<backup>(within(i)).empty())
     return fail(errc::bad_request, "Instances with backups cannot be moved");
   if (auto there = check_pool_on(s, i, to.id()); !there) return there;
   return check_volumes_on(s, i, to, with_volumes);
@@ -239,12 +246,18 @@ status edit_config(const context& ctx, const caller& by, const row_key& key,
 
 namespace {
 
+const char* stopped_from(const instance& i) {
+  return intent_of(i) == power::frozen ? stopped_paused : stopped_running;
+}
+
 /// By itself within `boot.host_shutdown_timeout`, else by force.
-status stop_here(const context& ctx, const caller& by, const instance& i, bool force) {
+status stop_here(const context& ctx, const caller& by, const instance& i, bool force,
+                 bool is_temporary) {
   const auto patience_s =
       instances::shutdown_patience_s(expand(*ctx.server().local_view(), i).config);
   const auto stop = [&](bool by_force) {
-    return ctx.order(by, key_of(i), instances::orders::stop{by_force, patience_s, true});
+    return ctx.order(by, key_of(i),
+                     instances::orders::stop{by_force, patience_s, true, is_temporary});
   };
   auto stopped = stop(force);
   return stopped || force ? stopped : stop(true);
@@ -253,21 +266,22 @@ status stop_here(const context& ctx, const caller& by, const instance& i, bool f
 }  // namespace
 
 status take_down(const context& ctx, const caller& by, const instance& i, bool force) {
-  const bool is_wanted = i.wanted != power::stopped;  // else its stop may have been cut short
+  const bool is_wanted = intent_of(i) != power::stopped;  // else its stop may have been cut short
   if (!is_wanted && ctx.driver().pid_of(i.head.id) == 0) return ok();
   if (is_wanted)
-    if (auto noted = edit_config(ctx, by, key_of(i), {{was_running_key, "RUNNING"}}); !noted)
+    if (auto noted = edit_config(ctx, by, key_of(i), {{was_running_key, stopped_from(i)}}); !noted)
       return noted;
-  return stop_here(ctx, by, i, force);
+  return stop_here(ctx, by, i, force, false);
 }
 
 namespace {
 
 /// @param ran what `was_running_key` says while it is stopped
 status stop_and_move(const context& ctx, const caller& by, const instance& asked, const member& to,
-                     const string_map& notes, const char* ran) {
+                     const string_map& notes, const char* ran, start_after_move start) {
   string_map before;
-  string_map after{{was_running_key, ""}};
+  string_map after;
+  if (start == start_after_move::at_once) after[was_running_key] = "";
   for (const auto& [key, value] : notes) {
     auto& when = value.empty() ? after : before;
     when[key] = value;
@@ -299,19 +313,22 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   if (is_wanted) before[was_running_key] = ran;
   if (auto noted = edit_config(ctx, by, key_of(*i), before); !noted) return noted;
   if (is_wanted || ctx.driver().pid_of(i->head.id) != 0)
-    if (auto down = stop_here(ctx, by, *i, false); !down) return down;
-  const bool starts = is_wanted || !value_in(i->config, was_running_key).empty();
+    if (auto down = stop_here(ctx, by, *i, false, true); !down) return down;
+  const bool starts = start == start_after_move::at_once &&
+                      (is_wanted || !value_in(i->config, was_running_key).empty());
   if (auto moved = move_here_to(ctx, by, *i, to, starts); !moved) return moved;
   return edit_config(ctx, by, key_of(*i), after);
 }
 
 }  // namespace
 
-status relocate_or_stay(const context& ctx, const caller& by, const instance& i, const member& to) {
+status relocate_or_stay(const context& ctx, const caller& by, const instance& i, const member& to,
+                        start_after_move start) {
   const auto alone = ctx.replicas().begin_move(i.head.id);
   if (!alone) return fail(errc::busy, "The instance is being moved already: wait for that");
-  auto moved = stop_and_move(ctx, by, i, to, {{origin_key, ""}, {"volatile.placement", ""}},
-                             stopped_to_move);
+  auto moved =
+      stop_and_move(ctx, by, i, to, {{origin_key, ""}, {"volatile.placement", ""}},
+                    start == start_after_move::at_once ? stopped_to_move : stopped_from(i), start);
   if (moved) return moved;
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (now && now->owner == ctx.server().self() && !value_in(now->config, was_running_key).empty())
@@ -321,21 +338,22 @@ status relocate_or_stay(const context& ctx, const caller& by, const instance& i,
 }
 
 status send_off(const context& ctx, const caller& by, const instance& i, const member& from,
-                const std::string& to) {
+                const std::string& to, start_after_move start) {
   if (from.id() == ctx.server().self()) {
     const auto there = ctx.server().local_view()->by_name<member>({}, to);
-    return there ? relocate_or_stay(ctx, by, i, *there)
+    return there ? relocate_or_stay(ctx, by, i, *there, start)
                  : status(fail(errc::not_found, "Cluster member not found"));
   }
   return ask_member(ctx, by, from, "POST",
                     "/internal/departures/" + std::to_string(i.head.id.value) +
                         "?home=" + std::to_string(i.head.project.value) +
-                        "&to=" + text_rules::percent_encode(to));
+                        "&to=" + text_rules::percent_encode(to) +
+                        (start == start_after_move::later ? "&hold=1" : ""));
 }
 
 status relocate(const context& ctx, const caller& by, const instance& i, const member& to,
-                const string_map& notes) {
-  return stop_and_move(ctx, by, i, to, notes, "RUNNING");
+                const string_map& notes, start_after_move start) {
+  return stop_and_move(ctx, by, i, to, notes, stopped_from(i), start);
 }
 
 status start_there(const context& ctx, const caller& by, const instance& i) {

@@ -88,7 +88,7 @@ healer_settings healer_of(const context& ctx, raft::stop_member stop) {
   with.listen = [&ctx] { return listen_to_all(ctx); };
   with.is_healable = [&ctx, row](member_id id) {
     const auto m = row(id);
-    return m && is_healable(ctx, *ctx.server().local_view(), *m);
+    return m && is_healable(*ctx.server().local_view(), *m);
   };
   with.heal = [&ctx, row](member_id id, const std::function<void(status)>& then) {
     const auto running = ctx.server().now();

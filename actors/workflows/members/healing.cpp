@@ -1,180 +1,132 @@
 #include "actors/workflows/members/healing.hpp"
 
-#include "actors/fence/fence.hpp"
+#include "actors/fence/marks.hpp"
 #include "actors/workflows/at_once.hpp"
+#include "actors/workflows/failover/promotion.hpp"
+#include "actors/workflows/failover/start_planner.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/placement/placement.hpp"
-#include "actors/workflows/replicas/replica_healing.hpp"
 #include "actors/workflows/told_once.hpp"
 #include "schemas/codec/levels.hpp"
-#include "schemas/projects.hpp"
-#include "schemas/replica_wish.hpp"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
-#include <mutex>
 
 namespace muster::workflows {
 
 namespace {
 
-/// One after the other, so that each place is chosen with those before it.
-status begin_anew(const context& ctx, const caller& by, const instance& i, const member& lost) {
-  const auto s = ctx.server().local_view();
-  auto wish = i;
-  const auto to = choose_member(ctx, by, *s, wish, {.reason = "evacuation"});
+using failover::assessed;
+
+/// Creates the instance again from its image on another member.
+status recreate_elsewhere(const context& ctx, const caller& by, const state_view& s,
+                          const instance& i, const member& lost, failover::start_planner& planner) {
+  const auto to = planner.choose(i, [&](const member& m) {
+    const auto may = check_move(s, i, m);
+    return may ? "" : may.error().detail;
+  });
   if (!to) return to.error();
-  if (auto may = check_move(*s, i, *to); !may) return may;
-  auto origin = value_in(i.config, origin_key);
-  if (origin.empty()) origin = lost.name;
   if (auto noted =
           edit_config(ctx, by, key_of(i),
-                      {{origin_key, origin},
-                       {"volatile.placement", value_in(wish.config, "volatile.placement")}});
+                      {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to->reason}});
       !noted)
     return noted;
-  if (s->only<cluster>().value_or(cluster{}).level < levels::third)  // else the next entry says so
+  if (s.only<cluster>().value_or(cluster{}).level < levels::third)  // else the next entry says so
     if (auto creating =
             ctx.submit(by, report_instance{key_of(i), i.generation, instance_status::creating, ""});
         !creating)
       return creating.error();
-  // Its new owner begins it by itself: one that is silent holds up no other.
-  const auto moved = ctx.submit(by, move_instance{key_of(i), to->id(), i.generation});
+  // The new owner starts it by itself, so a silent owner holds up no other instance.
+  const auto moved = ctx.submit(by, move_instance{key_of(i), to->target.id(), i.generation});
   return moved ? ok() : status(moved.error());
 }
 
-/// Whether somebody else has the file of its image: what cannot be made anew keeps its files.
-bool has_image(const state_view& s, const instance& i, const std::set<member_id>& online) {
-  if (i.image_fingerprint.empty()) return true;
-  const auto file = s.by_name<image>(home_of(s, i.head.project, "images"), i.image_fingerprint);
-  return file && std::any_of(file->locations.begin(), file->locations.end(),
-                             [&](member_id on) { return on != i.owner && online.contains(on); });
-}
-
-bool has_replicas(const state_view& s, const instance& i) {
-  return replica_wish_of(s, i).healing == "replica";
-}
-
-/// What is stopped has nothing to gain elsewhere.
-std::vector<instance> healable_on(const context& ctx, const state_view& s, const member& lost) {
+std::vector<instance> healable_on(const state_view& s, const member& lost) {
   auto all = s.referring<instance>(by_id(table::member, lost.id()));
-  const auto online = ctx.online();
   std::erase_if(all, [&](const instance& i) {
-    return i.wanted == power::stopped || !fence::may_be_healed(s, i) ||
-           (has_replicas(s, i) ? i.seeded.empty() : !has_image(s, i, online));
+    return intent_of(i) == power::stopped || !fence::may_be_healed(s, i);
   });
   return all;
 }
 
-constexpr std::array<std::pair<const char*, member_state>, 3> states_before{
-    {{"created", member_state::created},
-     {"evacuating", member_state::evacuating},
-     {"restoring", member_state::restoring}}};
-
-/// Who was lost goes back to that state, not who was evacuated on purpose.
-status note_loss(const context& ctx, const caller& by, const member& lost) {
-  const auto* at = std::find_if(states_before.begin(), states_before.end(),
-                                [&](const auto& one) { return one.second == lost.state; });
-  auto done = ctx.submit(by, set_config{{}, {}, lost.id(), {{lost_key, at->first}}});
-  return done ? ok() : status(done.error());
+/// From this entry on, nothing starts on the member until it has read the entry and has returned.
+status mark_lost(const context& ctx, const caller& by, const member& lost) {
+  if (lost.state == member_state::evacuated) return ok();
+  if (auto noted =
+          ctx.submit(by, set_config{{}, {}, lost.id(), {{lost_key, name_of_state(lost.state)}}});
+      !noted)
+    return noted.error();
+  const auto out = ctx.submit(by, turn_member{lost.id(), lost.state, member_state::evacuated});
+  return out ? ok() : status(out.error());
 }
 
-std::uint64_t silent_ms_of(const context& ctx, const member& lost) {
-  const auto running = ctx.server().now();
-  if (!running) return 0;
-  for (const auto& peer : (*running)->peers().health())
-    if (peer.id == lost.id() && peer.last_heard != clock::time_point{})
-      return static_cast<std::uint64_t>(
-          std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - peer.last_heard)
-              .count());
-  return 0;
-}
-
-/// Instances of one lost member, on several threads.
-class begun_elsewhere {
+/// Carries out the verdicts about the instances of one lost member.
+class member_failover {
 public:
-  explicit begun_elsewhere(const std::function<bool()>& is_back) : is_back_(is_back) {}
-  /// Whoever reads from now on knows that nothing starts there; who has read before was heard. What
-  /// has not moved yet goes on where its files are.
-  void add(const instance& i, const std::function<status()>& begin) {
-    if (has_come_back_ || is_back_()) {
-      has_come_back_ = true;
-      return;
-    }
-    auto begun = begin();
-    const std::lock_guard guard(lock_);
-    if (!begun) failed_ += (failed_.empty() ? "" : "; ") + i.name + ": " + begun.error().detail;
-  }
-  [[nodiscard]] bool has_come_back() const { return has_come_back_; }
-  [[nodiscard]] status how() const {
-    return failed_.empty() ? ok() : status(fail(errc::unavailable, failed_));
+  member_failover(const context& ctx, caller by, member lost, failover::promotion how)
+      : ctx_(ctx), by_(std::move(by)), lost_(std::move(lost)), how_(std::move(how)) {}
+
+  status run(const std::vector<assessed>& all) {
+    const auto s = ctx_.server().local_view();
+    std::vector<const assessed*> promoted;
+    std::vector<instance> recreated;
+    for (const auto& one : all)
+      if (!one.outcome.is_possible())
+        failures_.add(*s, one.row, one.outcome.reason);
+      else if (one.outcome.recreates)
+        recreated.push_back(one.row);
+      else
+        promoted.push_back(&one);
+    if (auto marked = mark_lost(ctx_, by_, lost_); !marked) return marked;
+    constexpr std::size_t promotions_at_once = 8;
+    at_once(promoted.size(), promotions_at_once, [&] {
+      return [&](std::size_t n) {
+        attempt(*s, promoted[n]->row,
+                [&] { return failover::promote_replica(ctx_, by_, *promoted[n], how_); });
+      };
+    });
+    if (auto begun = recreate_all(*s, recreated); !begun) return begun;
+    if (has_come_back_) return give_back();
+    if (failures_.empty()) return ok();
+    return fail(errc::unavailable,
+                "These instances stay on " + lost_.name + ": " + failures_.text());
   }
 
 private:
-  const std::function<bool()>& is_back_;
+  void attempt(const state_view& s, const instance& i, const std::function<status()>& begin) {
+    if (has_come_back_ || how_.is_owner_back())
+      has_come_back_ = true;
+    else if (const auto begun = begin(); !begun)
+      failures_.add(s, i, begun.error().detail);
+  }
+
+  status recreate_all(const state_view& s, const std::vector<instance>& all) {
+    if (all.empty()) return ok();
+    auto planner = failover::start_planner::gather(ctx_, s, all, {lost_.id()});
+    if (!planner) return planner.error();
+    for (const auto& i : all)
+      attempt(s, i, [&] { return recreate_elsewhere(ctx_, by_, s, i, lost_, *planner); });
+    return ok();
+  }
+
+  /// The instances that have not moved yet stay with their files.
+  status give_back() {
+    const auto turned =
+        ctx_.submit(by_, turn_member{lost_.id(), member_state::evacuated, lost_.state});
+    if (!turned && turned.error().code != errc::changed)
+      return turned.error();  // changed: it has returned
+    return fail(errc::busy,
+                "Cluster member " + lost_.name + " is back, and keeps its other instances");
+  }
+
+  const context& ctx_;
+  caller by_;
+  member lost_;
+  failover::promotion how_;
   std::atomic<bool> has_come_back_ = false;
-  std::mutex lock_;
-  std::string failed_;
+  instance_failures failures_;
 };
-
-/// Whoever says that a member is off for certain needs no lease to be over.
-std::vector<instance> replicated_on(const state_view& s, const member& lost) {
-  auto all = s.referring<instance>(by_id(table::member, lost.id()));
-  std::erase_if(all,
-                [](const instance& i) { return i.wanted == power::stopped || i.seeded.empty(); });
-  return all;
-}
-
-status begin_elsewhere(const context& ctx, const caller& by, const member& lost,
-                       const std::function<bool()>& is_back, bool is_known_to_be_off) {
-  if (lost.state != member_state::evacuated) {
-    if (auto noted = note_loss(ctx, by, lost); !noted) return noted;
-    auto out = ctx.submit(by, turn_member{lost.id(), lost.state, member_state::evacuated});
-    if (!out) return out.error();
-  }
-  const auto s = ctx.server().local_view();
-  auto all = is_known_to_be_off ? replicated_on(*s, lost) : healable_on(ctx, *s, lost);
-  const auto anew = std::stable_partition(all.begin(), all.end(), [&](const instance& i) {
-    return is_known_to_be_off || has_replicas(*s, i);
-  });
-  const member_loss loss{silent_ms_of(ctx, lost), is_known_to_be_off, is_back};
-  begun_elsewhere begun(is_back);
-  constexpr std::size_t opened_at_once = 8;
-  at_once(static_cast<std::size_t>(anew - all.begin()), opened_at_once, [&] {
-    return [&](std::size_t n) {
-      begun.add(all[n], [&] { return go_on_from_replica(ctx, by, all[n], lost, loss); });
-    };
-  });
-  std::for_each(anew, all.end(), [&](const instance& i) {
-    begun.add(i, [&] { return begin_anew(ctx, by, i, lost); });
-  });
-  if (!begun.has_come_back()) return begun.how();
-  (void)ctx.submit(by, turn_member{lost.id(), member_state::evacuated, lost.state}).ok();
-  return fail(errc::busy, "it is back");
-}
-
-}  // namespace
-
-bool is_healable(const context& ctx, const state_view& s, const member& lost) {
-  return !healable_on(ctx, s, lost).empty();
-}
-
-void take_back(const context& ctx) {
-  const auto by = the_cluster("healing");
-  const auto s = ctx.server().local_view();
-  const auto online = ctx.online();
-  for (const auto& m : s->all<member>()) {
-    const auto before = value_in(m.own_config, lost_key);
-    const auto* at = std::find_if(states_before.begin(), states_before.end(),
-                                  [&](const auto& one) { return one.first == before; });
-    if (m.state == member_state::evacuated && at != states_before.end() &&
-        online.contains(m.id()) && is_healable(ctx, *s, m))
-      (void)ctx.submit(by, turn_member{m.id(), member_state::evacuated, at->second}).ok();
-  }
-}
-
-namespace {
 
 node::operation healing_of(const context& ctx, const member& lost) {
   auto o = ctx.new_operation("Healing cluster");
@@ -182,30 +134,110 @@ node::operation healing_of(const context& ctx, const member& lost) {
   return o;
 }
 
+bool is_shown_offline(const context& ctx, const state_view& s, const member& m) {
+  return s.row<member_standing>({}, m.head.id).value_or(member_standing{}).is_offline &&
+         !ctx.online().contains(m.id());
+}
+
+failover::promotion requested_promotion(const context& ctx, member_id lost) {
+  return {.assumed = {{lost}, failover::silent_ms_of(ctx, lost), true, true},
+          .is_owner_back = [&ctx, lost] { return ctx.online().contains(lost); }};
+}
+
+status promote_one(const context& ctx, const caller& by, const instance& i, const member& owner,
+                   const failover::promotion& how) {
+  const auto s = ctx.server().local_view();
+  auto judged = failover::assess(ctx, *s, {i}, how.assumed);
+  if (!judged) return judged.error();
+  const auto& outcome = judged->front().outcome;
+  const auto from = std::ranges::find_if(
+      outcome.replicas, [&](const auto& r) { return !how.only || r.on == how.only; });
+  const auto cannot = "Cannot promote a replica of \"" + i.name + "\": ";
+  if (from == outcome.replicas.end())
+    return fail(errc::bad_request, cannot + (how.only ? "that member has none" : "it has none") +
+                                       ". See: muster replica list");
+  if (!from->unusable.empty())
+    return fail(errc::unavailable,
+                cannot + s->row<member>({}, {from->on.value}).value_or(member{}).name + ": " +
+                    from->unusable);
+  if (!awaits_promotion(i))
+    if (auto marked = mark_lost(ctx, by, owner); !marked) return marked;
+  if (auto promoted = failover::promote_replica(ctx, by, judged->front(), how); !promoted)
+    return promoted;
+  const auto now = ctx.server().local_view();
+  const auto moved = now->row<instance>(i.head.project, i.head.id);
+  const auto on = moved ? now->row<member>({}, {moved->owner.value}) : std::nullopt;
+  if (!on) return fail(errc::not_found, "Instance not found");
+  return begin_at(ctx, by, *moved, *on, how.wanted == power::running);
+}
+
 }  // namespace
 
-result<node::operation> heal_at_request(const context& ctx, const caller& by, const member& lost) {
+bool is_healable(const state_view& s, const member& lost) { return !healable_on(s, lost).empty(); }
+
+void take_back(const context& ctx) {
   const auto s = ctx.server().local_view();
-  const auto standing = s->row<member_standing>({}, lost.head.id).value_or(member_standing{});
-  if (!standing.is_offline || ctx.online().contains(lost.id()))
+  if (s->only<cluster>().value_or(cluster{}).level >= levels::sixth) return;
+  const auto online = ctx.online();
+  for (const auto& m : s->all<member>())
+    if (is_lost(m) && online.contains(m.id()) && is_healable(*s, m))
+      if (const auto done =
+              ctx.submit(the_cluster("healing"),
+                         turn_member{m.id(), member_state::evacuated, state_before_loss(m)});
+          !done)
+        ctx.log("warning", "Failed to return cluster member " + m.name +
+                               " to service: " + done.error().detail);
+}
+
+result<node::operation> heal_at_request(const context& ctx, const caller& by, const member& lost) {
+  if (!is_shown_offline(ctx, *ctx.server().local_view(), lost))
     return fail(errc::bad_request, "Cluster member \"" + lost.name +
                                        "\" is not offline: evacuate it without this action");
-  return ctx.begin(healing_of(ctx, lost), [&ctx, by, lost](node::operations::handle&) {
-    const std::function<bool()> is_back = [&] { return ctx.online().contains(lost.id()); };
-    return begin_elsewhere(ctx, by, lost, is_back, true);
+  return ctx.begin(healing_of(ctx, lost), [&ctx, by, lost](node::operations::handle&) -> status {
+    const auto how = requested_promotion(ctx, lost.id());
+    const auto s = ctx.server().local_view();
+    const auto judged = failover::assess(
+        ctx, *s, s->referring<instance>(by_id(table::member, lost.id())), how.assumed);
+    return judged ? member_failover(ctx, by, lost, how).run(*judged) : judged.error();
   });
+}
+
+result<node::operation> promote_at_request(const context& ctx, const caller& by, const instance& i,
+                                           const promotion_request& asked) {
+  const auto s = ctx.server().local_view();
+  const auto owner = s->row<member>({}, {i.owner.value}).value_or(member{});
+  if (!awaits_promotion(i) && !is_shown_offline(ctx, *s, owner))
+    return fail(errc::bad_request, "Cannot promote a replica of \"" + i.name +
+                                       "\": its cluster member " + owner.name +
+                                       " is not offline. Use \"incus move\", which loses no data");
+  auto how = requested_promotion(ctx, awaits_promotion(i) ? member_id{} : i.owner);
+  how.only = asked.from;
+  how.wanted = asked.starts ? power::running : power::stopped;
+  return ctx.begin(operation_about(ctx, *s, i, "Promoting replica"),
+                   [&ctx, by, i, owner, how](node::operations::handle&) {
+                     return promote_one(ctx, by, i, owner, how);
+                   });
 }
 
 void heal(const context& ctx, const member& lost, const std::function<bool()>& is_back,
           const std::function<void(status)>& then) {
+  const failover::promotion how{
+      .assumed = {{lost.id()}, failover::silent_ms_of(ctx, lost.id()), true},
+      .is_owner_back = is_back};
+  const auto s = ctx.server().local_view();
+  const auto judged = failover::assess(ctx, *s, healable_on(*s, lost), how.assumed);
+  if (!judged) return then(judged.error());
+  // The protection monitor warns of each such instance, with the reason.
+  if (std::ranges::none_of(*judged, [](const assessed& one) { return one.outcome.is_possible(); }))
+    return then(fail(errc::unavailable, "No instance of " + lost.name + " can fail over now"));
   auto o = healing_of(ctx, lost);
   o.is_due = true;
   const auto begun =
-      ctx.begin(std::move(o), [&ctx, lost, is_back, then](node::operations::handle&) {
+      ctx.begin(std::move(o), [&ctx, lost, how, all = *judged, then](node::operations::handle&) {
         told_once waits(then);
-        auto how = begin_elsewhere(ctx, the_cluster("healing"), lost, is_back, false);
-        waits.ended(how);
-        return how;
+        auto done = member_failover(ctx, the_cluster("healing"), lost, how).run(all);
+        waits.ended(done);
+        return done;
       });
   if (!begun) then(begun.error());
 }

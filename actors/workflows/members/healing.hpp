@@ -1,20 +1,31 @@
 #pragma once
 #include "actors/workflows/context.hpp"
 
-/// Instances of a member that was lost begin elsewhere.
+/// Fails over the instances of a lost member.
 namespace muster::workflows {
 
-/// Whether a member has instances that may be made anew elsewhere.
-bool is_healable(const context& ctx, const state_view& s, const member& lost);
-/// Makes them anew elsewhere, as an operation. @param is_back nothing more is moved then
-/// @param then called once, with how it ended
+/// Returns whether the member has fenced instances that are to run elsewhere.
+bool is_healable(const state_view& s, const member& lost);
+/// Fails over those whose verdict allows it, as an operation. @param is_back ends the failover
+/// @param then called once, with the result
 void heal(const context& ctx, const member& lost, const std::function<bool()>& is_back,
           const std::function<void(status)>& then);
-/// Somebody says that the member is off for certain: whatever of it has replicas goes on from them,
-/// as an operation. @errors errc::bad_request: it is not offline
+/// An operator says that the member is off: promotes the replicas of all its instances, as an
+/// operation. The operation fails with the names of the instances that stay.
+/// @errors errc::bad_request: the member is not offline
 result<node::operation> heal_at_request(const context& ctx, const caller& by, const member& lost);
-/// Who was lost and is back keeps what has not moved yet, also when the leader that was about to
-/// move it has gone.
+
+struct promotion_request {
+  member_id from{};  ///< none: the best replica
+  bool starts = true;
+};
+/// Promotes a replica of one instance whose member is offline or was removed, as an operation.
+/// @errors errc::bad_request
+result<node::operation> promote_at_request(const context& ctx, const caller& by, const instance& i,
+                                           const promotion_request& asked);
+
+/// While members of an older release are in the cluster: gives a lost member that is back the
+/// instances that have not failed over yet. Newer members return by themselves.
 void take_back(const context& ctx);
 
 }  // namespace muster::workflows

@@ -27,6 +27,9 @@ struct placement_request {
   std::string reason = "new";
   std::string source = "{}";
   bool start = false;
+  /// Of a plan: the candidates, and the destinations of the instances that were decided before.
+  const scheduler::placement* ranked = nullptr;
+  const std::map<object_id, member_id>* decided = nullptr;
 };
 
 /// Keys of an instance's configuration.

@@ -4,8 +4,6 @@
 /// Instances that go to another member by rounds of their files: nearly all while they run.
 namespace muster::workflows {
 
-/// Value of `was_running_key`: it was stopped for a move that nobody takes up if it is cut short.
-inline constexpr const char* stopped_to_move = "MOVING";
 /// Such instances of this member run again, whether they have come or stayed. Blocks.
 void end_cut_moves(const context& ctx);
 

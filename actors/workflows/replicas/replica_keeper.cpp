@@ -3,7 +3,6 @@
 #include "actors/raft/guarded.hpp"
 #include "actors/workflows/periodic.hpp"
 #include "actors/workflows/replicas/held_replicas.hpp"
-#include "actors/workflows/replicas/holders.hpp"
 #include "actors/workflows/replicas/journeys.hpp"
 #include "actors/workflows/replicas/kept_files.hpp"
 #include "actors/workflows/replicas/own_replicas.hpp"
@@ -111,7 +110,7 @@ replica_settings replicas_of(const context& ctx, raft::stop_member stop) {
   };
   with.sync = [&ctx](const sync_stream& one) { run_scheduled_sync(ctx, one.instance, one.to); };
   with.place = [&ctx, none_wants_at = std::make_shared<log_index>()] {
-    if (leads(ctx)) place_replicas_of_all(ctx, *none_wants_at);
+
   };
   with.tend = [&ctx, warned_at = std::make_shared<std::optional<clock::time_point>>()] {
     guard_kept_files(ctx, *warned_at);

@@ -3,6 +3,7 @@
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/workflows/replicas/own_replicas.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/replica_wish.hpp"
 
@@ -30,7 +31,7 @@ std::vector<shown_replica> replicas_here(const context& ctx) {
   const auto s = ctx.server().local_view();
   for (const auto& i : s->referring<instance>(by_id(table::member, ctx.server().self()))) {
     const auto wish = replica_wish_of(*s, i);
-    if (wish.count == 0 && i.holders.empty()) continue;
+    if ((wish.count == 0 && i.holders.empty()) || awaits_promotion(i)) continue;
     shown_replica one{
         key_of(i), i.name, project_name(*s, i.head.project),
         "",        {},     static_cast<std::uint64_t>(interval_here(ctx, *s, i).count())};

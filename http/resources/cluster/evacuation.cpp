@@ -1,6 +1,8 @@
 #include "actors/workflows/members/evacuation.hpp"
 
+#include "actors/workflows/members/evacuation_planner.hpp"
 #include "actors/workflows/members/healing.hpp"
+#include "actors/workflows/members/restoration.hpp"
 #include "http/resources/resources.hpp"
 
 namespace muster::http {

@@ -1,8 +1,10 @@
 #include "actors/state/commands/removal.hpp"
 
+#include "actors/workflows/failover/assessment.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/intent.hpp"
 
 #include <thread>
 
@@ -32,6 +34,29 @@ void see_out(api& a, const member& gone) {
   if (a.server().is_out(gone.id())) a.server().tell_removed(gone);
 }
 
+/// Refuses to remove the member that has the last usable replica of an instance whose owner is
+/// gone.
+status check_no_last_replica(api& a, const state_view& s, const member& leaving) {
+  const auto online = a.online();
+  auto stranded = failover::instances_with_protection(s);
+  std::erase_if(stranded, [&](const instance& i) {
+    return std::ranges::count(i.holders, leaving.id()) == 0 ||
+           (online.contains(i.owner) && !awaits_promotion(i));
+  });
+  if (stranded.empty()) return ok();
+  const auto judged =
+      failover::assess(a.work(), s, stranded, {.lost = {leaving.id()}, .is_requested = true});
+  if (!judged) return judged.error();
+  std::string names;
+  for (const auto& [row, outcome] : *judged)
+    if (!outcome.is_possible() || outcome.recreates)
+      names += (names.empty() ? "" : ", ") + row.name;
+  if (names.empty()) return ok();
+  return fail(errc::refused,
+              "Cluster member \"" + leaving.name + "\" has the last replica of: " + names +
+                  ". Promote and move these instances first, or use --force to lose the replicas");
+}
+
 response remove(api& a, const request& r, const std::string& name) {
   auto read = a.server().read(node::freshness::strict);
   if (!read) return error(read.error());
@@ -49,10 +74,11 @@ response remove(api& a, const request& r, const std::string& name) {
     fetch_what_is_only_there(a, s, m->id());
     if (auto empty = state::check_holds_nothing(*a.server().local_view(), m->id()); !empty)
       return error(empty.error());
+    if (auto spare = check_no_last_replica(a, s, *m); !spare) return error(spare.error());
     if (!a.online().contains(m->id()))
       return error(503, "Cluster member \"" + name +
                             "\" is offline: start it, or remove it with --force; then nothing of "
-                            "it is kept");
+                            "it is kept but the replicas of its instances");
   }
   read->state.reset();  // no view is held while others are waited for
   fault_point("removal.before_write");

@@ -1,6 +1,9 @@
 #include "actors/scheduler/what_if.hpp"
 
+#include "actors/fence/marks.hpp"
 #include "actors/scheduler/wishes.hpp"
+#include "actors/workflows/members/evacuation_planner.hpp"
+#include "http/resources/failover/failover_json.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
@@ -60,7 +63,59 @@ result<scheduler::fleet> fleet_now(api& a) {
   return answer.get();
 }
 
+/// Writes the verdicts about the lost members' instances, and the instances that other members stop
+/// if there is no quorum.
+status write_failover_outcome(json_writer& w, api& a, const state_view& s,
+                              const std::set<member_id>& lost, bool has_quorum) {
+  std::vector<instance> stranded;
+  std::vector<std::string> fenced;
+  for (auto& i : failover::instances_with_protection(s)) {
+    const auto owner = s.row<member>({}, {i.owner.value}).value_or(member{});
+    const bool is_fenced =
+        fence::wants_healing(s, i) && owner.own_config.contains(fence::lease_key);
+    if (lost.contains(i.owner))
+      stranded.push_back(std::move(i));
+    else if (!has_quorum && is_fenced && i.wanted != power::stopped)
+      fenced.push_back(project_name(s, i.head.project) + "/" + i.name);
+  }
+  const auto judged = failover::assess(a.work(), s, stranded, {lost});
+  if (!judged) return judged.error();
+  write_verdicts(w.field("fenced", fenced).key("failover"), s, *judged);
+  return ok();
+}
+
+response show_evacuation_plan(api& a, const request& r) {
+  const auto read = a.server().read(node::freshness::strict);
+  if (!read) return error(read.error());
+  const auto& s = *read->state;
+  const auto m = s.by_name<member>({}, r.parameter("evacuate"));
+  if (!m) return error(404, "Cluster member \"" + r.parameter("evacuate") + "\" not found");
+  const auto mode = r.parameter("mode");
+  if (!mode.empty() && !workflows::is_evacuation_mode(mode))
+    return error(400, "Invalid evacuation mode \"" + mode + "\"");
+  const auto stored = s.row<evacuation_plan>({}, m->head.id);
+  const bool is_under_way = stored && stored->is_decided;
+  const auto plan = is_under_way ? *stored : workflows::plan_for_member(a.work(), s, *m, mode);
+  if (!plan) return error(plan.error());
+  json_writer w;
+  w.begin_object()
+      .field("member", m->name)
+      .field("under_way", is_under_way)
+      .key("steps")
+      .begin_array();
+  for (const auto& step : plan->steps) {
+    const auto i = s.row<instance>(step.instance.project, step.instance.id);
+    if (!i) continue;
+    w.begin_object().field("name", project_name(s, i->head.project) + "/" + i->name);
+    w.field("to", s.row<member>({}, {step.target.value}).value_or(member{}).name);
+    w.field("running", step.was_running).field("must_move", step.must_move);
+    w.field("why", step.reason).end_object();
+  }
+  return sync(w.end_array().end_object().take());
+}
+
 response what_if(api& a, const request& r) {
+  if (!r.parameter("evacuate").empty()) return show_evacuation_plan(a, r);
   auto running = a.server().now();
   auto read = a.server().read(node::freshness::usual);
   if (!running || !read) return error(running ? read.error() : running.error());
@@ -94,7 +149,10 @@ response what_if(api& a, const request& r) {
         .field("to", name(i.there.chosen))
         .field("why", scheduler::told(i.there))
         .end_object();
-  return sync(w.end_array().end_object().take());
+  if (auto written = write_failover_outcome(w.end_array(), a, s, *lost, then.has_quorum());
+      !written)
+    return error(written.error());
+  return sync(w.end_object().take());
 }
 
 }  // namespace

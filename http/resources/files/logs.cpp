@@ -2,7 +2,7 @@
 
 #include "actors/instances/container.hpp"
 #include "actors/instances/machines/machine_files.hpp"
-#include "actors/workflows/replicas/replica_healing.hpp"
+#include "actors/workflows/failover/promotion.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -29,20 +29,20 @@ storage::descriptor open_log(api& a, const instance& i, const std::string& file,
 
 std::optional<std::string> log_of(api& a, const instance& i, const std::string& name) {
   const auto file = open_log(a, i, name, O_RDONLY);
-  struct stat about {};
+  struct stat about{};
   if (file.fd < 0 || ::fstat(file.fd, &about) != 0 || !S_ISREG(about.st_mode)) return std::nullopt;
   const auto size = static_cast<std::uint64_t>(about.st_size);
   std::string text(std::min<std::uint64_t>(size, log_bytes_max), '\0');
   text.resize(storage::read_at(file.fd, size - text.size(), text.data(), text.size()).value_or(0));
   // The one text of the server's that `incus info` shows.
   return name == "lxc.log" || name == "qemu.log"
-             ? workflows::losses_of(*a.server().local_view(), i) + text
+             ? failover::losses_of(*a.server().local_view(), i) + text
              : text;
 }
 
 void clear_log(api& a, const instance& i, const std::string& name) {
   const auto file = open_log(a, i, name, O_WRONLY);
-  struct stat about {};
+  struct stat about{};
   if (file.fd >= 0 && ::fstat(file.fd, &about) == 0 && S_ISREG(about.st_mode))
     (void)!::ftruncate(file.fd, 0);
 }

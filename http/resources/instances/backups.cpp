@@ -192,7 +192,8 @@ response export_backup(api& a, const request& r, const state_view& s) {
   const auto i = s.by_name<instance>(api::project_of(s, r, ""), r.found.at("name"));
   const auto one = i ? s.by_name<backup>(within(*i), r.found.at("backup")) : std::nullopt;
   if (!one) return error(404, no_backup);
-  return send_backup(a, r, i->owner, instances::backup_path(a.server().data_dir(), *i, *one));
+  return send_backup(a, r, one->stored_on ? one->stored_on : i->owner,
+                     instances::backup_path(a.server().data_dir(), *i, *one));
 }
 
 }  // namespace

@@ -44,6 +44,10 @@ result<action> read_action(const json_object& body) {
   return *std::move(act);
 }
 
+bool allows_starts(const member& m) {
+  return m.state == member_state::created || m.state == member_state::returned;
+}
+
 response change_state(api& a, const request& r, const std::string& name) {
   const auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
@@ -56,7 +60,7 @@ response change_state(api& a, const request& r, const std::string& name) {
   const auto i = s.by_name<instance>(api::project_of(s, r, ""), name);
   if (!i) return error(404, "Instance not found");
   const auto on = s.row<member>({}, {i->owner.value});
-  if (on && on->state != member_state::created && wanted != "stop")
+  if (on && !allows_starts(*on) && wanted != "stop")
     return error(403, "Cluster member is evacuated");
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
   if (wanted == "start" && i->status == instance_status::frozen) act->what = orders::unfreeze{};
@@ -80,6 +84,9 @@ status change_own_states(api& a, const request& r, const orders::any& what) {
   auto rows = s->all<instance>(api::project_of(*s, r, ""));
   std::erase_if(
       rows, [&](const instance& i) { return i.owner != a.server().self() || is_done(i, what); });
+  const auto me = s->row<member>({}, {a.server().self().value});
+  if (me && !allows_starts(*me) && !rows.empty() && !std::holds_alternative<orders::stop>(what))
+    return fail(errc::forbidden, "Cluster member \"" + me->name + "\" is evacuated");
   std::vector<status> ends(rows.size(), ok());
   workflows::at_once(rows.size(), threads_max, [&] {
     return [&](std::size_t n) { ends[n] = a.order(r, key_of(rows[n]), what); };

@@ -55,7 +55,9 @@ response send_away(api& a, const request& r) {
   if (!i) return error(i.error());
   const auto to = a.server().local_view()->by_name<member>({}, r.parameter("to"));
   if (!to) return error(404, "Cluster member not found");
-  return answer_of(workflows::relocate_or_stay(a.work(), a.for_whom(r), *i, *to));
+  const auto start = r.parameter("hold").empty() ? workflows::start_after_move::at_once
+                                                 : workflows::start_after_move::later;
+  return answer_of(workflows::relocate_or_stay(a.work(), a.for_whom(r), *i, *to, start));
 }
 
 }  // namespace

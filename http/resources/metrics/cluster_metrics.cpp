@@ -1,10 +1,12 @@
 #include "http/resources/metrics/cluster_metrics.hpp"
 
+#include "actors/workflows/failover/assessment.hpp"
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/replicas/replica_report.hpp"
 #include "http/resources/cluster/member_status.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/text_rules.hpp"
+#include "schemas/projects.hpp"
 
 #include <algorithm>
 #include <set>
@@ -119,6 +121,30 @@ void write_replicas(metric_page& page, api& a) {
                     all.begin(), all.end(), [](const auto& r) { return r.is_late(); })));
 }
 
+/// Writes the verdicts about the protected instances of this member.
+void write_failover(metric_page& page, api& a, const state_view& s) {
+  const auto own = failover::instances_with_protection(s, a.server().self());
+  std::vector<failover::assessed> judged;
+  if (!own.empty()) {
+    auto assessed = failover::assess_each_member(a.work(), s, own);
+    if (!assessed)
+      return a.log("warning", "Failed to compute the failover metrics: " + assessed.error().detail);
+    judged = *std::move(assessed);
+  }
+  page.begin({"muster_failover_possible", gauge,
+              "Whether a protected instance of this member can fail over now."});
+  for (const auto& [row, outcome] : judged)
+    if (outcome.is_protected)
+      page.line({{"name", row.name}, {"project", project_name(s, row.head.project)}},
+                std::uint64_t{outcome.is_possible()});
+  page.begin({"muster_failover_loss_seconds", gauge,
+              "Seconds of writes that a failover of the instance would lose now."});
+  for (const auto& [row, outcome] : judged)
+    if (outcome.is_possible() && !outcome.recreates)
+      page.line({{"name", row.name}, {"project", project_name(s, row.head.project)}},
+                failover::loss_seconds(outcome.loss_ms));
+}
+
 void write_work(metric_page& page) {
 #define MUSTER_SHOW_COUNT(member, name, about) \
   page.begin({name, counter, about}).line({}, std::uint64_t{counts().member});
@@ -138,6 +164,7 @@ void write_cluster_metrics(metric_page& page, api& a, const state_view& s) {
   page.begin({"muster_image_copies_missing", gauge, "Copies of images that members lack."})
       .line({}, std::uint64_t{workflows::missing_copies(a.work(), s)});
   write_replicas(page, a);
+  write_failover(page, a, s);
   write_vault_metrics(page, s);
   write_work(page);
 }

@@ -4,6 +4,7 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/replicas/replica_report.hpp"
 #include "http/resources/cluster/member_status.hpp"
+#include "http/resources/failover/failover_json.hpp"
 #include "http/resources/overview/verdict.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/vaults/vault_json.hpp"
@@ -109,6 +110,7 @@ public:
     online_ = a.online();
     for (const auto& text : a.work().ask_others(*state_, "/internal/overview/own")) add_part(text);
     add_part(own_part(a));
+    judge_failover();
     for (const auto& h : now_->peers().health()) links_[h.id] = h;
     for (auto& w : state_->all<warning>())
       if (w.status != warning_status::resolved)
@@ -139,6 +141,7 @@ public:
     w.field("may_fail", judged.may_fail).end_object();
     w.key("members").raw(members.text());
     write_work(w);
+    write_verdicts(w.key("failover"), *state_, verdicts_);
     w.key("vaults").begin_array();
     for (const auto& v : state_->all<vault>()) {
       begin_vault(w, *state_, v);
@@ -155,6 +158,31 @@ private:
   void add_part(const std::string& text) {
     if (auto part = json_object::parse(text, limits::answer_bytes_max))
       parts_.emplace(part->text("name"), *part);
+  }
+  void judge_failover() {
+    const auto all = failover::instances_with_protection(*state_);
+    if (all.empty()) return;
+    auto judged = failover::assess_each_member(api_.work(), *state_, all);
+    if (!judged)
+      return found_.warnings.push_back("Cannot tell which instances can fail over: " +
+                                       judged.error().detail);
+    verdicts_ = *std::move(judged);
+    for (const auto& [row, outcome] : verdicts_)
+      for (const auto& r : outcome.replicas)
+        replica_problems_[{project_name(*state_, row.head.project), row.name, name_of(r.on)}] =
+            r.problem();
+    // An answer has a size limit, so the instances that need attention come first.
+    std::stable_partition(verdicts_.begin(), verdicts_.end(), [](const failover::assessed& one) {
+      return one.outcome.is_protected && !one.outcome.is_possible();
+    });
+    verdicts_.resize(std::min(verdicts_.size(), replicas_told_max));
+  }
+  /// Returns why a replica is not being synced, or else why a failover would not use it.
+  std::string problem_of(const json_object& replica) const {
+    const auto judged =
+        replica_problems_.find({replica.text("project"), replica.text("name"), replica.text("on")});
+    const bool is_complete = replica.has("age_ms") && judged != replica_problems_.end();
+    return replica.text("why").empty() && is_complete ? judged->second : replica.text("why");
   }
   std::string name_of(member_id id) const {
     const auto m = state_->row<member>({}, {id.value});
@@ -337,8 +365,8 @@ private:
     for (const auto& [name, part] : parts_)
       for (const auto& r : part.objects("replicas").value_or(std::vector<json_object>{})) {
         w.begin_object().field("member", name);
-        for (const char* field : {"name", "project", "on", "why"}) w.field(field, r.text(field));
-        w.key("age_ms");
+        for (const char* field : {"name", "project", "on"}) w.field(field, r.text(field));
+        w.field("why", problem_of(r)).key("age_ms");
         r.has("age_ms") ? w.value(r.number("age_ms")) : w.null();
         for (const char* field : {"interval_ms", "bytes", "took_ms"})
           w.field(field, r.number(field));
@@ -356,6 +384,9 @@ private:
   std::map<member_id, link::peer_health> links_;
   std::vector<std::string> mended_;  ///< by the members themselves, lately
   std::vector<warning> open_;
+  std::vector<failover::assessed> verdicts_;
+  std::map<std::array<std::string, 3>, std::string>
+      replica_problems_;  ///< by project, name, member
   seen_cluster found_;
 };
 

@@ -2,6 +2,8 @@
 #include "actors/volumes/volume_files.hpp"
 #include "actors/workflows/recovery/take_up.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
@@ -49,6 +51,18 @@ std::string own_list(api& a) {
     w.field("member", a.server().name()).field("seconds_ago", one.seconds_ago);
     w.field("left_behind", one.is_left_behind);
     w.field("snapshots", static_cast<std::uint64_t>(one.what.was.kept.size()));
+    all += (all.empty() ? "" : ",") + w.end_object().take();
+  }
+  const auto s = a.server().local_view();
+  for (const auto& i : s->referring<instance>(by_id(table::member, a.server().self()))) {
+    if (!awaits_promotion(i)) continue;
+    json_writer w;
+    w.begin_object().field("name", i.name).field("project", project_name(*s, i.head.project));
+    w.field("type", "instance").field("member", a.server().name()).field("replica", true);
+    w.field("seconds_ago", (wall_ms() - std::min(wall_ms(), i.head.modified_ms)) / 1000)
+        .field("left_behind", false);
+    w.field("snapshots",
+            std::uint64_t{s->all<instance_snapshot>(project_id{i.head.id.value}).size()});
     all += (all.empty() ? "" : ",") + w.end_object().take();
   }
   return all;
@@ -105,7 +119,7 @@ status bring_back_with_volumes(api& a, const request& r, const state_view& s, de
     return fail(errc::conflict,
                 "there is an instance \"" + i->name + "\" now: rename it, and try again");
   const auto me = s.row<member>({}, {a.server().self().value});
-  if (me && me->state == member_state::evacuated)
+  if (me && me->state != member_state::created)
     return fail(errc::refused, me->name + " is evacuated: incus cluster restore " + me->name);
   const auto home = project_name(s, home_of(s, {in->head.id.value}, "storage.volumes"));
   for (const auto& v : instances::set_volumes_apart(s, *i)) {

@@ -140,8 +140,14 @@ void script_functions::each_instance(const strings& arguments,
   const auto on = state_.find(table::member, {}, arguments[1]);
   if (!arguments[1].empty() && !on) return;
   state_.each(table::instance, in, [&](const object& o) {
-    const auto& i = std::get<instance>(o);
-    if (arguments[1].empty() || i.owner.value == on->value) see(i);
+    const auto* i = &std::get<instance>(o);
+    instance moved;
+    if (about_.decided && about_.decided->contains(i->head.id)) {
+      moved = *i;
+      moved.owner = about_.decided->at(i->head.id);
+      i = &moved;
+    }
+    if (arguments[1].empty() || i->owner.value == on->value) see(*i);
     return true;
   });
 }

@@ -94,7 +94,8 @@ void fill_members(filling& db, const sql_source& from) {
   for (const auto& m : from.state.all<member>()) {
     const auto id = m.head.id.value;
     // Incus counts: created 0, pending 1, evacuated 2, evacuating 3, restoring 4.
-    const auto state = static_cast<std::uint64_t>(m.state == member_state::returned ? member_state::evacuated : m.state);
+    const auto state = static_cast<std::uint64_t>(
+        m.state == member_state::returned ? member_state::evacuated : m.state);
     nodes.add(id, m.name, m.description, m.address, state ? state + 1 : 0, m.architecture,
               m.failure_domain);
     for (const auto& [key, value] : m.config) config.add(id, key, value);

@@ -1,0 +1,98 @@
+#include "actors/workflows/failover/assessment.hpp"
+
+#include "actors/workflows/failover/gathering.hpp"
+#include "schemas/replica_wish.hpp"
+
+#include <algorithm>
+
+namespace muster::failover {
+
+namespace {
+
+bool asks_for_protection(const string_map& config) {
+  return config.contains("cluster.replicas") || config.contains("cluster.healing");
+}
+
+inquiry inquiry_about(const state_view& s, const std::vector<instance>& all,
+                      const std::set<member_id>& lost) {
+  inquiry about{.lost = lost};
+  for (const auto& i : all) {
+    if (!i.holders.empty()) about.replicated.push_back(i);
+    if (is_recreated(s, i)) about.placed.push_back(i);
+  }
+  return about;
+}
+
+void add_verdicts(const state_view& s, const std::vector<instance>& all, const facts& known,
+                  const outage& assumed, std::vector<assessed>& judged) {
+  auto verdicts = judge_together(s, all, known, assumed);
+  for (std::size_t n = 0; n < all.size(); ++n) judged.push_back({all[n], std::move(verdicts[n])});
+}
+
+}  // namespace
+
+/// Most instances want none, and that shows without expanding their profiles.
+std::vector<instance> instances_with_protection(const state_view& s, member_id owner) {
+  std::set<std::uint64_t> projects;
+  std::set<std::string> profiles;
+  for (const auto& p : s.all<project>())
+    if (asks_for_protection(p.config)) projects.insert(p.head.id.value);
+  for (const auto& p : s.all<profile>())
+    if (asks_for_protection(p.config)) profiles.insert(p.name);
+  std::vector<instance> all;
+  const auto collect = [&](const instance& i) {
+    const auto may_ask = [&](const std::string& name) { return profiles.contains(name); };
+    const bool is_candidate = asks_for_protection(i.config) ||
+                              projects.contains(i.head.project.value) ||
+                              std::ranges::any_of(i.profiles, may_ask);
+    const auto wish = is_candidate ? replica_wish_of(s, i) : replica_wish{};
+    if (!i.holders.empty() || wish.count != 0 || !wish.healing.empty()) all.push_back(i);
+  };
+  if (owner)
+    for (const auto& i : s.referring<instance>(by_id(table::member, owner))) collect(i);
+  else
+    s.each(table::instance, std::nullopt, [&](const object& row) {
+      collect(std::get<instance>(row));
+      return true;
+    });
+  return all;
+}
+
+result<std::vector<assessed>> assess(const workflows::context& ctx, const state_view& s,
+                                     const std::vector<instance>& all, const outage& assumed) {
+  const auto known = gather_facts(ctx, s, inquiry_about(s, all, assumed.lost));
+  if (!known) return known.error();
+  std::vector<assessed> judged;
+  add_verdicts(s, all, *known, assumed, judged);
+  return judged;
+}
+
+result<std::vector<assessed>> assess_each_member(const workflows::context& ctx, const state_view& s,
+                                                 const std::vector<instance>& all,
+                                                 facts* gathered) {
+  auto known = gather_facts(ctx, s, inquiry_about(s, all, {}));
+  if (!known) return known.error();
+  std::map<member_id, std::vector<instance>> by_owner;
+  for (const auto& i : all) by_owner[i.owner].push_back(i);
+  std::vector<assessed> judged;
+  for (const auto& [owner, own] : by_owner) {
+    const auto silent_ms = known->online.contains(owner) ? 0 : silent_ms_of(ctx, owner);
+    add_verdicts(s, own, *known, {.silent_ms = silent_ms}, judged);
+  }
+  if (gathered) *gathered = *std::move(known);
+  return judged;
+}
+
+std::uint64_t silent_ms_of(const workflows::context& ctx, member_id other) {
+  using workflows::clock;
+  const auto running = ctx.server().now();
+  if (!running) return 0;
+  for (const auto& peer : (*running)->peers().health())
+    if (peer.id == other && peer.last_heard != clock::time_point{})
+      return static_cast<std::uint64_t>(
+          std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - peer.last_heard)
+              .count());
+  return 0;
+}
+
+}  // namespace muster::failover

@@ -1,0 +1,27 @@
+#pragma once
+#include "actors/workflows/context.hpp"
+#include "actors/workflows/failover/facts.hpp"
+
+/// Asks members for the facts that verdicts and plans need.
+namespace muster::failover {
+
+/// What one member is asked about.
+struct question {
+  std::vector<object_id> replicas{};  ///< instances whose replica it is to describe
+  std::vector<object_id> starts{};    ///< instances whose start it is to check
+  bool about_vms = false;
+};
+constexpr std::size_t ids_per_request = 200;
+/// Answers for this member, as JSON.
+std::string answer_question(const workflows::context& ctx, const question& asked);
+
+struct inquiry {
+  std::vector<instance> replicated{};  ///< their replica members are asked
+  std::vector<instance> placed{};      ///< any member may become their target
+  std::set<member_id> lost{};          ///< not asked
+};
+/// Blocks; a silent member costs two seconds. @errors errc::unavailable, errc::timed_out
+result<facts> gather_facts(const workflows::context& ctx, const state_view& s,
+                           const inquiry& about);
+
+}  // namespace muster::failover

@@ -1,0 +1,100 @@
+#include "actors/workflows/failover/host_checks.hpp"
+
+#include "actors/host/personalities.hpp"
+#include "actors/instances/devices/proxy_address.hpp"
+#include "actors/instances/machines/qemu.hpp"
+#include "schemas/basic/architectures.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/projects.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+namespace muster::failover {
+
+namespace {
+
+/// Binds the address without listening, and returns the error number. With SO_REUSEADDR such a
+/// socket cannot keep a real listener from starting at the same time.
+int bind_error(const instances::proxy_address& at, std::uint16_t port) {
+  const bool is_udp = at.how == instances::proxy_address::kind::udp;
+  const int fd = ::socket(at.is_v6() ? AF_INET6 : AF_INET,
+                          (is_udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
+  if (fd < 0) return errno;
+  const int on = 1;
+  if (!is_udp) ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  sockaddr_in6 v6{};
+  v6.sin6_family = AF_INET6;
+  v6.sin6_port = htons(port);
+  std::memcpy(&v6.sin6_addr, at.address->bytes.data(), sizeof v6.sin6_addr);
+  sockaddr_in v4{};
+  v4.sin_family = AF_INET;
+  v4.sin_port = htons(port);
+  std::memcpy(&v4.sin_addr, &at.address->bytes[sizeof v6.sin6_addr - sizeof v4.sin_addr],
+              sizeof v4.sin_addr);
+  const int failed = at.is_v6() ? ::bind(fd, reinterpret_cast<const sockaddr*>(&v6), sizeof v6)
+                                : ::bind(fd, reinterpret_cast<const sockaddr*>(&v4), sizeof v4);
+  const int error = failed != 0 ? errno : 0;
+  ::close(fd);
+  return error;
+}
+
+std::string proxy_obstacle(const instances::proxy& device) {
+  constexpr std::size_t probed_ports_max = 1024;  // bounds the work that one device causes
+  if (device.bind == "instance" || device.bind == "container" || device.nat == "true") return {};
+  const auto at = instances::parse_proxy_address(device.listen);
+  if (!at)
+    return "the proxy device " + in_quotes(device.device) + " is invalid: " + at.error().detail;
+  if (!at->address) return {};  // a Unix socket
+  for (std::size_t n = 0; n < std::min(at->ports.size(), probed_ports_max); ++n)
+    if (const int error = bind_error(*at, at->ports[n]); error != 0)
+      return "the proxy device " + in_quotes(device.device) + " cannot listen on " + at->host +
+             " port " + std::to_string(at->ports[n]) + " there: " + std::strerror(error);
+  return {};
+}
+
+std::string nic_obstacle(const state_view& s, const instance& i, const instances::nic& device) {
+  const auto link =
+      device.vlan.empty() ? device.link : device.vlan.substr(0, device.vlan.rfind('.'));
+  if (device.type == instances::wire_type || link.empty() || ::if_nametoindex(link.c_str()) != 0)
+    return {};
+  if (device.type == "veth" && find_network(s, i.head.project, link))
+    return {};  // the records tell
+  return "it lacks the interface " + in_quotes(link) + " for the device " +
+         in_quotes(device.device);
+}
+
+std::string disk_obstacle(const instances::disk& device) {
+  const bool has_numbers = !device.node.empty() && device.node.find(" -1 ") == std::string::npos;
+  if (!device.is_required || has_numbers || !device.directory.empty() ||
+      !device.host_path.starts_with('/') || ::access(device.host_path.c_str(), F_OK) == 0)
+    return {};
+  return "it lacks " + device.host_path + " for the device " + in_quotes(device.device);
+}
+
+}  // namespace
+
+std::string host_obstacle(const workflows::context& ctx, const state_view& s, instance i) {
+  if (is_machine(i))
+    if (const auto runs = instances::machines::check_qemu(); !runs)
+      return "it runs no virtual machines: " + runs.error().detail;
+  if (architectures::is_personality(i.architecture) &&
+      std::ranges::count(host::supported_architectures(), i.architecture) == 0)
+    return "it cannot run the architecture " + i.architecture;
+  i.owner = ctx.server().self();
+  const auto box = instances::container_of(s, i, ctx.server().data_dir());
+  for (const auto& device : box.nics)
+    if (auto why = nic_obstacle(s, i, device); !why.empty()) return why;
+  for (const auto& device : box.disks)
+    if (auto why = disk_obstacle(device); !why.empty()) return why;
+  for (const auto& device : box.proxies)
+    if (auto why = proxy_obstacle(device); !why.empty()) return why;
+  return {};
+}
+
+}  // namespace muster::failover

@@ -1,0 +1,118 @@
+#include "actors/workflows/failover/protection_monitor.hpp"
+
+#include "actors/state/spreads/warning_scope.hpp"
+#include "actors/workflows/failover/assessment.hpp"
+#include "actors/workflows/failover/replica_placement.hpp"
+#include "schemas/basic/units.hpp"
+
+namespace muster::failover {
+
+namespace {
+
+using namespace std::chrono_literals;
+using workflows::clock;
+using workflows::context;
+constexpr std::chrono::milliseconds placement_interval = 2s;
+constexpr auto verdict_interval = 3s;  ///< in effect, every second placement
+/// A launch, a move or a restore ends the protection until the next sync; that needs no warning.
+constexpr auto warning_delay = 15s;
+
+class protection_monitor {
+public:
+  explicit protection_monitor(const context& ctx) : ctx_(ctx) {}
+
+  void reconcile() {
+    if (!workflows::leads(ctx_)) {
+      unprotected_since_.clear();
+      idle_at_ = {};
+      return;
+    }
+    const auto s = ctx_.server().local_view();
+    if (s->applied() == idle_at_) return;
+    const auto all = instances_with_protection(*s);
+    place_replicas_of(ctx_, *s, all, known_);
+    if (clock::now() < next_verdicts_) return;
+    next_verdicts_ = clock::now() + verdict_interval;
+    const auto judged = assess_each_member(ctx_, *s, all, &known_);
+    if (!judged)
+      return ctx_.log("warning",
+                      "Failed to check which instances can fail over: " + judged.error().detail);
+    auto wanted = warnings_for(*judged);
+    add_voter_warning(*s, wanted);
+    if (update_warnings(*s, std::move(wanted)) && all.empty()) idle_at_ = s->applied();
+  }
+
+private:
+  using warnings = std::map<row_key, raise_warning>;
+
+  warnings warnings_for(const std::vector<assessed>& judged) {
+    warnings wanted;
+    std::map<row_key, clock::time_point> since;
+    for (const auto& [row, outcome] : judged) {
+      if (!outcome.is_protected || outcome.is_possible()) continue;
+      const auto key = key_of(row);
+      const auto known = unprotected_since_.find(key);
+      since[key] = known == unprotected_since_.end() ? clock::now() : known->second;
+      wanted[key] = {state::failover_impossible, {}, key, outcome.reason, severity::high};
+    }
+    unprotected_since_ = std::move(since);
+    return wanted;
+  }
+
+  void add_voter_warning(const state_view& s, warnings& wanted) const {
+    constexpr std::size_t voters_needed = 3;
+    const auto config = s.only<server_config>().value_or(server_config{}).config;
+    if (units::number(value_in(config, "cluster.healing_threshold")).value_or(0) == 0 ||
+        known_.voters.size() >= voters_needed)
+      return;
+    wanted[{}] = {
+        state::too_few_voters,
+        {},
+        {},
+        "cluster.healing_threshold is set, but the cluster has fewer than three voters. If "
+        "a voter fails, no instance fails over, and the other members stop their "
+        "protected instances. Add members, or unset the key",
+        severity::moderate};
+  }
+
+  /// Returns whether all changes were committed. The next pass repeats those that were not.
+  bool update_warnings(const state_view& s, warnings wanted) {
+    std::vector<command_body> changes;
+    for (const auto& w : s.all<warning>()) {
+      if (w.status == warning_status::resolved ||
+          (w.type != state::failover_impossible && w.type != state::too_few_voters))
+        continue;
+      const auto still = wanted.extract(w.about);
+      if (!still)
+        changes.emplace_back(settle_warning{w.type, w.location, w.about});
+      else if (!still.mapped().message.starts_with(w.message))  // a stored message may be cut off
+        changes.emplace_back(still.mapped());
+    }
+    for (auto& [key, fresh] : wanted)
+      if (!key.id || clock::now() - unprotected_since_.at(key) >= warning_delay)
+        changes.emplace_back(std::move(fresh));
+    const auto by = workflows::the_cluster("failover");
+    return std::ranges::all_of(changes, [&](const command_body& change) {
+      const auto done = ctx_.submit(by, change);
+      return done || done.error().code == errc::not_found;  // the instance was deleted meanwhile
+    });
+  }
+
+  const context& ctx_;
+  facts known_;
+  log_index idle_at_;  ///< no instance needed anything in this state
+  clock::time_point next_verdicts_;
+  std::map<row_key, clock::time_point> unprotected_since_;
+};
+
+}  // namespace
+
+workflows::periodic_settings protection_monitor_of(const context& ctx, raft::stop_member stop) {
+  const auto look = [monitor = std::make_shared<protection_monitor>(ctx)] {
+    monitor->reconcile();
+    return placement_interval;
+  };
+  return {"protection", look, std::move(stop)};
+}
+
+}  // namespace muster::failover

@@ -1,0 +1,154 @@
+#include "actors/workflows/failover/replica_placement.hpp"
+
+#include "actors/instances/replicas/replicas_core.hpp"
+#include "actors/scheduler/wishes.hpp"
+#include "actors/workflows/failover/gathering.hpp"
+#include "actors/workflows/failover/start_obstacles.hpp"
+#include "actors/workflows/placement/placement.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/replica_wish.hpp"
+
+#include <algorithm>
+
+namespace muster::failover {
+
+namespace {
+
+using instances::holder_now;
+using instances::holder_to_be;
+
+class replica_placer {
+public:
+  replica_placer(const workflows::context& ctx, const state_view& s,
+                 const std::vector<instance>& all, const facts& known)
+      : ctx_(ctx), state_(s), known_(known), online_(ctx.online()) {
+    for (const auto& i : all)
+      for (const auto id : i.holders) ++replica_counts_[id];
+  }
+
+  void place(const instance& i) {
+    const auto wish = replica_wish_of(state_, i);
+    const auto next = choose(i, wish.barred_by.empty() ? wish.count : 0);
+    if (next == i.holders) return;
+    const auto done = ctx_.submit(workflows::the_cluster("replicas"),
+                                  place_replicas{key_of(i), i.generation, next});
+    if (done)
+      for (const auto id : next)
+        replica_counts_[id] += std::ranges::count(i.holders, id) == 0 ? 1U : 0U;
+    else if (done.error().code != errc::changed && done.error().code != errc::not_found)
+      ctx_.log("warning", "Failed to choose the replica members of instance " + i.name + ": " +
+                              done.error().detail);
+  }
+
+private:
+  /// Members that can start the instance come first. If there are too few, a member that cannot
+  /// start it still keeps its data safe.
+  std::vector<member_id> choose(const instance& i, std::size_t wanted) {
+    std::vector<holder_now> now;
+    std::size_t storing = 0;
+    for (const auto id : i.holders) {
+      const auto m = state_.row<member>({}, {id.value});
+      // A member that the project may not use gets no more data. It keeps its replica until
+      // another one is complete.
+      if (!m || !group_obstacle(state_, i, *m).empty()) continue;
+      const bool stores = can_store(i, *m);
+      storing += stores ? 1U : 0U;
+      now.push_back({id, stores && !has_reported_obstacle(i, *m, known_),
+                     origin_of(state_, i) == id, std::ranges::count(i.seeded, id) != 0});
+    }
+    if (instances::holders_missing(wanted, now) == 0)
+      return instances::choose_holders(wanted, now, {});
+    auto [able, unable] = find_candidates(i);
+    storing += able.size();
+    if (storing < wanted && !is_machine(i))
+      able.insert(
+          able.end(), unable.begin(),
+          unable.begin() + static_cast<std::ptrdiff_t>(std::min(wanted - storing, unable.size())));
+    return instances::choose_holders(wanted, now, std::move(able));
+  }
+
+  bool has_reported_obstacle(const instance& i, const member& m, const facts& reported) const {
+    return reported.members.contains(m.id()) && !start_obstacle(state_, i, m, reported).empty();
+  }
+
+  bool has_volume_conflict(const instance& i, member_id on) const {
+    const auto volumes = volumes_of(state_, i);
+    return std::ranges::any_of(
+        volumes, [&](const attached_volume& v) { return has_namesake(state_, v.row, on); });
+  }
+
+  bool can_store(const instance& i, const member& m) {
+    constexpr std::uint64_t away_ms_max = 300'000;  // a reboot is no reason to copy everything
+    const auto standing = state_.row<member_standing>({}, m.head.id).value_or(member_standing{});
+    const bool is_present = online_.contains(m.id()) || !standing.is_offline ||
+                            wall_ms() < standing.silent_since_ms + away_ms_max;
+    return is_present && record_obstacle(state_, i, m).empty() && !has_volume_conflict(i, m.id()) &&
+           !is_full(i, m.id());
+  }
+
+  /// Asks the scheduler once for each pool.
+  bool is_full(const instance& i, member_id on) {
+    scheduler::placement_wish asked{i.head.project, i.name, {}};
+    asked.bounds.takes.pool = scheduler::wish_of(state_, i).takes.pool;
+    const auto [full, is_new] = full_members_.try_emplace(asked.bounds.takes.pool);
+    if (is_new)
+      if (const auto seen = workflows::look_at_members(ctx_, asked))
+        for (const auto& v : seen->verdicts)
+          if (v.rejected_by.ends_with("disk is full")) full->second.insert(v.id);
+    return full->second.contains(on);
+  }
+
+  /// Returns the members that could get a new replica, in the scheduler's order: those whose host
+  /// can start the instance, and the others.
+  std::pair<std::vector<holder_to_be>, std::vector<holder_to_be>> find_candidates(
+      const instance& i) {
+    scheduler::placement_wish asked{i.head.project, i.name, scheduler::wish_of(state_, i)};
+    asked.bounds.away_from = i.owner;
+    asked.bounds.must_fit = true;
+    const auto seen = workflows::look_at_members(ctx_, asked);
+    if (!seen) return {};  // the verdict reports the missing replica, and the next pass tries again
+    std::vector<member> candidates;
+    auto probe = i;
+    probe.holders.clear();
+    for (const auto& v : seen->verdicts) {
+      const auto m = state_.row<member>({}, {v.id.value});
+      if (!v.rejected_by.empty() || !m || std::ranges::count(i.holders, v.id) != 0 ||
+          !can_store(i, *m))
+        continue;
+      candidates.push_back(*m);
+      if (has_host_needs(state_, i)) probe.holders.push_back(v.id);
+    }
+    const auto reported = gather_facts(ctx_, state_, {.replicated = {probe}});
+    if (!reported) return {};
+    const auto domain = state_.row<member>({}, {i.owner.value}).value_or(member{}).failure_domain;
+    std::pair<std::vector<holder_to_be>, std::vector<holder_to_be>> sorted;
+    for (const auto& m : candidates)
+      if (!reported->silent.contains(m.id()))
+        (has_reported_obstacle(i, m, *reported) ? sorted.second : sorted.first)
+            .push_back({m.id(), m.failure_domain != domain, replica_counts_[m.id()]});
+    return sorted;
+  }
+
+  const workflows::context& ctx_;
+  const state_view& state_;
+  const facts& known_;
+  std::set<member_id> online_;
+  std::map<member_id, std::size_t> replica_counts_;
+  std::map<std::string, std::set<member_id>> full_members_;  ///< by pool
+};
+
+}  // namespace
+
+void place_replicas_of(const workflows::context& ctx, const state_view& s,
+                       const std::vector<instance>& all, const facts& known) {
+  if (s.only<cluster>().value_or(cluster{}).level < levels::fourth) return;
+  replica_placer placer(ctx, s, all, known);
+  for (const auto& i : all)
+    if (i.status != instance_status::creating && i.status != instance_status::error)
+      placer.place(i);
+}
+
+}  // namespace muster::failover

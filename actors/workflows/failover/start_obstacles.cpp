@@ -1,0 +1,151 @@
+#include "actors/workflows/failover/start_obstacles.hpp"
+
+#include "actors/scheduler/architecture_rules.hpp"
+#include "actors/scheduler/wishes.hpp"
+#include "schemas/basic/architectures.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/network_kinds.hpp"
+#include "schemas/projects.hpp"
+
+#include <algorithm>
+
+namespace muster::failover {
+
+namespace {
+
+constexpr std::uint64_t default_vm_memory = 1ULL << 30;
+
+std::uint64_t memory_needed(const state_view& s, const instance& i) {
+  const auto limit = units::bytes(value_in(expand(s, i).config, "limits.memory")).value_or(0);
+  return limit == 0 && is_machine(i) ? default_vm_memory : limit;
+}
+
+std::string network_obstacle(const state_view& s, const instance& i, const device_map& devices,
+                             member_id on) {
+  for (const auto& [name, device] : devices) {
+    const auto named = value_in(device, "network");
+    if (value_in(device, "type") != "nic" || named.empty()) continue;
+    const auto found = find_network(s, i.head.project, named);
+    if (!found) continue;
+    const auto part = found->across.parts.find(on);
+    if (part != found->across.parts.end() && part->second.state == part_state::errored)
+      return "the network " + in_quotes(named) + " is unavailable there";
+  }
+  return {};
+}
+
+/// A strict group that spreads its instances allows one in each member or failure domain.
+std::string placement_group_obstacle(const state_view& s, const instance& i, const member& on) {
+  const auto wish = scheduler::wish_of(s, i);
+  if (wish.takes.beside.empty() || !wish.near.is_strict || wish.near.is_compact) return {};
+  for (const auto& m : s.all<member>()) {
+    const bool is_same_place =
+        m.id() == on.id() || (wish.near.over_domains && m.failure_domain == on.failure_domain);
+    if (!is_same_place) continue;
+    for (const auto& other : s.referring<instance>(by_id(table::member, m.id()), i.head.project))
+      if (other.head.id != i.head.id &&
+          scheduler::load_of(other.head.project, expand(s, other)).beside == wish.takes.beside)
+        return "its strict placement group already has " + in_quotes(other.name) + " there";
+  }
+  return {};
+}
+
+/// A VM takes its memory at the start. A container takes only what it uses, up to its limit.
+std::string resource_obstacle(const state_view& s, const instance& i, const member_facts& host,
+                              const facts& known) {
+  const auto needed = memory_needed(s, i);
+  if (host.memory_total != 0 && needed > (is_machine(i) ? host.memory_free : host.memory_total))
+    return "it has too little memory for the " + std::to_string(needed >> 20) +
+           " MiB of the instance";
+  const bool is_kvm_anywhere =
+      std::ranges::any_of(known.members, [](const auto& one) { return one.second.has_kvm; });
+  if (is_machine(i) && !host.has_kvm && is_kvm_anywhere) return "it has no KVM";
+  return {};
+}
+
+}  // namespace
+
+bool has_host_needs(const state_view& s, const instance& i) {
+  if (is_machine(i) || architectures::is_personality(i.architecture)) return true;
+  const auto devices = expand(s, i).devices;
+  return std::ranges::any_of(devices, [&](const auto& item) {
+    const auto& device = item.second;
+    const auto type = value_in(device, "type");
+    if (type == "disk") return value_in(device, "source").starts_with('/');
+    if (type != "nic") return type == "proxy" || type.starts_with("unix-");
+    const auto found = find_network(s, i.head.project, value_in(device, "network"));
+    return found ? kind_of_network(found->type).has_parent : !value_in(device, "parent").empty();
+  });
+}
+
+std::string group_obstacle(const state_view& s, const instance& i, const member& on) {
+  const auto wish = scheduler::wish_of(s, i);
+  const auto is_in = [&](const std::string& group) {
+    return std::ranges::count(on.groups, group) != 0;
+  };
+  if (!wish.allowed_groups.empty() && std::ranges::none_of(wish.allowed_groups, is_in))
+    return "it is in none of the project's cluster groups";
+  if (!wish.group.empty() && !is_in(wish.group))
+    return "it is not in the cluster group " + in_quotes(wish.group);
+  return {};
+}
+
+std::string record_obstacle(const state_view& s, const instance& i, const member& on) {
+  if (!may_receive(on)) return "it is evacuated";
+  if (!scheduler::check_architecture(i, on))
+    return "it cannot run the architecture " + i.architecture;
+  if (auto why = group_obstacle(s, i, on); !why.empty()) return why;
+  const auto devices = expand(s, i).devices;
+  if (const auto pool = root_pool_of(devices); !scheduler::check_pool_on(s, pool, on.id()))
+    return "the storage pool " + in_quotes(pool) + " is unavailable there";
+  if (auto why = network_obstacle(s, i, devices, on.id()); !why.empty()) return why;
+  return placement_group_obstacle(s, i, on);
+}
+
+std::string start_obstacle(const state_view& s, const instance& i, const member& on,
+                           const facts& known) {
+  if (!known.online.contains(on.id())) return "it is offline";
+  if (auto why = record_obstacle(s, i, on); !why.empty()) return why;
+  if (known.silent.contains(on.id())) return "it does not answer";
+  const auto host = known.members.find(on.id());
+  if (host == known.members.end()) return {};
+  const auto reported = host->second.host_obstacles.find(i.head.id);
+  if (reported != host->second.host_obstacles.end()) return reported->second;
+  return resource_obstacle(s, i, host->second, known);
+}
+
+scheduler::placement rank_targets(const state_view& s, const instance& i, const facts& known,
+                                  const obstacle_of_member& further) {
+  auto wish = scheduler::wish_of(s, i);
+  wish.away_from = i.owner;
+  auto ranked = scheduler::choose(known.fleet, wish, scheduler::filter(known.fleet, wish),
+                                  known.fleet.hosts().size());
+  for (auto& one : ranked.verdicts) {
+    if (!one.rejected_by.empty()) continue;
+    const auto m = s.row<member>({}, {one.id.value});
+    one.rejected_by = m ? start_obstacle(s, i, *m, known) : "it was removed";
+    if (one.rejected_by.empty()) one.rejected_by = further(*m);
+  }
+  std::stable_partition(ranked.verdicts.begin(), ranked.verdicts.end(),
+                        [](const scheduler::verdict& one) { return one.rejected_by.empty(); });
+  const bool has_target = !ranked.verdicts.empty() && ranked.verdicts.front().rejected_by.empty();
+  ranked.chosen = has_target ? ranked.verdicts.front().id : member_id{};
+  return ranked;
+}
+
+void reserve_start(const state_view& s, const instance& i, member_id target, facts& known) {
+  known.fleet.take(target, scheduler::load_of(i.head.project, expand(s, i)));
+  const auto host = known.members.find(target);
+  if (is_machine(i) && host != known.members.end())
+    host->second.memory_free -= std::min(host->second.memory_free, memory_needed(s, i));
+}
+
+std::string describe_ranking(scheduler::placement ranked) {
+  const auto shown = std::min(ranked.verdicts.size(), 2 * scheduler::verdicts_kept);
+  ranked.others += ranked.verdicts.size() - shown;
+  ranked.verdicts.resize(shown);
+  return scheduler::told(ranked);
+}
+
+}  // namespace muster::failover

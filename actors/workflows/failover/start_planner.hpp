@@ -1,0 +1,33 @@
+#pragma once
+#include "actors/workflows/context.hpp"
+#include "actors/workflows/failover/start_obstacles.hpp"
+
+namespace muster::failover {
+
+struct planned_start {
+  member target;
+  std::string reason;  ///< for `volatile.placement`
+};
+
+/// Chooses members for instances that leave theirs, one after the other. The scheduler and the
+/// placement scriptlet see each instance that was decided before at its destination.
+class start_planner {
+public:
+  /// Asks the members whether they can start these instances. The view must outlive the planner.
+  static result<start_planner> gather(const workflows::context& ctx, const state_view& s,
+                                      const std::vector<instance>& all,
+                                      const std::set<member_id>& lost);
+  /// @errors errc::unavailable with each member's obstacle; the error of the scriptlet
+  result<planned_start> choose(const instance& i, const obstacle_of_member& further);
+
+private:
+  start_planner(const workflows::context& ctx, const state_view& s, facts known)
+      : ctx_(ctx), state_(s), known_(std::move(known)) {}
+
+  const workflows::context& ctx_;
+  const state_view& state_;
+  facts known_;
+  std::map<object_id, member_id> decided_;
+};
+
+}  // namespace muster::failover

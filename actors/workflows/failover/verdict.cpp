@@ -1,0 +1,203 @@
+#include "actors/workflows/failover/verdict.hpp"
+
+#include "actors/fence/marks.hpp"
+#include "actors/workflows/failover/start_obstacles.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/projects.hpp"
+#include "schemas/replica_wish.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+namespace muster::failover {
+
+namespace {
+
+std::string name_of_member(const state_view& s, member_id id) {
+  return s.row<member>({}, {id.value}).value_or(member{}).name;
+}
+
+lineage lineage_of(const instance& i, const replica_contents& held) {
+  if (held.tree != i.tree) return lineage::outdated;
+  if (held.generation == i.generation) return lineage::current;
+  const bool is_carried = i.carried != 0 && i.carried <= held.generation;
+  return is_carried && held.generation + 1 == i.generation ? lineage::previous : lineage::outdated;
+}
+
+/// A volume gets a new uuid when it changes its member, and when it is restored.
+void match_volumes(const state_view& s, const instance& i, replica_status& replica) {
+  for (const auto& v : volumes_of(s, i)) {
+    const auto name = in_quotes(v.row.name);
+    const auto held = std::ranges::find_if(replica.contents.volumes, [&](const auto& one) {
+      return one.second == std::to_string(v.row.head.id.value);
+    });
+    if (held == replica.contents.volumes.end() || v.is_shared) {
+      replica.objection = "the replica lacks the volume " + name;
+      continue;
+    }
+    replica.volumes[v.row.uuid] = held->first;
+    if (held->first != v.row.uuid && replica.data == lineage::current)
+      replica.objection = "the replica has the volume " + name + " from before its restore";
+    if (replica.on != i.owner && has_namesake(s, v.row, replica.on))
+      replica.unusable = "it has another volume named " + name;
+  }
+}
+
+replica_status replica_on(const state_view& s, const instance& i, const member& on,
+                          const facts& known, const outage& assumed) {
+  replica_status replica{on.id()};
+  if (const auto host = known.members.find(on.id()); host != known.members.end())
+    if (const auto held = host->second.replicas.find(i.head.id);
+        held != host->second.replicas.end()) {
+      replica.contents = held->second;
+      replica.data = lineage_of(i, replica.contents);
+    }
+  const auto& held = replica.contents;
+  replica.loss_ms = held.age_ms - std::min(held.age_ms, assumed.silent_ms);
+  if (replica.data != lineage::none) match_volumes(s, i, replica);
+  if (replica.data == lineage::outdated)
+    replica.objection = "the replica is from before a restore, a rebuild or several moves";
+  else if (replica.loss_ms > replica_wish_of(s, i).oldest_ms)
+    replica.objection = "the replica is older than cluster.replicas.oldest";
+  if (!held.has_image) replica.unusable = "it lacks the base image";
+  if (!held.image.empty() && !i.image_fingerprint.empty() && held.image != i.image_fingerprint)
+    replica.unusable = "the replica is based on another image";
+  if (replica.data == lineage::none) replica.unusable = "its first sync has not completed";
+  if (auto why = start_obstacle(s, i, on, known); !why.empty()) replica.unusable = std::move(why);
+  if (assumed.lost.contains(on.id())) replica.unusable = "it is lost, too";
+  return replica;
+}
+
+std::vector<replica_status> ranked_replicas(const state_view& s, const instance& i,
+                                            const facts& known, const outage& assumed) {
+  std::vector<replica_status> all;
+  for (const auto id : i.holders)
+    if (const auto m = s.row<member>({}, {id.value}))
+      all.push_back(replica_on(s, i, *m, known, assumed));
+  const auto rank = [](const replica_status& r) {
+    return std::tuple(r.unusable.empty(), r.objection.empty(), r.contents.generation,
+                      r.contents.sync);
+  };
+  std::stable_sort(all.begin(), all.end(), [&](const replica_status& a, const replica_status& b) {
+    return rank(a) > rank(b);
+  });
+  return all;
+}
+
+/// Returns why the cluster would not act by itself, whatever the target.
+std::string why_not_automatic(const state_view& s, const instance& i, const facts& known,
+                              const outage& assumed) {
+  const auto config = s.only<server_config>().value_or(server_config{}).config;
+  if (replica_wish_of(s, i).healing.empty()) return "cluster.healing is not set";
+  if (intent_of(i) == power::stopped) return "it is stopped";
+  if (units::number(value_in(config, "cluster.healing_threshold")).value_or(0) == 0)
+    return "cluster.healing_threshold is not set";
+  const auto left = std::ranges::count_if(known.voters, [&](member_id id) {
+    return id != i.owner && known.online.contains(id) && !assumed.lost.contains(id);
+  });
+  if (!assumed.has_quorum && static_cast<std::size_t>(left) <= known.voters.size() / 2)
+    return "the other voters have no quorum without " + name_of_member(s, i.owner);
+  return {};
+}
+
+std::string why_not_fenced(const state_view& s, const instance& i) {
+  const auto owner = s.row<member>({}, {i.owner.value}).value_or(member{});
+  if (value_in(owner.own_config, fence::lease_key).empty())
+    return owner.name + " holds no lease: it was shut down on purpose, or is starting";
+  return fence::may_be_healed(s, i) ? ""
+                                    : owner.name + " has not confirmed that it fences the instance";
+}
+
+void choose_replica(const state_view& s, const instance& i, const outage& assumed, verdict& v) {
+  const auto wish = replica_wish_of(s, i);
+  if (!v.replicas.empty()) {
+    const auto& best = v.replicas.front();
+    const bool is_wanted = wish.count != 0 && wish.barred_by.empty();  // else it is being dropped
+    if (best.unusable.empty() && (assumed.is_requested || (best.objection.empty() && is_wanted))) {
+      v.target = best.on;
+      v.loss_ms = best.loss_ms;
+      return;
+    }
+  }
+  if (wish.count == 0 && (v.replicas.empty() || !assumed.is_requested))
+    v.reason = "it has no replicas: cluster.replicas is not set";
+  else if (!wish.barred_by.empty())
+    v.reason = "it cannot have replicas: " + wish.barred_by;
+  else if (v.replicas.empty())
+    v.reason = "no member has been found for a replica";
+  else
+    for (const auto& r : v.replicas)
+      v.reason += (v.reason.empty() ? "" : "; ") + name_of_member(s, r.on) + ": " + r.problem();
+}
+
+bool is_image_available(const state_view& s, const instance& i, const facts& known,
+                        const outage& assumed) {
+  if (i.image_fingerprint.empty()) return true;
+  const auto file = s.by_name<image>(home_of(s, i.head.project, "images"), i.image_fingerprint);
+  return file && std::ranges::any_of(file->locations, [&](member_id on) {
+           return on != i.owner && known.online.contains(on) && !assumed.lost.contains(on);
+         });
+}
+
+void choose_recreation(const state_view& s, const instance& i, const facts& known,
+                       const outage& assumed, verdict& v) {
+  if (!fence::wants_healing(s, i)) {
+    v.reason = "it has snapshots, which cluster.healing=recreate would lose";
+    return;
+  }
+  if (!is_image_available(s, i, known, assumed)) {
+    v.reason = "no other online member has its image";
+    return;
+  }
+  const auto volumes = volumes_of(s, i);
+  const auto ranked = rank_targets(s, i, known, [&](const member& m) -> std::string {
+    for (const auto& one : volumes)
+      if (!has_namesake(s, one.row, m.id()))
+        return "it lacks the volume " + in_quotes(one.row.name);
+    return assumed.lost.contains(m.id()) ? "it is lost, too" : "";
+  });
+  v.target = ranked.chosen;
+  if (!v.target) v.reason = "no member can take it (" + describe_ranking(ranked) + ")";
+}
+
+}  // namespace
+
+bool is_recreated(const state_view& s, const instance& i) {
+  return !awaits_promotion(i) && intent_of(i) != power::stopped &&
+         replica_wish_of(s, i).healing == "recreate";
+}
+
+verdict judge(const state_view& s, const instance& i, const facts& known, const outage& assumed) {
+  verdict v;
+  v.is_protected = !replica_wish_of(s, i).healing.empty() && intent_of(i) != power::stopped;
+  v.replicas = ranked_replicas(s, i, known, assumed);
+  const bool has_replica = !v.replicas.empty() && v.replicas.front().unusable.empty();
+  v.recreates = is_recreated(s, i) && !(assumed.is_requested && has_replica);
+  if (!assumed.is_requested)
+    v.reason = awaits_promotion(i) ? "it awaits the promotion of a replica"
+                                   : why_not_automatic(s, i, known, assumed);
+  if (!v.reason.empty()) return v;
+  if (v.recreates)
+    choose_recreation(s, i, known, assumed, v);
+  else
+    choose_replica(s, i, assumed, v);
+  if (v.target && !assumed.is_requested) v.reason = why_not_fenced(s, i);
+  if (!v.reason.empty()) v.target = {};
+  return v;
+}
+
+std::vector<verdict> judge_together(const state_view& s, const std::vector<instance>& all,
+                                    facts known, const outage& assumed) {
+  std::vector<verdict> verdicts;
+  verdicts.reserve(all.size());
+  for (const auto& i : all) {
+    verdicts.push_back(judge(s, i, known, assumed));
+    if (verdicts.back().target) reserve_start(s, i, verdicts.back().target, known);
+  }
+  return verdicts;
+}
+
+}  // namespace muster::failover

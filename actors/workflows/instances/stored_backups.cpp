@@ -1,0 +1,58 @@
+#include "actors/workflows/instances/stored_backups.hpp"
+
+#include "actors/instances/trash.hpp"
+#include "actors/instances/trees/upkeep.hpp"
+#include "actors/workflows/context.hpp"
+
+#include <filesystem>
+
+namespace muster::workflows {
+
+namespace {
+
+/// Remembers the files of backups that this member stores for other owners. A file is deleted only
+/// if this process has seen its record, and then the deletion of that record.
+class stored_backups {
+public:
+  explicit stored_backups(const context& ctx) : ctx_(ctx) {}
+
+  void reconcile() {
+    const auto& data_dir = ctx_.server().data_dir();
+    std::error_code absent;
+    if (files_.empty() &&
+        !std::filesystem::exists(instances::backups_directory(data_dir, ""), absent))
+      return;
+    const auto me = ctx_.server().acting();
+    if (!me) return files_.clear();
+    if (std::exchange(cluster_, me->cluster) != me->cluster) files_.clear();
+    for (const auto& stored : me->view->all<backup>())
+      if (const auto of = stored.stored_on == me->self ? me->view->get(parent_of(stored)) : nullptr)
+        files_[key_of(stored)] = instances::backup_path(data_dir, std::get<instance>(*of), stored);
+    std::erase_if(files_, [&](const auto& one) {
+      if (me->view->get(one.first)) return false;
+      if (!std::filesystem::exists(one.second, absent)) return true;
+      const auto moved = instances::move_backup_to_trash(data_dir, one.second);
+      if (!moved)
+        ctx_.log("warning",
+                 "Failed to remove the deleted backup " + one.second + ": " + moved.error().detail);
+      return moved.ok();
+    });
+  }
+
+private:
+  const context& ctx_;
+  std::string cluster_;
+  std::map<row_key, std::string> files_;
+};
+
+}  // namespace
+
+periodic_settings stored_backups_of(const context& ctx, raft::stop_member stop) {
+  const auto look = [state = std::make_shared<stored_backups>(ctx)] {
+    state->reconcile();
+    return std::chrono::milliseconds(5000);
+  };
+  return {"stored-backups", look, std::move(stop)};
+}
+
+}  // namespace muster::workflows

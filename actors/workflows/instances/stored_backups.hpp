@@ -1,0 +1,10 @@
+#pragma once
+#include "actors/workflows/periodic.hpp"
+
+namespace muster::workflows {
+
+/// On every member: the backups of an instance stay here when the instance moves. This moves their
+/// files to the trash once the backups, or the instance, have been deleted.
+periodic_settings stored_backups_of(const context& ctx, raft::stop_member stop);
+
+}  // namespace muster::workflows

@@ -1,0 +1,99 @@
+#include "actors/workflows/members/evacuation_planner.hpp"
+
+#include "actors/instances/boot/priorities.hpp"
+#include "actors/workflows/instances/moves.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/replica_wish.hpp"
+
+#include <algorithm>
+
+namespace muster::workflows {
+
+namespace {
+
+/// Only VMs with `migration.stateful` move while they run. No mode keeps the memory of a stop.
+constexpr std::string_view moving_modes[]{"auto", "migrate", "live-migrate", "refresh-migrate"};
+constexpr std::string_view stopping_modes[]{"stop", "stateful-stop", "force-stop"};
+
+/// Returns the name of a device that only this server has, or nothing.
+std::string local_device(const state_view& s, const instance& i) {
+  const auto devices = expand(s, i).devices;
+  const auto wish = replica_wish_of(s, i);
+  const bool has_replicas = wish.count != 0 && wish.barred_by.empty();  // its volumes move with it
+  for (const auto& [name, device] : devices) {
+    const auto type = value_in(device, "type");
+    const auto source = value_in(device, "source");
+    const bool is_disk_here =
+        type == "disk" && !has_replicas && !source.empty() && !source.ends_with(":config");
+    if (is_disk_here || type.starts_with("unix-")) return name;
+  }
+  return {};
+}
+
+std::string move_obstacle(const state_view& s, const instance& i, const member& to) {
+  if (const auto may = check_move(s, i, to, true); !may) return may.error().detail;
+  if (replica_wish_of(s, i).count != 0)
+    for (const auto& v : volumes_of(s, i))
+      if (has_namesake(s, v.row, to.id()))
+        return "it has another volume named \"" + v.row.name + "\": rename one";
+  return {};
+}
+
+evacuation_step plan_step(const state_view& s, const instance& i, const std::string& requested,
+                          failover::start_planner& planner) {
+  auto mode = requested.empty() || requested == "auto"
+                  ? value_in(expand(s, i).config, "cluster.evacuate")
+                  : requested;
+  if (!is_evacuation_mode(mode)) mode = "auto";
+  evacuation_step step;
+  step.instance = key_of(i);
+  step.force = mode == "force-stop";
+  step.was_running = intent_of(i) != power::stopped || i.config.contains(was_running_key);
+  if (awaits_promotion(i) || std::ranges::count(stopping_modes, mode) != 0) return step;
+  if (const auto device = mode == "auto" ? local_device(s, i) : ""; !device.empty()) {
+    step.reason = "its device \"" + device + "\" is on this server";
+    return step;
+  }
+  step.must_move = true;
+  const auto to = planner.choose(i, [&](const member& m) { return move_obstacle(s, i, m); });
+  step.target = to ? to->target.id() : member_id{};
+  step.reason = to ? to->reason : to.error().detail;
+  return step;
+}
+
+}  // namespace
+
+bool is_evacuation_mode(std::string_view mode) {
+  return std::ranges::count(moving_modes, mode) + std::ranges::count(stopping_modes, mode) != 0;
+}
+
+result<evacuation_plan> plan_for_member(const context& ctx, const state_view& s, const member& from,
+                                        const std::string& mode) {
+  const auto all = s.referring<instance>(by_id(table::member, from.id()));
+  auto planner = failover::start_planner::gather(ctx, s, all, {});
+  if (!planner) return planner.error();
+  std::vector<string_map> configs;
+  configs.reserve(all.size());
+  for (const auto& i : all) configs.push_back(expand(s, i).config);
+  evacuation_plan plan{{}, mode, true, {}};
+  plan.head.id = from.head.id;
+  for (const auto& group : instances::stop_groups(configs))
+    for (const auto n : group) plan.steps.push_back(plan_step(s, all[n], mode, *planner));
+  return plan;
+}
+
+result<failover::planned_start> plan_again(const context& ctx, const state_view& s,
+                                           const instance& i,
+                                           const std::map<member_id, std::string>& failed) {
+  auto to_run = i;
+  if (i.config.contains(was_running_key))
+    to_run.wanted = power::running;  // so that hosts are checked
+  auto planner = failover::start_planner::gather(ctx, s, {to_run}, {});
+  if (!planner) return planner.error();
+  return planner->choose(i, [&](const member& m) {
+    return failed.contains(m.id()) ? failed.at(m.id()) : move_obstacle(s, i, m);
+  });
+}
+
+}  // namespace muster::workflows

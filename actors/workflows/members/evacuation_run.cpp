@@ -1,0 +1,210 @@
+#include "actors/workflows/members/evacuation_run.hpp"
+
+#include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/members/evacuation_planner.hpp"
+#include "actors/workflows/members/maintenance.hpp"
+#include "actors/workflows/placement/placement.hpp"
+
+namespace muster::workflows {
+
+namespace {
+
+constexpr std::size_t targets_tried_max = 3;
+
+class evacuation_run {
+public:
+  evacuation_run(const context& ctx, const caller& by, const evacuation_plan& plan,
+                 node::operations::handle& h)
+      : ctx_(ctx), by_(by), operation_(h), self_(ctx.server().self()) {
+    for (const auto& step : plan.steps) steps_[step.instance.id] = step;
+  }
+
+  evacuation_result run() {
+    const auto s = ctx_.server().local_view();
+    ordered_ = ordered_starts(*s, planned_instances());
+    in_stop_order(*s, s->referring<instance>(by_id(table::member, self_)),
+                  [&](const instance& i) { clear_out(i); });
+    auto waiting = planned_instances();
+    std::erase_if(waiting, [&](const instance& i) {
+      return i.owner == self_ || !i.config.contains(was_running_key) || !error_of(i).empty();
+    });
+    const auto started =
+        in_start_order(*s, waiting, operation_, [&](const instance& i) { start_moved(i); });
+    auto ended = read_result();
+    if (ended.outcome) ended.outcome = started;
+    return ended;
+  }
+
+private:
+  [[nodiscard]] std::optional<instance> current(const row_key& key) const {
+    return ctx_.server().local_view()->row<instance>(key.project, key.id);
+  }
+
+  /// Somebody may have deleted some of them meanwhile.
+  [[nodiscard]] std::vector<instance> planned_instances() const {
+    std::vector<instance> all;
+    for (const auto& [id, step] : steps_)
+      if (auto i = current(step.instance)) all.push_back(*std::move(i));
+    return all;
+  }
+
+  [[nodiscard]] evacuation_step step_of(const instance& i) const {
+    const auto planned = steps_.find(i.head.id);
+    return planned != steps_.end()
+               ? planned->second
+               : evacuation_step{.instance = key_of(i),
+                                 .must_move = true,
+                                 .reason = "it arrived after the plan was made"};
+  }
+
+  void set_error(const instance& i, const std::string& why) {
+    const std::lock_guard guard(lock_);
+    errors_[i.head.id] = why;
+  }
+  [[nodiscard]] std::string error_of(const instance& i) const {
+    const std::lock_guard guard(lock_);
+    return errors_.contains(i.head.id) ? errors_.at(i.head.id) : "";
+  }
+
+  void clear_out(const instance& listed) {
+    const auto step = step_of(listed);
+    if (step.target) move_out(step);
+    const auto i = current(step.instance);
+    if (!i || i->owner != self_) return;
+    report_progress(operation_, "Stopping \"" + i->name + "\"");
+    if (const auto down = take_down(ctx_, by_, *i, step.force); !down)
+      set_error(*i, down.error().detail);
+  }
+
+  /// Tries the planned target first, and others if the move fails.
+  void move_out(const evacuation_step& step) {
+    std::map<member_id, std::string> failed;
+    for (auto i = current(step.instance);
+         i && i->owner == self_ && failed.size() < targets_tried_max; i = current(step.instance)) {
+      const auto s = ctx_.server().local_view();
+      const auto planned = failed.empty() ? s->row<member>({}, {step.target.value}) : std::nullopt;
+      const auto to = planned ? failover::planned_start{*planned, step.reason}
+                              : plan_again(ctx_, *s, *i, failed);
+      if (!to) return set_error(*i, to.error().detail);
+      report_progress(operation_, "Migrating \"" + i->name + "\" to " + to->target.name);
+      const auto origin =
+          origin_on_leaving(*s, *i, s->row<member>({}, {self_.value}).value_or(member{}));
+      const auto moved = relocate(
+          ctx_, by_, *i, to->target, {{origin_key, origin}, {choice_key, to->reason}},
+          ordered_.contains(i->head.id) ? start_after_move::later : start_after_move::at_once);
+      set_error(*i, moved ? "" : moved.error().detail);
+      if (moved) return;
+      failed[to->target.id()] = moved.error().detail;
+      if (const auto now = current(step.instance); now && now->owner != self_)
+        return start_on_another(step, std::move(failed));
+    }
+  }
+
+  void start_moved(const instance& i) {
+    report_progress(operation_, "Starting \"" + i.name + "\"");
+    const auto started = start_there(ctx_, by_, i);
+    if (started) return;
+    set_error(i, started.error().detail);
+    start_on_another(step_of(i), {{i.owner, started.error().detail}});
+  }
+
+  /// The instance has moved and does not start. If it starts nowhere, its record still says that
+  /// it ran, so that a restore starts it at home.
+  void start_on_another(const evacuation_step& step, std::map<member_id, std::string> failed) {
+    for (auto i = current(step.instance); i && step.was_running; i = current(step.instance)) {
+      if (i->wanted != power::stopped) return set_error(*i, "");  // only the answer was lost
+      const string_map marks{{was_running_key, stopped_running},
+                             {origin_key, value_in(i->config, origin_key)}};
+      if (const auto noted = edit_config(ctx_, by_, step.instance, marks); !noted)
+        return set_error(*i, error_of(*i) + "; " + noted.error().detail);
+      if (failed.size() >= targets_tried_max) return;
+      i->config[was_running_key] = stopped_running;
+      const auto s = ctx_.server().local_view();
+      const auto to = plan_again(ctx_, *s, *i, failed);
+      const auto on = s->row<member>({}, {i->owner.value});
+      if (!to || !on) return;
+      auto moved = send_off(ctx_, by_, *i, *on, to->target.name);
+      const auto kept = edit_config(ctx_, by_, step.instance, {{origin_key, marks.at(origin_key)}});
+      if (moved) moved = kept;
+      set_error(*i, moved ? "" : moved.error().detail);
+      if (moved) return;
+      failed[to->target.id()] = moved.error().detail;
+    }
+  }
+
+  void warn(const instance& i, const std::string& why) {
+    const auto raised = ctx_.submit(by_, raise_warning{stopped_by_evacuation, self_, key_of(i),
+                                                       i.name + ": " + why, severity::moderate});
+    if (!raised)
+      ctx_.log("warning", "Instance " + i.name + " is stopped by the evacuation: " + why);
+  }
+
+  /// Judges by the final state of each instance.
+  evacuation_result read_result() {
+    if (auto fresh = ctx_.server().wait_readable(); !fresh) return {false, fresh.error()};
+    const auto s = ctx_.server().local_view();
+    instance_failures running;
+    instance_failures unplaced;
+    instance_failures down;
+    std::size_t moved = 0;
+    for (const auto& i : planned_instances()) {
+      if (i.owner == self_) continue;
+      ++moved;
+      auto why = error_of(i);
+      const bool is_up =
+          i.status == instance_status::running || i.status == instance_status::frozen;
+      if (is_up || !step_of(i).was_running || (why.empty() && intent_of(i) == power::stopped))
+        continue;
+      why = "on " + s->row<member>({}, {i.owner.value}).value_or(member{}).name + ": " +
+            (why.empty() ? "it is not running" : why);
+      down.add(*s, i, why);
+      warn(i, why);
+    }
+    std::string stayed;
+    const auto here = s->referring<instance>(by_id(table::member, self_));
+    for (const auto& i : here) {
+      const auto step = step_of(i);
+      const auto why = error_of(i).empty() ? step.reason : error_of(i);
+      stayed += (stayed.empty() ? ": " : ", ") + i.name;
+      if (ctx_.driver().pid_of(i.head.id) != 0)
+        running.add(*s, i, why);
+      else if (step.must_move)
+        unplaced.add(*s, i, why);
+      if (!why.empty()) warn(i, why);
+    }
+    report_progress(
+        operation_,
+        std::to_string(moved) + " moved" +
+            (here.empty() ? "" : ", " + std::to_string(here.size()) + " stopped" + stayed));
+    const auto name = ctx_.server().name();
+    if (!running.empty())
+      return {false, fail(errc::refused,
+                          name + " stays in service, because these instances did not stop: " +
+                              running.text())};
+    if (unplaced.empty() && down.empty()) return {};
+    auto text = name + " is evacuated";
+    if (!unplaced.empty())
+      text +=
+          "; stopped there until it is restored, as they found no other place: " + unplaced.text();
+    if (!down.empty()) text += "; these instances have moved, and did not start: " + down.text();
+    return {true, fail(errc::refused, text)};  // not "unavailable": a repetition changes nothing
+  }
+
+  const context& ctx_;
+  const caller& by_;
+  node::operations::handle& operation_;
+  member_id self_;
+  std::map<object_id, evacuation_step> steps_;
+  std::set<object_id> ordered_;
+  mutable std::mutex lock_;
+  std::map<object_id, std::string> errors_;
+};
+
+}  // namespace
+
+evacuation_result run_evacuation(const context& ctx, const caller& by, const evacuation_plan& plan,
+                                 node::operations::handle& h) {
+  return evacuation_run(ctx, by, plan, h).run();
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,17 @@
+#pragma once
+#include "actors/workflows/context.hpp"
+
+namespace muster::workflows {
+
+/// Type of the warning about an instance that an evacuation has left stopped.
+constexpr const char* stopped_by_evacuation = "Instance stopped by an evacuation";
+
+struct evacuation_result {
+  bool is_clear = true;   ///< no instance runs on this member any more
+  status outcome = ok();  ///< names each instance that did not end as planned
+};
+/// Carries out the plan on this member. Steps that are done already are skipped. Blocks.
+evacuation_result run_evacuation(const context& ctx, const caller& by, const evacuation_plan& plan,
+                                 node::operations::handle& h);
+
+}  // namespace muster::workflows

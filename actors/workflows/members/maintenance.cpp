@@ -1,0 +1,125 @@
+#include "actors/workflows/members/maintenance.hpp"
+
+#include "actors/instances/boot/priorities.hpp"
+#include "actors/workflows/at_once.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/json/json_writer.hpp"
+#include "schemas/projects.hpp"
+
+#include <thread>
+
+namespace muster::workflows {
+
+namespace {
+
+void work_together(const std::vector<const instance*>& group, const instance_work& work) {
+  constexpr std::size_t instances_at_once = 4;
+  at_once(group.size(), instances_at_once, [&] { return [&](std::size_t n) { work(*group[n]); }; });
+}
+
+}  // namespace
+
+const char* name_of_state(member_state state) {
+  if (state == member_state::evacuating) return "evacuating";
+  return state == member_state::restoring ? "restoring" : "created";
+}
+
+member_state state_before_loss(const member& m) {
+  for (const auto state : {member_state::evacuating, member_state::restoring})
+    if (value_in(m.own_config, lost_key) == name_of_state(state)) return state;
+  return member_state::created;
+}
+
+status forget_loss(const context& ctx, const caller& by) {
+  const auto self = ctx.server().self();
+  const auto me = ctx.server().local_view()->row<member>({}, {self.value});
+  if (!me || value_in(me->own_config, lost_key).empty()) return ok();
+  const auto done = ctx.submit(by, set_config{{}, {}, self, {{lost_key, ""}}});
+  return done ? ok() : status(done.error());
+}
+
+status change_own_state(const context& ctx, const caller& by, member_state from, member_state to) {
+  const auto done = ctx.submit(by, turn_member{ctx.server().self(), from, to});
+  return done ? ok() : status(done.error());
+}
+
+std::shared_ptr<void> begin_maintenance() {
+  static std::atomic<bool> is_under_way{false};
+  if (is_under_way.exchange(true)) return nullptr;
+  return {&is_under_way, [](std::atomic<bool>* flag) { *flag = false; }};
+}
+
+result<std::unique_ptr<state_view>> confirmed_view(const context& ctx,
+                                                   const node::operations::handle& h) {
+  const auto deadline = clock::now() + std::chrono::minutes(10);
+  for (;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
+    const auto read = ctx.server().read(node::freshness::strict);
+    if (read) return ctx.server().local_view();
+    if (clock::now() > deadline || h.is_cancelled()) return read.error();
+  }
+}
+
+void report_progress(node::operations::handle& h, const std::string& text) {
+  json_writer w;
+  h.set_metadata(w.begin_object().field("evacuation_progress", text).end_object().take());
+}
+
+void instance_failures::add(const state_view& s, const instance& i, const std::string& why) {
+  const std::lock_guard guard(lock_);
+  text_ +=
+      (text_.empty() ? "" : "; ") + project_name(s, i.head.project) + "/" + i.name + ": " + why;
+}
+
+std::string instance_failures::text() const {
+  const std::lock_guard guard(lock_);
+  return text_;
+}
+
+void in_stop_order(const state_view& s, const std::vector<instance>& all,
+                   const instance_work& work) {
+  std::vector<string_map> configs;
+  configs.reserve(all.size());
+  for (const auto& i : all) configs.push_back(expand(s, i).config);
+  for (const auto& indices : instances::stop_groups(configs)) {
+    std::vector<const instance*> group;
+    group.reserve(indices.size());
+    for (const auto n : indices) group.push_back(&all[n]);
+    work_together(group, work);
+  }
+}
+
+status in_start_order(const state_view& s, const std::vector<instance>& all,
+                      const node::operations::handle& h, const instance_work& work) {
+  std::vector<instances::boot_wish> positions;
+  positions.reserve(all.size());
+  for (const auto& i : all) positions.push_back(instances::boot_position(s, i));
+  instances::boot_order order(std::move(positions));
+  std::set<object_id> begun;
+  for (const auto since = clock::now(); begun.size() < all.size();) {
+    if (h.is_cancelled()) return fail(errc::refused, "The operation was cancelled");
+    const auto elapsed =
+        std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - since);
+    const auto waiting = order.held_back(static_cast<std::uint64_t>(elapsed.count()),
+                                         [&](object_id id) { return begun.contains(id); });
+    std::vector<const instance*> group;
+    for (const auto& i : all)
+      if (!waiting.contains(i.head.id) && begun.insert(i.head.id).second) group.push_back(&i);
+    work_together(group, work);
+    if (group.empty()) std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+  return ok();
+}
+
+std::set<object_id> ordered_starts(const state_view& s, const std::vector<instance>& all) {
+  std::set<object_id> ordered;
+  for (const auto& i : all) {
+    const bool is_to_run = intent_of(i) != power::stopped || i.config.contains(was_running_key);
+    if (is_to_run && instances::boot_position(s, i).priority != instances::boot_order::before_all)
+      ordered.insert(i.head.id);
+  }
+  if (ordered.size() < 2) ordered.clear();
+  return ordered;
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,142 @@
+#include "actors/workflows/members/restoration.hpp"
+
+#include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/failover/host_checks.hpp"
+#include "actors/workflows/failover/start_obstacles.hpp"
+#include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/members/evacuation_run.hpp"
+#include "actors/workflows/members/maintenance.hpp"
+
+namespace muster::workflows {
+
+namespace {
+
+/// Returns the instances that have left the member, and those that its evacuation has stopped.
+std::vector<instance> instances_to_restore(const state_view& s, member_id home) {
+  std::vector<instance> all;
+  s.each(table::instance, std::nullopt, [&](const object& row) {
+    const auto& i = std::get<instance>(row);
+    const auto stopped_by = value_in(i.config, was_running_key);
+    if (origin_of(s, i) == home ||
+        (i.owner == home && !stopped_by.empty() && stopped_by != stopped_to_move))
+      all.push_back(i);
+    return true;
+  });
+  return all;
+}
+
+/// Checks this member before the instance is stopped where it is.
+status fetch_back(const context& ctx, const caller& by, const instance& i, start_after_move start) {
+  const auto s = ctx.server().local_view();
+  const auto me = s->row<member>({}, {ctx.server().self().value}).value_or(member{});
+  if (i.owner == me.id()) return edit_config(ctx, by, key_of(i), {{origin_key, ""}});
+  const auto from = s->row<member>({}, {i.owner.value}).value_or(member{});
+  if (!ctx.online().contains(i.owner))
+    return fail(errc::unavailable, "it is on \"" + from.name + "\", which is offline");
+  auto obstacle = failover::group_obstacle(*s, i, me);
+  if (obstacle.empty() && intent_of(i) != power::stopped)
+    obstacle = failover::host_obstacle(ctx, *s, i);
+  if (!obstacle.empty())
+    return fail(errc::refused, "it stays on " + from.name + ", as it cannot start on " + me.name +
+                                   ": " + obstacle);
+  return send_off(ctx, by, i, from, me.name, start);
+}
+
+status start_here(const context& ctx, const caller& by, const instance& i) {
+  if (i.wanted == power::stopped)
+    if (auto started = make_run(ctx, by, i); !started) return started;
+  return edit_config(ctx, by, key_of(i), {{was_running_key, ""}});
+}
+
+status settle_evacuation_warnings(const context& ctx, const caller& by) {
+  const auto s = ctx.server().local_view();
+  for (const auto& w : s->all<warning>()) {
+    if (w.type != stopped_by_evacuation || w.location != ctx.server().self() ||
+        w.status == warning_status::resolved)
+      continue;
+    if (const auto done = ctx.submit(by, settle_warning{w.type, w.location, w.about}); !done)
+      return done.error();
+  }
+  return ok();
+}
+
+status bring_back(const context& ctx, const caller& by, node::operations::handle& h) {
+  const auto view = confirmed_view(ctx, h);
+  if (!view) return view.error();
+  const auto& s = **view;
+  const auto self = ctx.server().self();
+  const auto all = instances_to_restore(s, self);
+  const auto ordered = ordered_starts(s, all);
+  instance_failures failures;
+  const auto start_waiting = [&](bool is_last_step) {
+    const auto now = ctx.server().local_view();
+    std::vector<instance> waiting;
+    for (const auto& listed : all) {
+      auto i = now->row<instance>(listed.head.project, listed.head.id);
+      if (i && i->owner == self && i->config.contains(was_running_key) &&
+          ordered.contains(i->head.id) == is_last_step)
+        waiting.push_back(*std::move(i));
+    }
+    return in_start_order(s, waiting, h, [&](const instance& i) {
+      report_progress(h, "Starting \"" + i.name + "\"");
+      if (const auto started = start_here(ctx, by, i); !started)
+        failures.add(s, i, started.error().detail);
+    });
+  };
+  if (auto started = start_waiting(false); !started) return started;
+  in_stop_order(s, all, [&](const instance& i) {
+    if (origin_of(s, i) != self) return;
+    report_progress(h, "Migrating \"" + i.name + "\" to " + ctx.server().name());
+    const auto back = fetch_back(
+        ctx, by, i,
+        ordered.contains(i.head.id) ? start_after_move::later : start_after_move::at_once);
+    if (!back) failures.add(s, i, back.error().detail);
+  });
+  if (auto started = start_waiting(true); !started) return started;
+  return failures.empty() ? settle_evacuation_warnings(ctx, by)
+                          : fail(errc::refused, failures.text());
+}
+
+/// A member that was lost changes its state by itself when it is back, perhaps just now.
+status enter_restore(const context& ctx, const caller& by, const member& me) {
+  auto turned = change_own_state(ctx, by, me.state, member_state::restoring);
+  if (!turned && turned.error().code == errc::changed &&
+      !value_in(me.own_config, lost_key).empty()) {
+    const auto next =
+        me.state == member_state::evacuated ? member_state::returned : member_state::created;
+    turned = change_own_state(ctx, by, next, member_state::restoring);
+  }
+  return turned ? forget_loss(ctx, by) : turned;
+}
+
+}  // namespace
+
+result<node::operation> restore(const context& ctx, const caller& by, const member& me,
+                                bool only_state) {
+  const bool was_lost = !value_in(me.own_config, lost_key).empty();
+  if (me.state == member_state::evacuating)
+    return fail(errc::conflict, "Cluster member is being evacuated");
+  if (me.state == member_state::created && !was_lost &&
+      instances_to_restore(*ctx.server().local_view(), me.id()).empty())
+    return fail(errc::bad_request, "Cluster member is not evacuated");
+  auto reserved = begin_maintenance();
+  if (!reserved) return fail(errc::conflict, "Cluster member is being restored");
+  if (me.state != member_state::restoring)
+    if (auto entered = enter_restore(ctx, by, me); !entered) return entered.error();
+  // After a failure, a member that an operator had evacuated is evacuated again.
+  const auto on_failure = was_lost || me.state == member_state::created ? member_state::created
+                                                                        : member_state::evacuated;
+  auto o = ctx.new_operation("Restoring cluster member");
+  o.resources["cluster_members"] = {"/1.0/cluster/members/" + me.name};
+  const auto held = std::make_shared<std::shared_ptr<void>>(std::move(reserved));
+  return ctx.begin(
+      std::move(o), [&ctx, by, only_state, on_failure, held](node::operations::handle& h) {
+        const auto until_the_end = std::move(*held);  // the operation's record outlives its work
+        const auto back = only_state ? ok() : bring_back(ctx, by, h);
+        const auto turned = change_own_state(ctx, by, member_state::restoring,
+                                             back ? member_state::created : on_failure);
+        return back ? turned : back;
+      });
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,114 @@
+#include "actors/workflows/failover/gathering.hpp"
+#include "actors/workflows/members/healing.hpp"
+#include "actors/workflows/replicas/own_replicas.hpp"
+#include "http/resources/failover/failover_json.hpp"
+#include "http/resources/resources.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/projects.hpp"
+
+/// The routes of `muster replica`, and the facts that members give each other for verdicts.
+namespace muster::http {
+
+namespace {
+
+result<std::vector<object_id>> instance_ids_in(const std::string& list) {
+  std::vector<object_id> ids;
+  for (const auto& word : units::list(list)) {
+    const auto id = units::number(word);
+    if (word.empty()) continue;
+    if (!id) return fail(errc::bad_request, "Invalid instance id \"" + word + "\"");
+    ids.push_back({*id});
+  }
+  if (ids.size() <= failover::ids_per_request) return ids;
+  return fail(errc::too_large, "A request names at most " +
+                                   std::to_string(failover::ids_per_request) + " instances");
+}
+
+response show_failover_facts(api& a, const request& r) {
+  const auto replicas = instance_ids_in(r.parameter("replicas"));
+  const auto starts = instance_ids_in(r.parameter("starts"));
+  if (!replicas || !starts) return error(replicas ? starts.error() : replicas.error());
+  response out;
+  out.body = failover::answer_question(a.work(), {*replicas, *starts, !r.parameter("vms").empty()});
+  return out;
+}
+
+result<instance> instance_named(const state_view& s, const std::string& in,
+                                const std::string& name) {
+  const auto found = s.find(table::project, {}, in);
+  if (!found) return fail(errc::not_found, "Project \"" + in + "\" not found");
+  auto i = s.by_name<instance>({found->value}, name);
+  if (!i)
+    return fail(errc::not_found, "Instance \"" + name + "\" not found in project \"" + in + "\"");
+  return *std::move(i);
+}
+
+response list_verdicts(api& a, const request& r) {
+  const auto read = a.server().read(node::freshness::strict);
+  if (!read) return error(read.error());
+  const auto& s = *read->state;
+  std::optional<instance> only;
+  if (!r.parameter("name").empty()) {
+    const auto i = instance_named(s, r.parameter("project"), r.parameter("name"));
+    if (!i) return error(i.error());
+    only = *i;
+  }
+  // The other instances of its member compete with it for memory.
+  auto all = failover::instances_with_protection(s, only ? only->owner : member_id{});
+  if (only && std::ranges::count(all, *only) == 0) all.push_back(*only);
+  auto judged = failover::assess_each_member(a.work(), s, all);
+  if (!judged) return error(judged.error());
+  if (only)
+    std::erase_if(*judged, [&](const auto& one) { return one.row.head.id != only->head.id; });
+  json_writer w;
+  write_verdicts(w.begin_object().key("instances"), s, *judged);
+  return sync(w.end_object().take());
+}
+
+response begin_sync(api& a, const request& r, const state_view& s, const instance& i,
+                    member_id only) {
+  if (awaits_promotion(i)) return error(needs_promotion(i));
+  if (i.holders.empty())
+    return error(400, "Instance \"" + i.name +
+                          "\" has no replicas. Set cluster.replicas, and see: muster replica list");
+  if (auto there = a.passed_to_owner(r, s, i)) return *std::move(there);
+  return api::begun(a.work().begin(workflows::operation_about(a.work(), s, i, "Syncing replicas"),
+                                   [&a, key = key_of(i), only](node::operations::handle&) {
+                                     return workflows::sync_now(
+                                         a.work(), key, only ? std::optional(only) : std::nullopt);
+                                   }));
+}
+
+response change_replica(api& a, const request& r) {
+  const auto body = json_object::parse(r.body);
+  if (!body) return error(body.error());
+  const auto action = body->text("action");
+  const auto named = body->text("member");
+  const bool starts = body->flag("start", true);
+  const auto read = a.server().read(node::freshness::strict);
+  if (!read) return error(read.error());
+  const auto& s = *read->state;
+  const auto i = instance_named(s, body->text("project", default_project), body->text("name"));
+  if (auto good = body->good(); !good) return error(good.error());
+  if (!i) return error(i.error());
+  const member_id on{s.find(table::member, {}, named).value_or(object_id{}).value};
+  if (!named.empty() && !on) return error(404, "Cluster member \"" + named + "\" not found");
+  if (action == "sync") return begin_sync(a, r, s, *i, on);
+  if (action != "promote")
+    return error(400, "Unknown action \"" + action + "\": use sync or promote");
+  return api::begun(workflows::promote_at_request(a.work(), a.for_whom(r), *i, {on, starts}));
+}
+
+}  // namespace
+
+void add_failover_routes(router& routes, api& a) {
+  routes.add("GET", "/internal/failover/facts",
+             [&a](const request& r, const captures&) { return show_failover_facts(a, r); });
+  routes.add("GET", "/internal/failover/replicas",
+             [&a](const request& r, const captures&) { return list_verdicts(a, r); });
+  routes.add("POST", "/internal/failover/replicas",
+             [&a](const request& r, const captures&) { return change_replica(a, r); });
+}
+
+}  // namespace muster::http

@@ -1,0 +1,125 @@
+"""An evacuation checks its targets first, keeps the order of stops and starts, and reports what became of each instance."""
+import contextlib
+import glob
+import http.client
+import os
+import signal
+import unittest
+
+from apart import sh
+from loopback import wait_for
+from protected import ProtectedCluster
+
+QUICK = {"boot.host_shutdown_timeout": "1"}
+APART = """
+def instance_placement(request, candidate_members):
+    crowds = [(len([i for i in get_instances(location=m.server_name) if "user.service" in i.config]), m.server_name) for m in candidate_members]
+    set_target(sorted(crowds)[0][1])
+"""
+TIMED = """::sysinit:/bin/sh -c "date +%%s >/started"
+::respawn:/bin/sleep 3600
+::ctrlaltdel:/bin/poweroff
+::shutdown:/bin/sh -c "date +%%s >/told; sleep %d; date +%%s >/ended"
+"""
+
+
+def proxy(listen):
+    return {"http": {"type": "proxy", "listen": listen, "connect": "tcp:127.0.0.1:80"}}
+
+
+class EvacuationPlans(ProtectedCluster):
+    threshold_s = 0
+
+    def begin(self, name, target, config=None, **more):
+        self.launch(name, target, {**QUICK, **(config or {})}, **more)
+        self.addCleanup(self.remove, name)
+
+    def test_instances_go_only_where_they_can_start(self):
+        for name in ("n2", "n3"):
+            sh(*self.member(name).prefix, "ip", "link", "add", "dmz0", "type", "bridge")
+        self.begin("own", "n3", devices=proxy("tcp:10.77.0.3:8080"))
+        self.begin("port", "n3", devices=proxy("tcp:0.0.0.0:80"))
+        self.begin("lan", "n3", devices={"eth0": {"type": "nic", "nictype": "bridged", "parent": "dmz0"}})
+        self.begin("front", "n1", devices=proxy("tcp:0.0.0.0:80"))
+        plan = self.muster("what-if", "--evacuate", "n3", code=1)
+        self.assertRegex(plan, r"default/own +stop .*cannot listen on 10.77.0.3 port 8080")
+        self.assertRegex(plan, r'default/lan +move to n2 .*n1: it lacks the interface "dmz0"')
+        self.assertIn("default/own: no member can take the instance", self.change_member("n3", "evacuate"))
+        self.assertEqual([self.where(name) for name in ("own", "port", "lan")], [("n3", "Stopped"), ("n2", "Running"), ("n2", "Running")])
+        self.assertIn("is evacuated", self.error_of("PUT", "/1.0/instances", {"state": {"action": "start"}}))
+        self.assertEqual(self.where("own"), ("n3", "Stopped"))
+
+        self.assertEqual(self.error_of("POST", "/1.0/cluster/members/n3", {"server_name": "rack2"}), "")
+        self.addCleanup(self.error_of, "POST", "/1.0/cluster/members/rack2", {"server_name": "n3"})
+        self.assertEqual(self.shown("lan")["config"]["volatile.evacuate.origin"], "rack2")
+        self.assertEqual(self.change_member("rack2", "restore"), "")
+        self.assertEqual([self.where(name) for name in ("own", "port", "lan")], [("rack2", "Running")] * 3)
+
+    def test_a_failed_start_leads_to_another_member(self):
+        """The parent exists on n1, so the plan takes n1; but it is no bridge there."""
+        sh("ip", "link", "add", "odd0", "type", "veth", "peer", "name", "odd1")
+        for name in ("n2", "n3"):
+            sh(*self.member(name).prefix, "ip", "link", "add", "odd0", "type", "bridge")
+        self.begin("odd", "n3", devices={"eth0": {"type": "nic", "nictype": "bridged", "parent": "odd0"}})
+        self.assertIn("move to n1", self.muster("what-if", "--evacuate", "n3"))
+        self.assertEqual((self.change_member("n3", "evacuate"), self.where("odd")), ("", ("n2", "Running")))
+        self.assertEqual((self.change_member("n3", "restore"), self.where("odd")), ("", ("n3", "Running")))
+
+    def test_stops_and_starts_follow_their_priorities(self):
+        for name, seconds, config in (("app", 3, {"boot.stop.priority": "10", "boot.autostart.priority": "1"}),
+                                      ("db", 0, {"boot.stop.priority": "1", "boot.autostart.priority": "10", "boot.autostart.delay": "3"})):
+            self.begin(name, "n2", {**config, "boot.host_shutdown_timeout": "30"}, start=False)
+            self.api.done("POST", f"/1.0/instances/{name}/files?path=/etc/inittab", TIMED % seconds, headers={"X-Incus-type": "file"})
+            self.act(name, "start")
+
+        def when(name, event):
+            return int(wait_for(lambda: self.shell(name, f"cat /{event} 2>/dev/null; true")))
+        for action in ("evacuate", "restore"):
+            before = when("app", "started")
+            self.assertEqual(self.change_member("n2", action), "")
+            wait_for(lambda then=before: when("app", "started") > then)
+            self.assertGreaterEqual(when("db", "told"), when("app", "ended"), action)
+            self.assertGreaterEqual(when("app", "started") - when("db", "ended"), 3, action)
+
+    def test_the_scriptlet_sees_earlier_decisions(self):
+        for name in ("s1", "s2"):
+            self.begin(name, "n3", {"user.service": "s"})
+        self.configure({"instances.placement.scriptlet": APART})
+        self.addCleanup(self.configure, {"instances.placement.scriptlet": ""})
+        self.assertEqual(self.change_member("n3", "evacuate"), "")
+        self.assertEqual({self.where(name)[0] for name in ("s1", "s2")}, {"n1", "n2"})
+        self.assertEqual(self.change_member("n3", "restore"), "")
+
+    def test_a_paused_instance_with_a_backup_moves_and_stays_paused(self):
+        self.begin("paused", "n2")
+        self.api.done("POST", "/1.0/instances/paused/backups", {"name": "b0"})
+        backup = self.api.get("/1.0/instances/paused/backups/b0/export").body
+        self.act("paused", "freeze")
+        self.api.done("POST", "/1.0/instances/paused?target=n3", {"name": "paused", "migration": True, "live": True})
+        self.assertEqual(self.where("paused"), ("n3", "Frozen"))
+        self.assertEqual((self.change_member("n3", "evacuate", "stop"), self.change_member("n3", "restore")), ("", ""))
+        self.assertEqual(self.where("paused"), ("n3", "Frozen"))
+        self.assertEqual(self.api.get("/1.0/instances/paused/backups/b0/export").body, backup)
+        self.assertIn("paused/b0", self.error_of("DELETE", "/1.0/cluster/members/n2"))
+        files = os.path.join(self.member("n2").dir, "backups/instances/*-*/*")
+        self.assertEqual(len(glob.glob(files)), 1)
+        self.api.done("DELETE", "/1.0/instances/paused/backups/b0")
+        wait_for(lambda: not glob.glob(files))
+
+    def test_the_mode_of_an_evacuation_survives_a_crash(self):
+        """Without its mode, the instance would stop: its own setting says so."""
+        self.begin("forced", "n2", {"cluster.evacuate": "stop"})
+        member = self.member("n2")
+        member.kill(signal.SIGTERM)
+        member.start(env={"MUSTER_TEST_FAULT": "move.before_record"}).wait_ready()
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            wait_for(lambda: self.change_member("n2", "evacuate", "migrate") is not None and not member.is_running(), 30, 0.2)
+        self.assertIn("under way", self.muster("what-if", "--evacuate", "n2"))
+        self.cluster.restart(member)
+        wait_for(lambda: self.member_status("n2") == "Evacuated", 60, 0.2)
+        self.assertIn(self.where("forced"), (("n1", "Running"), ("n3", "Running")))
+        self.assertEqual(self.change_member("n2", "restore"), "")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,122 @@
+"""Replicas stay usable after a member's removal or a second loss, and an operator can promote them."""
+import unittest
+
+from loopback import wait_for
+from protected import PROTECTED, ProtectedCluster
+
+BY_HAND = {"cluster.replicas": "1", "cluster.replicas.interval": "1H"}
+VOLUMES = "/1.0/storage-pools/default/volumes/custom"
+
+
+class Removal(ProtectedCluster):
+    count = 4
+
+    def replica_members(self, name):
+        return [r["member"] for r in self.verdict(name)["replicas"] if r["usable"]]
+
+    def launch_with_data(self, name, **more):
+        self.launch(name, "n4", BY_HAND, **more)
+        self.shell(name, f"echo {name} > /data; [ ! -d /v ] || echo volume > /v/data")
+        wait_for(lambda: self.verdict(name)["replicas"], 30, 0.2)
+        self.muster("replica", "sync", name)
+
+    def test_replicas_outlive_the_forced_removal_of_members(self):
+        self.api.done("POST", f"{VOLUMES}?target=n4", {"name": "own"})
+        self.launch_with_data("kept", devices={"v": {"type": "disk", "pool": "default", "source": "own", "path": "/v"}})
+        for name in ("undeleted", "chosen"):
+            self.launch_with_data(name)
+        self.act("undeleted", "stop", force=True)
+        self.launch("bare", "n4")
+        for name in ("n2", "n3"):
+            self.api.done("PATCH", f"/1.0/cluster/members/{name}", {"config": {"scheduler.instance": "manual"}})
+        self.launch("survivor", "n1", PROTECTED)
+        self.assertEqual(self.wait_protected("survivor")["to"], "n4")
+        self.api.done("PATCH", "/1.0/cluster/members/n2", {"config": {"scheduler.instance": "all"}})
+        self.assertIn("is not offline", self.muster("replica", "promote", "chosen", code=1))
+
+        self.power_off("n4")
+        self.wait_offline("n4")
+        on = self.replica_members("chosen")[0]
+        self.assertRegex(self.muster("replica", "promote", "chosen", "--member", on), r"lacks up to \d+ s of writes")
+        self.assertEqual((self.where("chosen"), self.shell("chosen", "cat /data")), ((on, "Running"), "chosen"))
+
+        self.assertEqual(self.error_of("DELETE", "/1.0/cluster/members/n4?force=1"), "")
+        self.assertEqual(self.api.get("/1.0/instances/bare").status, 404)
+        self.assertEqual(set(self.warnings("Instance awaits the promotion of a replica")), {"kept", "undeleted"})
+        self.assertIn("muster replica promote kept", self.error_of("PUT", "/1.0/instances/kept/state", {"action": "start"}))
+        self.assertIn("default/undeleted", self.muster("undelete"))
+        self.muster("replica", "promote", "kept")
+        self.assertEqual(self.shell("kept", "cat /data /v/data").split(), ["kept", "volume"])
+        self.muster("undelete", "undeleted")
+        self.assertEqual(self.where("undeleted")[1], "Stopped")
+        self.act("undeleted", "start")
+        self.assertEqual(self.shell("undeleted", "cat /data"), "undeleted")
+        self.assertEqual(self.warnings("Instance awaits the promotion of a replica"), {})
+        self.assertEqual(self.wait_protected("survivor")["to"], "n2")
+
+
+class HealOnRequest(ProtectedCluster):
+    def test_stopped_instances_move_and_the_others_are_named(self):
+        self.configure({"cluster.healing_failback": "true"})
+        self.launch("stopped", "n3", PROTECTED)
+        self.launch("bare", "n3")
+        self.api.done("POST", "/1.0/profiles", {"name": "late"})
+        self.launch("attached", "n3", BY_HAND, profiles=["default", "late"])
+        self.launch("twice", "n3", {**PROTECTED, "cluster.replicas": "2"})
+        self.shell("stopped", "echo precious > /data")
+        self.act("stopped", "stop", force=True)
+        for name in ("stopped", "attached"):
+            wait_for(lambda one=name: self.verdict(one)["replicas"], 30, 0.2)
+            self.muster("replica", "sync", name)
+        self.api.done("POST", f"{VOLUMES}?target=n3", {"name": "late"})
+        wait_for(lambda: [r["usable"] for r in self.verdict("twice")["replicas"]] == [True, True], 60, 0.3)
+        self.wait_protected("twice")
+        self.power_off("n3")
+        self.wait_runs_elsewhere("twice", "n3")
+        self.wait_offline("n3")
+        self.attach_late_volume()
+
+        error = self.change_member("n3", "evacuate", "heal")
+        self.assertIn("default/bare: it has no replicas", error)
+        self.assertNotIn("default/stopped", error)
+        wait_for(lambda: self.where("stopped") in (("n1", "Stopped"), ("n2", "Stopped")), 30, 0.2)
+        self.wait_runs_elsewhere("attached", "n3")
+        self.assertEqual(self.shown("attached")["devices"]["v"], {"type": "none"})
+        self.assertIn("Detached volumes: late", self.warnings("Instance went on from a replica")["attached"])
+        self.act("stopped", "start")
+        self.assertEqual(self.shell("stopped", "cat /data"), "precious")
+
+        self.power_on("n3")
+        wait_for(lambda: self.member_status("n3") == "Online", 90, 0.5)
+        self.assertEqual([self.where(name) for name in ("twice", "stopped")], [("n3", "Running")] * 2)
+
+    def attach_late_volume(self):
+        """A profile can change while the owner is down, so no sync can follow."""
+        self.error_of("PATCH", "/1.0/profiles/late", {"devices": {"v": {"type": "disk", "pool": "default", "source": "late", "path": "/v"}}})
+
+
+class SecondLoss(ProtectedCluster):
+    count = 5
+
+    def test_a_replica_of_the_previous_owner_is_used(self):
+        for name in ("n1", "n2"):
+            self.api.done("PATCH", f"/1.0/cluster/members/{name}", {"config": {"scheduler.instance": "manual"}})
+        self.configure({"cluster.max_voters": "5"})
+        self.cluster.wait_voters(5)
+        self.launch("db", "n5", {**PROTECTED, "cluster.replicas": "2"})
+        self.shell("db", "echo precious > /data")
+        wait_for(lambda: len(self.verdict("db")["replicas"]) == 2, 30, 0.2)
+        self.muster("replica", "sync", "db")
+        self.wait_protected("db")
+        self.power_off("n4")
+        self.power_off("n5")
+        self.assertEqual(self.wait_runs_elsewhere("db", "n5"), "n3")
+        wait_for(lambda: self.shown("db")["config"]["volatile.healing.guarded"] == "2")
+        self.power_off("n3")
+        self.power_on("n4")
+        self.assertEqual(self.wait_runs_elsewhere("db", "n3"), "n4")
+        self.assertEqual(self.shell("db", "cat /data"), "precious")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,114 @@
+"""The verdict on a failover is true after ordinary administration, and a lost member returns by itself."""
+import unittest
+
+from clients import run_in
+from lives import Watch
+from loopback import upload_image, wait_for
+from protected import PROTECTED, ProtectedCluster
+
+SLOW_SHUTDOWN = """echo '::shutdown:/bin/sh -c "touch /run/ending; sleep 60"' >> /etc/inittab; kill -HUP 1"""
+PORT = {"http": {"type": "proxy", "listen": "tcp:0.0.0.0:80", "connect": "tcp:127.0.0.1:80"}}
+
+
+class Protection(ProtectedCluster):
+    """Each instance on n3 has had another kind of administration when n3 loses its power."""
+
+    def prepare_deleted_image(self):
+        fingerprint = upload_image(self.api, self.cluster.folder, "deleted", "2")
+        self.launch("imageless", "n3", PROTECTED, image="deleted")
+        self.shell("imageless", "echo precious > /data")
+        self.wait_protected("imageless")
+        self.api.done("DELETE", f"/1.0/images/{fingerprint}")
+        self.muster("replica", "sync", "imageless")
+
+    def prepare_group_change(self):
+        """Returns the member that the project may still use."""
+        self.api.done("POST", "/1.0/cluster/groups", {"name": "tenant", "members": ["n1", "n2", "n3"]})
+        self.api.done("POST", "/1.0/projects", {"name": "p", "config": {
+            "features.images": "false", "features.profiles": "false", "restricted": "true", "restricted.cluster.groups": "tenant", **PROTECTED}})
+        self.launch("grouped", "n3", project="p")
+        allowed = {"n1": "n2", "n2": "n1"}[self.wait_protected("grouped", "p")["to"]]
+        self.api.done("PUT", "/1.0/cluster/groups/tenant", {"members": [allowed, "n3"]})
+        self.assertIn(self.verdict("grouped", "p")["to"], ("", allowed))
+        self.assertEqual(self.wait_protected("grouped", "p")["to"], allowed)
+        return allowed
+
+    def prepare_taken_port(self):
+        """Returns the member on which the port stays free."""
+        self.launch("web", "n3", PROTECTED, devices=PORT)
+        first = self.wait_protected("web")["to"]
+        self.launch("front", first, devices=PORT)
+        free = {"n1": "n2", "n2": "n1"}[first]
+        self.assertIn(self.verdict("web")["to"], ("", free))
+        self.assertEqual(self.wait_protected("web")["to"], free)
+        return free
+
+    def check_unprotected_instance_is_reported(self):
+        reason = 'the proxy device "http" cannot listen on 10.77.0.3 port 8080 there'
+        self.assertIn(reason, wait_for(lambda: self.warnings("Instance cannot fail over").get("bound"), 30, 0.3))
+        self.assertIn(reason, self.verdict("bound")["why"])
+        self.assertIn("Instance cannot fail over", self.muster("status", code=1))
+        metrics = self.member("n3").unix().get("/1.0/metrics").body.decode()
+        self.assertIn('muster_failover_possible{name="bound",project="default"} 0', metrics)
+        self.assertIn('muster_failover_possible{name="web",project="default"} 1', metrics)
+        told = self.muster("what-if", "--lose", "n3", code=1)
+        self.assertRegex(told, r"default/web: yes: to n[12], losing up to \d+ s")
+        self.assertIn("default/bound: no: ", told)
+
+    def begin_slow_operations(self):
+        self.api.ask("PUT", "/1.0/instances/restarting/state", {"action": "restart", "timeout": 90})
+        self.api.ask("POST", "/1.0/instances/moving?target=n2", {"name": "moving", "migration": True, "live": True})
+        for name in ("restarting", "moving"):
+            wait_for(lambda one=name: run_in(self.api, one, "test", "-e", "/run/ending")[0] == 0, 60, 0.2)
+
+    def test_verdicts_hold_when_the_member_fails_and_it_returns_to_service(self):
+        self.launch("bound", "n3", PROTECTED, devices={"http": {**PORT["http"], "listen": "tcp:10.77.0.3:8080"}})
+        self.launch("plain", "n3", {"boot.autostart": "true"})
+        for name in ("restarting", "moving"):
+            self.launch(name, "n3", {**PROTECTED, "boot.host_shutdown_timeout": "90"})
+            self.shell(name, SLOW_SHUTDOWN)
+        self.launch("saved", "n3", PROTECTED)
+        self.api.done("POST", "/1.0/instances/saved/backups", {"name": "b0"})
+        backup = self.api.get("/1.0/instances/saved/backups/b0/export").body
+        self.prepare_deleted_image()
+        expected = {("grouped", "p"): self.prepare_group_change(), ("web", "default"): self.prepare_taken_port()}
+        self.check_unprotected_instance_is_reported()
+        for name in ("restarting", "moving", "saved"):
+            self.wait_protected(name)
+        self.begin_slow_operations()
+        with Watch(self.cluster.members) as watch:
+            self.power_off("n3")
+            for (name, project), target in expected.items():
+                self.assertEqual(self.wait_runs_elsewhere(name, "n3", project), target)
+            for name in ("imageless", "restarting", "moving", "saved"):
+                self.wait_runs_elsewhere(name, "n3")
+            self.assertEqual(self.shell("imageless", "cat /data"), "precious")
+            self.assertEqual(self.where("bound")[0], "n3")
+            for name in ("restarting", "moving"):
+                self.remove(name)
+            self.power_on("n3")
+            wait_for(lambda: self.member("n3").unix().get("/1.0/instances/plain/state").metadata["status"] == "Running", 30, 0.2)
+            self.assertEqual(self.api.get("/1.0/instances/saved/backups/b0/export").body, backup)
+            wait_for(lambda: self.member_status("n3") == "Online", 60, 0.5)
+            self.assertNotEqual(self.where("saved")[0], "n3")
+            self.assertEqual(self.change_member("n3", "restore"), "")
+            self.assertEqual([self.where(name) for name in ("saved", "web", "imageless", "bound")], [("n3", "Running")] * 4)
+        self.assertEqual(watch.twice, set())
+        self.assertEqual(self.api.get("/1.0/instances/saved/backups/b0/export").body, backup)
+        self.assertEqual(self.change_member("n3", "restore"), "Cluster member is not evacuated")
+
+
+class TwoMembers(ProtectedCluster):
+    count = 2
+
+    def test_failover_with_one_voter_is_warned_of(self):
+        self.launch("db", "n2", PROTECTED)
+        self.launch("voter", "n1", PROTECTED)
+        self.assertIn("stop their protected instances", wait_for(lambda: self.warnings("Failover needs three voters"), 30)[""])
+        self.wait_protected("db")
+        self.assertEqual(self.verdict("voter")["why"], "the other voters have no quorum without n1")
+        self.assertIn("fenced     default/db", self.muster("what-if", "--lose", "n1", code=2))
+
+
+if __name__ == "__main__":
+    unittest.main()

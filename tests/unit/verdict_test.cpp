@@ -1,0 +1,191 @@
+#include "actors/workflows/failover/verdict.hpp"
+
+#include "actors/fence/marks.hpp"
+#include "actors/scheduler/wishes.hpp"
+#include "tests/unit/state_world.hpp"
+
+using namespace muster;
+
+namespace {
+
+constexpr member_id second_member{2};
+constexpr member_id third_member{3};
+
+/// Three voters. A protected instance runs on n1; n2 has a newer replica of it than n3.
+struct protected_world : world {
+  instance row;
+  failover::facts known{{{1}, {2}, {3}}, {{1}, {2}, {3}}};
+
+  protected_world() : world(cluster_of_one(levels::sixth)) {
+    for (const char* name : {"n2", "n3"}) {
+      BOOST_REQUIRE(apply(create_object{join_token_for(name, name)}).done);
+      BOOST_REQUIRE(apply(join_member{name, named(name, name), {}}).done);
+    }
+    storage_pool pool;
+    pool.name = "default";
+    pool.driver = "dir";
+    put(pool, {900});
+    set({{"cluster.healing_threshold", "10"}}, {{fence::lease_key, "5000"}});
+    row = an_instance(*this, "db");
+    row.head.id = {901};
+    row.wanted = power::running;
+    row.holders = {second_member, third_member};
+    row.config = {
+        {"cluster.replicas", "2"}, {"cluster.healing", "replica"}, {fence::guarded_key, "1"}};
+    replica(second_member) = {1, "", 20, 1500};
+    replica(third_member) = {1, "", 10, 6500};
+  }
+  void put(object value, object_id id) {
+    head_of(value).id = id;
+    state::transaction tx(state);
+    tx.begin({++index}, now_ms);
+    tx.put(std::move(value));
+    state.write(tx.changes(), {index});
+  }
+  void set(string_map config, string_map own = {}) {
+    BOOST_REQUIRE(apply(set_config{std::move(config), {}, {1}, std::move(own)}).done);
+  }
+  failover::replica_contents& replica(member_id on) {
+    return known.members[on].replicas[row.head.id];
+  }
+  [[nodiscard]] failover::verdict judged(const failover::outage& assumed = {}) const {
+    return failover::judge(state, row, known, assumed);
+  }
+};
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_SUITE(verdict, protected_world)
+
+BOOST_AUTO_TEST_CASE(the_newest_replica_is_chosen_and_silence_is_no_loss) {
+  BOOST_CHECK(judged().is_protected && judged().target == second_member);
+  BOOST_TEST(failover::loss_seconds(judged().loss_ms) == 2U);
+  BOOST_TEST(judged({.silent_ms = 1000}).loss_ms == 500U);
+}
+
+BOOST_AUTO_TEST_CASE(each_obstacle_on_the_best_member_leads_to_the_next) {
+  const std::pair<const char*, std::function<void(protected_world&)>> cases[]{
+      {"it does not answer", [](auto& w) { w.known.silent.insert(second_member); }},
+      {"it lacks the base image", [](auto& w) { w.replica(second_member).has_image = false; }},
+      {"its first sync has not completed",
+       [](auto& w) { w.known.members[second_member].replicas.clear(); }},
+      {"port in use",
+       [](auto& w) {
+         w.known.members[second_member].host_obstacles[w.row.head.id] = "port in use";
+       }},
+      {"it is evacuated",
+       [](auto& w) {
+         BOOST_REQUIRE(
+             w.apply(turn_member{second_member, member_state::created, member_state::evacuated})
+                 .done);
+       }},
+      {"the replica is from before a restore, a rebuild or several moves",
+       [](auto& w) { w.replica(second_member).tree = "old"; }},
+      {"it has too little memory for the 2048 MiB of the instance",
+       [](auto& w) {
+         w.row.config["limits.memory"] = "2GiB";
+         w.known.members[second_member].memory_total = 1ULL << 30;
+       }},
+      {"it has no KVM",
+       [](auto& w) {
+         w.row.type = machine_type;
+         w.known.members[third_member].has_kvm = true;
+       }},
+      {"it is not in the cluster group \"gpu\"", [](auto& w) {
+         auto in_group = *w.state.template row<member>({}, {third_member.value});
+         in_group.groups = {"gpu"};
+         w.put(in_group, in_group.head.id);
+         w.row.config["volatile.cluster.group"] = "gpu";
+       }}};
+  for (const auto& [problem, change] : cases) {
+    protected_world w;
+    change(w);
+    const auto v = w.judged();
+    BOOST_CHECK_MESSAGE(v.target == third_member && v.loss_ms == 6500, problem);
+    BOOST_TEST(v.replicas.back().problem() == problem);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(each_missing_precondition_is_the_reason) {
+  const std::pair<const char*, std::function<void(protected_world&)>> cases[]{
+      {"cluster.healing is not set", [](auto& w) { w.row.config.erase("cluster.healing"); }},
+      {"it is stopped", [](auto& w) { w.row.wanted = power::stopped; }},
+      {"cluster.healing_threshold is not set",
+       [](auto& w) { w.set({{"cluster.healing_threshold", ""}}); }},
+      {"the other voters have no quorum without n1",
+       [](auto& w) { w.known.online.erase(third_member); }},
+      {"it has no replicas: cluster.replicas is not set",
+       [](auto& w) { w.row.config.erase("cluster.replicas"); }},
+      {"no member has been found for a replica", [](auto& w) { w.row.holders.clear(); }},
+      {"n1 has not confirmed that it fences the instance",
+       [](auto& w) { w.row.config.erase(fence::guarded_key); }},
+      {"n1 holds no lease: it was shut down on purpose, or is starting",
+       [](auto& w) { w.set({}, {{fence::lease_key, ""}}); }}};
+  for (const auto& [reason, change] : cases) {
+    protected_world w;
+    change(w);
+    BOOST_TEST(!w.judged().is_possible());
+    BOOST_TEST(w.judged().reason == reason);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(an_instance_that_a_restart_has_stopped_fails_over) {
+  row.wanted = power::stopped;
+  row.resume = power::running;
+  BOOST_TEST(judged().is_possible());
+}
+
+BOOST_AUTO_TEST_CASE(a_returned_member_is_a_target) {
+  BOOST_REQUIRE(
+      apply(turn_member{second_member, member_state::created, member_state::returned}).done);
+  BOOST_CHECK(judged().target == second_member);
+}
+
+BOOST_AUTO_TEST_CASE(only_the_previous_owners_replica_is_used_automatically) {
+  row.carried = 1;
+  row.generation = 2;
+  row.config[fence::guarded_key] = "2";
+  BOOST_CHECK(judged().target == second_member &&
+              judged().replicas[0].data == failover::lineage::previous);
+  row.generation = 3;
+  row.config[fence::guarded_key] = "3";
+  BOOST_TEST(!judged().is_possible());
+  BOOST_CHECK(judged({.is_requested = true}).target == second_member);
+}
+
+BOOST_AUTO_TEST_CASE(an_old_replica_or_one_without_a_volume_needs_a_request) {
+  row.config["cluster.replicas.oldest"] = "1S";
+  BOOST_TEST(judged().reason.starts_with("n2: the replica is older than cluster.replicas.oldest"));
+  row.config.erase("cluster.replicas.oldest");
+  put(volume{{.project = row.head.project}, "data", "uuid", {900}, {1}, "", {}}, {902});
+  row.devices = {
+      {"root", {{"type", "disk"}, {"path", "/"}, {"pool", "default"}}},
+      {"v", {{"type", "disk"}, {"path", "/v"}, {"pool", "default"}, {"source", "data"}}}};
+  BOOST_TEST(judged().reason.starts_with("n2: the replica lacks the volume \"data\""));
+  BOOST_CHECK(judged({.is_requested = true}).target == second_member);
+  replica(third_member).volumes = {{"uuid", "902"}};
+  BOOST_CHECK(judged().target == third_member);
+}
+
+BOOST_AUTO_TEST_CASE(vms_that_are_lost_together_share_the_free_memory) {
+  row.type = machine_type;
+  row.holders = {second_member};
+  known.members[second_member].memory_total = 4ULL << 30;
+  known.members[second_member].memory_free = 3ULL << 29;
+  const auto both = failover::judge_together(state, {row, row}, known, {});
+  BOOST_TEST(both[0].is_possible());
+  BOOST_TEST(both[1].reason == "n2: it has too little memory for the 1024 MiB of the instance");
+}
+
+BOOST_AUTO_TEST_CASE(a_recreated_instance_goes_to_a_member_that_can_start_it) {
+  row.config = {{"cluster.healing", "recreate"}, {fence::guarded_key, "1"}};
+  row.holders.clear();
+  known.fleet.set_hosts(scheduler::hosts_of(state, known.online, {}));
+  BOOST_CHECK(judged().recreates && judged().target == second_member);
+  known.members[second_member].host_obstacles[row.head.id] = "port in use";
+  BOOST_CHECK(judged().target == third_member);
+  row.image_fingerprint = "deleted";
+  BOOST_TEST(judged().reason == "no other online member has its image");
+}
+
+BOOST_AUTO_TEST_SUITE_END()

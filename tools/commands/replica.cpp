@@ -1,0 +1,31 @@
+#include "tools/commands/commands.hpp"
+#include "tools/failover/replicas.hpp"
+
+namespace muster::tools {
+
+void add_replica(CLI::App& app, ended& how) {
+  const auto with = std::make_shared<replica_options>();
+  auto* all = app.add_subcommand("replica", "List, sync and promote the replicas of instances");
+  all->require_subcommand(1);
+  const auto add_action = [&](const char* name, const char* about,
+                              status (*act)(const replica_options&)) {
+    auto* to = all->add_subcommand(name, about);
+    to->add_option("INSTANCE", with->name)->required(act != list_replicas);
+    to->add_option("--project", with->project, "Project of the instance")->capture_default_str();
+    add_data_dir(to, with->data_dir);
+    to->callback([with, act, &how] { how = end_of(act(*with)); });
+    return to;
+  };
+  auto* list =
+      add_action("list", "Show whether instances can fail over, and their replicas", list_replicas);
+  list->add_flag("--json", with->as_json, "Print one JSON object");
+  auto* sync = add_action("sync", "Sync the replicas of an instance now", sync_replicas);
+  sync->add_option("--member", with->member, "Sync only the replica on this member");
+  auto* promote = add_action(
+      "promote", "Start an instance from a replica, after its member was lost", promote_replica);
+  promote->add_option("--member", with->member, "Use the replica on this member, not the newest");
+  promote->add_flag("--no-start", with->stays_stopped, "Leave the instance stopped");
+  promote->add_flag("-y,--yes", with->is_confirmed, "Do not ask whether the member is powered off");
+}
+
+}  // namespace muster::tools

@@ -1,0 +1,105 @@
+#include "tools/failover/what_if.hpp"
+
+#include "http/message/message.hpp"
+#include "schemas/basic/limits.hpp"
+#include "tools/failover/replicas.hpp"
+#include "tools/own_member.hpp"
+#include "tools/status/screen.hpp"
+
+#include <algorithm>
+#include <iomanip>
+#include <iostream>
+#include <map>
+#include <set>
+
+namespace muster::tools {
+
+namespace {
+
+enum what_if_code : int { goes_well = 0, leaves_some_down = 1, stops_writes = 2, no_answer = 3 };
+
+std::optional<json_object> ask_what_if(const std::string& data_dir, const std::string& query) {
+  const auto answer = ask_member(data_dir, "GET", "/internal/what-if?" + query, "");
+  const auto then = answer ? json_object::parse(*answer, limits::answer_bytes_max) : answer.error();
+  if (then) return *then;
+  std::cerr << "muster: " << then.error().detail << "\n";
+  return std::nullopt;
+}
+
+/// Returns whether there is room for all of them.
+bool print_unprotected(const std::vector<json_object>& instances) {
+  std::map<std::string, std::size_t> counts;
+  for (const auto& i : instances) ++counts[i.text("to")];
+  if (!instances.empty())
+    std::cout << "instances  " << instances.size()
+              << " stop until their member is back. Elsewhere there is room for:\n";
+  for (const auto& [to, count] : counts)
+    if (!to.empty()) std::cout << "  " << std::left << std::setw(20) << to << " " << count << "\n";
+  for (const auto& i : instances)
+    if (i.text("to").empty())
+      std::cout << "  no room for " << i.text("name") << " (" << i.text("why") << ")\n";
+  return !counts.contains("");
+}
+
+/// Returns whether all protected instances fail over. @param moved receives those that do
+bool print_failovers(const std::vector<json_object>& verdicts, std::set<std::string>& moved) {
+  bool all_move = true;
+  for (const auto& verdict : verdicts) {
+    if (!verdict.flag("protected")) continue;
+    const auto name = verdict.text("project") + "/" + verdict.text("name");
+    std::cout << "failover   " << name << ": " << verdict_sentence(verdict) << "\n";
+    if (verdict.flag("possible")) moved.insert(name);
+    all_move = all_move && verdict.flag("possible");
+  }
+  return all_move;
+}
+
+}  // namespace
+
+int what_if_lost(const std::string& data_dir, const std::vector<std::string>& lose) {
+  std::string all;
+  for (const auto& one : lose) all += (all.empty() ? "" : ",") + one;
+  const auto then = ask_what_if(data_dir, "lose=" + http::percent_encode(all));
+  if (!then) return no_answer;
+  const auto objects = [&](const char* field) {
+    return then->objects(field).value_or(std::vector<json_object>{});
+  };
+  const auto voters = then->number("voters");
+  std::cout << "writes     " << (then->flag("quorum") ? "go on" : "stop") << ": "
+            << then->number("left") << " of " << voters << " voters left, " << voters / 2 + 1
+            << " needed\n";
+  for (const auto& r : objects("roles"))
+    std::cout << std::left << std::setw(10) << r.text("name") << " " << r.text("before") << " -> "
+              << r.text("after") << ": " << r.text("why") << "\n";
+  std::set<std::string> moved;
+  const bool all_move = print_failovers(objects("failover"), moved);
+  for (const auto& name : then->list("fenced").value_or(std::vector<std::string>{}))
+    std::cout << "fenced     " << name << ": its member stops it until there is a quorum again\n";
+  auto instances = objects("instances");
+  std::erase_if(instances, [&](const json_object& i) { return moved.contains(i.text("name")); });
+  const bool have_room = print_unprotected(instances);
+  if (!then->flag("quorum")) return stops_writes;
+  return have_room && all_move ? goes_well : leaves_some_down;
+}
+
+int what_if_evacuated(const std::string& data_dir, const std::string& member,
+                      const std::string& mode) {
+  const auto plan = ask_what_if(
+      data_dir, "evacuate=" + http::percent_encode(member) + "&mode=" + http::percent_encode(mode));
+  if (!plan) return no_answer;
+  if (plan->flag("under_way")) std::cout << "This evacuation is under way.\n";
+  std::vector<std::vector<std::string>> rows{{"INSTANCE", "ACTION", "WHY"}};
+  bool all_move = true;
+  for (const auto& step : plan->objects("steps").value_or(std::vector<json_object>{})) {
+    const auto to = step.text("to");
+    const auto* stays = step.flag("running") ? "stop" : "stay";
+    rows.push_back(
+        {one_line(step.text("name")), to.empty() ? stays : "move to " + one_line(to),
+         step.text("why").empty() ? "as its evacuation mode says" : one_line(step.text("why"))});
+    all_move = all_move && (!to.empty() || !step.flag("must_move"));
+  }
+  std::cout << (rows.size() == 1 ? one_line(member) + " has no instances.\n" : table_of(rows));
+  return all_move ? goes_well : leaves_some_down;
+}
+
+}  // namespace muster::tools

@@ -47,6 +47,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} replicas of instances on {{ $labels.instance }} are missing or old: muster status replicas"}
+      - alert: MusterFailoverImpossible
+        expr: min by (project, name) (muster_failover_possible) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "Instance {{ $labels.project }}/{{ $labels.name }} cannot fail over: muster replica list"}
       - alert: MusterVaultFailing
         expr: max by (vault) (muster_vault_failing) > 0
         for: 15m

@@ -1,9 +1,11 @@
 """The verdict on a failover is true after ordinary administration, and a lost member returns by itself."""
+import os
+import re
 import unittest
 
 from clients import run_in
 from lives import Watch
-from loopback import upload_image, wait_for
+from loopback import ROOT, upload_image, wait_for
 from protected import PROTECTED, ProtectedCluster
 
 SLOW_SHUTDOWN = """echo '::shutdown:/bin/sh -c "touch /run/ending; sleep 60"' >> /etc/inittab; kill -HUP 1"""
@@ -51,6 +53,10 @@ class Protection(ProtectedCluster):
         metrics = self.member("n3").unix().get("/1.0/metrics").body.decode()
         self.assertIn('muster_failover_possible{name="bound",project="default"} 0', metrics)
         self.assertIn('muster_failover_possible{name="web",project="default"} 1', metrics)
+        with open(os.path.join(ROOT, "docs/api.md")) as page:
+            listed = set(re.findall(r"^\| `failover\.([a-z_.]+)` \|", page.read(), re.M))
+        web = next(one for one in self.api.get("/1.0/cluster/overview").metadata["failover"] if one["name"] == "web")
+        self.assertEqual({*web, *(f"replicas.{name}" for name in web["replicas"][0])} - {"replicas"}, listed)
         told = self.muster("what-if", "--lose", "n3", code=1)
         self.assertRegex(told, r"default/web: yes: to n[12], losing up to \d+ s")
         self.assertIn("default/bound: no: ", told)

@@ -61,7 +61,7 @@ struct referring_world : world {
   }
 
   row_key refer(std::string_view name) {
-    constexpr member_id n2{2};
+    static constexpr member_id n2{2};
     if (name == "instance.owner") return put_instance([](instance& i) { i.owner = n2; });
     if (name == "instance.holders") return put_instance([](instance& i) { i.holders = {n2}; });
     if (name == "instance.seeded")

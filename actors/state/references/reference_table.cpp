@@ -50,7 +50,8 @@ bool is_planned_target(const object& row, const object& target) {
 }
 
 void drop_planned_target(object& row, const object& target, const object*) {
-  for (auto& step : std::get<evacuation_plan>(row).steps)
+  auto& plan = std::get<evacuation_plan>(row);
+  for (auto& step : plan.steps)
     if (step.target == id_of_member(target)) step.target = {};
 }
 

@@ -21,7 +21,6 @@ using namespace std::chrono_literals;
 using replicas_pointer = replicas_handle::stateful_pointer<replicas_state>;
 using replica_settings_pointer = std::shared_ptr<const replica_settings>;
 constexpr auto rounds_look_every = 500ms;
-constexpr std::chrono::milliseconds place_every = 2s;
 constexpr std::chrono::milliseconds tend_every_so_often = 20s;
 
 void begin_beside(replicas_pointer self, const replica_settings_pointer& with,
@@ -38,17 +37,14 @@ void start_due_syncs(replicas_pointer self, const replica_settings_pointer& with
     });
 }
 
-void do_chore(replicas_pointer self, const replica_settings_pointer& with, replica_chore what,
-              std::chrono::milliseconds every) {
+void tend_if_due(replicas_pointer self, const replica_settings_pointer& with) {
   auto& state = self->state;
-  auto& next = state.chores[what];
-  auto& is_at = state.is_at[what];
-  if (is_at || with->now() < next) return;
-  next = with->now() + every;
-  is_at = true;
-  begin_beside(self, with, [with, what, boss = replicas_handle(self)] {
-    (what == replica_chore::place ? with->place : with->tend)();
-    caf::anon_send(boss, chore_ended{what});
+  if (state.is_tending || with->now() < state.next_tending) return;
+  state.next_tending = with->now() + tend_every_so_often;
+  state.is_tending = true;
+  begin_beside(self, with, [with, boss = replicas_handle(self)] {
+    with->tend();
+    caf::anon_send(boss, tending_ended{});
   });
 }
 
@@ -86,15 +82,14 @@ replicas_handle::behavior_type replica_keeper(replicas_pointer self, replica_set
   self->send(self, look_at_replicas{});
   return {[=](look_at_replicas) {
             start_due_syncs(self, all);
-            do_chore(self, all, replica_chore::place, place_every);
-            do_chore(self, all, replica_chore::tend, tend_every_so_often);
+            tend_if_due(self, all);
             self->delayed_send(self, rounds_look_every, look_at_replicas{});
           },
           [=](const round_ended& m) {
             self->state.schedule.ended(m.of, m.to);
             start_due_syncs(self, all);
           },
-          [=](const chore_ended& m) { self->state.is_at[m.what] = false; }};
+          [=](tending_ended) { self->state.is_tending = false; }};
 }
 
 replica_settings replicas_of(const context& ctx, raft::stop_member stop) {
@@ -109,9 +104,6 @@ replica_settings replicas_of(const context& ctx, raft::stop_member stop) {
     return all;
   };
   with.sync = [&ctx](const sync_stream& one) { run_scheduled_sync(ctx, one.instance, one.to); };
-  with.place = [&ctx, none_wants_at = std::make_shared<log_index>()] {
-
-  };
   with.tend = [&ctx, warned_at = std::make_shared<std::optional<clock::time_point>>()] {
     guard_kept_files(ctx, *warned_at);
     end_cut_moves(ctx);

@@ -15,7 +15,6 @@ namespace muster::workflows {
 struct replica_settings {
   std::function<std::vector<sync_stream>()> streams;
   std::function<void(const sync_stream&)> sync;  ///< blocks
-  std::function<void()> place;                   ///< chooses holders; blocks
   std::function<void()> tend;                    ///< what this member holds; blocks
   /// Has work done that may take long; none: on a thread of its own each.
   std::function<void(std::function<void()>)> begin_work{};
@@ -28,21 +27,19 @@ struct round_ended {
   object_id of;
   member_id to;
 };
-enum class replica_chore : unsigned char { place, tend };
-struct chore_ended {
-  replica_chore what;
-};
-using replicas_handle = caf::typed_actor<caf::reacts_to<look_at_replicas>,
-                                         caf::reacts_to<round_ended>, caf::reacts_to<chore_ended>>;
+struct tending_ended {};
+using replicas_handle =
+    caf::typed_actor<caf::reacts_to<look_at_replicas>, caf::reacts_to<round_ended>,
+                     caf::reacts_to<tending_ended>>;
 
 struct replicas_state {
   sync_schedule schedule;
-  std::map<replica_chore, std::chrono::steady_clock::time_point> chores;  ///< when each is due
-  std::map<replica_chore, bool> is_at;
+  std::chrono::steady_clock::time_point next_tending;
+  bool is_tending = false;
   static inline const char* name = "replicas";
 };
 
-/// Starts syncs as `sync_schedule` decides, and the periodic chores.
+/// Starts syncs as `sync_schedule` decides, and maintains the replicas that this member holds.
 replicas_handle::behavior_type replica_keeper(
     replicas_handle::stateful_pointer<replicas_state> self, replica_settings with);
 
@@ -54,4 +51,4 @@ replica_settings replicas_of(const context& ctx, raft::stop_member stop);
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::look_at_replicas)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::round_ended)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::chore_ended)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::tending_ended)

@@ -1,6 +1,6 @@
 import { el, mark, size, sure, table } from "./dom.js";
 import { linkTo } from "./instances.js";
-import { change, Member, Overview, read, Replica } from "./server.js";
+import { change, Member, Overview, read, Replica, Verdict } from "./server.js";
 import { View } from "./view.js";
 
 /** Commands in what the server tells stand out, so that they can be copied. */
@@ -51,6 +51,18 @@ function showReplicas(all: Replica[]): HTMLElement {
       mark(!r.late, r.age_ms === null ? "none yet" : `${Math.round(r.age_ms / 1000)} s`)])));
 }
 
+/** Lists the protected instances: first those that cannot fail over, then those that would lose the most. */
+function showFailover(verdicts: Verdict[]): HTMLElement | null {
+  const all = verdicts.filter((v) => v.protected);
+  if (all.length === 0) return null;
+  const worst = [...all].sort((a, b) => Number(a.possible) - Number(b.possible) || (b.loss_seconds ?? 0) - (a.loss_seconds ?? 0));
+  const outcome = (v: Verdict): string =>
+    !v.possible ? `No: ${v.why}` : v.loss_seconds === null ? `To ${v.to}, from its image` : `To ${v.to}, losing up to ${v.loss_seconds} s`;
+  return el("div", {}, el("h2", {}, `${all.filter((v) => v.possible).length} of ${all.length} protected instances can fail over`),
+    table(["Instance", "On", "Failover"],
+      worst.slice(0, replicasMax).map((v) => [el("a", { href: linkTo(v) }, v.name), v.member, mark(v.possible, outcome(v))])));
+}
+
 /** Asks how the cluster is, and says so in the head of the page. */
 export async function readOverview(view: View): Promise<Overview> {
   const o = await read<Overview>("/1.0/cluster/overview");
@@ -78,6 +90,7 @@ export async function showOverview(view: View): Promise<HTMLElement> {
       tile(`${total((m) => m.instances_running)} of ${total((m) => m.instances)}`, "instances running")),
     el("h2", {}, "Members"),
     table(["Name", "State", "Role", "Running", "Load", "Disk", ""], o.members.map((m) => rowOf(m, view))),
+    showFailover(o.failover ?? []),
     o.replicas?.length ? showReplicas(o.replicas) : null,
     el("h2", {}, "Under way"),
     o.operations.length === 0 ? el("p", { class: "faint" }, "Nothing") :

@@ -28,6 +28,17 @@ export interface Replica {
   late: boolean;
 }
 
+export interface Verdict {
+  name: string;
+  project: string;
+  member: string;
+  protected: boolean;
+  possible: boolean;
+  to: string;
+  loss_seconds: number | null;
+  why: string;
+}
+
 export interface Overview {
   state: string;
   reasons: string[];
@@ -39,6 +50,7 @@ export interface Overview {
   operations: Work[];
   failures?: { member: string; description: string; error: string; at: string }[];
   replicas?: Replica[]; // a leader of an older build tells none
+  failover?: Verdict[];
 }
 
 export interface Instance {

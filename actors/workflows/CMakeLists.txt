@@ -11,7 +11,7 @@ muster_library(muster_workflows
           failover/assessment.cpp failover/gathering.cpp failover/host_checks.cpp failover/promotion.cpp failover/protection_monitor.cpp failover/replica_placement.cpp failover/start_planner.cpp
           images/multipart.cpp images/image_body.cpp images/image_adding.cpp images/image_copies.cpp images/image_pull.cpp images/image_updates.cpp images/image_refresher.cpp
           images/remote/web_proxy.cpp images/remote/web_server.cpp images/remote/remote_image.cpp images/remote/simplestreams.cpp
-          volumes/volume_work.cpp volumes/volume_moments.cpp volumes/volume_backups.cpp volumes/volume_arrivals.cpp volumes/volume_journeys.cpp
+          volumes/backup_handover.cpp volumes/volume_work.cpp volumes/volume_moments.cpp volumes/volume_backups.cpp volumes/volume_arrivals.cpp volumes/volume_journeys.cpp
           migration/wire.cpp migration/carry.cpp migration/lines.cpp migration/talks.cpp migration/instances.cpp migration/volumes.cpp
           replicas/held_replicas.cpp replicas/own_replicas.cpp replicas/replica_keeper.cpp replicas/replica_report.cpp replicas/journeys.cpp
           replicas/confirmations.cpp replicas/kept_files.cpp replicas/sync_schedule.cpp replicas/sync_space.cpp replicas/round_ways.cpp replicas/subvolume_rounds.cpp replicas/mirror_rounds.cpp instances/refresh_changes.cpp

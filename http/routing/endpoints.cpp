@@ -309,6 +309,7 @@ constexpr std::array of_members{
     endpoint{"GET", "/internal/arrivals/refreshes/{id}", open_to::members},
     endpoint{"PUT", "/internal/arrivals/refreshes/{id}", open_to::members},
     endpoint{"POST", "/internal/arrivals/refreshes/{id}", open_to::members},
+    endpoint{"PUT", "/internal/arrivals/volume-backups/{id}", open_to::members},
     endpoint{"PUT", "/internal/arrivals/volumes/{pool}", open_to::members},
     endpoint{"GET", "/internal/arrivals/volumes/{pool}", open_to::members},
     endpoint{"POST", "/internal/arrivals/volumes/{pool}", open_to::members},

@@ -106,6 +106,18 @@ class EvacuationPlans(ProtectedCluster):
         self.api.done("DELETE", "/1.0/instances/paused/backups/b0")
         wait_for(lambda: not glob.glob(files))
 
+    def test_the_backups_of_a_volume_follow_it(self):
+        volume = "/1.0/storage-pools/default/volumes/custom"
+        self.api.done("POST", f"{volume}?target=n2", {"name": "data"})
+        self.api.done("POST", f"{volume}/data/backups", {"name": "b0", "volume_only": True, "expires_at": "2100-01-01T00:00:00Z"})
+        backup = self.api.get(f"{volume}/data/backups/b0/export").body
+        self.begin("user", "n2", devices={"v": {"type": "disk", "pool": "default", "source": "data", "path": "/v"}})
+        for action, mode in (("evacuate", "migrate"), ("restore", "")):
+            self.assertEqual((self.change_member("n2", action, mode), self.where("user")[1]), ("", "Running"))
+            listed = self.api.get(f"{volume}/data/backups?recursion=1").metadata
+            self.assertEqual([(b["volume_only"], b["expires_at"][:4]) for b in listed], [(True, "2100")])
+            self.assertEqual(self.api.get(f"{volume}/data/backups/b0/export").body, backup)
+
     def test_the_mode_of_an_evacuation_survives_a_crash(self):
         """Without its mode, the instance would stop: its own setting says so."""
         self.begin("forced", "n2", {"cluster.evacuate": "stop"})

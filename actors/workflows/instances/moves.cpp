@@ -9,6 +9,7 @@
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/replicas/journeys.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
+#include "actors/workflows/volumes/backup_handover.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
@@ -221,6 +222,10 @@ status move_here_to(const context& ctx, const caller& by, const instance& i, con
     if (!sent) return sent;
     if (auto settled = begin_there(ctx, by, *now, to, start); !settled) return settled;
     clear_up(ctx, by, *now);
+    // The move is complete either way, and `stored_backups_of` tries again.
+    if (const auto handed = volumes_of(*s, *now).empty() ? ok() : hand_over_volume_backups(ctx);
+        !handed)
+      ctx.log("warning", handed.error().detail);
     return ok();
   }
 }

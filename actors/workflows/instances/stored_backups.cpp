@@ -3,6 +3,7 @@
 #include "actors/instances/trash.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/workflows/context.hpp"
+#include "actors/workflows/volumes/backup_handover.hpp"
 
 #include <filesystem>
 
@@ -17,6 +18,14 @@ public:
   explicit stored_backups(const context& ctx) : ctx_(ctx) {}
 
   void reconcile() {
+    const auto handed = hand_over_volume_backups(ctx_);
+    const auto error = handed ? "" : handed.error().detail;
+    if (std::exchange(last_error_, error) != error && !handed) ctx_.log("warning", error);
+    remove_deleted();
+  }
+
+private:
+  void remove_deleted() {
     const auto& data_dir = ctx_.server().data_dir();
     std::error_code absent;
     if (files_.empty() &&
@@ -39,8 +48,8 @@ public:
     });
   }
 
-private:
   const context& ctx_;
+  std::string last_error_;
   std::string cluster_;
   std::map<row_key, std::string> files_;
 };

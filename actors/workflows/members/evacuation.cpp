@@ -68,7 +68,7 @@ result<node::operation> evacuate(const context& ctx, const caller& by, const mem
     return fail(errc::bad_request, "Cluster member is already evacuated");
   if (me.state == member_state::restoring)
     return fail(errc::conflict, "Cluster member is being restored");
-  auto reserved = begin_maintenance();
+  auto reserved = begin_maintenance(ctx, me);
   if (!reserved) return fail(errc::conflict, "Cluster member is being evacuated");
   if (me.state != member_state::evacuating)
     if (auto entered = enter_evacuation(ctx, by, me, mode); !entered) return entered.error();

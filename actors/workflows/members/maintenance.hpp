@@ -15,8 +15,9 @@ status forget_loss(const context& ctx, const caller& by);
 /// Changes the state of this member. @errors errc::changed if it is not in the state `from`
 status change_own_state(const context& ctx, const caller& by, member_state from, member_state to);
 
-/// Reserves this process for one evacuation or restore. Returns null if one is running.
-std::shared_ptr<void> begin_maintenance();
+/// Reserves this process for one evacuation or restore. Returns null if one is running, or has
+/// ended since `me` was read.
+std::shared_ptr<void> begin_maintenance(const context& ctx, const member& me);
 /// Returns a view that a quorum has confirmed. After a start, that can take minutes.
 result<std::unique_ptr<state_view>> confirmed_view(const context& ctx,
                                                    const node::operations::handle& h);

@@ -119,7 +119,7 @@ result<node::operation> restore(const context& ctx, const caller& by, const memb
   if (me.state == member_state::created && !was_lost &&
       instances_to_restore(*ctx.server().local_view(), me.id()).empty())
     return fail(errc::bad_request, "Cluster member is not evacuated");
-  auto reserved = begin_maintenance();
+  auto reserved = begin_maintenance(ctx, me);
   if (!reserved) return fail(errc::conflict, "Cluster member is being restored");
   if (me.state != member_state::restoring)
     if (auto entered = enter_restore(ctx, by, me); !entered) return entered.error();

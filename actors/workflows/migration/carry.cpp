@@ -1,5 +1,6 @@
 #include "actors/workflows/migration/carry.hpp"
 
+#include "actors/workflows/caller.hpp"
 #include "schemas/basic/limits.hpp"
 #include "storage/disk/write_all.hpp"
 

@@ -6,6 +6,7 @@
 #include "actors/workflows/replicas/replica_board.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/attached_volumes.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/replica_wish.hpp"
 
 #include <filesystem>
@@ -72,6 +73,7 @@ status check_volumes_go(const context& ctx, const instance& i, const member& to)
   if (auto may = check_rounds(ctx, i); !may)
     return fail(errc::bad_request, "Its storage volumes cannot go along: " + may.error().detail);
   const auto s = ctx.server().local_view();
+  if (s->only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
   for (const auto& v : all)
     if (std::error_code none; std::filesystem::exists(backups_of(ctx, *s, v), none))
       return fail(errc::bad_request, "Storage volumes with backups cannot be moved");

@@ -53,6 +53,15 @@ result<int> take_name(const std::string& folder, const std::string& name) {
   return fd < 0 ? result<int>(not_made(path)) : fd;
 }
 
+/// Records the backup's properties in its mode and modification time, and syncs it.
+status finish_backup(storage::steady_file& file, const volume_backup& as) {
+  const timespec ends[2]{{0, UTIME_OMIT}, {static_cast<time_t>(as.expires_ms / 1000), 0}};
+  const mode_t mode = (as.volume_only ? 0600 : 0400) | (as.expires_ms != 0 ? ends_by_time : 0);
+  if (::fchmod(file.fd(), mode) != 0 || ::futimens(file.fd(), ends) != 0)
+    return not_made(file.path());
+  return file.sync();
+}
+
 /// Of one moment, also if instances write to the volume. @param fd of `path`; it is closed
 status write_backup(const context& ctx, const caller& by, const packed_volume& what,
                     const std::string& path, int fd, const volume_backup& as) {
@@ -65,10 +74,7 @@ status write_backup(const context& ctx, const caller& by, const packed_volume& w
   files.front() = (*now)->files();
   auto packed = volumes::pack(files, what.names, what.index, what.compression,
                               [&](std::string_view part) { return file.append(part); });
-  const timespec ends[2]{{0, UTIME_OMIT}, {static_cast<time_t>(as.expires_ms / 1000), 0}};
-  const mode_t mode = (as.volume_only ? 0600 : 0400) | (as.expires_ms != 0 ? ends_by_time : 0);
-  if (packed && (::fchmod(fd, mode) != 0 || ::futimens(fd, ends) != 0)) return not_made(path);
-  return packed ? file.sync() : packed;
+  return packed ? finish_backup(file, as) : packed;
 }
 
 /// A file is there after a power cut if each folder above it knows the next.
@@ -76,6 +82,27 @@ status sync_names(const std::string& data_dir, fs::path folder) {
   for (; folder.string().size() >= data_dir.size(); folder = folder.parent_path())
     if (auto synced = storage::sync_directory(folder); !synced) return synced;
   return ok();
+}
+
+/// Gives the backup its name once `write` has completed the file.
+status store_backup(const context& ctx, const std::string& folder, const volume_backup& as,
+                    const std::function<status(const std::string& path, int fd)>& write) {
+  const auto unfinished = folder + unfinished_name + "/" + as.name;
+  const auto fd = take_name(folder, as.name);
+  if (!fd) return fd.error();
+  auto done = write(unfinished, *fd);
+  {
+    const auto held = hold_names();
+    std::error_code failed;
+    fs::create_directories(folder, failed);
+    if (done && ::rename(unfinished.c_str(), (folder + "/" + as.name).c_str()) != 0)
+      done = not_made(as.name);
+    ::unlink(unfinished.c_str());
+    ::rmdir((folder + unfinished_name).c_str());
+  }
+  if (done) done = sync_names(ctx.server().data_dir(), folder);
+  show_backup_names(ctx);
+  return done;
 }
 
 /// No backup of a volume is older than the volume: its number may have been another's.
@@ -139,22 +166,18 @@ std::vector<volume_backup> backups_in(const std::string& folder) {
 
 status make_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
                           const std::string& folder, const volume_backup& as) {
-  const auto unfinished = folder + unfinished_name + "/" + as.name;
-  const auto fd = take_name(folder, as.name);
-  if (!fd) return fd.error();
-  auto done = write_backup(ctx, by, what, unfinished, *fd, as);
-  {
-    const auto held = hold_names();
-    std::error_code failed;
-    fs::create_directories(folder, failed);
-    if (done && ::rename(unfinished.c_str(), (folder + "/" + as.name).c_str()) != 0)
-      done = not_made(as.name);
-    ::unlink(unfinished.c_str());
-    ::rmdir((folder + unfinished_name).c_str());
-  }
-  if (done) done = sync_names(ctx.server().data_dir(), folder);
-  show_backup_names(ctx);
-  return done;
+  return store_backup(ctx, folder, as, [&](const std::string& path, int fd) {
+    return write_backup(ctx, by, what, path, fd, as);
+  });
+}
+
+status receive_volume_backup(const context& ctx, const std::string& folder, const volume_backup& as,
+                             const instances::part_source& read) {
+  return store_backup(ctx, folder, as, [&](const std::string& path, int fd) {
+    storage::steady_file file(path, fd);
+    const auto received = read([&](std::string_view part) { return file.append(part); });
+    return received ? finish_backup(file, as) : received;
+  });
 }
 
 status rename_volume_backup(const std::string& folder, const std::string& name,

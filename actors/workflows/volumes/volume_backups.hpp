@@ -35,6 +35,9 @@ void show_backup_names(const context& ctx);
 /// Under its name once it is whole. Blocks.
 status make_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
                           const std::string& folder, const volume_backup& as);
+/// Stores a backup that another member sends. Blocks. @errors errc::conflict: the name is taken
+status receive_volume_backup(const context& ctx, const std::string& folder, const volume_backup& as,
+                             const instances::part_source& read);
 /// @errors errc::conflict: another one has that name, or is being made under it
 status rename_volume_backup(const std::string& folder, const std::string& name,
                             const std::string& next);

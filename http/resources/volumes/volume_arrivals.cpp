@@ -1,9 +1,11 @@
 #include "actors/workflows/volumes/volume_arrivals.hpp"
 
+#include "actors/workflows/volumes/volume_backups.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/travel/incoming_parcels.hpp"
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 
 namespace muster::http {
@@ -31,6 +33,30 @@ response take_volumes(api& a, const request& r) {
     if (taken) return empty_sync();
     workflows::remove(*to);
     return error(taken.error());
+  });
+}
+
+/// Stores a backup of a volume that has moved here. A name that is taken gets a number.
+response take_volume_backup(api& a, const request& r) {
+  const auto number = [](const std::string& text) {
+    return units::number(text, std::uint64_t{1} << 62).value_or(0);
+  };
+  const auto read = a.server().read(node::freshness::strict);
+  if (!read) return error(read.error());
+  const auto v =
+      read->state->row<volume>({number(r.parameter("home"))}, {number(r.found.at("id"))});
+  if (!v || v->owner != a.server().self())
+    return error(404, "The storage volume is not on this member");
+  const auto name = r.parameter("name");
+  if (auto good = text_rules::check_path_name("backup", name); !good) return error(good.error());
+  const auto folder = workflows::backups_of(a.work(), *read->state, *v);
+  workflows::volume_backup as{name, 0, number(r.parameter("expires")),
+                              !r.parameter("volume_only").empty()};
+  for (int n = 2; workflows::look_at_backup(folder, as.name); ++n)
+    as.name = name + "-" + std::to_string(n);
+  return a.parcels().take(r, [&](const body_reader& body) {
+    const auto stored = workflows::receive_volume_backup(a.work(), folder, as, body);
+    return stored ? empty_sync() : error(stored.error());
   });
 }
 
@@ -62,6 +88,8 @@ response drop_volumes(api& a, const request& r) {
 void add_volume_arrival_routes(router& routes, api& a) {
   routes.add("PUT", "/internal/arrivals/volumes/{pool}",
              [&a](const request& r, const captures&) { return take_volumes(a, r); });
+  routes.add("PUT", "/internal/arrivals/volume-backups/{id}",
+             [&a](const request& r, const captures&) { return take_volume_backup(a, r); });
   for (const char* method : {"GET", "POST"})
     routes.add(method, "/internal/arrivals/volumes/{pool}",
                [&a](const request& r, const captures&) { return tell_of_volumes(a, r); });

@@ -1,0 +1,82 @@
+#include "actors/workflows/volumes/backup_handover.hpp"
+
+#include "actors/instances/trash.hpp"
+#include "actors/state/volumes.hpp"
+#include "actors/workflows/peers/parcel_post.hpp"
+#include "actors/workflows/volumes/volume_backups.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
+
+#include <filesystem>
+#include <fstream>
+
+namespace muster::workflows {
+
+namespace {
+
+/// Returns the ids of the volumes of other members that have a directory of backups here.
+std::set<object_id> departed_volumes(const std::string& data_dir, const acting_member& me) {
+  std::set<object_id> ids;
+  std::error_code absent;
+  for (const auto& entry :
+       std::filesystem::directory_iterator(data_dir + "/backups/custom/" + me.cluster, absent)) {
+    const auto name = entry.path().filename().string();
+    const auto id = units::number(name.substr(0, name.find('-')));
+    if (id && !std::filesystem::is_empty(entry.path(), absent)) ids.insert({*id});
+  }
+  if (ids.empty()) return ids;
+  for (const auto& key : me.view->referrers(by_id(table::member, me.self), table::volume))
+    ids.erase(key.id);
+  return ids;
+}
+
+status send_backup_file(const context& ctx, const state_view& s, const volume& v, const member& to,
+                        const std::string& path, const volume_backup& as) {
+  constexpr std::size_t part_bytes = 1U << 20;
+  const auto post = parcel_post::begin(
+      ctx, the_cluster("backups"), to,
+      "/internal/arrivals/volume-backups/" + std::to_string(v.head.id.value) + "?home=" +
+          std::to_string(v.head.project.value) + "&name=" + text_rules::percent_encode(as.name) +
+          "&expires=" + std::to_string(as.expires_ms) + (as.volume_only ? "&volume_only=1" : ""),
+      state::pool_name(s, v));
+  std::ifstream file(path, std::ios::binary);
+  std::string part(part_bytes, '\0');
+  while (file.read(part.data(), part_bytes) || file.gcount() > 0)
+    if (auto sent = post->take({part.data(), static_cast<std::size_t>(file.gcount())}); !sent)
+      return sent;
+  if (!file.eof()) return fail(errc::refused, "Cannot read " + path);
+  return post->take({});
+}
+
+}  // namespace
+
+status hand_over_volume_backups(const context& ctx) {
+  static std::mutex one_at_a_time;
+  const std::lock_guard guard(one_at_a_time);
+  const auto& data_dir = ctx.server().data_dir();
+  const auto me = ctx.server().acting();
+  if (!me || me->view->only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();
+  const auto departed = departed_volumes(data_dir, *me);
+  if (departed.empty()) return ok();
+  status first_error = ok();
+  for (const auto& v : me->view->all<volume>()) {
+    const auto to =
+        departed.contains(v.head.id) ? me->view->row<member>({}, {v.owner.value}) : std::nullopt;
+    if (!to || !ctx.online().contains(v.owner)) continue;
+    const auto folder = backups_of(ctx, *me->view, v);
+    for (const auto& one : backups_in(folder)) {
+      const auto path = folder + "/" + one.name;
+      if (!look_at_backup(folder, one.name)) continue;  // it is still being written
+      auto done = send_backup_file(ctx, *me->view, v, *to, path, one);
+      if (done) done = instances::move_backup_to_trash(data_dir, path);
+      if (!done && first_error)
+        first_error =
+            fail(done.error().code, "Failed to send the backup \"" + one.name + "\" of volume \"" +
+                                        v.name + "\" to " + to->name + ": " + done.error().detail);
+    }
+  }
+  return first_error;
+}
+
+}  // namespace muster::workflows

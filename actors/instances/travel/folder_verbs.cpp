@@ -34,6 +34,10 @@ helper_wish rsync_wish(const texts& of) {
           {of[0]}};
 }
 
+status reclaim_trash_verb(const texts& of, const teller&) {
+  return reclaim_trash(of[0], of[1], std::strtoull(of[2].c_str(), nullptr, 10));
+}
+
 const std::map<std::string, folder_verb>& folder_verbs() {
   static const std::map<std::string, folder_verb> all{
       {"copy-folder",
@@ -56,11 +60,7 @@ const std::map<std::string, folder_verb>& folder_verbs() {
       {"send-round-in-full",
        {1, [](const texts& of, const teller&) { return send_round_in_full(of[0]); }}},
       {"measure", {1, [](const texts& of, const teller&) { return print_sizes(of); }}},
-      {"reclaim-trash",
-       {3,
-        [](const texts& of, const teller&) {
-          return reclaim_trash(of[0], of[1], std::strtoull(of[2].c_str(), nullptr, 10));
-        }}},
+      {"reclaim-trash", {3, reclaim_trash_verb}},
       {"take-round", {2, [](const texts& of, const teller&) { return take_round(of[0], of[1]); }}},
       {"open-round",
        {3, [](const texts& of, const teller&) { return open_round(of[0], of[1], of[2]); }}},

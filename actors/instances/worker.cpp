@@ -89,7 +89,8 @@ public:
       return has_files ? report(instance_status::stopped, action) : ok();
     auto stopped = driver().stop(box_, how.force, how.timeout_s);
     if (!stopped) {
-      (void)want(power::running).ok();
+      // A move goes on by force, and must still know that the instance was paused.
+      (void)want(how.keeps_record && resume == power::frozen ? resume : power::running).ok();
       return stopped;
     }
     if (row_.ephemeral && is_stop && !what_.is_own && !how.keeps_record) return end_ephemeral();

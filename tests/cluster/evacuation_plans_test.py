@@ -39,7 +39,7 @@ class EvacuationPlans(ProtectedCluster):
             sh(*self.member(name).prefix, "ip", "link", "add", "dmz0", "type", "bridge")
         self.begin("own", "n3", devices=proxy("tcp:10.77.0.3:8080"))
         self.begin("port", "n3", devices=proxy("tcp:0.0.0.0:80"))
-        self.begin("lan", "n3", devices={"eth0": {"type": "nic", "nictype": "bridged", "parent": "dmz0"}})
+        self.begin("lan", "n3", devices={"eth0": {"type": "nic", "nictype": "macvlan", "parent": "dmz0"}})
         self.begin("front", "n1", devices=proxy("tcp:0.0.0.0:80"))
         plan = self.muster("what-if", "--evacuate", "n3", code=1)
         self.assertRegex(plan, r"default/own +stop .*cannot listen on 10.77.0.3 port 8080")
@@ -56,11 +56,11 @@ class EvacuationPlans(ProtectedCluster):
         self.assertEqual([self.where(name) for name in ("own", "port", "lan")], [("rack2", "Running")] * 3)
 
     def test_a_failed_start_leads_to_another_member(self):
-        """The parent exists on n1, so the plan takes n1; but it is no bridge there."""
-        sh("ip", "link", "add", "odd0", "type", "veth", "peer", "name", "odd1")
+        """The parent exists on n1, so the plan takes n1; but it is no Ethernet interface there."""
+        sh("ip", "tuntap", "add", "odd0", "mode", "tun")
         for name in ("n2", "n3"):
             sh(*self.member(name).prefix, "ip", "link", "add", "odd0", "type", "bridge")
-        self.begin("odd", "n3", devices={"eth0": {"type": "nic", "nictype": "bridged", "parent": "odd0"}})
+        self.begin("odd", "n3", devices={"eth0": {"type": "nic", "nictype": "macvlan", "parent": "odd0"}})
         self.assertIn("move to n1", self.muster("what-if", "--evacuate", "n3"))
         self.assertEqual((self.change_member("n3", "evacuate"), self.where("odd")), ("", ("n2", "Running")))
         self.assertEqual((self.change_member("n3", "restore"), self.where("odd")), ("", ("n3", "Running")))

@@ -26,7 +26,12 @@ struct protected_world : world {
     pool.driver = "dir";
     put(pool, {900});
     set({{"cluster.healing_threshold", "10"}}, {{fence::lease_key, "5000"}});
+    for (auto m : state.all<member>()) {
+      m.architecture = "x86_64";
+      put(m, m.head.id);
+    }
     row = an_instance(*this, "db");
+    row.architecture = "x86_64";
     row.head.id = {901};
     row.wanted = power::running;
     row.holders = {second_member, third_member};

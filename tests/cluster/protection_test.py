@@ -104,6 +104,18 @@ class Protection(ProtectedCluster):
         self.assertEqual(self.change_member("n3", "restore"), "Cluster member is not evacuated")
 
 
+class RestartedLeader(ProtectedCluster):
+    def test_a_leader_that_never_heard_the_owner_asks_the_others(self):
+        """n1 has heard the owner. It is evacuated, so that the restarted n2 leads."""
+        self.assertEqual(self.change_member("n1", "evacuate"), "")
+        self.launch("db", "n3", PROTECTED)
+        self.wait_protected("db")
+        self.member("n2").kill()
+        self.power_off("n3")
+        self.power_on("n2")
+        self.assertEqual(self.wait_runs_elsewhere("db", "n3"), "n2")
+
+
 class TwoMembers(ProtectedCluster):
     count = 2
 

@@ -54,8 +54,13 @@ void resume_interrupted(const instances_settings& with, const acting_member& me,
     if (stopped_by == stopped_to_move ||
         (!stopped_by.empty() && is_maintenance_under_way(*me.view)))
       continue;
-    if (const auto done = with.write(want_instance{key_of(row), row.resume, {}}, {}, "reconcile");
-        !done)
+    auto unmarked = row;
+    unmarked.config.erase(was_running_key);  // the next pass then starts it
+    const auto done =
+        stopped_by.empty()
+            ? with.write(want_instance{key_of(row), row.resume, {}}, {}, "reconcile")
+            : with.write(replace_object{unmarked, row.head.modified}, {}, "reconcile");
+    if (!done)
       with.log("Failed to start instance " + row.name +
                " after an interrupted operation: " + done.error().detail);
   }

@@ -102,11 +102,8 @@ outcome handle(transaction& tx, const requestor&, const seed_replica& b) {
 outcome handle(transaction& tx, const requestor&, const want_instance& b) {
   auto row = find_instance(tx, b.key);
   if (!row) return no_instance();
-  if (tx.level() >= levels::sixth) {
-    if (row->wanted == power::stopped && b.wanted != power::stopped)
-      row->config.erase(was_running_key);
+  if (tx.level() >= levels::sixth)
     row->resume = b.wanted == power::stopped ? b.resume : power::stopped;
-  }
   row->wanted = b.wanted;
   if (b.wanted == power::running) row->last_used_ms = tx.stamp_ms();
   tx.put(*row);

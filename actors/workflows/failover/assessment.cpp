@@ -84,15 +84,8 @@ result<std::vector<assessed>> assess_each_member(const workflows::context& ctx, 
 }
 
 std::uint64_t silent_ms_of(const workflows::context& ctx, member_id other) {
-  using workflows::clock;
-  const auto running = ctx.server().now();
-  if (!running) return 0;
-  for (const auto& peer : (*running)->peers().health())
-    if (peer.id == other && peer.last_heard != clock::time_point{})
-      return static_cast<std::uint64_t>(
-          std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - peer.last_heard)
-              .count());
-  return 0;
+  const auto own = own_silent_ms(ctx, other);
+  return own != 0 ? own : reported_silent_ms(ctx, other);
 }
 
 }  // namespace muster::failover

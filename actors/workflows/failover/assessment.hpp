@@ -20,7 +20,8 @@ result<std::vector<assessed>> assess(const workflows::context& ctx, const state_
 result<std::vector<assessed>> assess_each_member(const workflows::context& ctx, const state_view& s,
                                                  const std::vector<instance>& all,
                                                  facts* gathered = nullptr);
-/// Returns for how long this member has not heard from the other, or 0 if it does not know.
+/// Returns for how long the member has been silent, or 0 if nobody knows. If this member has not
+/// heard it since its own start, it asks the others.
 std::uint64_t silent_ms_of(const workflows::context& ctx, member_id other);
 
 }  // namespace muster::failover

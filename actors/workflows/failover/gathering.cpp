@@ -6,6 +6,7 @@
 #include "actors/workflows/failover/start_obstacles.hpp"
 #include "actors/workflows/placement/loads.hpp"
 #include "actors/workflows/replicas/held_replicas.hpp"
+#include "actors/workflows/replicas/sync_space.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
@@ -142,12 +143,40 @@ result<scheduler::fleet> current_fleet(const context& ctx) {
 
 }  // namespace
 
+std::uint64_t own_silent_ms(const context& ctx, member_id other) {
+  const auto running = ctx.server().now();
+  if (!running) return 0;
+  for (const auto& peer : (*running)->peers().health())
+    if (peer.id == other && peer.level != 0 && peer.last_heard != clock::time_point{})
+      return 1 + static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(
+                                                clock::now() - peer.last_heard)
+                                                .count());
+  return 0;
+}
+
+std::uint64_t reported_silent_ms(const context& ctx, member_id other) {
+  std::uint64_t shortest = 0;
+  const auto answers = ctx.ask_others(
+      *ctx.server().local_view(), "/internal/failover/facts?member=" + std::to_string(other.value));
+  for (const auto& json : answers) {
+    const auto said = json_object::parse(json);
+    const auto silent_ms = said ? static_cast<std::uint64_t>(said->number("silent_ms")) : 0;
+    if (silent_ms != 0 && (shortest == 0 || silent_ms < shortest)) shortest = silent_ms;
+  }
+  return shortest;
+}
+
 std::string answer_question(const context& ctx, const question& asked) {
   const auto s = ctx.server().local_view();
   string_map replicas;
-  for (const auto id : asked.replicas)
-    replicas[std::to_string(id.value)] = workflows::describe_replica(ctx, id);
   string_map obstacles;
+  for (const auto id : asked.replicas) {
+    const auto key = std::to_string(id.value);
+    replicas[key] = workflows::describe_replica(ctx, id);
+    if (workflows::lacked_space_for(instances::container_name(id)) &&
+        !json_at(replicas[key], "number"))
+      obstacles[key] = "it has too little disk space for the replica";
+  }
   for (const auto id : asked.starts)
     for (const auto& i : s->referring<instance>(by_id(table::instance, id)))
       if (auto why = host_obstacle(ctx, *s, i); !why.empty())
@@ -156,7 +185,7 @@ std::string answer_question(const context& ctx, const question& asked) {
   json_writer w;
   w.begin_object().field("replicas", replicas).field("obstacles", obstacles);
   w.field("kvm", asked.about_vms && has_kvm_here());
-  w.field("memory_total", memory.total);
+  w.field("memory_total", memory.total).field("silent_ms", own_silent_ms(ctx, asked.about_member));
   return w.field("memory_free", memory.total - std::min(memory.total, memory.used))
       .end_object()
       .take();

@@ -10,10 +10,17 @@ struct question {
   std::vector<object_id> replicas{};  ///< instances whose replica it is to describe
   std::vector<object_id> starts{};    ///< instances whose start it is to check
   bool about_vms = false;
+  member_id about_member{};  ///< whose silence it is to report
 };
 constexpr std::size_t ids_per_request = 200;
 /// Answers for this member, as JSON.
 std::string answer_question(const workflows::context& ctx, const question& asked);
+
+/// Returns for how long this member has not heard the other; 0: not since this process started.
+std::uint64_t own_silent_ms(const workflows::context& ctx, member_id other);
+/// Returns the shortest silence that other members report; 0: none has heard it. Blocks for 1 s at
+/// most.
+std::uint64_t reported_silent_ms(const workflows::context& ctx, member_id other);
 
 struct inquiry {
   std::vector<instance> replicated{};  ///< their replica members are asked

@@ -11,7 +11,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// Remembers the files of backups that this member stores for other owners. A file is deleted only
+/// Remembers the files of backups that this member stores. A file is deleted only
 /// if this process has seen its record, and then the deletion of that record.
 class stored_backups {
 public:
@@ -34,11 +34,15 @@ private:
     const auto me = ctx_.server().acting();
     if (!me) return files_.clear();
     if (std::exchange(cluster_, me->cluster) != me->cluster) files_.clear();
-    for (const auto& stored : me->view->all<backup>())
-      if (const auto of = stored.stored_on == me->self ? me->view->get(parent_of(stored)) : nullptr)
-        files_[key_of(stored)] = instances::backup_path(data_dir, std::get<instance>(*of), stored);
+    for (const auto& stored : me->view->all<backup>()) {
+      const auto of = me->view->row<instance>(stored.home, parent_of(stored).id);
+      if (of && (stored.stored_on ? stored.stored_on : of->owner) == me->self)
+        files_[key_of(stored)] = instances::backup_path(data_dir, *of, stored);
+    }
     std::erase_if(files_, [&](const auto& one) {
       if (me->view->get(one.first)) return false;
+      const auto of = me->view->referring<instance>(by_id(table::instance, one.first.project));
+      if (!of.empty() && of.front().owner == me->self) return true;  // the owner removes it itself
       if (!std::filesystem::exists(one.second, absent)) return true;
       const auto moved = instances::move_backup_to_trash(data_dir, one.second);
       if (!moved)
@@ -59,7 +63,7 @@ private:
 periodic_settings stored_backups_of(const context& ctx, raft::stop_member stop) {
   const auto look = [state = std::make_shared<stored_backups>(ctx)] {
     state->reconcile();
-    return std::chrono::milliseconds(5000);
+    return std::chrono::milliseconds(2000);
   };
   return {"stored-backups", look, std::move(stop)};
 }

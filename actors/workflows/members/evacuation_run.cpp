@@ -36,15 +36,20 @@ public:
   }
 
 private:
+  /// Other members write to these records, so the local copy must be confirmed. Without a quorum
+  /// it is used as it is: then every step fails, and `read_result` says so.
   [[nodiscard]] std::optional<instance> current(const row_key& key) const {
+    const auto confirmed = ctx_.server().read(node::freshness::strict);
+    if (confirmed) return confirmed->state->row<instance>(key.project, key.id);
     return ctx_.server().local_view()->row<instance>(key.project, key.id);
   }
 
   /// Somebody may have deleted some of them meanwhile.
   [[nodiscard]] std::vector<instance> planned_instances() const {
+    const auto s = ctx_.server().local_view();
     std::vector<instance> all;
     for (const auto& [id, step] : steps_)
-      if (auto i = current(step.instance)) all.push_back(*std::move(i));
+      if (auto i = s->row<instance>(step.instance.project, id)) all.push_back(*std::move(i));
     return all;
   }
 

@@ -2,8 +2,10 @@
 
 #include "actors/fence/fence.hpp"
 #include "actors/raft/guarded.hpp"
+#include "actors/workflows/failover/gathering.hpp"
 #include "actors/workflows/members/healing.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/intent.hpp"
 
 #include <caf/send.hpp>
 
@@ -28,7 +30,36 @@ clock::time_point last_heard(node::runtime& r, member_id id) {
   return {};
 }
 
-silence listen_to_all(const context& ctx) {
+/// A leader that has just started has not heard a lost member, but the others may have. Then it was
+/// no power cut of all, and the usual threshold applies. Never blocks the healer.
+class reports_of_silence {
+public:
+  /// Returns when another member last heard it, as `to_ms`; 0 while that is not known.
+  std::uint64_t last_heard_ms(const context& ctx, member_id id) {
+    constexpr auto ask_interval = std::chrono::seconds(3);
+    auto& one = reports_[id];
+    if (one.answer.valid() && one.answer.wait_for(milliseconds(0)) == std::future_status::ready)
+      one.last_ms = one.answer.get();
+    if (one.last_ms != 0 || one.answer.valid() || clock::now() < one.not_before) return one.last_ms;
+    one.not_before = clock::now() + ask_interval;
+    one.answer = std::async(std::launch::async, [&ctx, id]() -> std::uint64_t {
+      const auto silent_ms = failover::reported_silent_ms(ctx, id);
+      const auto now_ms = to_ms(clock::now());
+      return silent_ms == 0 ? 0 : now_ms - std::min(now_ms - 1, silent_ms);
+    });
+    return 0;
+  }
+
+private:
+  struct report {
+    std::uint64_t last_ms = 0;
+    clock::time_point not_before;
+    std::future<std::uint64_t> answer;
+  };
+  std::map<member_id, report> reports_;
+};
+
+silence listen_to_all(const context& ctx, reports_of_silence& others) {
   const auto running = ctx.server().now();
   if (!running) return {};
   const auto s = ctx.server().local_view();
@@ -43,7 +74,9 @@ silence listen_to_all(const context& ctx) {
     if (!m) continue;
     const auto lease =
         units::number(value_in(m->own_config, fence::lease_key), threshold_s_max * 1000);
-    const auto last_ms = peer.level == 0 ? 0 : to_ms(peer.last_heard);  // 0: it has said nothing
+    auto last_ms = peer.level == 0 ? 0 : to_ms(peer.last_heard);  // 0: it has said nothing
+    if (last_ms == 0 && lease && !is_lost(*m)) last_ms = others.last_heard_ms(ctx, peer.id);
+    if (last_ms == 0 && is_lost(*m)) last_ms = 1;  // an earlier leader has waited for it
     now.heard.push_back({peer.id, last_ms, lease.value_or(0)});
   }
   return now;
@@ -85,7 +118,9 @@ healer_settings healer_of(const context& ctx, raft::stop_member stop) {
   const auto row = [&ctx](member_id id) {
     return ctx.server().local_view()->row<member>({}, {id.value});
   };
-  with.listen = [&ctx] { return listen_to_all(ctx); };
+  with.listen = [&ctx, others = std::make_shared<reports_of_silence>()] {
+    return listen_to_all(ctx, *others);
+  };
   with.is_healable = [&ctx, row](member_id id) {
     const auto m = row(id);
     return m && is_healable(*ctx.server().local_view(), *m);

@@ -16,6 +16,33 @@ namespace {
 
 using reserved_bytes = std::shared_ptr<std::atomic<std::uint64_t>>;
 
+/// When each replica was last refused for lack of space.
+class space_refusals {
+public:
+  void note(const std::string& store, bool is_refused) {
+    const std::lock_guard guard(lock_);
+    const auto name = store.substr(store.rfind('/') + 1);
+    refused_.erase(name);
+    if (is_refused) refused_[name] = clock::now();
+  }
+  bool is_recent(const std::string& name) {
+    const std::lock_guard guard(lock_);
+    std::erase_if(refused_, [](const auto& one) {
+      return clock::now() - one.second > std::chrono::minutes(10);
+    });
+    return refused_.contains(name);
+  }
+
+private:
+  std::mutex lock_;
+  std::map<std::string, clock::time_point> refused_;
+};
+
+space_refusals& refusals_for_space() {
+  static space_refusals all;
+  return all;
+}
+
 /// Registers the reservation if it fits. Returns 0 then, and otherwise how many bytes must be free
 /// for it and the other reservations.
 std::uint64_t try_to_reserve(const std::string& store, const reserved_bytes& wanted) {
@@ -65,6 +92,10 @@ result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::st
   return sizes;
 }
 
+bool lacked_space_for(const std::string& store_name) {
+  return refusals_for_space().is_recent(store_name);
+}
+
 result<space_reservation> space_reservation::take(const std::string& data_dir,
                                                   const std::string& store, std::uint64_t bytes) {
   constexpr std::chrono::minutes reclaim_time_max{10};
@@ -72,12 +103,14 @@ result<space_reservation> space_reservation::take(const std::string& data_dir,
   made.store_ = store;
   made.remaining_ = std::make_shared<std::atomic<std::uint64_t>>(bytes);
   auto missing = bytes == 0 ? 0 : try_to_reserve(store, made.remaining_);
+  if (missing == 0 && bytes != 0) refusals_for_space().note(store, false);
   if (missing == 0) return made;
   if (auto reclaimed = instances::ended_well(instances::run_box(
           {"reclaim-trash", data_dir, store, std::to_string(missing)}, reclaim_time_max));
       !reclaimed)
     return reclaimed.error();
   missing = try_to_reserve(store, made.remaining_);
+  refusals_for_space().note(store, missing != 0);
   if (missing == 0) return made;
   return first_sync_does_not_fit(data_dir, store, bytes, missing);
 }

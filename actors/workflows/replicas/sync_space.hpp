@@ -13,6 +13,10 @@ namespace muster::workflows {
 /// Returns the bytes that each directory occupies; 0 for one that does not exist. Blocks.
 result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::string>& paths);
 
+/// Returns whether this member has lately refused a sync of the instance for lack of space.
+/// @param store_name the last part of the path of the instance's replica
+bool lacked_space_for(const std::string& store_name);
+
 /// Space that is promised to one incoming sync, for as long as this object lives.
 class space_reservation {
 public:

@@ -30,7 +30,11 @@ response show_failover_facts(api& a, const request& r) {
   const auto starts = instance_ids_in(r.parameter("starts"));
   if (!replicas || !starts) return error(replicas ? starts.error() : replicas.error());
   response out;
-  out.body = failover::answer_question(a.work(), {*replicas, *starts, !r.parameter("vms").empty()});
+  out.body =
+      failover::answer_question(a.work(), {*replicas,
+                                           *starts,
+                                           !r.parameter("vms").empty(),
+                                           {units::number(r.parameter("member")).value_or(0)}});
   return out;
 }
 

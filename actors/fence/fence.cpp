@@ -160,7 +160,7 @@ milliseconds fence::look() {
 }
 
 status fence::admit(const state_view& s, const instance& i) {
-  if (!wants_healing(s, i) || wanted_lease(s) == 0) return ok();
+  if ((!wants_healing(s, i) && !is_marked(i)) || wanted_lease(s) == 0) return ok();
   if (auto opened = open(); !opened) return opened;
   {
     const std::lock_guard guard(lock_);

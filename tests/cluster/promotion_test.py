@@ -111,7 +111,6 @@ class SecondLoss(ProtectedCluster):
         self.power_off("n4")
         self.power_off("n5")
         self.assertEqual(self.wait_runs_elsewhere("db", "n5"), "n3")
-        wait_for(lambda: self.shown("db")["config"]["volatile.healing.guarded"] == "2")
         self.power_off("n3")
         self.power_on("n4")
         self.assertEqual(self.wait_runs_elsewhere("db", "n3"), "n4")

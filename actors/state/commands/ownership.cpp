@@ -1,5 +1,6 @@
 #include "actors/state/commands/ownership.hpp"
 
+#include "actors/fence/marks.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
 
@@ -20,6 +21,11 @@ void change_owner(transaction& tx, instance& row, member_id owner) {
       stored.stored_on = on == owner ? member_id{} : on;
       tx.put(stored);
     }
+  // The new owner fences a marked instance before it starts it, so the mark can pass on at once.
+  const auto mark = row.config.find(fence::guarded_key);
+  if (tx.level() >= levels::sixth && mark != row.config.end() &&
+      mark->second == std::to_string(row.generation))
+    mark->second = std::to_string(row.generation + 1);
   row.owner = owner;
   ++row.generation;
   std::erase(row.holders, owner);

@@ -10,6 +10,7 @@
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -35,6 +36,15 @@ bool has_kvm_here() {
   has_kvm = instances::machines::check_qemu() && instances::machines::check_kvm();
   valid_until = clock::now() + std::chrono::minutes(1);
   return has_kvm;
+}
+
+/// A replica from before the instance moved to another pool cannot be opened, so it counts as none.
+std::string usable_description(const context& ctx, const state_view& s, object_id id) {
+  auto description = workflows::describe_replica(ctx, id);
+  const auto rows = s.referring<instance>(by_id(table::instance, id));
+  const auto wanted = rows.empty() ? "" : root_pool_of(expand(s, rows.front()).devices);
+  return wanted.empty() || json_at(description, "pool").value_or(wanted) == wanted ? description
+                                                                                   : "{}";
 }
 
 void add_replica(member_facts& host, object_id of, const std::string& description) {
@@ -172,7 +182,7 @@ std::string answer_question(const context& ctx, const question& asked) {
   string_map obstacles;
   for (const auto id : asked.replicas) {
     const auto key = std::to_string(id.value);
-    replicas[key] = workflows::describe_replica(ctx, id);
+    replicas[key] = usable_description(ctx, *s, id);
     if (workflows::lacked_space_for(instances::container_name(id)) &&
         !json_at(replicas[key], "number"))
       obstacles[key] = "it has too little disk space for the replica";

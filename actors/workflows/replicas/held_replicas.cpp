@@ -117,7 +117,7 @@ std::string describe_replica(const context& ctx, object_id id, std::uint64_t sti
     for (const auto& v : round->volumes) volumes[v.uuid] = std::to_string(v.id);
     w.field("volumes", volumes);
     const auto image = base_image_of(ctx, id, *round);
-    w.field("image", image);
+    w.field("image", image).field("pool", store->pool);
     w.field("lacks_image", !has_base_image(ctx.server().data_dir(), store->pool, image));
   }
   w.field("parts", parts);

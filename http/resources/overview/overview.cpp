@@ -108,9 +108,11 @@ public:
       : api_(a), now_(std::move(now)), state_(now_->view()), board_(now_->board()) {
     found_.has_quorum = has_quorum;
     online_ = a.online();
+    auto judged = std::async(std::launch::async,
+                             [this] { judge_failover(); });  // both wait for silent members
     for (const auto& text : a.work().ask_others(*state_, "/internal/overview/own")) add_part(text);
     add_part(own_part(a));
-    judge_failover();
+    judged.get();
     for (const auto& h : now_->peers().health()) links_[h.id] = h;
     for (auto& w : state_->all<warning>())
       if (w.status != warning_status::resolved)
@@ -160,17 +162,18 @@ private:
       parts_.emplace(part->text("name"), *part);
   }
   void judge_failover() {
-    const auto all = failover::instances_with_protection(*state_);
+    const auto s = now_->view();  // its own, as it runs in another thread
+    const auto all = failover::instances_with_protection(*s);
     if (all.empty()) return;
-    auto judged = failover::assess_each_member(api_.work(), *state_, all);
+    auto judged = failover::assess_each_member(api_.work(), *s, all);
     if (!judged)
       return found_.warnings.push_back("Cannot tell which instances can fail over: " +
                                        judged.error().detail);
     verdicts_ = *std::move(judged);
     for (const auto& [row, outcome] : verdicts_)
       for (const auto& r : outcome.replicas)
-        replica_problems_[{project_name(*state_, row.head.project), row.name, name_of(r.on)}] =
-            r.problem();
+        replica_problems_[{project_name(*s, row.head.project), row.name,
+                           s->row<member>({}, {r.on.value}).value_or(member{}).name}] = r.problem();
     // An answer has a size limit, so the instances that need attention come first.
     std::stable_partition(verdicts_.begin(), verdicts_.end(), [](const failover::assessed& one) {
       return one.outcome.is_protected && !one.outcome.is_possible();

@@ -8,6 +8,8 @@ using state::reaction;
 
 namespace {
 
+record_head head_in(project_id in, object_id id = {}) { return {id, in, {}, {}}; }
+
 /// Three members, and one target of each kind. `refer` adds a record for one declared reference.
 struct referring_world : world {
   project_id home;
@@ -53,11 +55,11 @@ struct referring_world : world {
     return targets[table::instance] = put(i);
   }
   row_key put_volume(member_id owner) {
-    return targets[table::volume] = put(
-               volume{{.project = home}, "v", "u", targets[table::storage_pool].id, owner, "", {}});
+    return targets[table::volume] =
+               put(volume{head_in(home), "v", "u", targets[table::storage_pool].id, owner, "", {}});
   }
   record_head child_head() {
-    return {.project = {put_instance([](instance&) {}).id.value}};
+    return head_in({put_instance([](instance&) {}).id.value});
   }
 
   row_key refer(std::string_view name) {
@@ -77,18 +79,18 @@ struct referring_world : world {
     if (name == "backup.stored_on" || name == "backup.instance")
       return put(backup{child_head(), home, "b", "u", 0, false, n2});
     if (name == "snapshot.volume")
-      return put(
-          volume_snapshot{{.project = {put_volume({1}).id.value}}, home, "s", "u", 0, "", {}});
+      return put(volume_snapshot{head_in({put_volume({1}).id.value}), home, "s", "u", 0, "", {}});
     if (name == "snapshot.image" || name == "snapshot.instance") {
       instance_snapshot one{child_head(), home, "s", "u", 0, {}};
       one.was.image_fingerprint = "base";
       return put(one);
     }
     if (name == "alias.target")
-      return put(image_alias{{.project = home}, "a", "", targets[table::image].id});
-    if (name == "evacuation_plan.member") return put(evacuation_plan{{.id = {2}}, "", true, {}});
+      return put(image_alias{head_in(home), "a", "", targets[table::image].id});
+    if (name == "evacuation_plan.member")
+      return put(evacuation_plan{head_in({}, {2}), "", true, {}});
     if (name == "evacuation_plan.target")
-      return put(evacuation_plan{{.id = {1}}, "", true, {{.target = n2, .reason = ""}}});
+      return put(evacuation_plan{head_in({}, {1}), "", true, {{{}, n2, false, false, false, ""}}});
     if (name == "warning.location") {
       warning w;
       w.uuid = "w";

@@ -162,7 +162,7 @@ BOOST_AUTO_TEST_CASE(an_old_replica_or_one_without_a_volume_needs_a_request) {
   row.config["cluster.replicas.oldest"] = "1S";
   BOOST_TEST(judged().reason.starts_with("n2: the replica is older than cluster.replicas.oldest"));
   row.config.erase("cluster.replicas.oldest");
-  put(volume{{.project = row.head.project}, "data", "uuid", {900}, {1}, "", {}}, {902});
+  put(volume{row.head, "data", "uuid", {900}, {1}, "", {}}, {902});
   row.devices = {
       {"root", {{"type", "disk"}, {"path", "/"}, {"pool", "default"}}},
       {"v", {{"type", "disk"}, {"path", "/v"}, {"pool", "default"}, {"source", "data"}}}};

@@ -55,11 +55,8 @@ private:
 
   [[nodiscard]] evacuation_step step_of(const instance& i) const {
     const auto planned = steps_.find(i.head.id);
-    return planned != steps_.end()
-               ? planned->second
-               : evacuation_step{.instance = key_of(i),
-                                 .must_move = true,
-                                 .reason = "it arrived after the plan was made"};
+    if (planned != steps_.end()) return planned->second;
+    return {key_of(i), {}, false, true, false, "it arrived after the plan was made"};
   }
 
   void set_error(const instance& i, const std::string& why) {

@@ -29,7 +29,13 @@ class work {
 public:
   work(const instances_settings& with, const order& what) : with_(with), what_(what) {}
 
+  /// Nobody waits for the creation that follows a failover, so its failure needs a warning.
   status operator()(const orders::create& how) {
+    auto made = create(how);
+    if (!made && what_.is_own && row_.wanted != power::stopped) warn_of_failed_start(made.error());
+    return made;
+  }
+  status create(const orders::create& how) {
     if (box_.is_machine && driver().pid_of(row_.head.id) != 0)  // it has come alive, and goes on
       return report(instance_status::running, "");
     if (row_.carried != 0)  // else an empty one would take its place
@@ -353,12 +359,15 @@ private:
       return report(instance_status::running, action);
     }
     if (row_.status != instance_status::stopped) (void)report(instance_status::stopped, "").ok();
-    (void)with_
-        .write(
-            raise_warning{start_failed, self_, key_of(row_), started.error().detail, severity::low},
-            {}, what_.trace)
-        .ok();
+    warn_of_failed_start(started.error());
     return started;
+  }
+  /// If the warning cannot be written, the next attempt raises it.
+  void warn_of_failed_start(const failure& why) {
+    (void)with_
+        .write(raise_warning{start_failed, self_, key_of(row_), why.detail, severity::low}, {},
+               what_.trace)
+        .ok();
   }
   /// Others may begin what ran here, until somebody restores this member.
   [[nodiscard]] bool is_out_of_service() const {

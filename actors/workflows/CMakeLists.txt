@@ -1,5 +1,5 @@
 muster_core(muster_renewal_core SOURCES applications/renewal_core.cpp)
-muster_core(muster_failover_core SOURCES failover/start_obstacles.cpp failover/verdict.cpp LINKS muster_scheduler_core muster_fence_core)
+muster_core(muster_failover_core SOURCES failover/start_obstacles.cpp failover/verdict.cpp LINKS muster_scheduler_core muster_fence_core muster_instances_core)
 
 muster_library(muster_workflows
   SOURCES context.cpp

@@ -44,6 +44,8 @@ class Removal(ProtectedCluster):
         self.assertEqual(self.api.get("/1.0/instances/bare").status, 404)
         self.assertEqual(set(self.warnings("Instance awaits the promotion of a replica")), {"kept", "undeleted"})
         self.assertIn("muster replica promote kept", self.error_of("PUT", "/1.0/instances/kept/state", {"action": "start"}))
+        self.assertIn("only copy of its volumes", self.error_of("DELETE", "/1.0/instances/kept"))
+        self.assertIn("muster replica promote kept", self.error_of("PUT", "/1.0/instances/kept", {**self.shown("kept"), "devices": {}}))
         self.assertIn("default/undeleted", self.muster("undelete"))
         self.muster("replica", "promote", "kept")
         self.assertEqual(self.shell("kept", "cat /data /v/data").split(), ["kept", "volume"])
@@ -93,6 +95,25 @@ class HealOnRequest(ProtectedCluster):
     def attach_late_volume(self):
         """A profile can change while the owner is down, so no sync can follow."""
         self.error_of("PATCH", "/1.0/profiles/late", {"devices": {"v": {"type": "disk", "pool": "default", "source": "late", "path": "/v"}}})
+
+
+class Rejoin(ProtectedCluster):
+    def test_a_replaced_server_recovers_its_newest_files(self):
+        self.api.done("POST", f"{VOLUMES}?target=n3", {"name": "own"})
+        self.launch("db", "n3", BY_HAND, devices={"v": {"type": "disk", "pool": "default", "source": "own", "path": "/v"}})
+        wait_for(lambda: self.verdict("db")["replicas"], 30, 0.2)
+        self.muster("replica", "sync", "db")
+        self.shell("db", "echo newest > /data; echo newest > /v/data")
+        server = self.member("n3")
+        self.power_off("n3")
+        self.assertEqual(server.muster("reset", "--yes", "--stop-containers").returncode, 0)
+        self.wait_offline("n3")
+        server.start("--join", self.muster("token", "n3", "--replace").split()[0]).wait_ready(60)
+        wait_for(lambda: self.warnings("Instance awaits the promotion of a replica"))
+        wait_for(lambda: server.unix(60).ask("POST", "/internal/recover/import", {"pools": [{"name": "default"}]}).status == 200, 30, 0.5)
+        self.act("db", "start")
+        self.assertEqual((self.where("db")[0], self.shell("db", "cat /data /v/data").split()), ("n3", ["newest"] * 2))
+        self.assertEqual([v["location"] for v in self.api.get(f"{VOLUMES}?recursion=1").metadata], ["n3"])
 
 
 class SecondLoss(ProtectedCluster):

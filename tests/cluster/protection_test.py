@@ -97,6 +97,8 @@ class Protection(ProtectedCluster):
             self.assertEqual(self.api.get("/1.0/instances/saved/backups/b0/export").body, backup)
             wait_for(lambda: self.member_status("n3") == "Online", 60, 0.5)
             self.assertNotEqual(self.where("saved")[0], "n3")
+            self.muster("undelete", "saved-before-failover")
+            self.act("saved-before-failover", "start")  # this must leave nothing in the way of "saved"
             self.assertEqual(self.change_member("n3", "restore"), "")
             self.assertEqual([self.where(name) for name in ("saved", "web", "imageless", "bound")], [("n3", "Running")] * 4)
         self.assertEqual(watch.twice, set())

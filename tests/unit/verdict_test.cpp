@@ -117,7 +117,7 @@ BOOST_AUTO_TEST_CASE(each_missing_precondition_is_the_reason) {
       {"it is stopped", [](auto& w) { w.row.wanted = power::stopped; }},
       {"cluster.healing_threshold is not set",
        [](auto& w) { w.set({{"cluster.healing_threshold", ""}}); }},
-      {"the other voters have no quorum without n1",
+      {"the other voters have no quorum without n1; offline: n3",
        [](auto& w) { w.known.online.erase(third_member); }},
       {"it has no replicas: cluster.replicas is not set",
        [](auto& w) { w.row.config.erase("cluster.replicas"); }},
@@ -180,6 +180,23 @@ BOOST_AUTO_TEST_CASE(vms_that_are_lost_together_share_the_free_memory) {
   const auto both = failover::judge_together(state, {row, row}, known, {});
   BOOST_TEST(both[0].is_possible());
   BOOST_TEST(both[1].reason == "n2: it has too little memory for the 1024 MiB of the instance");
+}
+
+BOOST_AUTO_TEST_CASE(instances_that_are_lost_together_cannot_share_a_port) {
+  row.holders = {second_member};
+  row.devices["http"] = {
+      {"type", "proxy"}, {"listen", "tcp:0.0.0.0:80"}, {"connect", "tcp:127.0.0.1:80"}};
+  put(row, row.head.id);
+  auto other = row;
+  const auto second_verdict = [&](const char* listen, const failover::outage& assumed) {
+    other.devices["http"]["listen"] = listen;
+    return failover::judge_together(state, {row, other}, known, assumed)[1];
+  };
+  BOOST_TEST(second_verdict("tcp:10.0.0.1:79-81", {}).reason ==
+             "n2: another instance that goes there listens on the same port");
+  BOOST_TEST(second_verdict("tcp:10.0.0.1:79-81", {.is_requested = true}).is_possible());
+  BOOST_TEST(second_verdict("udp:0.0.0.0:80", {}).is_possible());
+  BOOST_TEST(second_verdict("tcp:0.0.0.0:81", {}).is_possible());
 }
 
 BOOST_AUTO_TEST_CASE(a_recreated_instance_goes_to_a_member_that_can_start_it) {

@@ -57,7 +57,9 @@ status undelete(const undelete_options& with) {
   if (!newest)
     return fail(errc::not_found, "no \"" + with.name + "\" was deleted in the project \"" +
                                      with.project +
-                                     "\" in the last hour; muster undelete lists what was");
+                                     "\" in the last hour; muster undelete lists what was. Files "
+                                     "kept after a failover are called " +
+                                     with.name + "-before-failover");
   if (newest->flag("replica"))
     return promote_replica({.data_dir = with.data_dir,
                             .name = with.name,

@@ -3,9 +3,11 @@
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/parcel.hpp"
 #include "actors/state/restrictions/notes.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/codec/codec.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "storage/identity.hpp"
 #include "storage/owners/pool_mark.hpp"
 #include "storage/owners/set_back.hpp"
@@ -67,14 +69,22 @@ std::vector<object> kept_of(const state_view& s, const object& row) {
 
 std::set<std::string> volumes_known(const state_view& s) {
   std::set<std::string> all;
-  for (const auto& v : s.all<volume>()) all.insert(v.uuid);
+  std::set<object_id> without_files;
+  for (const auto& i : s.all<instance>())
+    if (awaits_promotion(i))
+      for (const auto& v : volumes_of(s, i)) without_files.insert(v.row.head.id);
+  for (const auto& v : s.all<volume>())
+    if (!without_files.contains(v.head.id)) all.insert(v.uuid);
   return all;
 }
 
-/// After a restore the records go on without the files.
+/// After a restore the records go on without the files. So does the record of an instance that
+/// awaits a promotion, when its former member joins again with its disk.
 bool has_record(const state_view& s, object_id id, const container_identity& who,
                 bool is_born_here) {
   const auto rows = s.referring<instance>(by_id(table::instance, id));
+  if (!rows.empty() && awaits_promotion(rows[0]) && who.generation >= rows[0].generation)
+    return false;
   return !rows.empty() && rows[0].uuid == who.instance &&
          (is_born_here || rows[0].generation <= who.generation);
 }
@@ -362,6 +372,10 @@ status take_up(const lost_one& lost, const container& next) {
   if (::access(own.c_str(), F_OK) != 0 &&
       ::rename((lost.folder + "/" + tree_name({}, lost.who.how)).c_str(), own.c_str()) != 0)
     return cannot_take_up(own);
+  // liblxc would read its old configuration, and create the log under the old id. A start writes a
+  // new one.
+  if (::unlink((lost.folder + "/config").c_str()) != 0 && errno != ENOENT)
+    return cannot_take_up(lost.folder);
   auto who = lost.who;
   who.instance = next.uuid;
   who.generation = next.generation;
@@ -370,6 +384,7 @@ status take_up(const lost_one& lost, const container& next) {
   const auto to = lost.pool == "default" ? container_directory(next.data_dir, next.id)
                                          : pool_directory(next.data_dir, lost.pool, next.id);
   if (::rename(lost.folder.c_str(), to.c_str()) != 0) return cannot_take_up(lost.folder);
+  ::unlink((to + lost_name).c_str());  // if it was kept after a failover, it is not any more
   if (lost.pool == "default") return ok();
   remove_link(next.data_dir, lost);
   std::error_code none;

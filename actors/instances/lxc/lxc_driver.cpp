@@ -91,7 +91,7 @@ status lxc_driver::take_image(const container& c, const part_source& give) {
 
 void lxc_driver::find_again(const container& c) const {
   const auto directory = container_directory(data_dir_, c.id);
-  struct stat there {};
+  struct stat there{};
   if (c.pool.empty() || c.pool == "default" || ::stat(directory.c_str(), &there) == 0) return;
   const auto who = load_container_identity(pool_directory(data_dir_, c.pool, c.id));
   if (!who || !check_container_identity(*who, c)) return;
@@ -435,6 +435,8 @@ result<layout> lxc_driver::layout_for(const container& c) {
 status lxc_driver::take(const container& c, layout how, std::uint64_t carried,
                         const part_source& give) {
   const auto directory = container_directory(data_dir_, c.id);
+  if (const auto linked = layout_for(c); !linked)
+    return linked.error();  // the pool may have older files
   const auto who = load_container_identity(directory);
   if (who && (carried == 0 || who->generation < carried))
     return fail(errc::refused,

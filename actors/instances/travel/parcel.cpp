@@ -264,8 +264,8 @@ bool holds_nothing_own(const std::string& directory) {
   std::error_code failed;
   for (const auto& entry : fs::directory_iterator(directory, failed)) {
     const auto name = entry.path().filename().string();
-    if (name != "lock" && name != "identity.new" && name != "lower" && name != "own" &&
-        !name.starts_with(arrived_name))
+    if (name != "lock" && name != "identity.new" && name != "lower" && name != "lxc.log" &&
+        name != "own" && !name.starts_with(arrived_name))
       return false;
   }
   return !failed;

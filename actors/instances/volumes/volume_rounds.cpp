@@ -47,7 +47,10 @@ struct left_over {
 left_over look_at(const volumes::place& place, const std::set<std::string>& behind) {
   const auto folder = place.directory();
   const auto was = storage::load_beginning(place.data_dir, folder);
-  const auto arrival = was ? was->arrival : std::string{};
+  // A volume that was in use here may still carry the mark of its arrival.
+  const auto last = behind.contains(folder) ? read_last_record(folder) : fail(errc::not_found, "");
+  const auto* used = last ? std::get_if<volume>(&last->row) : nullptr;
+  const auto arrival = was && !(used && used->uuid == place.uuid) ? was->arrival : std::string{};
   const auto least_ms = behind.contains(folder) ? 0 : left_least_ms;
   return {folder + " " + arrival, arrival.empty() ? least_ms : arrived_least_ms};
 }

@@ -2,6 +2,7 @@
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/commands/ownership.hpp"
+#include "actors/state/commands/removal.hpp"
 #include "actors/state/log_rules.hpp"
 #include "actors/state/references/kept_instances.hpp"
 #include "actors/state/spreads/warnings.hpp"
@@ -24,11 +25,14 @@ status check_requested_promotion(const transaction& tx, const instance& row,
   return fail(errc::changed, "The instance has moved, or its cluster member is back");
 }
 
-/// Detaches the volumes that the replica lacks. They stay on their member.
-void detach_missing_volumes(const state_view& s, instance& row, const string_map& present) {
+/// Detaches the volumes that the replica lacks. They stay on their member. Returns them.
+std::vector<volume> detach_missing_volumes(const state_view& s, instance& row,
+                                           const string_map& present) {
+  std::vector<volume> detached;
   const auto devices = expand(s, row).devices;
   for (const auto& v : volumes_of(s, row)) {
     if (present.contains(v.row.uuid) && !v.is_shared) continue;
+    if (!v.is_shared) detached.push_back(v.row);
     for (const auto& [name, device] : devices) {
       const auto source = value_in(device, "source");
       if (value_in(device, "pool") != v.pool || volume_in(source) != v.row.name) continue;
@@ -36,6 +40,7 @@ void detach_missing_volumes(const state_view& s, instance& row, const string_map
       if (expand(s, row).devices.contains(name)) row.devices[name] = {{"type", "none"}};
     }
   }
+  return detached;
 }
 
 }  // namespace
@@ -55,12 +60,14 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   if (!may_receive(*target)) return refuse(errc::unavailable, "Cluster member is evacuated");
   if (std::ranges::count(row->holders, b.owner) == 0)
     return refuse(errc::changed, "the member has no replica of the instance any more");
-  if (is_requested) detach_missing_volumes(tx, *row, b.volumes);
+  const auto detached =
+      is_requested ? detach_missing_volumes(tx, *row, b.volumes) : std::vector<volume>{};
   if (auto go = carry_volumes(tx, who, *row, b.owner, b.volumes, true); !go)
     return refuse(go.error());
   const bool was_kept = awaits_promotion(*row);
-  const auto from = was_kept ? "a removed member"
-                             : tx.row<member>({}, {row->owner.value}).value_or(member{}).name;
+  if (was_kept)  // their member is gone
+    for (const auto& v : detached) erase_kept_volume(tx, v);
+  const auto from = was_kept ? "" : tx.row<member>({}, {row->owner.value}).value_or(member{}).name;
   if (row->carried == 0) row->carried = row->generation;
   row->lost.push_back(row->generation);
   if (row->lost.size() > log_rules::lost_kept) row->lost.erase(row->lost.begin());

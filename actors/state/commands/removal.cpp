@@ -10,13 +10,24 @@
 #include "actors/state/spreads/spreads.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/applications.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/intent.hpp"
 
 #include <algorithm>
 
 namespace muster::state {
 
+void erase_kept_volume(transaction& tx, const volume& v) {
+  emit_for(tx, automatic_requestor(), v, "deleted");
+  erase_dependents(tx, v);
+  tx.erase(key_of(v));
+}
+
 void erase_dependents(transaction& tx, const object& row) {
+  if (const auto* kept = std::get_if<instance>(&row); kept && awaits_promotion(*kept))
+    for (const auto& v : volumes_of(tx, *kept))
+      if (!v.is_shared) erase_kept_volume(tx, v.row);
   std::vector<row_key> keys;
   const auto collect = [&](const object& o) {
     keys.push_back(key_of(o));

@@ -11,6 +11,9 @@ status check_holds_nothing(const state_view& state, member_id who);
 /// kept of them.
 void erase_dependents(transaction& tx, const object& row);
 
+/// Deletes the record of a volume that existed only inside a replica which is not used.
+void erase_kept_volume(transaction& tx, const volume& v);
+
 /// The server is told when it comes back. @param by who did it, as it will be shown.
 void remember_removed(transaction& tx, const std::string& by, const member& gone, bool force);
 

@@ -54,13 +54,18 @@ std::string keep_replicated_instances(transaction& tx, const member& gone) {
     std::string names;
     for (const auto& m : members) names += (names.empty() ? "" : ", ") + m.name;
     const auto in = project_name(tx, i.head.project);
-    raise(tx, {promotion_awaited,
-               {},
-               key_of(i),
-               "Cluster member " + gone.name + " was removed. The replicas on " + names +
-                   " are kept. To start from the newest, run: muster replica promote " + i.name +
-                   (in == default_project ? "" : " --project " + in),
-               severity::high});
+    const bool is_complete = std::ranges::count(i.seeded, members.front().id()) != 0;
+    raise(
+        tx,
+        {promotion_awaited,
+         {},
+         key_of(i),
+         "Its server, " + gone.name + ", was removed or replaced. " +
+             (is_complete ? "The replicas on " + names + " are kept"
+                          : "No sync had completed, but " + names + " may have an older replica") +
+             ": see \"muster replica list\" and \"muster replica promote\". If that server joins "
+             "again with its disk, \"incus admin recover\" on it restores the newest files",
+         severity::high});
     kept += (kept.empty() ? "" : ", ") + in + "/" + i.name;
   }
   return kept;

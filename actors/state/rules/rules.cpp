@@ -8,9 +8,11 @@
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/rules/vaults.hpp"
 #include "actors/state/rules/volumes.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/codec/levels.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 
@@ -147,6 +149,17 @@ status may_remake_instance(const state_view& state, const object& row, const obj
   if (auto good = check_first_letter(state, name_of(next)); !good) return good;
   const auto there = state.find(table::instance, head_of(next).project, name_of(next));
   return !there || *there == head_of(row).id ? ok() : status(taken_instance(name_of(next)));
+}
+
+/// The volumes of an instance that awaits a promotion exist only inside its replicas.
+status may_replace_instance(const state_view& state, const object& old, const object& next) {
+  const auto& before = std::get<instance>(old);
+  if (!awaits_promotion(before)) return ok();
+  const auto kept = volumes_of(state, std::get<instance>(next));
+  for (const auto& v : volumes_of(state, before))
+    if (std::none_of(kept.begin(), kept.end(), [&](const auto& one) { return one.row == v.row; }))
+      return needs_promotion(before);
+  return ok();
 }
 
 status may_erase_instance(const state_view&, const object& row) {
@@ -394,6 +407,7 @@ table_rules instance_rules() {
           .may_rename = may_rename_instance,
           .taken = taken_instance,
           .check_name = check_instance_name,
+          .may_replace = may_replace_instance,
           .may_remake = may_remake_instance,
           .keep = keep_instance};
 }

@@ -35,6 +35,8 @@ struct facts {
   std::map<member_id, member_facts> members{};  ///< those that were asked and have answered
   std::set<member_id> silent{};                 ///< those that were asked and have not
   scheduler::fleet fleet{};                     ///< filled if any instance needs a placement
+  /// Earlier decisions about instances that can exclude others from their target.
+  std::vector<std::pair<row_key, member_id>> reserved{};
 };
 
 }  // namespace muster::failover

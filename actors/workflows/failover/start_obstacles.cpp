@@ -1,10 +1,12 @@
 #include "actors/workflows/failover/start_obstacles.hpp"
 
+#include "actors/instances/devices/proxy_address.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 
@@ -35,10 +37,62 @@ std::string network_obstacle(const state_view& s, const instance& i, const devic
   return {};
 }
 
+bool is_strictly_spread(const scheduler::wish& wish) {
+  return !wish.takes.beside.empty() && wish.near.is_strict && !wish.near.is_compact;
+}
+
+/// Returns the host addresses that the instance's proxy devices bind, if it is to run.
+std::vector<instances::proxy_address> listen_addresses(const state_view& s, const instance& i) {
+  std::vector<instances::proxy_address> all;
+  const auto devices = intent_of(i) == power::stopped ? device_map{} : expand(s, i).devices;
+  for (const auto& [name, device] : devices) {
+    const auto side = value_in(device, "bind");
+    if (value_in(device, "type") != "proxy" || !(side.empty() || side == "host") ||
+        units::is_true(value_in(device, "nat")))
+      continue;
+    if (const auto at = instances::parse_proxy_address(value_in(device, "listen"));
+        at && at->address)
+      all.push_back(*at);
+  }
+  return all;
+}
+
+bool share_a_port(const instances::proxy_address& a, const instances::proxy_address& b) {
+  const auto is_any = [](const net::address& one) { return one.bytes == net::address{}.bytes; };
+  if (a.how != b.how || !(a.address == b.address || is_any(*a.address) || is_any(*b.address)))
+    return false;
+  const std::set<std::uint16_t> ports(a.ports.begin(), a.ports.end());
+  return std::ranges::any_of(b.ports, [&](std::uint16_t port) { return ports.contains(port); });
+}
+
+/// Checks the instance against those that were decided before it and have not moved yet.
+std::string reservation_obstacle(const state_view& s, const instance& i, const member& on,
+                                 const facts& known) {
+  if (known.reserved.empty()) return {};
+  const auto own = listen_addresses(s, i);
+  const auto wish = scheduler::wish_of(s, i);
+  if (own.empty() && !is_strictly_spread(wish)) return {};
+  for (const auto& [key, target] : known.reserved) {
+    const auto other = s.row<instance>(key.project, key.id);
+    if (!other) continue;
+    const auto domain = s.row<member>({}, {target.value}).value_or(member{}).failure_domain;
+    const bool is_same_place =
+        target == on.id() || (wish.near.over_domains && domain == on.failure_domain);
+    if (is_strictly_spread(wish) && is_same_place &&
+        scheduler::wish_of(s, *other).takes.beside == wish.takes.beside)
+      return "another instance of its strict placement group goes there";
+    if (target != on.id()) continue;
+    for (const auto& taken : listen_addresses(s, *other))
+      if (std::ranges::any_of(own, [&](const auto& one) { return share_a_port(one, taken); }))
+        return "another instance that goes there listens on the same port";
+  }
+  return {};
+}
+
 /// A strict group that spreads its instances allows one in each member or failure domain.
 std::string placement_group_obstacle(const state_view& s, const instance& i, const member& on) {
   const auto wish = scheduler::wish_of(s, i);
-  if (wish.takes.beside.empty() || !wish.near.is_strict || wish.near.is_compact) return {};
+  if (!is_strictly_spread(wish)) return {};
   for (const auto& m : s.all<member>()) {
     const bool is_same_place =
         m.id() == on.id() || (wish.near.over_domains && m.failure_domain == on.failure_domain);
@@ -91,15 +145,20 @@ std::string group_obstacle(const state_view& s, const instance& i, const member&
   return {};
 }
 
-std::string record_obstacle(const state_view& s, const instance& i, const member& on) {
+std::string ownership_obstacle(const state_view& s, const instance& i, const member& on) {
   if (!may_receive(on)) return "it is evacuated";
   if (!scheduler::check_architecture(i, on))
     return "it cannot run the architecture " + i.architecture;
   if (auto why = group_obstacle(s, i, on); !why.empty()) return why;
-  const auto devices = expand(s, i).devices;
-  if (const auto pool = root_pool_of(devices); !scheduler::check_pool_on(s, pool, on.id()))
+  if (const auto pool = root_pool_of(expand(s, i).devices);
+      !scheduler::check_pool_on(s, pool, on.id()))
     return "the storage pool " + in_quotes(pool) + " is unavailable there";
-  if (auto why = network_obstacle(s, i, devices, on.id()); !why.empty()) return why;
+  return {};
+}
+
+std::string record_obstacle(const state_view& s, const instance& i, const member& on) {
+  if (auto why = ownership_obstacle(s, i, on); !why.empty()) return why;
+  if (auto why = network_obstacle(s, i, expand(s, i).devices, on.id()); !why.empty()) return why;
   return placement_group_obstacle(s, i, on);
 }
 
@@ -108,6 +167,7 @@ std::string start_obstacle(const state_view& s, const instance& i, const member&
   if (!known.online.contains(on.id())) return "it is offline";
   if (auto why = record_obstacle(s, i, on); !why.empty()) return why;
   if (known.silent.contains(on.id())) return "it does not answer";
+  if (auto why = reservation_obstacle(s, i, on, known); !why.empty()) return why;
   const auto host = known.members.find(on.id());
   if (host == known.members.end()) return {};
   const auto reported = host->second.host_obstacles.find(i.head.id);
@@ -136,6 +196,8 @@ scheduler::placement rank_targets(const state_view& s, const instance& i, const 
 
 void reserve_start(const state_view& s, const instance& i, member_id target, facts& known) {
   known.fleet.take(target, scheduler::load_of(i.head.project, expand(s, i)));
+  if (!listen_addresses(s, i).empty() || is_strictly_spread(scheduler::wish_of(s, i)))
+    known.reserved.emplace_back(key_of(i), target);
   const auto host = known.members.find(target);
   if (is_machine(i) && host != known.members.end())
     host->second.memory_free -= std::min(host->second.memory_free, memory_needed(s, i));

@@ -11,6 +11,8 @@ namespace muster::failover {
 bool has_host_needs(const state_view& s, const instance& i);
 /// Returns the obstacle if the project or the instance's cluster group excludes the member.
 std::string group_obstacle(const state_view& s, const instance& i, const member& on);
+/// Returns the obstacle if the member cannot even own the instance while it is stopped.
+std::string ownership_obstacle(const state_view& s, const instance& i, const member& on);
 /// Returns the first obstacle that the records show.
 std::string record_obstacle(const state_view& s, const instance& i, const member& on);
 /// Returns the first obstacle of any kind.

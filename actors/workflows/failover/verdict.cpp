@@ -65,8 +65,13 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
   if (!held.has_image) replica.unusable = "it lacks the base image";
   if (!held.image.empty() && !i.image_fingerprint.empty() && held.image != i.image_fingerprint)
     replica.unusable = "the replica is based on another image";
-  if (replica.data == lineage::none) replica.unusable = "its first sync has not completed";
-  if (auto why = start_obstacle(s, i, on, known); !why.empty()) replica.unusable = std::move(why);
+  const auto obstacle = start_obstacle(s, i, on, known);
+  if (replica.data == lineage::none)
+    replica.unusable = obstacle.empty() ? "its first sync has not completed" : obstacle;
+  // An operator can promote the replica to rescue its data, and then repair the configuration.
+  const bool can_own = known.online.contains(on.id()) && !known.silent.contains(on.id()) &&
+                       ownership_obstacle(s, i, on).empty();
+  if (!obstacle.empty()) (can_own ? replica.objection : replica.unusable) = obstacle;
   if (assumed.lost.contains(on.id())) replica.unusable = "it is lost, too";
   return replica;
 }
@@ -87,6 +92,14 @@ std::vector<replica_status> ranked_replicas(const state_view& s, const instance&
   return all;
 }
 
+std::string offline_voters(const state_view& s, const instance& i, const facts& known) {
+  std::string names;
+  for (const auto id : known.voters)
+    if (id != i.owner && !known.online.contains(id))
+      names += (names.empty() ? "; offline: " : ", ") + name_of_member(s, id);
+  return names;
+}
+
 /// Returns why the cluster would not act by itself, whatever the target.
 std::string why_not_automatic(const state_view& s, const instance& i, const facts& known,
                               const outage& assumed) {
@@ -99,7 +112,8 @@ std::string why_not_automatic(const state_view& s, const instance& i, const fact
     return id != i.owner && known.online.contains(id) && !assumed.lost.contains(id);
   });
   if (!assumed.has_quorum && static_cast<std::size_t>(left) <= known.voters.size() / 2)
-    return "the other voters have no quorum without " + name_of_member(s, i.owner);
+    return "the other voters have no quorum without " + name_of_member(s, i.owner) +
+           offline_voters(s, i, known);
   return {};
 }
 

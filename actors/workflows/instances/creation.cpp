@@ -6,10 +6,12 @@
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/networks/in_force.hpp"
 #include "actors/workflows/placement/placement.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/network_places.hpp"
 #include "schemas/projects.hpp"
@@ -92,6 +94,11 @@ status check_protection(const state_view& s, const instance& i) {
 status check_deletion(const context& ctx, const state_view& s, const instance& i) {
   const bool is_down = i.status == instance_status::stopped && ctx.driver().pid_of(i.head.id) == 0;
   if (i.wanted != power::stopped && !is_down) return fail(errc::bad_request, "Instance is running");
+  if (awaits_promotion(i) && !i.seeded.empty() && !volumes_of(s, i).empty())
+    return fail(errc::bad_request,
+                "The replicas of \"" + i.name +
+                    "\" hold the only copy of its volumes. Run \"muster replica promote " + i.name +
+                    " --no-start\" first");
   return check_protection(s, i);
 }
 

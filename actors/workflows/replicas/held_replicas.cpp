@@ -201,6 +201,8 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t round) 
   auto box = instances::container_of(*ctx.server().local_view(), next, data_dir);
   box.pool = store->pool;
   const auto directory = instances::container_directory(data_dir, i.head.id);
+  // This links the directory in the pool, which may hold files from before the server was reset.
+  if (const auto linked = ctx.driver().layout_for(box); !linked) return linked.error();
   if (const auto who = instances::load_container_identity(directory)) {
     const auto carried = i.carried == 0 ? i.generation : i.carried;
     if (who->generation < carried)

@@ -53,12 +53,20 @@ std::string own_list(api& a) {
     w.field("snapshots", static_cast<std::uint64_t>(one.what.was.kept.size()));
     all += (all.empty() ? "" : ",") + w.end_object().take();
   }
+  return all;
+}
+
+/// Lists the instances that await a promotion, in the form of `own_list`.
+std::string kept_list(api& a) {
+  std::string all;
   const auto s = a.server().local_view();
-  for (const auto& i : s->referring<instance>(by_id(table::member, a.server().self()))) {
+  for (const auto& i : s->all<instance>()) {
     if (!awaits_promotion(i)) continue;
     json_writer w;
     w.begin_object().field("name", i.name).field("project", project_name(*s, i.head.project));
-    w.field("type", "instance").field("member", a.server().name()).field("replica", true);
+    w.field("type", "instance")
+        .field("member", s->row<member>({}, {i.owner.value}).value_or(member{}).name)
+        .field("replica", true);
     w.field("seconds_ago", (wall_ms() - std::min(wall_ms(), i.head.modified_ms)) / 1000)
         .field("left_behind", false);
     w.field("snapshots",
@@ -71,11 +79,11 @@ std::string own_list(api& a) {
 response list_deleted(api& a, const request& r) {
   response out;
   out.body = own_list(a);
-  if (r.parameter("own").empty())
-    for (const auto& more :
-         a.work().ask_others(*a.server().local_view(), "/internal/deleted?own=1"))
-      out.body += (out.body.empty() || more.empty() ? "" : ",") + more;
-  return r.parameter("own").empty() ? sync("[" + out.body + "]") : out;
+  if (!r.parameter("own").empty()) return out;
+  auto lists = a.work().ask_others(*a.server().local_view(), "/internal/deleted?own=1");
+  lists.push_back(kept_list(a));
+  for (const auto& more : lists) out.body += (out.body.empty() || more.empty() ? "" : ",") + more;
+  return sync("[" + out.body + "]");
 }
 
 /// What may not come back can be asked for again, as long as nothing has a record.
@@ -119,6 +127,10 @@ status bring_back_with_volumes(api& a, const request& r, const state_view& s, de
     return fail(errc::conflict,
                 "there is an instance \"" + i->name + "\" now: rename it, and try again");
   const auto me = s.row<member>({}, {a.server().self().value});
+  if (me && me->state == member_state::returned)
+    return fail(
+        errc::busy,
+        me->name + " has just returned, and takes new instances within a minute: try again then");
   if (me && me->state != member_state::created)
     return fail(errc::refused, me->name + " is evacuated: incus cluster restore " + me->name);
   const auto home = project_name(s, home_of(s, {in->head.id.value}, "storage.volumes"));

@@ -32,6 +32,7 @@ struct filler {
   requires std::is_enum_v<T>
   void fill(T& to, std::string_view) { to = T::last; }
   void fill(table& to, std::string_view) { to = table::volume_snapshot; }  // the last one once
+  void fill(member_state& to, std::string_view) { to = member_state::restoring; }  // the same
   template <class Tag>
   void fill(strong<std::uint64_t, Tag>& to, std::string_view name) {
     to = {number(name)};

@@ -303,9 +303,8 @@ class Travel(WithImage):
             answer = self.unix.ask("POST", f"/1.0/instances/c1?target={target}", {"migration": True})
             self.assertEqual((answer.status, answer.json["error"]), (status, why))
         self.unix.done("POST", "/1.0/instances/c1/backups", {"name": "b1"})
-        backup = self.unix.get("/1.0/instances/c1/backups/b1/export").body
-        self.unix.done("POST", "/1.0/instances/c1?target=n2", {"migration": True})
-        self.assertEqual(self.unix.get("/1.0/instances/c1/backups/b1/export").body, backup)
+        answer = self.unix.ask("POST", "/1.0/instances/c1?target=n2", {"migration": True})
+        self.assertEqual((answer.status, answer.json["error"]), (400, "Instances with backups cannot be moved"))
 
 
 if __name__ == "__main__":

@@ -100,6 +100,9 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
     to = *std::move(found);
     if (!a.online().contains(to->id())) return error(400, "Target cluster member is offline");
     if (auto may = workflows::check_move(s, *next, *to, true); !may) return error(may.error());
+    if (!runs &&
+        !s.all<backup>(project_id{i.head.id.value}).empty())  // Incus's clients rely on this
+      return error(400, "Instances with backups cannot be moved");
   } else if (const auto here = s.row<member>({}, {i.owner.value});
              next->head.project != i.head.project && !workflows::may_use(s, *next, *here)) {
     return error(403,

@@ -216,6 +216,8 @@ class Advisories(unittest.TestCase):
                         a, b = c.get(there), c.get(missing)
                         # The values of metrics go on while one asks; their series tell of projects.
                         shown = [re.sub(rb" \S+\n", b"\n", x.body) if "/1.0/metrics?" in there else x.body for x in (a, b)]
+                        if who == "metrics" and "/1.0/metrics?" in there:  # it sees all projects, and may select one
+                            shown[0] = re.sub(rb'.*project="foreign".*\n', b"", shown[0])
                         if a.status != b.status or shown[0] != shown[1]:
                             told.append((member.name, who, there, a, b))
         self.assertEqual(told, [])

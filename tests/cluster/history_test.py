@@ -61,7 +61,8 @@ class History(WithImage):
             line, = logged(member, "warning: events: " + failover.replace("(n\\d)", "n\\d"), 60)
             logged(member, f'warning: events: Cluster member "{lost.name}" is offline')
             logged(member, r"is now the leader .*elected in term \d+")
-        self.assertRegex(self.history(rest[0], "--warnings", lost.name), "(?s)is offline.*" + failover)
+        for line_of_history in ("is offline", failover):  # the two thresholds are equal, so either may come first
+            self.assertRegex(self.history(rest[0], "--warnings", lost.name), line_of_history)
 
         owner, other = sorted(rest, key=lambda member: member.name != re.search(failover, line)[1])
         client = owner.unix(60)

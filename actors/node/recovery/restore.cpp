@@ -8,6 +8,7 @@
 #include "actors/node/removal/reset_files.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/snapshots/fetch.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/spread.hpp"
 #include "storage/owners/set_back.hpp"
 #include "storage/rows/state_store.hpp"
@@ -112,6 +113,16 @@ std::vector<command_body> take_place_of(const state_view& state, const member& o
   return {create_object{ticket}, join};
 }
 
+/// No replica outlives a restore, as all other servers are reset before they join again. Without
+/// this, their instances would await the promotion of replicas that do not exist.
+std::vector<command_body> forget_replicas(const state_view& state) {
+  std::vector<command_body> commands;
+  for (const auto& i : state.all<instance>())
+    if (!i.holders.empty() && !awaits_promotion(i))
+      commands.emplace_back(place_replicas{key_of(i), i.generation, {}});
+  return commands;
+}
+
 }  // namespace
 
 result<std::string> pair_to_keep(const std::string& data_dir) {
@@ -143,7 +154,9 @@ result<std::uint64_t> restore(const std::string& data_dir, const storage::backup
                               {1},
                               info->epoch_counter + 1,
                               random_number()};
-  auto commands = take_place_of(*state, *old, *info, own->certificate);
+  auto commands = forget_replicas(*state);
+  for (auto& one : take_place_of(*state, *old, *info, own->certificate))
+    commands.push_back(std::move(one));
   commands.push_back(recover_cluster{who.epoch_counter, who.epoch_random, who.member, {}});
   if (auto noted = storage::note_set_back(data_dir); !noted) return noted.error();
   if (auto noted = note_made(data_dir, *state, who, own_keys(*state, old->id())); !noted)

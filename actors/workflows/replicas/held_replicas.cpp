@@ -120,7 +120,7 @@ std::string describe_replica(const context& ctx, object_id id, std::uint64_t sti
     w.field("image", image).field("pool", store->pool);
     w.field("lacks_image", !has_base_image(ctx.server().data_dir(), store->pool, image));
   }
-  w.field("parts", parts);
+  w.field("parts", parts).field("clock_ms", wall_ms());
   w.field("mark", store ? instances::mirror_mark(store->folder) : std::string{});
   return w.end_object().take();
 }

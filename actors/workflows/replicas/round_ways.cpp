@@ -2,6 +2,8 @@
 
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/workflows/peers/parcel_post.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/json/json_reader.hpp"
 
 #include <algorithm>
 
@@ -26,6 +28,33 @@ status check_still_wanted(const context& ctx, const replicated& r, const member&
               "The sync was cancelled because the instance or its replica members changed");
 }
 
+/// Translates times into the clocks of replica members. A member read its clock before its answer
+/// arrived here, so the result is never too late, and a replica never looks newer than it is.
+class member_clocks {
+public:
+  void note(member_id of, std::uint64_t its_ms) {
+    const std::lock_guard guard(lock_);
+    readings_[of] = {its_ms, clock::now()};
+  }
+  /// Returns 0 if the member does not report its clock.
+  std::int64_t translate(member_id of, clock::time_point when) {
+    const std::lock_guard guard(lock_);
+    const auto [its_ms, received] = readings_[of];
+    if (its_ms == 0) return 0;
+    return static_cast<std::int64_t>(its_ms) +
+           std::chrono::floor<std::chrono::milliseconds>(when - received).count();
+  }
+
+private:
+  std::mutex lock_;
+  std::map<member_id, std::pair<std::uint64_t, clock::time_point>> readings_;
+};
+
+member_clocks& replica_clocks() {
+  static member_clocks all;
+  return all;
+}
+
 }  // namespace
 
 std::string path_of_replica(const replicated& r) {
@@ -47,6 +76,8 @@ result<described_replica> ask_holder(const context& ctx, const replicated& r, co
       ctx.ask_each({to}, [&](const member&) { return path; }, clock::now() + answer_within)[0];
   auto there = said ? read_description(*said, to.id()) : std::nullopt;
   if (!there) return fail(errc::unavailable, "\"" + to.name + "\" does not answer");
+  replica_clocks().note(to.id(),
+                        units::number(json_at(*said, "clock_ms").value_or("")).value_or(0));
   return *std::move(there);
 }
 
@@ -55,11 +86,14 @@ posted_sync post_round(const context& ctx, const caller& by, const replicated& r
   constexpr std::chrono::minutes send_silence_max{2};
   std::uint64_t bytes = 0;
   log_index checked_at{};
+  // A mirror is read while it is sent, so its data is no older than the request.
+  const auto captured_ms =
+      r.way == &subvolume_rounds ? replica_clocks().translate(to.id(), r.as_of) : 0;
   const auto post = parcel_post::begin(
       ctx, by, to, path_of_replica(r), r.pool,
       r.purpose == round_for::replicas ? transfer_kind::sync : transfer_kind::move,
-      "&needs=" + std::to_string(source.announced.bytes) +
-          "&ago=" + std::to_string(source.announced.age_ms));
+      "&needs=" + std::to_string(source.announced.bytes) + "&ago=" +
+          std::to_string(source.announced.age_ms) + "&captured=" + std::to_string(captured_ms));
   const auto ended = instances::run_box_into(
       source.helper, send_silence_max, source.message, [&](std::string_view part) {
         if (auto wanted = check_still_wanted(ctx, r, to, checked_at); !wanted) return wanted;

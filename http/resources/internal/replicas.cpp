@@ -4,6 +4,7 @@
 #include "http/resources/resources.hpp"
 #include "http/resources/travel/incoming_parcels.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
 
 /// Replicas of instances that this member holds: their owners bring them, and the leader asks.
 namespace muster::http {
@@ -33,8 +34,12 @@ response take_round(api& a, const request& r) {
   if (!i) return error(i.error());
   if (!is_from_owner(a, r, *i)) return error(409, "The instance belongs to another member now");
   constexpr std::uint64_t most = 1ULL << 56;
-  const workflows::announced_sync announced{units::number(r.parameter("needs"), most).value_or(0),
-                                            units::number(r.parameter("ago"), most).value_or(0)};
+  // "ago" lacks the time that the request has taken. "captured" is by this member's clock.
+  const auto captured_ms = units::number(r.parameter("captured"), most).value_or(0);
+  const auto since_capture_ms = captured_ms == 0 ? 0 : wall_ms() - std::min(wall_ms(), captured_ms);
+  const workflows::announced_sync announced{
+      units::number(r.parameter("needs"), most).value_or(0),
+      std::max(since_capture_ms, units::number(r.parameter("ago"), most).value_or(0))};
   return a.parcels().take(r, [&](const body_reader& read) {
     return answer_of(workflows::take_replica(a.work(), *i, r.parameter("pool"), announced, read));
   });

@@ -40,7 +40,8 @@ def end_of(member: Member) -> float:
     for run in glob.glob(os.path.join(member.dir, "containers/i*[0-9]/run")):
         with open(run) as f:
             pids += [int(pid) for pid in re.findall(r"^init: (\d+)", f.read(), re.M)]
-    for pid in {pid for pid in pids if pid > 1}:
+    # The daemon goes first: if it saw a container end, it would record the instance as stopped.
+    for pid in dict.fromkeys(pid for pid in pids if pid > 1):
         try:
             os.kill(pid, signal.SIGKILL)
         except ProcessLookupError:

@@ -48,7 +48,8 @@ struct protected_world : world {
     state.write(tx.changes(), {index});
   }
   void set(string_map config, string_map own = {}) {
-    BOOST_REQUIRE(apply(set_config{std::move(config), {}, {1}, std::move(own)}).done);
+    const auto applied = apply(set_config{std::move(config), {}, {1}, std::move(own)});
+    BOOST_REQUIRE(applied.done);
   }
   failover::replica_contents& replica(member_id on) {
     return known.members[on].replicas[row.head.id];

@@ -47,7 +47,8 @@ status change_own_state(const context& ctx, const caller& by, member_state from,
 std::shared_ptr<void> begin_maintenance(const context& ctx, const member& me) {
   static std::atomic<bool> is_under_way{false};
   if (is_under_way.exchange(true)) return nullptr;
-  std::shared_ptr<void> reserved(&is_under_way, [](std::atomic<bool>* flag) { *flag = false; });
+  const std::shared_ptr<void> reserved(&is_under_way,
+                                       [](std::atomic<bool>* flag) { *flag = false; });
   const auto now = ctx.server().local_view()->row<member>({}, me.head.id);
   const bool was_under_way =
       me.state == member_state::evacuating || me.state == member_state::restoring;

@@ -24,8 +24,8 @@ set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_
 # lxcfs 6 serves nothing unless it may read /proc/1/personality, which sandboxes forbid for their own init.
 set(launcher_of_lxcfs ${CMAKE_SOURCE_DIR}/tests/support/own-pid-namespace)
 
-set(serial crowd failover replicas replicas_of_folders)  # they measure time, or keep both cores busy
-set(busy data_dir healing joins large power quorum roles scriptlets security snapshot upgrade)
+set(serial crowd failover replicas replicas_of_folders snapshot)  # they measure time, or keep both cores busy
+set(busy data_dir healing joins large power quorum roles scriptlets security upgrade)
 set(longest advisories healing images keep kept metacharacters promotion protection remake snapshot volumes)  # they begin first
 set(with_client certificate files members removal sql)
 

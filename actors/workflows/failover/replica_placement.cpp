@@ -30,8 +30,10 @@ public:
   }
 
   void place(const instance& i) {
+    if (!online_.contains(i.owner)) return;  // no new replica could be filled, and all are needed
     const auto wish = replica_wish_of(state_, i);
-    const auto next = choose(i, wish.barred_by.empty() ? wish.count : 0);
+    const auto wanted = wish.barred_by.empty() ? wish.count : 0;
+    const auto next = keep_reachable(i, wanted, choose(i, wanted));
     if (next == i.holders) return;
     const auto done = ctx_.submit(workflows::the_cluster("replicas"),
                                   place_replicas{key_of(i), i.generation, next});
@@ -44,6 +46,26 @@ public:
   }
 
 private:
+  /// Gives up a complete replica only if enough complete ones answer now: a member that has just
+  /// died still counts as present.
+  std::vector<member_id> keep_reachable(const instance& i, std::size_t wanted,
+                                        std::vector<member_id> next) {
+    const auto is_in = [](const std::vector<member_id>& all, member_id id) {
+      return std::ranges::count(all, id) != 0;
+    };
+    const auto is_dropped = [&](member_id id) {
+      const auto m = state_.row<member>({}, {id.value});
+      return is_in(i.seeded, id) && !is_in(next, id) && m && group_obstacle(state_, i, *m).empty();
+    };
+    if (wanted == 0 || std::ranges::none_of(i.holders, is_dropped)) return next;
+    const auto reported = gather_facts(ctx_, state_, {.replicated = {i}});
+    const auto reachable = std::ranges::count_if(next, [&](member_id id) {
+      return reported && is_in(i.seeded, id) && reported->members.contains(id) &&
+             !reported->silent.contains(id);
+    });
+    return static_cast<std::size_t>(reachable) < wanted ? i.holders : std::move(next);
+  }
+
   /// Members that can start the instance come first. If there are too few, a member that cannot
   /// start it still keeps its data safe.
   std::vector<member_id> choose(const instance& i, std::size_t wanted) {

@@ -49,7 +49,7 @@ private:
   /// Gives up a complete replica only if enough complete ones answer now: a member that has just
   /// died still counts as present.
   std::vector<member_id> keep_reachable(const instance& i, std::size_t wanted,
-                                        std::vector<member_id> next) {
+                                        const std::vector<member_id>& next) {
     const auto is_in = [](const std::vector<member_id>& all, member_id id) {
       return std::ranges::count(all, id) != 0;
     };
@@ -63,7 +63,7 @@ private:
       return reported && is_in(i.seeded, id) && reported->members.contains(id) &&
              !reported->silent.contains(id);
     });
-    return static_cast<std::size_t>(reachable) < wanted ? i.holders : std::move(next);
+    return static_cast<std::size_t>(reachable) < wanted ? i.holders : next;
   }
 
   /// Members that can start the instance come first. If there are too few, a member that cannot

@@ -191,7 +191,7 @@ private:
   status take_over(const codec::join_accepted& accepted);
   [[nodiscard]] link::links_settings link_settings();
   result<std::shared_ptr<tls::stream>> dial_link(const link::peer& to,
-                                                 const link::dial_patience& patience);
+                                                 const link::dial_patience& timeouts);
   void note_refusal(const link::peer& by);
   int knock(const link::peer& at);
   void look_for_own_removal();

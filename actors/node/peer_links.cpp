@@ -37,9 +37,9 @@ result<tls::way> node::way_to(const member& to, clock::time_point deadline) cons
 }
 
 result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
-                                                     const link::dial_patience& patience) {
+                                                     const link::dial_patience& timeouts) {
   // The first dials begin a moment before the member runs, and their claims need its records.
-  while (!now() && !patience.stop.stop_requested() && clock::now() < patience.reached_by)
+  while (!now() && !timeouts.stop.stop_requested() && clock::now() < timeouts.reached_by)
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   if (const auto r = now(); !r) return r.error();
   if (identity_.is_excluded()) return fail(errc::unavailable, "this server is excluded");
@@ -48,16 +48,16 @@ result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
   with.server_name = tls::member_name;
   with.pinned_fingerprint = to.fingerprint;
   with.own = &own_;
-  with.deadline = patience.done_by;
-  with.reached_by = patience.reached_by;
-  with.stop = patience.stop;
+  with.deadline = timeouts.done_by;
+  with.reached_by = timeouts.reached_by;
+  with.stop = timeouts.stop;
   auto stream = tls::dial(with);
   if (!stream) return stream;
-  const std::stop_callback cut_off(patience.stop, [&] { (*stream)->shutdown(); });
+  const std::stop_callback cut_off(timeouts.stop, [&] { (*stream)->shutdown(); });
   tls::http_request ask;
   ask.target = "/internal/link";
   ask.headers[claim_header] = identity_.claim_for(to.id);
-  const auto up = tls::upgrade(**stream, ask, "muster-link", patience.done_by);
+  const auto up = tls::upgrade(**stream, ask, "muster-link", timeouts.done_by);
   if (up) return stream;
   if (up.error().code != errc::forbidden) return up.error();
   if (up.error().detail.starts_with("refused with 503"))
@@ -68,8 +68,8 @@ result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
 
 link::links_settings node::link_settings() {
   link::links_settings links;
-  links.dial = [this](const link::peer& to, const link::dial_patience& patience) {
-    return dial_link(to, patience);
+  links.dial = [this](const link::peer& to, const link::dial_patience& timeouts) {
+    return dial_link(to, timeouts);
   };
   links.on_other_epoch = [this](const link::peer& of, const codec::hello& own,
                                 const codec::hello& theirs) { note_epoch(of, own, theirs); };

@@ -7,6 +7,8 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
 
+#include <algorithm>
+
 namespace muster::fence {
 
 namespace {
@@ -78,21 +80,8 @@ status fence::renew(const acting_member& me, std::uint64_t lease_ms) {
 
 /// An instance is marked once it is guarded, and guarded for as long as it is marked.
 void fence::mark(const acting_member& me) {
-  std::vector<instance> others;
-  {
-    const std::lock_guard guard(lock_);
-    const auto now = with_.acting();
-    if (!now) return;
-    std::set<object_id> guarded;
-    for (auto& i : now->view->referring<instance>(by_id(table::member, me.self))) {
-      const bool wants = wants_healing(*now->view, i);
-      if (!wants && !is_marked(i)) continue;
-      guarded.insert(i.head.id);
-      if (wants && !board_->add(i.head.id)) continue;
-      if (wants != is_marked(i)) others.push_back(std::move(i));
-    }
-    board_->keep_only(guarded);
-  }
+  auto others = update_guarded(me.self);
+  const bool unmarks = std::ranges::any_of(others, is_marked);
   for (auto& i : others) {
     const auto before = i.head.modified;
     if (is_marked(i))
@@ -101,6 +90,25 @@ void fence::mark(const acting_member& me) {
       i.config[guarded_key] = std::to_string(i.generation);
     (void)with_.write(replace_object{std::move(i), before}).ok();  // else at the next look
   }
+  if (unmarks) update_guarded(me.self);  // the daemon may end before the next look
+}
+
+/// Tells the guard which instances to stop. Returns those whose mark has to change.
+std::vector<instance> fence::update_guarded(member_id self) {
+  std::vector<instance> mismatched;
+  const std::lock_guard guard(lock_);
+  const auto now = with_.acting();
+  if (!now) return mismatched;
+  std::set<object_id> guarded;
+  for (auto& i : now->view->referring<instance>(by_id(table::member, self))) {
+    const bool wants = wants_healing(*now->view, i);
+    if (!wants && !is_marked(i)) continue;
+    guarded.insert(i.head.id);
+    if (wants && !board_->add(i.head.id)) continue;
+    if (wants != is_marked(i)) mismatched.push_back(std::move(i));
+  }
+  board_->keep_only(guarded);
+  return mismatched;
 }
 
 status fence::note_lease(member_id self, std::uint64_t lease_ms) {
@@ -129,6 +137,24 @@ void fence::report_lease(const acting_member& me, bool has_expired) {
     fenced_.clear();
 }
 
+/// The guard may be from an earlier run of the daemon, so its file may not be open yet.
+bool fence::is_armed() {
+  if (!guard_board::exists_in(with_.data_dir)) return false;
+  if (auto opened = open(); !opened) {
+    log_line(log_part::instances, log_level::error, opened.error().detail);
+    return false;
+  }
+  return board_->until_ms() != 0;
+}
+
+/// Ends the guard if failover is off. After a restart the local records may be outdated, so a
+/// quorum confirms them first.
+void fence::disarm_unneeded_guard() {
+  if (!is_armed() || !with_.readable()) return;
+  const auto me = with_.acting();
+  if (me && wanted_lease(*me->view) == 0 && noted_lease(*me) == 0) set_until(0);
+}
+
 /// The lease is never longer than what is noted: the leader counts with that.
 milliseconds fence::turn() {
   if (stands_down_) return idle;
@@ -137,8 +163,7 @@ milliseconds fence::turn() {
   const auto wanted = wanted_lease(*me->view);
   const auto noted = noted_lease(*me);
   if (wanted == 0 && noted == 0) {
-    const std::lock_guard guard(lock_);
-    if (board_) board_->set_until(0);
+    disarm_unneeded_guard();
     return idle;
   }
   if (auto opened = open(); !opened) {
@@ -150,7 +175,8 @@ milliseconds fence::turn() {
   report_lease(*me, boot_clock_ms() >= board_->until_ms());
   if (!renewed) return milliseconds(lease / 16);
   mark(*me);
-  if (wanted != noted) (void)note_lease(me->self, wanted).ok();  // else at the next look
+  // A write that fails is repeated at the next look.
+  if (wanted != noted && note_lease(me->self, wanted) && wanted == 0) disarm_unneeded_guard();
   return milliseconds(lease / 4);
 }
 
@@ -178,10 +204,9 @@ void fence::stand_down() {
   stands_down_ = true;
   const std::lock_guard one(turn_);  // no look notes a lease again behind this
   const auto me = with_.acting();
-  if (!me || noted_lease(*me) == 0) return;
+  if (!me || (noted_lease(*me) == 0 && !is_armed())) return;
   if (!note_lease(me->self, 0)) return;  // it may be lost for the others: the guard stays
-  const std::lock_guard guard(lock_);
-  if (board_) board_->set_until(0);
+  if (is_armed()) set_until(0);
 }
 
 std::uint64_t fence::ends() {

@@ -46,6 +46,9 @@ private:
   void set_until(std::uint64_t ms);
   status renew(const acting_member& me, std::uint64_t lease_ms);
   void mark(const acting_member& me);
+  std::vector<instance> update_guarded(member_id self);
+  bool is_armed();
+  void disarm_unneeded_guard();
   status note_lease(member_id self, std::uint64_t lease_ms);
   void ensure_guard();
   void report_lease(const acting_member& me, bool has_expired);

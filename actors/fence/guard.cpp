@@ -91,6 +91,10 @@ result<guard_board> guard_board::open(const std::string& data_dir) {
   return board;
 }
 
+bool guard_board::exists_in(const std::string& data_dir) {
+  return ::access((data_dir + "/guard").c_str(), F_OK) == 0;
+}
+
 guard_board::guard_board(guard_board&& other) noexcept
     : path_(std::move(other.path_)),
       fd_(std::exchange(other.fd_, -1)),
@@ -138,7 +142,7 @@ bool guard_board::has_guard() const {
 bool guard_board::become_guard() const { return ::flock(fd_, LOCK_EX | LOCK_NB) == 0; }
 
 bool guard_board::is_gone() const {
-  struct stat own {};
+  struct stat own{};
   return ::fstat(fd_, &own) != 0 || own.st_nlink == 0;
 }
 

@@ -13,6 +13,8 @@ class guard_board {
 public:
   /// What was written before the host has booted does not count.
   static result<guard_board> open(const std::string& data_dir);
+  /// Returns whether a guard was ever used with this data directory.
+  static bool exists_in(const std::string& data_dir);
   guard_board(guard_board&& other) noexcept;
   guard_board& operator=(guard_board&&) = delete;
   ~guard_board();

@@ -475,6 +475,7 @@ void node::when_members_changed() {
   refresh_trust();
   finish_join_if_applied();
   look_for_own_removal();
+  announce_address();  // a copy of this member's disk may have recorded its own
 }
 
 void node::when_changed(const row_changes& changes) {

@@ -7,9 +7,7 @@
 namespace muster::node {
 
 status node::relocate(member_id who, const std::string& address, const requestor& by) {
-  const auto host = tls::split_address(address).first;
-  if (address.size() > limits::address_bytes_max || host.empty() || host == "0.0.0.0" ||
-      host == "::")
+  if (!is_dialable(address))
     return fail(errc::bad_request, "that is no address that members can dial");
   auto done =
       write(relocate_member{who, address}, by, "address", clock::now() + limits::write_deadline);

@@ -4,7 +4,7 @@ muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
 
 # Further tests of features that the cluster tier already covers.
 set(extended acknowledged forwarding history identity addresses advisories advisories_images bounded certificate changes crash_alone crowd data_dir disks doors
-  effects evacuation_plans footprint fresh front habits host_safety ids image_files images joins keep lan large link_names live_devices
+  effects evacuation_plans fencing footprint fresh front habits host_safety ids image_files images joins keep lan large link_names live_devices
   memory_pools metacharacters mirrors nic_rules overlay_members owners pool_files power private promotion protection random_changes remake replay
   replicas_of_folders rounds server_networks split_images spreads states stops syncs travel vanish web_images)
 

@@ -32,6 +32,12 @@ std::string second_holder_reason(const std::string& recorded) {
 
 }  // namespace
 
+bool is_dialable(const std::string& address) {
+  const auto host = tls::split_address(address).first;
+  return address.size() <= limits::address_bytes_max && !host.empty() && host != "0.0.0.0" &&
+         host != "::";
+}
+
 incarnation recorded_run(const state_view& view, member_id of) {
   return view.row<proposer>({}, {of.value}).value_or(proposer{}).current;
 }
@@ -255,7 +261,17 @@ status identity_guard::check_claim(const member& m, const member_claim& claim, i
   if (!is_holder && (holder.found == kind::unknown || has_other_session))
     return fail(errc::busy, "Cluster member " + in_quotes(m.name) + " may still be running at " +
                                 at + "; try again");
+  if (is_elsewhere && holder.found == kind::nobody) correct_address(m, claim.address);
   return ok();
+}
+
+/// A copy may have recorded its own address while the member was cut off. The member cannot learn
+/// that, because the others dial the copy.
+void identity_guard::correct_address(const member& m, const std::string& claimed) const {
+  if (!is_dialable(claimed)) return;
+  server_.begin_write(relocate_member{m.id(), claimed}, {m.name, "cluster", claimed}, "address",
+                      clock::now() + limits::write_deadline,
+                      [](const result<outcome>&) {});  // its next claim repeats a failed write
 }
 
 failure identity_guard::reject(const member& m, const char* warning_type,

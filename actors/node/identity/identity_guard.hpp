@@ -67,6 +67,7 @@ private:
   void check_run(incarnation recorded);
   status check_claim(const member& m, const member_claim& claim, incarnation recorded,
                      incarnation linked);
+  void correct_address(const member& m, const std::string& claimed) const;
   failure reject(const member& m, const char* warning_type, const std::string& reason);
   void report_exclusion(const std::stop_token& stop);
 
@@ -82,6 +83,8 @@ private:
   std::jthread reporter_;
 };
 
+/// Returns whether other members could connect to this address.
+bool is_dialable(const std::string& address);
 /// Returns the incarnation of a member's last write; 0 if it has made none.
 incarnation recorded_run(const state_view& view, member_id of);
 

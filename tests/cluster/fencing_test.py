@@ -1,0 +1,67 @@
+"""The guard stops instances only while failover is on, and a member that was cut off gets its address back from a copy."""
+import signal
+import struct
+import subprocess
+import time
+import unittest
+
+from apart import sh
+from loopback import wait_for
+from protected import PROTECTED, ProtectedCluster
+
+LEASE_END_OFFSET = 8  # in the file "guard": milliseconds of CLOCK_BOOTTIME, or 0 if the guard is disarmed
+
+
+def lease_end_of(member):
+    with open(f"{member.dir}/guard", "rb") as guard:
+        return struct.unpack_from("Q", guard.read(16), LEASE_END_OFFSET)[0]
+
+
+def arm_guard(member, seconds):
+    with open(f"{member.dir}/guard", "r+b") as guard:
+        guard.seek(LEASE_END_OFFSET)
+        guard.write(struct.pack("Q", int((time.clock_gettime(time.CLOCK_BOOTTIME) + seconds) * 1000)))
+
+
+class Fencing(ProtectedCluster):
+    threshold_s = 0
+
+    def test_a_restarted_daemon_disarms_the_guard_if_failover_is_off(self):
+        member = self.member("n2")
+        self.configure({"cluster.healing_threshold": "20"})
+        self.launch("db", "n2", PROTECTED)
+        self.wait_protected("db")
+        self.assertNotEqual(lease_end_of(member), 0)
+        pid = self.api.get("/1.0/instances/db/state").metadata["pid"]
+        self.configure({"cluster.healing_threshold": "0"})
+        wait_for(lambda: lease_end_of(member) == 0, 30)
+        member.kill()
+        arm_guard(member, 300)  # as if the daemon had been killed just before it disarmed the guard
+        self.cluster.restart(member)
+        wait_for(lambda: lease_end_of(member) == 0, 30)
+        self.assertEqual(member.unix().get("/1.0/instances/db/state").metadata["pid"], pid)
+
+    def test_a_member_that_was_cut_off_gets_its_address_back_from_a_copy(self):
+        member, copy = self.member("n3"), self.cluster.member("n3-copy")
+
+        def recorded_address():
+            return self.api.get("/1.0/cluster/members/n3").metadata["url"].removeprefix("https://")
+        member.process.send_signal(signal.SIGSTOP)
+        subprocess.run(["cp", "-a", member.dir, copy.dir], check=True)
+        member.process.send_signal(signal.SIGCONT)
+        member.unix().done("POST", "/1.0/profiles", {"name": "after-the-copy"})
+        wait_for(lambda: not any(one.get("lag") for one in self.cluster.leader().status()["members"]))
+        sh("ip", "link", "set", "v3", "down")
+        sh("ip", "route", "add", "unreachable", member.ip)  # the member's address is seen to be vacant
+        sh(*self.member("n2").prefix, "ip", "route", "add", "unreachable", member.ip)
+        self.cluster.members.append(copy.start().wait_ready())
+        wait_for(lambda: recorded_address() == copy.address, 40, 0.2)
+        copy.kill()
+        sh("ip", "route", "del", "unreachable", member.ip)
+        sh(*self.member("n2").prefix, "ip", "route", "del", "unreachable", member.ip)
+        sh("ip", "link", "set", "v3", "up")
+        wait_for(lambda: recorded_address() == member.address and self.member_status("n3") == "Online", 60, 0.2)
+
+
+if __name__ == "__main__":
+    unittest.main()

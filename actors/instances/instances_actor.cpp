@@ -66,6 +66,7 @@ std::uint64_t now_ms(const instances_settings& with) {
 void start_worker(self_pointer self, const order_ptr& what) {
   auto& known = self->state.known[what->key.id];
   if (!leaves_it_alone(what->what)) known.was_running = false;
+  what->forced_ends = self->state.with->forced_ends();
   if (known.failing_since_ms != 0)
     what->failing_for_ms = now_ms(*self->state.with) - known.failing_since_ms;
   begin_work(self, [with = self->state.with, what, boss = instances_handle(self)] {
@@ -151,8 +152,9 @@ bool leaves_it_running(const orders::any& what) {
 void note_end(instances_state& state, const order& what, const status& how) {
   auto& known = state.known[what.key.id];
   if (how) {
-    known.was_running =
-        leaves_it_running(what.what) || (leaves_it_alone(what.what) && known.was_running);
+    const bool may_be_fenced = state.with->forced_ends() != what.forced_ends;
+    known.was_running = !may_be_fenced && (leaves_it_running(what.what) ||
+                                           (leaves_it_alone(what.what) && known.was_running));
     known.failures = 0;
     known.failing_since_ms = 0;
     known.not_before_ms = 0;
@@ -512,13 +514,14 @@ void look(self_pointer self) {
   now.rows = rows_of(*me, now.seen);
   now.changed = changes_of(*me, now.rows);
   for (const auto& [id, queue] : state.queues) now.busy.insert(id);
-  if (const auto ends = state.with->forced_ends(); std::exchange(state.forced_ends, ends) != ends)
-    for (auto& [id, m] : state.known) m.was_running = false;  // they are to run again
   if (auto run = state.with->driver->shown_since(); std::exchange(state.shown_since, run) != run)
     for (auto& [id, m] : state.known) m.limited = {};  // they may show files of one that has ended
   for (const auto id : state.nodes.look(*me, now.rows)) state.known[id].limited = {};
   note_absence(*me, now);
   remember(state.known, now);
+  // Fenced instances are to run again, also those that were seen while the guard was killing them.
+  if (const auto ends = state.with->forced_ends(); std::exchange(state.forced_ends, ends) != ends)
+    for (auto& [id, m] : state.known) m.was_running = false;
   note_strangers(state, now);
   now.known = state.known;
   now.held_back.merge(

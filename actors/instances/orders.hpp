@@ -130,6 +130,7 @@ struct order {
   bool is_own = false;               ///< nobody has asked: wanted and real differ
   std::uint64_t failing_for_ms = 0;  ///< own: by a clock that nobody sets
   bool may_be_done = false;          ///< stop: others were at it when it came
+  std::uint64_t forced_ends = 0;     ///< the guard's count when the work began
 };
 using order_ptr = std::shared_ptr<order>;
 

@@ -18,6 +18,7 @@ struct kept_instances {
   std::string data_dir;
   std::shared_ptr<fake_driver> driver = std::make_shared<fake_driver>();
   std::vector<std::function<void()>> work;  ///< that has begun and not ended yet
+  std::uint64_t forced_ends = 0;            ///< how often the guard has fenced
   instances_handle keeper;
 
   kept_instances() {
@@ -41,7 +42,7 @@ struct kept_instances {
     with.log = [](const std::string&) {};
     with.admit = [](const state_view&, const instance&) { return ok(); };
     with.has_files = [](const state_view&, const volume&, const std::string&) { return ok(); };
-    with.forced_ends = [] { return std::uint64_t{0}; };
+    with.forced_ends = [this] { return forced_ends; };
     with.begin_work = [this](std::function<void()> what) { work.push_back(std::move(what)); };
     with.now = [this] { return actors.now(); };
     keeper = actors.spawn(instances_actor, with);
@@ -106,6 +107,31 @@ BOOST_AUTO_TEST_CASE(what_is_wanted_runs_and_what_has_ended_runs_again) {
   BOOST_CHECK(k.now(i).status == instance_status::running);
   k.pass(5s);
   BOOST_TEST(k.count(start) == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(an_instance_that_is_fenced_during_its_start_starts_again) {
+  kept_instances k;
+  const auto i = k.make("a", power::running);
+  for (int n = 0; n < 2; ++n) k.actors.pass(1s);  // the start begins, and does not end yet
+  ++k.forced_ends;
+  k.actors.pass(1s);  // the fence is noticed before the start is reported
+  k.finish();
+  BOOST_REQUIRE(k.driver->running.erase(i.head.id) == 1U);
+  k.pass(3s);
+  BOOST_TEST(k.count("start " + std::to_string(i.head.id.value)) == 2U);
+  BOOST_CHECK(k.now(i).wanted == power::running);
+}
+
+BOOST_AUTO_TEST_CASE(an_instance_that_was_seen_while_it_was_being_fenced_starts_again) {
+  kept_instances k;
+  const auto i = k.make("a", power::running);
+  k.pass(3s);
+  ++k.forced_ends;
+  k.pass(1s);
+  BOOST_REQUIRE(k.driver->running.erase(i.head.id) == 1U);
+  k.pass(3s);
+  BOOST_TEST(k.count("start " + std::to_string(i.head.id.value)) == 2U);
+  BOOST_CHECK(k.now(i).wanted == power::running);
 }
 
 BOOST_AUTO_TEST_CASE(a_start_that_fails_is_tried_less_and_less_often) {

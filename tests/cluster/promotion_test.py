@@ -104,16 +104,26 @@ class Rejoin(ProtectedCluster):
         wait_for(lambda: self.verdict("db")["replicas"], 30, 0.2)
         self.muster("replica", "sync", "db")
         self.shell("db", "echo newest > /data; echo newest > /v/data")
+        self.api.done("POST", f"{VOLUMES}?target=n3", {"name": "gone"})
+        self.launch("promoted", "n3", BY_HAND, devices={"v": {"type": "disk", "pool": "default", "source": "gone", "path": "/v"}})
+        wait_for(lambda: self.verdict("promoted")["replicas"], 30, 0.2)
+        self.muster("replica", "sync", "promoted")
         server = self.member("n3")
         self.power_off("n3")
         self.assertEqual(server.muster("reset", "--yes", "--stop-containers").returncode, 0)
         self.wait_offline("n3")
+        self.muster("replica", "promote", "promoted")
         server.start("--join", self.muster("token", "n3", "--replace").split()[0]).wait_ready(60)
         wait_for(lambda: self.warnings("Instance awaits the promotion of a replica"))
-        wait_for(lambda: server.unix(60).ask("POST", "/internal/recover/import", {"pools": [{"name": "default"}]}).status == 200, 30, 0.5)
+
+        def recover():
+            return server.unix(60).ask("POST", "/internal/recover/import", {"pools": [{"name": "default"}]}).json.get("error", "")
+        error = wait_for(lambda: (said := recover()).startswith("Not everything") and said, 30, 0.5)
+        self.assertEqual(error, 'Not everything was recovered; promoted: it is there, as "promoted", with files of its own')
         self.act("db", "start")
         self.assertEqual((self.where("db")[0], self.shell("db", "cat /data /v/data").split()), ("n3", ["newest"] * 2))
-        self.assertEqual([v["location"] for v in self.api.get(f"{VOLUMES}?recursion=1").metadata], ["n3"])
+        self.assertEqual(sorted((v["name"], v["location"]) for v in self.api.get(f"{VOLUMES}?recursion=1").metadata),
+                         [("gone", self.where("promoted")[0]), ("gone-before-failover", "n3"), ("own", "n3")])
 
 
 class SecondLoss(ProtectedCluster):

@@ -140,6 +140,27 @@ void set_apart(instance& i) {
   });
 }
 
+/// Returns whether the volume has been in use on another member since this record of it was stored,
+/// as after a failover.
+bool has_successor(const state_view& s, const volume& was) {
+  const auto now = s.row<volume>(was.head.project, was.head.id);
+  return now && now->head.created_ms == was.head.created_ms && now->owner != was.owner &&
+         now->uuid != was.uuid && now->head.modified_ms > was.head.modified_ms;
+}
+
+/// Calls `visit` with each directory that holds instances or volumes, its pool and their table.
+void each_storage_directory(
+    const state_view& s, const std::string& data_dir,
+    const std::function<void(const std::string&, const std::string&, table)>& visit) {
+  for (const auto& containers : own_containers(data_dir))
+    visit("default", containers, table::instance);
+  for (const auto& pool : s.all<storage_pool>()) {
+    const auto place = data_dir + "/storage-pools/" + pool.name;
+    visit(pool.name, place + "/containers", table::instance);
+    visit(pool.name, place + "/custom", table::volume);
+  }
+}
+
 failure cannot_take_up(const std::string& folder) {
   return fail(errc::refused, "cannot take up " + folder + ": " + std::strerror(errno));
 }
@@ -205,17 +226,14 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
       if (what == table::volume ? volumes.contains(name)
                                 : has_record(s, container_of_name(name), *who, is_own))
         continue;
-      if (auto was = read_last_record(entry.path()); was && table_of(was->row) == what)
-        all.push_back({pool, entry.path(), *who, *std::move(was)});
+      auto was = read_last_record(entry.path());
+      if (!was || table_of(was->row) != what) continue;
+      // Under its old name, a move of the instance to this member would attach the outdated copy.
+      if (auto* v = std::get_if<volume>(&was->row); v && has_successor(s, *v)) set_apart(*v);
+      all.push_back({pool, entry.path(), *who, *std::move(was)});
     }
   };
-  for (const auto& containers : own_containers(data_dir))
-    look_in("default", containers, table::instance);
-  for (const auto& pool : s.all<storage_pool>()) {
-    const auto place = data_dir + "/storage-pools/" + pool.name;
-    look_in(pool.name, place + "/containers", table::instance);
-    look_in(pool.name, place + "/custom", table::volume);
-  }
+  each_storage_directory(s, data_dir, look_in);
   return all;
 }
 
@@ -240,13 +258,7 @@ std::vector<unusable_directory> find_unusable(const state_view& s, const std::st
         all.push_back({pool, entry.path(), (who ? was.error() : who.error()).detail});
     }
   };
-  for (const auto& containers : own_containers(data_dir))
-    look_in("default", containers, table::instance);
-  for (const auto& pool : s.all<storage_pool>()) {
-    const auto place = data_dir + "/storage-pools/" + pool.name;
-    look_in(pool.name, place + "/containers", table::instance);
-    look_in(pool.name, place + "/custom", table::volume);
-  }
+  each_storage_directory(s, data_dir, look_in);
   std::erase_if(all, [&](const unusable_directory& d) {
     return accounted.contains(fs::path(d.path).filename().string());  // a snapshot of a lost volume
   });

@@ -12,6 +12,14 @@ using namespace muster::instances;
 
 namespace {
 
+/// The model's choice among replicas of the current files. verdict_test.cpp tests the product's.
+std::optional<held_replica> newest_of(const std::vector<held_replica>& all, const file_line& now) {
+  std::optional<held_replica> best;
+  for (const auto& one : all)
+    if (one.of == now && (!best || one.number > best->number)) best = one;
+  return best;
+}
+
 /// What members go by. A test leaves one out: then a history must be found that breaks a promise.
 struct replica_rules {
   bool waits_for_lease = true;  ///< of the lost member, before anything goes on elsewhere

@@ -55,15 +55,6 @@ BOOST_AUTO_TEST_CASE(only_later_rounds_take_the_place_of_one) {
   BOOST_TEST(!may_follow(note_of(3, 40), note_of(2, 90)));
 }
 
-BOOST_AUTO_TEST_CASE(the_newest_of_the_same_files_is_taken) {
-  const std::vector<held_replica> all{
-      {{1}, {3, "a"}, 10}, {{2}, {3, "a"}, 12}, {{3}, {2, "a"}, 99}, {{4}, {3, "b"}, 50}};
-  BOOST_REQUIRE(newest_of(all, {3, "a"}));
-  BOOST_CHECK(newest_of(all, {3, "a"})->on == member_id{2});
-  BOOST_TEST(!newest_of(all, {4, "a"}));
-  BOOST_TEST(!newest_of(all, {3, ""}));  // it was restored since
-}
-
 BOOST_AUTO_TEST_CASE(an_owner_keeps_what_its_holders_have) {
   const std::vector<std::string> have{"round-3-1", "round-3-2", "round-3-3",  "round-3-4",
                                       "round-2-9", "round-2-8", "snapshot-a", "snapshot-b"};

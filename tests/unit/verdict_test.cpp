@@ -69,6 +69,45 @@ BOOST_AUTO_TEST_CASE(the_newest_replica_is_chosen_and_silence_is_no_loss) {
   BOOST_TEST(judged({.silent_ms = 1000}).loss_ms == 500U);
 }
 
+BOOST_AUTO_TEST_CASE(a_later_sync_of_other_files_or_an_earlier_owner_is_not_preferred) {
+  row.generation = 3;
+  row.carried = 2;
+  row.config[fence::guarded_key] = "3";
+  replica(third_member) = {3, "", 12};
+  for (const auto& other : {failover::replica_contents{2, "", 99}, {3, "restored", 50}}) {
+    replica(second_member) = other;
+    BOOST_CHECK(judged().target == third_member);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(no_verdict_relies_on_a_surplus_replica_while_the_owner_is_online) {
+  row.config["cluster.replicas"] = "1";
+  row.holders = {third_member, second_member};
+  BOOST_CHECK(judged().target == third_member && judged().loss_ms == 6500);
+  known.voters.insert(known.voters.end(), {{4}, {5}});
+  known.online.insert({{4}, {5}});
+  BOOST_TEST(judged({.lost = {third_member}}).reason ==
+             "n2: the replica exceeds cluster.replicas, and is being removed; n3: it is lost, too");
+  BOOST_CHECK(judged({.has_quorum = true}).target == second_member);
+  known.silent.insert(third_member);
+  BOOST_CHECK(judged().target == second_member);
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_is_given_up_only_for_one_that_a_failover_would_use) {
+  const std::function<void(protected_world&)> defects[]{
+      [](auto& w) { w.known.silent.insert(third_member); },
+      [](auto& w) { w.known.online.erase(third_member); },
+      [](auto& w) { w.replica(third_member).has_image = false; },
+      [](auto& w) { w.replica(third_member).tree = "old"; }};
+  for (const auto& defect : defects) {
+    protected_world w;
+    w.row.config["cluster.replicas"] = "1";
+    BOOST_TEST(failover::has_enough_replicas(w.state, w.row, w.known, {third_member}));
+    defect(w);
+    BOOST_TEST(!failover::has_enough_replicas(w.state, w.row, w.known, {third_member}));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(each_obstacle_on_the_best_member_leads_to_the_next) {
   const std::pair<const char*, std::function<void(protected_world&)>> cases[]{
       {"it does not answer", [](auto& w) { w.known.silent.insert(second_member); }},
@@ -198,6 +237,45 @@ BOOST_AUTO_TEST_CASE(instances_that_are_lost_together_cannot_share_a_port) {
   BOOST_TEST(second_verdict("tcp:10.0.0.1:79-81", {.is_requested = true}).is_possible());
   BOOST_TEST(second_verdict("udp:0.0.0.0:80", {}).is_possible());
   BOOST_TEST(second_verdict("tcp:0.0.0.0:81", {}).is_possible());
+}
+
+BOOST_AUTO_TEST_CASE(instances_of_two_lost_members_are_not_promised_the_same_port) {
+  row.holders = {second_member};
+  row.devices["http"] = {
+      {"type", "proxy"}, {"listen", "tcp:0.0.0.0:80"}, {"connect", "tcp:127.0.0.1:80"}};
+  put(row, row.head.id);
+  auto other = row;
+  other.name = "other";
+  other.uuid = "other";
+  other.head.id = {903};
+  other.owner = third_member;
+  put(other, other.head.id);
+  known.members[second_member].replicas[other.head.id] = replica(second_member);
+  BOOST_REQUIRE(apply(set_config{{}, {}, third_member, {{fence::lease_key, "5000"}}}).done);
+  for (const auto& v : failover::judge_together(state, {row, other}, known, {.has_quorum = true}))
+    BOOST_TEST(v.reason == "n2: another instance that goes there listens on the same port");
+}
+
+BOOST_AUTO_TEST_CASE(an_instance_that_is_starting_on_the_target_holds_its_port_and_memory) {
+  row.holders = {second_member};
+  row.devices["http"] = {
+      {"type", "proxy"}, {"listen", "tcp:0.0.0.0:80"}, {"connect", "tcp:127.0.0.1:80"}};
+  auto arrived = row;
+  arrived.name = "arrived";
+  arrived.type = machine_type;
+  arrived.owner = second_member;
+  arrived.status = instance_status::creating;
+  put(arrived, {903});
+  BOOST_TEST(judged().reason ==
+             "n2: another instance that is starting there listens on the same port");
+  row.devices.erase("http");
+  row.type = machine_type;
+  known.members[second_member].memory_total = 4ULL << 30;
+  known.members[second_member].memory_free = 3ULL << 29;
+  BOOST_TEST(judged().reason == "n2: it has too little memory for the 1024 MiB of the instance");
+  arrived.wanted = power::stopped;
+  put(arrived, {903});
+  BOOST_TEST(judged().is_possible());
 }
 
 BOOST_AUTO_TEST_CASE(a_recreated_instance_goes_to_a_member_that_can_start_it) {

@@ -206,13 +206,6 @@ bool may_follow(const std::optional<round_note>& held, const round_note& next) {
                       round_number{next.of.generation, next.number};
 }
 
-std::optional<held_replica> newest_of(const std::vector<held_replica>& all, const file_line& now) {
-  std::optional<held_replica> best;
-  for (const auto& one : all)
-    if (one.of == now && (!best || one.number > best->number)) best = one;
-  return best;
-}
-
 std::vector<std::string> spare_parts(const std::vector<std::string>& have,
                                      const std::vector<std::string>& snapshots,
                                      const std::map<member_id, may_have>& told) {

@@ -100,8 +100,6 @@ struct held_replica {
   std::uint64_t number = 0;
   std::uint64_t age_ms = 0;
 };
-/// The one that an instance goes on from; none: no replica is one of the files that it had.
-std::optional<held_replica> newest_of(const std::vector<held_replica>& all, const file_line& now);
 
 /// What a holder may have, as far as its owner knows; none: it has not been asked yet.
 using may_have = std::optional<std::vector<std::string>>;

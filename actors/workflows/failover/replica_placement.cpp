@@ -4,6 +4,7 @@
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/failover/gathering.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
+#include "actors/workflows/failover/verdict.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -46,8 +47,8 @@ public:
   }
 
 private:
-  /// Gives up a complete replica only if enough complete ones answer now: a member that has just
-  /// died still counts as present.
+  /// Gives up a complete replica only if the verdict accepts enough others now: a member that has
+  /// just died still counts as present.
   std::vector<member_id> keep_reachable(const instance& i, std::size_t wanted,
                                         const std::vector<member_id>& next) {
     const auto is_in = [](const std::vector<member_id>& all, member_id id) {
@@ -59,11 +60,8 @@ private:
     };
     if (wanted == 0 || std::ranges::none_of(i.holders, is_dropped)) return next;
     const auto reported = gather_facts(ctx_, state_, {.replicated = {i}});
-    const auto reachable = std::ranges::count_if(next, [&](member_id id) {
-      return reported && is_in(i.seeded, id) && reported->members.contains(id) &&
-             !reported->silent.contains(id);
-    });
-    return static_cast<std::size_t>(reachable) < wanted ? i.holders : next;
+    const bool may_drop = reported && has_enough_replicas(state_, i, *reported, next);
+    return may_drop ? next : i.holders;
   }
 
   /// Members that can start the instance come first. If there are too few, a member that cannot

@@ -65,6 +65,33 @@ bool share_a_port(const instances::proxy_address& a, const instances::proxy_addr
   return std::ranges::any_of(b.ports, [&](std::uint16_t port) { return ports.contains(port); });
 }
 
+bool listens_on_any(const state_view& s, const instance& i,
+                    const std::vector<instances::proxy_address>& wanted) {
+  return std::ranges::any_of(listen_addresses(s, i), [&](const auto& taken) {
+    return std::ranges::any_of(wanted, [&](const auto& one) { return share_a_port(one, taken); });
+  });
+}
+
+/// Returns the other instances that the member is about to start, such as those that have just
+/// failed over to it. Its host does not show their ports and memory yet.
+std::vector<instance> pending_starts(const state_view& s, const instance& i, member_id on) {
+  auto all = s.referring<instance>(by_id(table::member, on));
+  std::erase_if(all, [&](const instance& other) {
+    return other.head.id == i.head.id || intent_of(other) == power::stopped ||
+           (other.status != instance_status::creating && other.status != instance_status::stopped);
+  });
+  return all;
+}
+
+std::string pending_port_obstacle(const state_view& s, const instance& i, member_id on) {
+  const auto own = listen_addresses(s, i);
+  if (own.empty()) return {};
+  const bool is_taken = std::ranges::any_of(pending_starts(s, i, on), [&](const instance& other) {
+    return listens_on_any(s, other, own);
+  });
+  return is_taken ? "another instance that is starting there listens on the same port" : "";
+}
+
 /// Checks the instance against those that were decided before it and have not moved yet.
 std::string reservation_obstacle(const state_view& s, const instance& i, const member& on,
                                  const facts& known) {
@@ -81,10 +108,8 @@ std::string reservation_obstacle(const state_view& s, const instance& i, const m
     if (is_strictly_spread(wish) && is_same_place &&
         scheduler::wish_of(s, *other).takes.beside == wish.takes.beside)
       return "another instance of its strict placement group goes there";
-    if (target != on.id()) continue;
-    for (const auto& taken : listen_addresses(s, *other))
-      if (std::ranges::any_of(own, [&](const auto& one) { return share_a_port(one, taken); }))
-        return "another instance that goes there listens on the same port";
+    if (target == on.id() && listens_on_any(s, *other, own))
+      return "another instance that goes there listens on the same port";
   }
   return {};
 }
@@ -106,10 +131,15 @@ std::string placement_group_obstacle(const state_view& s, const instance& i, con
 }
 
 /// A VM takes its memory at the start. A container takes only what it uses, up to its limit.
-std::string resource_obstacle(const state_view& s, const instance& i, const member_facts& host,
+std::string resource_obstacle(const state_view& s, const instance& i, member_id on,
                               const facts& known) {
+  const auto& host = known.members.at(on);
   const auto needed = memory_needed(s, i);
-  if (host.memory_total != 0 && needed > (is_machine(i) ? host.memory_free : host.memory_total))
+  auto available = is_machine(i) ? host.memory_free : host.memory_total;
+  if (is_machine(i))
+    for (const auto& other : pending_starts(s, i, on))
+      if (is_machine(other)) available -= std::min(available, memory_needed(s, other));
+  if (host.memory_total != 0 && needed > available)
     return "it has too little memory for the " + std::to_string(needed >> 20) +
            " MiB of the instance";
   const bool is_kvm_anywhere =
@@ -168,11 +198,12 @@ std::string start_obstacle(const state_view& s, const instance& i, const member&
   if (auto why = record_obstacle(s, i, on); !why.empty()) return why;
   if (known.silent.contains(on.id())) return "it does not answer";
   if (auto why = reservation_obstacle(s, i, on, known); !why.empty()) return why;
+  if (auto why = pending_port_obstacle(s, i, on.id()); !why.empty()) return why;
   const auto host = known.members.find(on.id());
   if (host == known.members.end()) return {};
   const auto reported = host->second.host_obstacles.find(i.head.id);
   if (reported != host->second.host_obstacles.end()) return reported->second;
-  return resource_obstacle(s, i, host->second, known);
+  return resource_obstacle(s, i, on.id(), known);
 }
 
 scheduler::placement rank_targets(const state_view& s, const instance& i, const facts& known,

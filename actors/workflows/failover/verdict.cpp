@@ -72,8 +72,20 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
   const bool can_own = known.online.contains(on.id()) && !known.silent.contains(on.id()) &&
                        ownership_obstacle(s, i, on).empty();
   if (!obstacle.empty()) (can_own ? replica.objection : replica.unusable) = obstacle;
-  if (assumed.lost.contains(on.id())) replica.unusable = "it is lost, too";
   return replica;
+}
+
+/// While the owner is online, the leader may give up a surplus replica at any moment, so no verdict
+/// relies on it. As in `choose_holders`, the first complete ones stay, and so does the one on the
+/// instance's original member.
+void object_to_surplus(const state_view& s, const instance& i, std::vector<replica_status>& all) {
+  const auto wanted = replica_wish_of(s, i).count;
+  std::ranges::stable_partition(
+      all, [&](const replica_status& r) { return std::ranges::count(i.seeded, r.on) != 0; });
+  std::size_t usable = 0;
+  for (auto& r : all)
+    if (wanted != 0 && r.problem().empty() && ++usable > wanted && origin_of(s, i) != r.on)
+      r.objection = "the replica exceeds cluster.replicas, and is being removed";
 }
 
 std::vector<replica_status> ranked_replicas(const state_view& s, const instance& i,
@@ -82,6 +94,9 @@ std::vector<replica_status> ranked_replicas(const state_view& s, const instance&
   for (const auto id : i.holders)
     if (const auto m = s.row<member>({}, {id.value}))
       all.push_back(replica_on(s, i, *m, known, assumed));
+  if (!assumed.has_quorum && known.online.contains(i.owner)) object_to_surplus(s, i, all);
+  for (auto& r : all)
+    if (assumed.lost.contains(r.on)) r.unusable = "it is lost, too";
   const auto rank = [](const replica_status& r) {
     return std::tuple(r.unusable.empty(), r.objection.empty(), r.contents.generation,
                       r.contents.sync);
@@ -204,14 +219,29 @@ verdict judge(const state_view& s, const instance& i, const facts& known, const 
 }
 
 std::vector<verdict> judge_together(const state_view& s, const std::vector<instance>& all,
-                                    facts known, const outage& assumed) {
-  std::vector<verdict> verdicts;
-  verdicts.reserve(all.size());
-  for (const auto& i : all) {
-    verdicts.push_back(judge(s, i, known, assumed));
-    if (verdicts.back().target) reserve_start(s, i, verdicts.back().target, known);
+                                    const facts& known, const outage& assumed) {
+  std::set<member_id> owners;
+  for (const auto& i : all) owners.insert(i.owner);
+  std::vector<verdict> verdicts(all.size());
+  for (const auto last : owners) {
+    auto remaining = known;
+    for (const bool is_last : {false, true})
+      for (std::size_t n = 0; n < all.size(); ++n) {
+        if ((all[n].owner == last) != is_last) continue;
+        auto outcome = judge(s, all[n], remaining, assumed);
+        if (outcome.target) reserve_start(s, all[n], outcome.target, remaining);
+        if (is_last) verdicts[n] = std::move(outcome);
+      }
   }
   return verdicts;
+}
+
+bool has_enough_replicas(const state_view& s, instance i, const facts& known,
+                         std::vector<member_id> kept) {
+  i.holders = std::move(kept);
+  const auto usable = std::ranges::count_if(ranked_replicas(s, i, known, {}),
+                                            [](const auto& r) { return r.problem().empty(); });
+  return static_cast<std::size_t>(usable) >= replica_wish_of(s, i).count;
 }
 
 }  // namespace muster::failover

@@ -48,9 +48,14 @@ struct verdict {
 };
 
 verdict judge(const state_view& s, const instance& i, const facts& known, const outage& assumed);
-/// Judges instances that are lost together. Each verdict counts with the starts before it.
+/// Judges instances that are lost together. Each verdict counts with the starts before it. Lost
+/// members fail over in any order, so each is judged as if it were the last.
 std::vector<verdict> judge_together(const state_view& s, const std::vector<instance>& all,
-                                    facts known, const outage& assumed);
+                                    const facts& known, const outage& assumed);
+/// Returns whether the instance keeps as many replicas for an automatic failover as it asks for, if
+/// only the members in `kept` keep theirs.
+bool has_enough_replicas(const state_view& s, instance i, const facts& known,
+                         std::vector<member_id> kept);
 /// Returns whether the instance's verdict needs a placement, not replicas.
 bool is_recreated(const state_view& s, const instance& i);
 

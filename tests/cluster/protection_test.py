@@ -53,6 +53,9 @@ class Protection(ProtectedCluster):
         metrics = self.member("n3").unix().get("/1.0/metrics").body.decode()
         self.assertIn('muster_failover_possible{name="bound",project="default"} 0', metrics)
         self.assertIn('muster_failover_possible{name="web",project="default"} 1', metrics)
+        of_project = self.member("n3").unix().get("/1.0/metrics?project=p").body.decode()
+        self.assertIn('muster_failover_possible{name="grouped",project="p"}', of_project)
+        self.assertNotIn('project="default"', of_project)
         with open(os.path.join(ROOT, "docs/api.md")) as page:
             listed = set(re.findall(r"^\| `failover\.([a-z_.]+)` \|", page.read(), re.M))
         web = next(one for one in self.api.get("/1.0/cluster/overview").metadata["failover"] if one["name"] == "web")

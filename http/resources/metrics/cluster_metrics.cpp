@@ -100,9 +100,11 @@ void write_log(metric_page& page, node::runtime& r, const state_view& s) {
 }
 
 /// Of instances that run here.
-void write_replicas(metric_page& page, api& a) {
+void write_replicas(metric_page& page, api& a, const std::string& only_project) {
   constexpr double second_ms = 1000;
-  const auto all = workflows::replicas_here(a.work());
+  auto all = workflows::replicas_here(a.work());
+  if (!only_project.empty())
+    std::erase_if(all, [&](const auto& r) { return r.project != only_project; });
   page.begin({"muster_replica_age_seconds", gauge,
               "Of an instance here: how old its replica on another member is."});
   for (const auto& r : all)
@@ -122,7 +124,8 @@ void write_replicas(metric_page& page, api& a) {
 }
 
 /// Writes the verdicts about the protected instances of this member.
-void write_failover(metric_page& page, api& a, const state_view& s) {
+void write_failover(metric_page& page, api& a, const state_view& s,
+                    const std::string& only_project) {
   const auto own = failover::instances_with_protection(s, a.server().self());
   std::vector<failover::assessed> judged;
   if (!own.empty()) {
@@ -131,6 +134,10 @@ void write_failover(metric_page& page, api& a, const state_view& s) {
       return a.log("warning", "Failed to compute the failover metrics: " + assessed.error().detail);
     judged = *std::move(assessed);
   }
+  if (!only_project.empty())
+    std::erase_if(judged, [&](const auto& one) {
+      return project_name(s, one.row.head.project) != only_project;
+    });
   page.begin({"muster_failover_possible", gauge,
               "Whether a protected instance of this member can fail over now."});
   for (const auto& [row, outcome] : judged)
@@ -155,7 +162,8 @@ void write_work(metric_page& page) {
 
 }  // namespace
 
-void write_cluster_metrics(metric_page& page, api& a, const state_view& s) {
+void write_cluster_metrics(metric_page& page, api& a, const state_view& s,
+                           const std::string& only_project) {
   write_members(page, a, s);
   if (const auto r = a.server().now()) {
     write_links(page, **r, s);
@@ -163,8 +171,8 @@ void write_cluster_metrics(metric_page& page, api& a, const state_view& s) {
   }
   page.begin({"muster_image_copies_missing", gauge, "Copies of images that members lack."})
       .line({}, std::uint64_t{workflows::missing_copies(a.work(), s)});
-  write_replicas(page, a);
-  write_failover(page, a, s);
+  write_replicas(page, a, only_project);
+  write_failover(page, a, s, only_project);
   write_vault_metrics(page, s);
   write_work(page);
 }

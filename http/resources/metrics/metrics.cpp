@@ -79,7 +79,7 @@ response show_metrics(api& a, const request& r, const state_view& s, clock::time
   write_instance_metrics(page, a, s, of_instances);
   if (!who.is_confined) {
     write_server(page, a, s, began);
-    write_cluster_metrics(page, a, s);
+    write_cluster_metrics(page, a, s, r.parameter("project"));
   }
   response answer;
   answer.content_type = "application/openmetrics-text; version=1.0.0; charset=utf-8";

@@ -19,4 +19,4 @@ muster_library(muster_workflows
           vaults/restic.cpp vaults/saved_record.cpp stage.cpp vaults/saving.cpp vaults/vault_runs.cpp vaults/restoring.cpp vaults/way_back.cpp
           applications/application_keeper.cpp applications/health_keeper.cpp images/remote/registry.cpp images/remote/runtime_config.cpp periodic.cpp
           projects/emptying.cpp recovery/take_up.cpp networks/in_force.cpp
-  LINKS muster_failover_core muster_renewal_core muster_json muster_websocket muster_codec muster_node muster_images muster_instances muster_volumes muster_keeper muster_networks muster_scheduler muster_fence muster_host)
+  LINKS muster_events_core muster_failover_core muster_renewal_core muster_json muster_websocket muster_codec muster_node muster_images muster_instances muster_volumes muster_keeper muster_networks muster_scheduler muster_fence muster_host)

@@ -46,6 +46,7 @@ class EvacuationPlans(ProtectedCluster):
         self.assertRegex(plan, r'default/lan +move to n2 .*n1: it lacks the interface "dmz0"')
         self.assertIn("default/own: no member can take the instance", self.change_member("n3", "evacuate"))
         self.assertEqual([self.where(name) for name in ("own", "port", "lan")], [("n3", "Stopped"), ("n2", "Running"), ("n2", "Running")])
+        self.assertIn('Evacuating cluster member "n3" (instances to move: 2, to leave here: 1); by root', self.member("n3").log_text())
         self.assertIn("is evacuated", self.error_of("PUT", "/1.0/instances", {"state": {"action": "start"}}))
         self.assertEqual(self.where("own"), ("n3", "Stopped"))
 

@@ -1,9 +1,12 @@
 #include "actors/workflows/members/evacuation.hpp"
 
+#include "actors/events/narration.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"
 #include "actors/workflows/members/evacuation_run.hpp"
 #include "actors/workflows/members/maintenance.hpp"
 #include "schemas/codec/levels.hpp"
+
+#include <algorithm>
 
 namespace muster::workflows {
 
@@ -37,6 +40,16 @@ result<evacuation_plan> decided_plan(const context& ctx, const caller& by, const
   return done ? plan : done.error();
 }
 
+void log_start(const context& ctx, const caller& by, const member& me,
+               const evacuation_plan& plan) {
+  const auto moves = static_cast<std::size_t>(std::ranges::count_if(
+      plan.steps, [](const evacuation_step& step) { return static_cast<bool>(step.target); }));
+  ctx.log("info", "Evacuating cluster member " + events::quoted_for_log(me.name) +
+                      " (instances to move: " + std::to_string(moves) +
+                      ", to leave here: " + std::to_string(plan.steps.size() - moves) + "); by " +
+                      events::describe_requestor(by.who));
+}
+
 /// The member returns to service if an instance does not stop. What has moved stays where it is.
 status carry_out_evacuation(const context& ctx, const caller& by, const std::string& mode,
                             node::operations::handle& h) {
@@ -46,6 +59,7 @@ status carry_out_evacuation(const context& ctx, const caller& by, const std::str
   if (!me || me->state != member_state::evacuating)
     return fail(errc::changed, "The cluster member is not being evacuated any more");
   const auto plan = decided_plan(ctx, by, **s, *me, mode);
+  if (plan) log_start(ctx, by, *me, *plan);
   const auto ended =
       plan ? run_evacuation(ctx, by, *plan, h) : evacuation_result{false, plan.error()};
   auto turned = forget_loss(ctx, by);

@@ -227,6 +227,24 @@ class Syncs(ReplicaCluster):
         self.unix.done("POST", f"/1.0/instances/limited?target={'n2' if first['on'] == 'n3' else 'n3'}", {"migration": True, "live": True})
         self.assertGreater(time.monotonic() - begun, 2.6)
 
+    def test_a_sync_that_a_move_waits_for_gets_the_bandwidth_of_moves(self) -> None:
+        self.set_key("cluster.sync_bandwidth", "1Mbit")
+        self.begin("urgent", SELDOM, 20)  # the sync alone would outlast the wait for the move
+        [on] = wait_for(lambda: [r["on"] for r in self.replicas("urgent") if r["on"]], 40, 0.1)
+        wait_for(lambda: glob.glob(f"{self.member(on).dir}/storage-pools/fast/replicas/{self.place('urgent')}/round-*"))
+        self.unix.done("POST", f"/1.0/instances/urgent?target={on}", {"migration": True, "live": True})
+        self.assertEqual(self.shown("urgent")["location"], on)
+
+    def test_a_sync_that_fills_the_disk_fails_and_is_repeated_when_there_is_space(self) -> None:
+        self.begin("growing", {**SELDOM, "cluster.replicas": "2"}, pool="small")
+        wait_for(lambda: self.replica_on("growing", "n2")["age_ms"] is not None, 40, 0.1)
+        filler = fill(self.disk["n2"], 20 << 20)
+        self.shell("growing", "dd if=/dev/urandom of=/table bs=1M count=40; sync")
+        self.assertIn("No space left", self.cluster[0].muster("replica", "sync", "growing", timeout=60).stderr)
+        os.remove(filler)
+        self.shell("growing", "dd if=/dev/urandom of=/table bs=1M count=1; sync")
+        self.assertEqual(self.cluster[0].muster("replica", "sync", "growing", timeout=60).stderr, "")
+
     def test_syncs_use_the_transfer_address_and_report_when_it_is_unreachable(self) -> None:
         inside = self.cluster[1].prefix
         sh("ip", "link", "add", "bulk", "type", "veth", "peer", "name", "eth1", "netns", str(self.cluster.hosts[0].pid))

@@ -156,7 +156,7 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
 }
 
 status bring_image(const context& ctx, const caller& by, const instance& i, const member& to,
-                   const instances::container& box, transfer_kind kind) {
+                   const instances::container& box, const transfer_kind_now& kind) {
   if (ask_member(ctx, by, to, "GET", arrival_path(i))) return ok();
   const auto post = parcel_post::begin(ctx, by, to, arrival_path(i) + "&image=1",
                                        instances::pool_of(box.data_dir, box.id), kind);

@@ -41,7 +41,7 @@ status edit_config(const context& ctx, const caller& by, const row_key& key,
 /// Before its files go there: its image is there, too. The image may have been deleted since: then
 /// its unpacked files come from `box`, which is here.
 status bring_image(const context& ctx, const caller& by, const instance& i, const member& to,
-                   const instances::container& box, transfer_kind kind = transfer_kind::move);
+                   const instances::container& box, const transfer_kind_now& kind = {});
 
 /// Files of an instance of this member on their way to another one.
 struct departure {

@@ -20,7 +20,7 @@ constexpr std::size_t kept_bytes = 32u << 20;
 }  // namespace
 
 parcel_post::parcel_post(const context& ctx, const caller& by, member to, const std::string& target,
-                         transfer_kind kind)
+                         const transfer_kind_now& kind)
     : ctx_(ctx), to_(std::move(to)), id_(node::random_hex(16)), pace_(ctx, kind) {
   ask_.method = "PUT";
   ask_.target = target + "&parcel=" + id_;
@@ -109,7 +109,8 @@ status parcel_post::take(std::string_view part) {
 
 std::shared_ptr<parcel_post> parcel_post::begin(const context& ctx, const caller& by,
                                                 const member& to, const std::string& target,
-                                                const std::string& pool, transfer_kind kind,
+                                                const std::string& pool,
+                                                const transfer_kind_now& kind,
                                                 const std::string& attempt_query) {
   std::shared_ptr<parcel_post> post(new parcel_post(ctx, by, to, target, kind));
   post->ask_.target += attempt_query;

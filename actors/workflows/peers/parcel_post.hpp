@@ -18,7 +18,7 @@ public:
   /// @param attempt_query parameters that differ between attempts to send the same thing
   static std::shared_ptr<parcel_post> begin(const context& ctx, const caller& by, const member& to,
                                             const std::string& target, const std::string& pool,
-                                            transfer_kind kind = transfer_kind::move,
+                                            const transfer_kind_now& kind = {},
                                             const std::string& attempt_query = {});
   /// An empty part is the end, and asks what has become of it.
   status take(std::string_view part);
@@ -27,7 +27,7 @@ public:
 
 private:
   parcel_post(const context& ctx, const caller& by, member to, const std::string& target,
-              transfer_kind kind);
+              const transfer_kind_now& kind);
   status connect(const std::string& more);
   [[nodiscard]] result<std::uint64_t> ask_how_much_came() const;
   status give_rest();

@@ -46,6 +46,7 @@ std::uint64_t bandwidth_limit(const state_view& s, transfer_kind kind) {
 
 void transfer_pace::wait_for(std::size_t bytes) {
   if (clock::now() >= read_limit_at_) {
+    if (kind_now_) kind_ = kind_now_();
     limit_ = bandwidth_limit(*ctx_.server().local_view(), kind_);
     read_limit_at_ = clock::now() + std::chrono::seconds(1);
   }

@@ -150,7 +150,7 @@ private:
     if (r_.next.layout != "overlay" || (!is_first && there.has_image)) return ok();
     const auto box =
         instances::container_of(*ctx_.server().local_view(), r_.row, ctx_.server().data_dir());
-    const auto kind = r_.purpose == round_for::replicas ? transfer_kind::sync : transfer_kind::move;
+    const auto kind = transfer_kind_of(ctx_, r_, to_.id());
     if (auto brought = bring_image(ctx_, by_, r_.row, to_, box, kind); !brought)
       return fail(brought.error().code, "Failed to send the base image: " + brought.error().detail);
     update([](replica_standing& now) { now.has_image = true; });
@@ -329,6 +329,7 @@ std::chrono::milliseconds interval_here(const context& ctx, const state_view& s,
 result<made_round> bring_round(const context& ctx, const caller& by, const row_key& of,
                                const member& to, round_for purpose) {
   const auto turn = ctx.replicas().turn_of(of.id, to.id());
+  const auto waiting = ctx.replicas().announce_move(of.id, to.id());
   const std::unique_lock alone(*turn, by.end_of(limits::order_time_max));
   if (!alone)
     return fail(errc::timed_out, "Timed out waiting for the running sync to \"" + to.name +

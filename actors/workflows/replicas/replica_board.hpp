@@ -68,6 +68,15 @@ public:
   std::shared_ptr<std::timed_mutex> turn_of(object_id of, member_id to) {
     return shared_in(turns_, std::pair(of, to));
   }
+  /// Returns a token. While it is held, `has_waiting_move` is true for the instance and the member.
+  std::shared_ptr<void> announce_move(object_id of, member_id to) {
+    return shared_in(waiting_moves_, std::pair(of, to));
+  }
+  [[nodiscard]] bool has_waiting_move(object_id of, member_id to) const {
+    const std::lock_guard guard(lock_);
+    const auto at = waiting_moves_.find({of, to});
+    return at != waiting_moves_.end() && !at->second.expired();
+  }
   std::shared_ptr<shared_store> store_of(object_id of) { return shared_in(stores_, of); }
   /// Held by whoever moves it while it runs. Null: somebody else does.
   std::shared_ptr<void> begin_move(object_id of) {
@@ -148,6 +157,7 @@ private:
   std::map<object_id, of_holders> own_;
   std::map<object_id, std::string> failed_;
   std::map<std::pair<object_id, member_id>, std::weak_ptr<std::timed_mutex>> turns_;
+  std::map<std::pair<object_id, member_id>, std::weak_ptr<bool>> waiting_moves_;
   std::map<object_id, std::weak_ptr<shared_store>> stores_;
   std::map<object_id, std::pair<std::uint64_t, clock::time_point>> held_;
 };

@@ -57,6 +57,13 @@ member_clocks& replica_clocks() {
 
 }  // namespace
 
+transfer_kind_now transfer_kind_of(const context& ctx, const replicated& r, member_id to) {
+  if (r.purpose != round_for::replicas) return {};
+  return [&ctx, of = r.row.head.id, to] {
+    return ctx.replicas().has_waiting_move(of, to) ? transfer_kind::move : transfer_kind::sync;
+  };
+}
+
 std::string path_of_replica(const replicated& r) {
   return "/internal/replicas/" + std::to_string(r.row.head.id.value) +
          "?home=" + std::to_string(r.row.head.project.value) + "&pool=" + r.pool;
@@ -71,7 +78,8 @@ result<described_replica> ask_holder(const context& ctx, const replicated& r, co
   const std::chrono::seconds answer_within(r.purpose == round_for::replicas ? 2 : 10);
   const auto ago = std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - r.as_of);
   const auto path = path_of_replica(r) + "&still=" + std::to_string(still) +
-                    "&ago=" + std::to_string(ago.count());
+                    "&ago=" + std::to_string(ago.count()) +
+                    "&captured=" + std::to_string(replica_clocks().translate(to.id(), r.as_of));
   const auto said =
       ctx.ask_each({to}, [&](const member&) { return path; }, clock::now() + answer_within)[0];
   auto there = said ? read_description(*said, to.id()) : std::nullopt;
@@ -86,14 +94,12 @@ posted_sync post_round(const context& ctx, const caller& by, const replicated& r
   constexpr std::chrono::minutes send_silence_max{2};
   std::uint64_t bytes = 0;
   log_index checked_at{};
-  // A mirror is read while it is sent, so its data is no older than the request.
-  const auto captured_ms =
-      r.way == &subvolume_rounds ? replica_clocks().translate(to.id(), r.as_of) : 0;
-  const auto post = parcel_post::begin(
-      ctx, by, to, path_of_replica(r), r.pool,
-      r.purpose == round_for::replicas ? transfer_kind::sync : transfer_kind::move,
-      "&needs=" + std::to_string(source.announced.bytes) + "&ago=" +
-          std::to_string(source.announced.age_ms) + "&captured=" + std::to_string(captured_ms));
+  const auto captured_ms = replica_clocks().translate(to.id(), r.as_of);
+  const auto post =
+      parcel_post::begin(ctx, by, to, path_of_replica(r), r.pool, transfer_kind_of(ctx, r, to.id()),
+                         "&needs=" + std::to_string(source.announced.bytes) +
+                             "&ago=" + std::to_string(source.announced.age_ms) +
+                             "&captured=" + std::to_string(captured_ms));
   const auto ended = instances::run_box_into(
       source.helper, send_silence_max, source.message, [&](std::string_view part) {
         if (auto wanted = check_still_wanted(ctx, r, to, checked_at); !wanted) return wanted;

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/workflows/peers/transfers.hpp"
 #include "actors/workflows/replicas/held_replicas.hpp"
 #include "actors/workflows/replicas/own_replicas.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
@@ -49,6 +50,8 @@ struct round_way {
 extern const round_way subvolume_rounds;
 extern const round_way mirror_rounds;
 
+/// A sync counts as a move while a move of its instance to the same member waits for it.
+transfer_kind_now transfer_kind_of(const context& ctx, const replicated& r, member_id to);
 std::string path_of_replica(const replicated& r);
 status claim_store_of(const context& ctx, const replicated& r);
 /// @param still a round that is as the files were at `r.as_of`

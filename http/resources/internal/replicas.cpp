@@ -17,15 +17,25 @@ bool is_from_owner(api& a, const request& r, const instance& i) {
   return owner && owner->fingerprint == r.peer.fingerprint;
 }
 
+std::uint64_t number_in(const request& r, const char* parameter) {
+  constexpr std::uint64_t most = 1ULL << 56;
+  return units::number(r.parameter(parameter), most).value_or(0);
+}
+
+/// Returns the age of the state that the owner reports. "ago" lacks the time that the request has
+/// taken. "captured" is by this member's clock; older owners do not send it.
+std::uint64_t reported_age_ms(const request& r) {
+  const auto captured_ms = number_in(r, "captured");
+  const auto now_ms = wall_ms();
+  return std::max(captured_ms == 0 ? 0 : now_ms - std::min(now_ms, captured_ms),
+                  number_in(r, "ago"));
+}
+
 response show_replica(api& a, const request& r) {
   response out;
   const object_id id{units::number(r.found.at("id")).value_or(0)};
-  const auto number = [&](const char* name) {
-    constexpr std::uint64_t most = 1ULL << 62;
-    return units::number(r.parameter(name), most).value_or(0);
-  };
-  out.body = workflows::describe_replica(a.work(), id, number("still"),
-                                         std::chrono::milliseconds(number("ago")));
+  out.body = workflows::describe_replica(a.work(), id, number_in(r, "still"),
+                                         std::chrono::milliseconds(reported_age_ms(r)));
   return out;
 }
 
@@ -33,13 +43,7 @@ response take_round(api& a, const request& r) {
   const auto i = arrival_in(a, r);
   if (!i) return error(i.error());
   if (!is_from_owner(a, r, *i)) return error(409, "The instance belongs to another member now");
-  constexpr std::uint64_t most = 1ULL << 56;
-  // "ago" lacks the time that the request has taken. "captured" is by this member's clock.
-  const auto captured_ms = units::number(r.parameter("captured"), most).value_or(0);
-  const auto since_capture_ms = captured_ms == 0 ? 0 : wall_ms() - std::min(wall_ms(), captured_ms);
-  const workflows::announced_sync announced{
-      units::number(r.parameter("needs"), most).value_or(0),
-      std::max(since_capture_ms, units::number(r.parameter("ago"), most).value_or(0))};
+  const workflows::announced_sync announced{number_in(r, "needs"), reported_age_ms(r)};
   return a.parcels().take(r, [&](const body_reader& read) {
     return answer_of(workflows::take_replica(a.work(), *i, r.parameter("pool"), announced, read));
   });

@@ -137,6 +137,19 @@ void fence::report_lease(const acting_member& me, bool has_expired) {
     fenced_.clear();
 }
 
+/// Logs a fence that happened while no daemon ran. `report_lease` reports all others.
+void fence::report_earlier_fence(const acting_member& me) {
+  const bool has_fenced = board_->take_unseen_end();
+  if (std::exchange(has_looked_, true) || !has_fenced) return;
+  fenced_ = protected_names(me);
+  is_told_ = true;
+  if (!fenced_.empty())
+    log_line(log_part::instances, log_level::warning,
+             "This member was fenced: its lease expired while musterd was not running, so its "
+             "protected instances were stopped: " +
+                 fenced_);
+}
+
 /// The guard may be from an earlier run of the daemon, so its file may not be open yet.
 bool fence::is_armed() {
   if (!guard_board::exists_in(with_.data_dir)) return false;
@@ -171,6 +184,7 @@ milliseconds fence::turn() {
     return idle;
   }
   const auto lease = wanted == 0 || noted == 0 ? std::max(wanted, noted) : std::min(wanted, noted);
+  report_earlier_fence(*me);
   const auto renewed = renew(*me, lease);
   report_lease(*me, boot_clock_ms() >= board_->until_ms());
   if (!renewed) return milliseconds(lease / 16);

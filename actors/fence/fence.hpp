@@ -51,6 +51,7 @@ private:
   void disarm_unneeded_guard();
   status note_lease(member_id self, std::uint64_t lease_ms);
   void ensure_guard();
+  void report_earlier_fence(const acting_member& me);
   void report_lease(const acting_member& me, bool has_expired);
 
   fence_settings with_;
@@ -59,6 +60,7 @@ private:
   std::optional<guard_board> board_;
   std::atomic<bool> stands_down_ = false;  ///< no lease is noted or renewed any more
   bool is_told_ = false;                   ///< that no lease could be renewed
+  bool has_looked_ = false;                ///< for a fence from before this run
   std::string fenced_;  ///< the instances that were stopped, until the history has them
 };
 

@@ -69,6 +69,7 @@ struct guard_board::page {
   std::atomic<std::uint64_t> until_ms;
   std::atomic<std::uint64_t> ends;
   std::array<std::atomic<std::uint64_t>, containers_max> containers;  ///< 0: free
+  std::atomic<std::uint64_t> has_unseen_end;  ///< last, because older guards map a shorter file
 };
 static_assert(std::atomic<std::uint64_t>::is_always_lock_free);
 
@@ -108,7 +109,11 @@ guard_board::~guard_board() {
 std::uint64_t guard_board::until_ms() const { return all_->until_ms; }
 void guard_board::set_until(std::uint64_t ms) const { all_->until_ms = ms; }
 std::uint64_t guard_board::ends() const { return all_->ends; }
-void guard_board::count_end() const { ++all_->ends; }
+void guard_board::count_end() const {
+  ++all_->ends;
+  all_->has_unseen_end = 1;
+}
+bool guard_board::take_unseen_end() const { return all_->has_unseen_end.exchange(0) != 0; }
 
 status guard_board::add(object_id container) const {
   auto& all = all_->containers;

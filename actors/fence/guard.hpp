@@ -29,6 +29,8 @@ public:
   /// How often the guard has ended some.
   [[nodiscard]] std::uint64_t ends() const;
   void count_end() const;
+  /// Returns whether the guard has stopped instances since the last call, by whichever daemon.
+  [[nodiscard]] bool take_unseen_end() const;
 
   /// Whether a guard runs.
   [[nodiscard]] bool has_guard() const;

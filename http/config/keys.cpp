@@ -45,6 +45,11 @@ failure bad_value(const std::string& key, const std::string& value) {
             "\" (use a number from 0 to the limit of " +
             std::to_string(key == "cluster.replicas" ? replicas_most : application_replicas_max) +
             ")");
+  if (key == "cluster.replicas.interval" || key == "cluster.replicas.oldest")
+    return fail(errc::bad_request,
+                "Invalid value for \"" + key + "\": \"" + value.substr(0, 100) +
+                    "\" (use a duration such as 30S, 10M, 1H or 1d" +
+                    (key.ends_with("interval") ? ", from 5 seconds to one day)" : ")"));
   return fail(errc::bad_request,
               "Invalid value for \"" + key + "\": \"" + value.substr(0, 100) + "\"" +
                   (key == "limits.cpu"          ? " (how many CPUs, or which: 0-1,3)"

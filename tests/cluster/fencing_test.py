@@ -6,6 +6,7 @@ import time
 import unittest
 
 from apart import sh
+from lives import running
 from loopback import wait_for
 from protected import PROTECTED, ProtectedCluster
 
@@ -30,6 +31,7 @@ class Fencing(ProtectedCluster):
         member = self.member("n2")
         self.configure({"cluster.healing_threshold": "20"})
         self.launch("db", "n2", PROTECTED)
+        self.addCleanup(self.remove, "db")
         self.wait_protected("db")
         self.assertNotEqual(lease_end_of(member), 0)
         pid = self.api.get("/1.0/instances/db/state").metadata["pid"]
@@ -40,6 +42,22 @@ class Fencing(ProtectedCluster):
         self.cluster.restart(member)
         wait_for(lambda: lease_end_of(member) == 0, 30)
         self.assertEqual(member.unix().get("/1.0/instances/db/state").metadata["pid"], pid)
+
+    def test_a_fence_while_the_daemon_was_dead_is_reported_and_leases_are_not(self):
+        member = self.member("n2")
+        self.launch("alone", "n2", PROTECTED)
+        self.addCleanup(self.remove, "alone")
+        self.configure({"cluster.healing_threshold": "8"})
+        self.addCleanup(self.configure, {"cluster.healing_threshold": "0"})
+        self.wait_protected("alone")
+        member.kill()
+        self.configure({"cluster.healing_threshold": "0"})  # the member does not learn it, and nothing fails over
+        wait_for(lambda: not running([member]), 30)
+        self.cluster.restart(member)
+        wait_for(lambda: "fenced itself and stopped: alone" in self.muster("history", "n2"), 30, 0.2)
+        self.assertIn("while musterd was not running, so its protected instances were stopped: alone", member.log_text())
+        wait_for(lambda: running([member]), 30)
+        self.assertNotIn("Config updated; by muster", self.muster("history"))
 
     def test_a_member_that_was_cut_off_gets_its_address_back_from_a_copy(self):
         member, copy = self.member("n3"), self.cluster.member("n3-copy")

@@ -241,6 +241,10 @@ class Syncs(ReplicaCluster):
         filler = fill(self.disk["n2"], 20 << 20)
         self.shell("growing", "dd if=/dev/urandom of=/table bs=1M count=40; sync")
         self.assertIn("No space left", self.cluster[0].muster("replica", "sync", "growing", timeout=60).stderr)
+        fill(self.disk["n2"], 1 << 20)
+        self.set_key("cluster.sync_bandwidth", "2Mbit")  # sending all of the refused data would take minutes
+        self.assertIn("No space left", self.cluster[0].muster("replica", "sync", "growing", "--member", "n2", timeout=60).stderr)
+        self.set_key("cluster.sync_bandwidth", "")
         os.remove(filler)
         self.shell("growing", "dd if=/dev/urandom of=/table bs=1M count=1; sync")
         self.assertEqual(self.cluster[0].muster("replica", "sync", "growing", timeout=60).stderr, "")

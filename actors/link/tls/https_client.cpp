@@ -197,8 +197,18 @@ result<upload> upload::begin(stream& on, http_request request, clock::duration s
   return upload(on, std::move(request), silence_max);
 }
 
+bool upload::is_answered() {
+  char first = 0;
+  std::size_t taken = 0;
+  if (on_->try_read(&first, 1, taken) != io::done) return false;
+  on_->push_back(std::string(1, first));
+  return true;
+}
+
 status upload::give(std::string_view part) {
   if (part.empty()) return ok();
+  // A server that has answered discards the rest of the body, so writing it would succeed.
+  if (is_answered()) return fail(errc::unavailable, "The server answered before the upload ended");
   char size[20];
   const auto end = std::to_chars(size, size + sizeof size, part.size(), 16).ptr;
   std::string chunk(size, end);

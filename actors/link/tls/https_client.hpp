@@ -44,6 +44,8 @@ public:
   static result<upload> begin(stream& on, http_request request, clock::duration silence_max);
   /// @errors errc::unavailable, also when the other side has answered early: `end` tells why
   status give(std::string_view part);
+  /// Returns whether an answer has arrived before the end of the body. Does not block.
+  bool is_answered();
   /// That was all. @errors errc::unknown_outcome
   result<http_response> end(const http_options& with);
 

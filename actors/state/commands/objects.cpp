@@ -267,6 +267,14 @@ status check_volumes(const transaction& tx, const set_config& b) {
   return ok();
 }
 
+/// Returns whether a member only records its lease or its loss, which no user has configured.
+bool is_bookkeeping(const set_config& b) {
+  return b.changes.empty() && !b.own_changes.empty() &&
+         std::ranges::all_of(b.own_changes, [](const auto& item) {
+           return item.first.starts_with("volatile.healing.");
+         });
+}
+
 }  // namespace
 
 outcome handle(transaction& tx, const requestor& who, const set_config& b) {
@@ -286,6 +294,7 @@ outcome handle(transaction& tx, const requestor& who, const set_config& b) {
   }
   change(row.config, b.changes);
   tx.put(row);
+  if (tx.level() >= levels::sixth && is_bookkeeping(b)) return done(row.head.id);
   event e;
   e.action = "config-updated";
   e.source = "/1.0";

@@ -61,7 +61,11 @@ status parcel_post::give_rest() {
   const auto missing = given_ - std::min(*came, given_);
   if (missing > kept_.size()) return fail(errc::not_found, "too much of it is missing");
   if (auto there = connect("&from=" + std::to_string(*came)); !there) return there;
-  return body_->give(std::string_view(kept_).substr(kept_.size() - missing));
+  constexpr std::size_t part_bytes = 1U << 16;  // an early answer is noticed between parts
+  for (auto at = kept_.size() - missing; at < kept_.size(); at += part_bytes)
+    if (auto given = body_->give(std::string_view(kept_).substr(at, part_bytes)); !given)
+      return body_->is_answered() ? ok() : given;  // `take` reads the answer
+  return ok();
 }
 
 /// For the whole cluster, not for this connection only.

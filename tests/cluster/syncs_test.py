@@ -1,5 +1,6 @@
 """Sync streams between three members with their own network interfaces: schedules, fallback, space and bandwidth. Needs root,
 btrfs and tc."""
+import contextlib
 import fcntl
 import glob
 import os
@@ -235,17 +236,29 @@ class Syncs(ReplicaCluster):
         self.unix.done("POST", f"/1.0/instances/urgent?target={on}", {"migration": True, "live": True})
         self.assertEqual(self.shown("urgent")["location"], on)
 
+    def sync_to_full_disk(self, name: str, free_mib: int) -> str:
+        """Returns the error of a sync to n2. Keeps its disk full meanwhile, because deleted trash frees space."""
+        def keep_full() -> bool:
+            with contextlib.suppress(OSError):  # the sync has taken the space
+                fill(self.disk["n2"], free_mib << 20)
+            return True
+        keep_full()
+        sync = subprocess.Popen(self.cluster[0].muster_command("replica", "sync", name, "--member", "n2"), stderr=subprocess.PIPE, text=True)
+        self.addCleanup(sync.kill)
+        try:
+            wait_for(lambda: keep_full() and sync.poll() is not None, 60, 0.2)
+        finally:
+            os.remove(f"{self.disk['n2']}/filler")
+        return sync.communicate()[1]
+
     def test_a_sync_that_fills_the_disk_fails_and_is_repeated_when_there_is_space(self) -> None:
         self.begin("growing", {**SELDOM, "cluster.replicas": "2"}, pool="small")
         wait_for(lambda: self.replica_on("growing", "n2")["age_ms"] is not None, 40, 0.1)
-        filler = fill(self.disk["n2"], 20 << 20)
         self.shell("growing", "dd if=/dev/urandom of=/table bs=1M count=40; sync")
-        self.assertIn("No space left", self.cluster[0].muster("replica", "sync", "growing", timeout=60).stderr)
-        fill(self.disk["n2"], 1 << 20)
+        self.assertIn("No space left", self.sync_to_full_disk("growing", 20))
         self.set_key("cluster.sync_bandwidth", "2Mbit")  # sending all of the refused data would take minutes
-        self.assertIn("No space left", self.cluster[0].muster("replica", "sync", "growing", "--member", "n2", timeout=60).stderr)
+        self.assertIn("No space left", self.sync_to_full_disk("growing", 1))
         self.set_key("cluster.sync_bandwidth", "")
-        os.remove(filler)
         self.shell("growing", "dd if=/dev/urandom of=/table bs=1M count=1; sync")
         self.assertEqual(self.cluster[0].muster("replica", "sync", "growing", timeout=60).stderr, "")
 

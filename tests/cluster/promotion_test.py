@@ -115,13 +115,17 @@ class Rejoin(ProtectedCluster):
         self.muster("replica", "promote", "promoted")
         server.start("--join", self.muster("token", "n3", "--replace").split()[0]).wait_ready(60)
         wait_for(lambda: self.warnings("Instance awaits the promotion of a replica"))
+        self.api.done("POST", "/1.0/instances/db", {"name": "renamed"})
+        self.api.done("PATCH", "/1.0/instances/renamed", {"config": {"user.note": "edited"}})
+        self.launch("db", "n1")
 
         def recover():
             return server.unix(60).ask("POST", "/internal/recover/import", {"pools": [{"name": "default"}]}).json.get("error", "")
         error = wait_for(lambda: (said := recover()).startswith("Not everything") and said, 30, 0.5)
-        self.assertEqual(error, 'Not everything was recovered; promoted: it is there, as "promoted", with files of its own')
-        self.act("db", "start")
-        self.assertEqual((self.where("db")[0], self.shell("db", "cat /data /v/data").split()), ("n3", ["newest"] * 2))
+        self.assertRegex(error, '^Not everything was recovered; promoted: the instance exists as "promoted", [^;]* from /[^;]*$')
+        self.assertEqual(self.shown("renamed")["config"]["user.note"], "edited")
+        self.act("renamed", "start")
+        self.assertEqual((self.where("renamed")[0], self.shell("renamed", "cat /data /v/data").split()), ("n3", ["newest"] * 2))
         self.assertEqual(sorted((v["name"], v["location"]) for v in self.api.get(f"{VOLUMES}?recursion=1").metadata),
                          [("gone", self.where("promoted")[0]), ("gone-before-failover", "n3"), ("own", "n3")])
 

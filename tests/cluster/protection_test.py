@@ -121,6 +121,20 @@ class RestartedLeader(ProtectedCluster):
         self.assertEqual(self.wait_runs_elsewhere("db", "n3"), "n2")
 
 
+class FailedFailover(ProtectedCluster):
+    def test_a_failure_that_the_verdict_has_not_foreseen_is_warned_of_until_it_is_over(self):
+        self.launch("db", "n3", PROTECTED)
+        target = self.member(self.wait_protected("db")["to"])
+        place = os.path.basename(os.readlink(f"{self.member('n3').dir}/containers/db"))
+        os.makedirs(f"{target.dir}/containers", exist_ok=True)
+        with open(f"{target.dir}/containers/{place}", "x", encoding="ascii") as blocker:  # a file in place of its directory
+            self.power_off("n3")
+        self.assertIn("its failover has failed", wait_for(lambda: self.warnings("Instance cannot fail over").get("db"), 40, 0.2))
+        os.remove(blocker.name)
+        self.assertEqual(self.wait_runs_elsewhere("db", "n3"), target.name)
+        wait_for(lambda: "its failover has failed" not in self.warnings("Instance cannot fail over").get("db", ""), 30, 0.2)
+
+
 class TwoMembers(ProtectedCluster):
     count = 2
 

@@ -236,6 +236,20 @@ class Syncs(ReplicaCluster):
         self.unix.done("POST", f"/1.0/instances/urgent?target={on}", {"migration": True, "live": True})
         self.assertEqual(self.shown("urgent")["location"], on)
 
+    def test_a_complete_replica_on_a_full_disk_is_not_promised_and_has_its_image_unpacked(self) -> None:
+        fingerprint = upload_image(self.unix, self.cluster.folder, "fresh", "3")
+        self.begin("cramped", {**SELDOM, "cluster.replicas": "2"}, pool="small", image="fresh")
+        wait_for(lambda: self.replica_on("cramped", "n2")["age_ms"] is not None, 40, 0.1)
+        self.assertTrue(os.path.isdir(f"{self.disk['n2']}/pool/images/{fingerprint}"))
+        self.addCleanup(os.remove, f"{self.disk['n2']}/filler")
+
+        def problem_on_full_disk() -> str:
+            with contextlib.suppress(OSError):  # it is full already
+                fill(self.disk["n2"], 100 << 10)
+            [verdict] = self.unix.get("/internal/failover/replicas?name=cramped&project=default").metadata["instances"]
+            return next(r["problem"] for r in verdict["replicas"] if r["member"] == "n2")
+        self.assertEqual(wait_for(problem_on_full_disk), 'its storage pool "small" has no space left for a start')
+
     def sync_to_full_disk(self, name: str, free_mib: int) -> str:
         """Returns the error of a sync to n2. Keeps its disk full meanwhile, because deleted trash frees space."""
         def keep_full() -> bool:

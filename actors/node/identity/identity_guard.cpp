@@ -74,13 +74,14 @@ std::optional<failure> identity_guard::exclusion() const {
   if (!is_excluded_) return std::nullopt;
   const auto name = server_.name();
   const std::lock_guard guard(lock_);
-  return fail(errc::unavailable,
-              "This server cannot act as cluster member " + in_quotes(name) + ", because " +
-                  history_.exclusion +
-                  ". It neither votes nor starts instances. If it is an unwanted copy, turn it "
-                  "off. Otherwise stop it, run `muster reset --data-dir " +
-                  server_.data_dir() + " --yes`, and let it join again (`muster token " + name +
-                  " --replace` on another member)");
+  return fail(
+      errc::unavailable,
+      "This server cannot act as cluster member " + in_quotes(name) + ", because " +
+          history_.exclusion +
+          ". It neither votes nor starts instances. If this server is an unwanted copy, turn it "
+          "off. Otherwise stop it, run `muster reset --data-dir " +
+          server_.data_dir() + " --yes`, and let it join again (`muster token " + name +
+          " --replace` on another member)");
 }
 
 void identity_guard::exclude(const std::string& reason) {

@@ -17,7 +17,7 @@ constexpr const char* voter_stalled = "Cluster member does not accept log entrie
 constexpr const char* identity_duplicated = "Cluster member identity is duplicated";
 constexpr const char* log_went_back = "Cluster member has an outdated disk";
 /// It is resolved at once: for the history.
-constexpr const char* instances_fenced = "Protected instances were stopped without a quorum";
+constexpr const char* instances_fenced = "Protected instances were stopped by the fence";
 
 /// It is settled at once: for `muster status`, which tells of it for a while.
 constexpr const char* mended_network = "Network was not as it should be";

@@ -8,12 +8,14 @@
 #include "actors/workflows/replicas/held_replicas.hpp"
 #include "actors/workflows/replicas/sync_space.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
+#include "storage/disk/disk_room.hpp"
 
 #include <caf/send.hpp>
 
@@ -45,6 +47,13 @@ std::string usable_description(const context& ctx, const state_view& s, object_i
   const auto wanted = rows.empty() ? "" : root_pool_of(expand(s, rows.front()).devices);
   return wanted.empty() || json_at(description, "pool").value_or(wanted) == wanted ? description
                                                                                    : "{}";
+}
+
+/// A start writes a few small files beside the replica.
+bool is_pool_full(const context& ctx, const std::string& pool) {
+  constexpr std::uint64_t start_bytes = 512U << 10;
+  const auto disk = storage::space_of(ctx.server().data_dir() + "/storage-pools/" + pool);
+  return disk && disk->free < start_bytes;
 }
 
 void add_replica(member_facts& host, object_id of, const std::string& description) {
@@ -186,6 +195,8 @@ std::string answer_question(const context& ctx, const question& asked) {
     if (workflows::lacked_space_for(instances::container_name(id)) &&
         !json_at(replicas[key], "number"))
       obstacles[key] = "it has too little disk space for the replica";
+    else if (const auto pool = json_at(replicas[key], "pool"); pool && is_pool_full(ctx, *pool))
+      obstacles[key] = "its storage pool " + in_quotes(*pool) + " has no space left for a start";
   }
   for (const auto id : asked.starts)
     for (const auto& i : s->referring<instance>(by_id(table::instance, id)))

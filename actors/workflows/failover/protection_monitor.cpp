@@ -38,6 +38,7 @@ public:
       return ctx_.log("warning",
                       "Failed to check which instances can fail over: " + judged.error().detail);
     auto wanted = warnings_for(*judged);
+    keep_failed_failovers(*s, *judged, wanted);
     add_voter_warning(*s, wanted);
     if (update_warnings(*s, std::move(wanted)) && all.empty()) idle_at_ = s->applied();
   }
@@ -57,6 +58,19 @@ private:
     }
     unprotected_since_ = std::move(since);
     return wanted;
+  }
+
+  /// The warning about a failover that has failed stays open while the instance is on its lost
+  /// member, whatever the verdict says.
+  void keep_failed_failovers(const state_view& s, const std::vector<assessed>& judged,
+                             warnings& wanted) const {
+    for (const auto& [row, outcome] : judged) {
+      if (!outcome.is_protected || known_.online.contains(row.owner)) continue;
+      for (const auto& w : s.referring<warning>(by_subject(key_of(row))))
+        if (w.type == state::failover_impossible && w.status != warning_status::resolved)
+          wanted.try_emplace(w.about,
+                             raise_warning{w.type, {}, w.about, w.message, severity::high});
+    }
   }
 
   void add_voter_warning(const state_view& s, warnings& wanted) const {

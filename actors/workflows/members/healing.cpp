@@ -1,6 +1,7 @@
 #include "actors/workflows/members/healing.hpp"
 
 #include "actors/fence/marks.hpp"
+#include "actors/state/spreads/warning_scope.hpp"
 #include "actors/workflows/at_once.hpp"
 #include "actors/workflows/failover/promotion.hpp"
 #include "actors/workflows/failover/start_planner.hpp"
@@ -95,10 +96,20 @@ public:
 
 private:
   void attempt(const state_view& s, const instance& i, const std::function<status()>& begin) {
-    if (has_come_back_ || how_.is_owner_back())
+    if (has_come_back_ || how_.is_owner_back()) {
       has_come_back_ = true;
-    else if (const auto begun = begin(); !begun)
+    } else if (const auto begun = begin(); !begun) {
       failures_.add(s, i, begun.error().detail);
+      if (!how_.assumed.is_requested && !how_.is_owner_back()) warn(i, begun.error());
+    }
+  }
+
+  /// The verdict has not foreseen this failure. The protection monitor resolves the warning.
+  void warn(const instance& i, const failure& why) const {
+    const auto text = "its failover has failed, and is retried: " + why.detail;
+    const auto raised = ctx_.submit(
+        by_, raise_warning{state::failover_impossible, {}, key_of(i), text, severity::high});
+    if (!raised) ctx_.log("warning", "Instance " + i.name + ": " + text);
   }
 
   status recreate_all(const state_view& s, const std::vector<instance>& all) {

@@ -1,5 +1,6 @@
 #include "actors/workflows/members/restoration.hpp"
 
+#include "actors/events/narration.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/failover/host_checks.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
@@ -67,6 +68,9 @@ status bring_back(const context& ctx, const caller& by, node::operations::handle
   const auto self = ctx.server().self();
   const auto all = instances_to_restore(s, self);
   const auto ordered = ordered_starts(s, all);
+  ctx.log("info", "Restoring cluster member " + events::quoted_for_log(ctx.server().name()) +
+                      " (instances: " + std::to_string(all.size()) + "); by " +
+                      events::describe_requestor(by.who));
   instance_failures failures;
   const auto start_waiting = [&](bool is_last_step) {
     const auto now = ctx.server().local_view();

@@ -2,8 +2,11 @@
 
 #include "actors/instances/trash.hpp"
 #include "actors/instances/trees/upkeep.hpp"
+#include "actors/state/commands/handlers.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/applications.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 
@@ -70,18 +73,52 @@ status take_up_volume(const context& ctx, const caller& by, const state_view& s,
   return ok();
 }
 
+/// Applies the edits that were made while the instance awaited a promotion. Volatile keys describe
+/// the files, and stay.
+void take_settings(instance& recovered, const instance& edited) {
+  const auto is_setting = [](const auto& item) { return !item.first.starts_with("volatile."); };
+  std::erase_if(recovered.config, is_setting);
+  std::ranges::copy_if(edited.config, std::inserter(recovered.config, recovered.config.end()),
+                       is_setting);
+  recovered.name = edited.name;
+  recovered.description = edited.description;
+  recovered.profiles = edited.profiles;
+  recovered.devices = edited.devices;
+}
+
+/// Deletes the records without files and creates the recovered one. Both steps are tried on a copy
+/// of the state first, because deleting a record also gives up its replicas.
+result<outcome> replace_records(const context& ctx, const caller& by,
+                                const std::vector<instance>& replaced, const remake_object& next) {
+  const auto s = ctx.server().local_view();
+  state::transaction trial(*s);
+  trial.begin({s->applied().value + 1}, wall_ms());
+  for (const auto& old : replaced)
+    if (auto gone = state::handle(trial, by.who, erase_object{key_of(old), old.head.modified});
+        !gone.done)
+      return gone.why;
+  if (!replaced.empty())
+    if (auto made = state::handle(trial, by.who, next); !made.done) return made.why;
+  for (const auto& old : replaced)
+    if (auto gone = ctx.submit(by, erase_object{key_of(old), old.head.modified}); !gone)
+      return gone.error();
+  return ctx.submit(by, next);
+}
+
 status take_up_instance(const context& ctx, const caller& by, const state_view& s,
                         const lost_one& lost, project_id home) {
   auto i = std::get<instance>(lost.was.row);
   const auto before = i.head.id;
-  for (const auto& old : s.referring<instance>(by_uuid(i.uuid))) {
+  const auto replaced = s.referring<instance>(by_uuid(i.uuid));
+  for (const auto& old : replaced) {
     if (old.status == instance_status::creating && old.owner != ctx.server().self() &&
         ctx.online().contains(old.owner))
       return fail(errc::busy, "it is on its way to another member, as \"" + old.name + "\"");
     if (old.status != instance_status::error && old.status != instance_status::creating)
-      return fail(errc::conflict, "it is there, as \"" + old.name + "\", with files of its own");
-    if (auto gone = ctx.submit(by, erase_object{key_of(old), old.head.modified}); !gone)
-      return gone.error();
+      return fail(errc::conflict, "the instance exists as \"" + old.name +
+                                      "\", with files of its own. Copy what you need from " +
+                                      lost.folder);
+    if (awaits_promotion(old)) take_settings(i, old);
   }
   i.head = head_of_copy(i);
   i.head.project = home;
@@ -96,7 +133,8 @@ status take_up_instance(const context& ctx, const caller& by, const state_view& 
   const bool were_thrown_away = instances::take_backup_from_trash(ctx.server().data_dir(), backups);
   auto kept = renewed<instance_snapshot>(lost, home);
   add_backups(ctx, lost, home, kept);
-  const auto made = ctx.submit(by, remake_object{{table::instance, home, {}}, {}, i, true, kept});
+  const auto made =
+      replace_records(ctx, by, replaced, {{table::instance, home, {}}, {}, i, true, kept});
   if (!made && were_thrown_away && made.error().code != errc::unknown_outcome)
     (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups).ok();
   if (!made) return made.error();

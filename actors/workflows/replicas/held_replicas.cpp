@@ -18,6 +18,7 @@
 #include "storage/owners/pool_mark.hpp"
 #include "storage/sizes/counted_folder.hpp"
 
+#include <algorithm>
 #include <ctime>
 #include <filesystem>
 #include <sys/stat.h>
@@ -82,6 +83,18 @@ bool has_base_image(const std::string& data_dir, const std::string& pool,
   return image.empty() ||
          ::access(instances::unpacked_directory(data_dir, pool, image).c_str(), F_OK) == 0 ||
          ::access(storage::image_path(data_dir, image).c_str(), F_OK) == 0;
+}
+
+/// Unpacks the base image, so that a start does not wait for it. The image file alone may be
+/// deleted as a surplus copy.
+void make_ready(const context& ctx, const state_view& s, const instance& i,
+                const std::string& pool) {
+  auto box = instances::container_of(s, i, ctx.server().data_dir());
+  box.pool = pool;
+  const auto place = instances::unpacked_directory(box.data_dir, pool, box.image);
+  if (::access(place.c_str(), F_OK) == 0 || !bring_image_of(ctx, i)) return;
+  if (auto there = ctx.driver().bring_unpacked(box, i.head.id); !there)
+    ctx.log("warning", "replica of " + i.name + ": " + there.error().detail);
 }
 
 void confirm_replica(const context& ctx, object_id id, const std::string& store,
@@ -167,6 +180,9 @@ status take_replica(const context& ctx, const instance& i, const std::string& po
         });
       }));
   fault_point("arrival.after_files");
+  const auto self = ctx.server().self();
+  if (taken && is_holder(i, self) && std::ranges::count(i.seeded, self) == 0)
+    make_ready(ctx, *ctx.server().local_view(), i, pool);
   return taken;
 }
 
@@ -252,17 +268,6 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
   const instances::former_holder here{replica_wish_of(s, i).count != 0,
                                       ctx.online().contains(i.owner), i.seeded.size()};
   return !instances::may_drop_replica(here);
-}
-
-/// Its image, unpacked: else a start would wait for that.
-void make_ready(const context& ctx, const state_view& s, const instance& i,
-                const std::string& pool) {
-  auto box = instances::container_of(s, i, ctx.server().data_dir());
-  box.pool = pool;
-  const auto place = instances::unpacked_directory(box.data_dir, pool, box.image);
-  if (::access(place.c_str(), F_OK) == 0 || !bring_image_of(ctx, i)) return;
-  if (auto there = ctx.driver().bring_unpacked(box, i.head.id); !there)
-    ctx.log("warning", "replica of " + i.name + ": " + there.error().detail);
 }
 
 /// An instance may be deleted before it has taken its files out of the mirror: its volumes stay.

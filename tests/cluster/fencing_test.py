@@ -67,12 +67,12 @@ class Fencing(ProtectedCluster):
         member.process.send_signal(signal.SIGSTOP)
         subprocess.run(["cp", "-a", member.dir, copy.dir], check=True)
         member.process.send_signal(signal.SIGCONT)
-        member.unix().done("POST", "/1.0/profiles", {"name": "after-the-copy"})
-        wait_for(lambda: not any(one.get("lag") for one in self.cluster.leader().status()["members"]))
+        # No member can connect to the copy, so it announces its address and writes nothing else.
+        sh("nft", f"add table ip t; add chain ip t c {{ type filter hook input priority 0; }}; add rule ip t c tcp dport {copy.port} reject")
         sh("ip", "link", "set", "v3", "down")
         sh("ip", "route", "add", "unreachable", member.ip)  # the member's address is seen to be vacant
         sh(*self.member("n2").prefix, "ip", "route", "add", "unreachable", member.ip)
-        self.cluster.members.append(copy.start().wait_ready())
+        self.cluster.members.append(copy.start())
         wait_for(lambda: recorded_address() == copy.address, 40, 0.2)
         copy.kill()
         sh("ip", "route", "del", "unreachable", member.ip)

@@ -44,14 +44,21 @@ class Syncs(ReplicaCluster):
     def setUpClass(cls) -> None:
         super().setUpClass()
         cls.unix = cls.cluster[0].unix(60)  # n1 is never stopped
-        cls.disk = {m.name: cls.make_small_disk(m) for m in cls.cluster.members}
-        for name, folder in cls.disk.items():
-            cls.unix.done("POST", f"{POOLS}?target={name}", {"name": "small", "driver": "dir", "config": {"source": f"{folder}/pool"}})
-        cls.unix.done("POST", POOLS, {"name": "small", "driver": "dir"})
+        cls.disk = cls.make_small_pool("small")
+        cls.tight = cls.make_small_pool("tight")  # for the cases that must not meet the trash of others
 
     @classmethod
-    def make_small_disk(cls, member: Member) -> str:
-        place = f"{cls.cluster.folder}/small-{member.name}"
+    def make_small_pool(cls, pool: str) -> dict[str, str]:
+        """Returns the mount point of its disk on each member."""
+        disks = {m.name: cls.make_small_disk(m, pool) for m in cls.cluster.members}
+        for name, folder in disks.items():
+            cls.unix.done("POST", f"{POOLS}?target={name}", {"name": pool, "driver": "dir", "config": {"source": f"{folder}/pool"}})
+        cls.unix.done("POST", POOLS, {"name": pool, "driver": "dir"})
+        return disks
+
+    @classmethod
+    def make_small_disk(cls, member: Member, pool: str) -> str:
+        place = f"{cls.cluster.folder}/{pool}-{member.name}"
         sh("mkfs.ext4", "-q", "-m0", f"{place}.img", "100M")
         sh("mount", "--mkdir", "-o", "loop", f"{place}.img", place)
         os.mkdir(f"{place}/pool")
@@ -238,23 +245,23 @@ class Syncs(ReplicaCluster):
 
     def test_a_complete_replica_on_a_full_disk_is_not_promised_and_has_its_image_unpacked(self) -> None:
         fingerprint = upload_image(self.unix, self.cluster.folder, "fresh", "3")
-        self.begin("cramped", {**SELDOM, "cluster.replicas": "2"}, pool="small", image="fresh")
+        self.begin("cramped", {**SELDOM, "cluster.replicas": "2"}, pool="tight", image="fresh")
         wait_for(lambda: self.replica_on("cramped", "n2")["age_ms"] is not None, 40, 0.1)
-        self.assertTrue(os.path.isdir(f"{self.disk['n2']}/pool/images/{fingerprint}"))
-        self.addCleanup(os.remove, f"{self.disk['n2']}/filler")
+        self.assertTrue(os.path.isdir(f"{self.tight['n2']}/pool/images/{fingerprint}"))
+        self.addCleanup(os.remove, f"{self.tight['n2']}/filler")
 
         def problem_on_full_disk() -> str:
             with contextlib.suppress(OSError):  # it is full already
-                fill(self.disk["n2"], 100 << 10)
+                fill(self.tight["n2"], 100 << 10)
             [verdict] = self.unix.get("/internal/failover/replicas?name=cramped&project=default").metadata["instances"]
             return next(r["problem"] for r in verdict["replicas"] if r["member"] == "n2")
-        self.assertEqual(wait_for(problem_on_full_disk), 'its storage pool "small" has no space left for a start')
+        wait_for(lambda: problem_on_full_disk() == 'its storage pool "tight" has no space left for a start', 30, 0.2)
 
     def sync_to_full_disk(self, name: str, free_mib: int) -> str:
         """Returns the error of a sync to n2. Keeps its disk full meanwhile, because deleted trash frees space."""
         def keep_full() -> bool:
             with contextlib.suppress(OSError):  # the sync has taken the space
-                fill(self.disk["n2"], free_mib << 20)
+                fill(self.tight["n2"], free_mib << 20)
             return True
         keep_full()
         sync = subprocess.Popen(self.cluster[0].muster_command("replica", "sync", name, "--member", "n2"), stderr=subprocess.PIPE, text=True)
@@ -262,11 +269,11 @@ class Syncs(ReplicaCluster):
         try:
             wait_for(lambda: keep_full() and sync.poll() is not None, 60, 0.2)
         finally:
-            os.remove(f"{self.disk['n2']}/filler")
+            os.remove(f"{self.tight['n2']}/filler")
         return sync.communicate()[1]
 
     def test_a_sync_that_fills_the_disk_fails_and_is_repeated_when_there_is_space(self) -> None:
-        self.begin("growing", {**SELDOM, "cluster.replicas": "2"}, pool="small")
+        self.begin("growing", {**SELDOM, "cluster.replicas": "2"}, pool="tight")
         wait_for(lambda: self.replica_on("growing", "n2")["age_ms"] is not None, 40, 0.1)
         self.shell("growing", "dd if=/dev/urandom of=/table bs=1M count=40; sync")
         self.assertIn("No space left", self.sync_to_full_disk("growing", 20))

@@ -80,8 +80,9 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
 /// instance's original member.
 void object_to_surplus(const state_view& s, const instance& i, std::vector<replica_status>& all) {
   const auto wanted = replica_wish_of(s, i).count;
-  std::ranges::stable_partition(
-      all, [&](const replica_status& r) { return std::ranges::count(i.seeded, r.on) != 0; });
+  std::stable_partition(all.begin(), all.end(), [&](const replica_status& r) {
+    return std::ranges::count(i.seeded, r.on) != 0;
+  });
   std::size_t usable = 0;
   for (auto& r : all)
     if (wanted != 0 && r.problem().empty() && ++usable > wanted && origin_of(s, i) != r.on)

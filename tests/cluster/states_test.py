@@ -49,6 +49,10 @@ class Watch(threading.Thread):
             if not self.seen or self.seen[-1] != now:
                 self.seen.append(now)
 
+    def wait_served(self):
+        """Another client can be served before this thread has asked again."""
+        wait_for(lambda: self.seen[-1:] == [(200, "")], 30)
+
     def __enter__(self):
         self.start()
         return self
@@ -116,6 +120,7 @@ class States(unittest.TestCase):
                 c.restart(wrong)
                 set_key(c.leader(), "user.b", "2")
                 wait_for(lambda: config_of(wrong) == {"user.a": "1", "user.b": "2"}, 30)
+                watch.wait_served()
             self.expect_served_nothing_wrong_after(watch.seen)
             self.expect_all_alike(c)
             place = f"/1.0/cluster/members/{wrong.name}"
@@ -147,6 +152,7 @@ class States(unittest.TestCase):
                         continue  # it was known to be wrong before it led
                     set_key(next(m for m in c.members if m is not wrong), "user.b", "2")
                     wait_for(lambda m=wrong: config_of(m) == {"user.a": "1", "user.b": "2"}, 30)
+                    watch.wait_served()
                 self.expect_served_nothing_wrong_after(watch.seen)
                 self.expect_all_alike(c)
                 self.assertIsNot(c.leader(), wrong)

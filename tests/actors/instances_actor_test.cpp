@@ -90,6 +90,13 @@ struct kept_instances {
   }
 };
 
+void kill_and_expect_restart(kept_instances& k, const instance& i) {
+  BOOST_REQUIRE(k.driver->running.erase(i.head.id) == 1U);
+  k.pass(3s);
+  BOOST_TEST(k.count("start " + std::to_string(i.head.id.value)) == 2U);
+  BOOST_CHECK(k.now(i).wanted == power::running);
+}
+
 bool is_there(std::future<status>& answer) {
   return answer.wait_for(0s) == std::future_status::ready;
 }
@@ -116,10 +123,7 @@ BOOST_AUTO_TEST_CASE(an_instance_that_is_fenced_during_its_start_starts_again) {
   ++k.forced_ends;
   k.actors.pass(1s);  // the fence is noticed before the start is reported
   k.finish();
-  BOOST_REQUIRE(k.driver->running.erase(i.head.id) == 1U);
-  k.pass(3s);
-  BOOST_TEST(k.count("start " + std::to_string(i.head.id.value)) == 2U);
-  BOOST_CHECK(k.now(i).wanted == power::running);
+  kill_and_expect_restart(k, i);
 }
 
 BOOST_AUTO_TEST_CASE(an_instance_that_was_seen_while_it_was_being_fenced_starts_again) {
@@ -128,10 +132,7 @@ BOOST_AUTO_TEST_CASE(an_instance_that_was_seen_while_it_was_being_fenced_starts_
   k.pass(3s);
   ++k.forced_ends;
   k.pass(1s);
-  BOOST_REQUIRE(k.driver->running.erase(i.head.id) == 1U);
-  k.pass(3s);
-  BOOST_TEST(k.count("start " + std::to_string(i.head.id.value)) == 2U);
-  BOOST_CHECK(k.now(i).wanted == power::running);
+  kill_and_expect_restart(k, i);
 }
 
 BOOST_AUTO_TEST_CASE(a_start_that_fails_is_tried_less_and_less_often) {

@@ -18,6 +18,7 @@ muster_library(muster_http
           resources/certificates/certificates.cpp
           resources/cluster/cluster.cpp resources/cluster/cluster_certificate.cpp resources/cluster/evacuation.cpp resources/cluster/groups.cpp resources/cluster/host_state.cpp resources/cluster/member_edit.cpp resources/cluster/member_status.cpp resources/cluster/members.cpp resources/cluster/raft_node.cpp resources/cluster/removal.cpp resources/cluster/what_if.cpp
           resources/exec/console.cpp resources/exec/exec.cpp resources/exec/exec_recorded.cpp resources/exec/exec_session.cpp
+          resources/applications/application_json.cpp resources/applications/application_routes.cpp
           resources/files/file_sessions.cpp resources/files/file_streams.cpp resources/files/files.cpp resources/files/logs.cpp resources/files/metadata.cpp resources/files/sftp_client.cpp
           resources/failover/failover.cpp resources/failover/failover_json.cpp
           resources/guest/guest_api.cpp

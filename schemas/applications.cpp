@@ -2,8 +2,8 @@
 
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/projects.hpp"
 
 #include <algorithm>
 
@@ -56,18 +56,25 @@ std::string key_for(std::string_view property) {
   return is_one ? std::string(property.substr(of_image.size())) : std::string{};
 }
 
-std::optional<profile> application_named(const state_view& s, const load_balancer& b,
-                                         std::string_view name) {
-  auto in = b.home;
-  if (const auto slash = name.find('/'); slash != std::string_view::npos) {
-    const auto id = s.find(table::project, {}, name.substr(0, slash));
-    if (!id) return std::nullopt;
-    in = {id->value};
-    name.remove_prefix(slash + 1);
-  } else if (!in) {
-    in = {s.find(table::project, {}, default_project).value_or(object_id{}).value};
+status set_file_attribute(configured_file& file, std::string_view attribute,
+                          const std::string& value) {
+  constexpr std::size_t path_max = 1024;
+  if (attribute == "content") {
+    file.content = value;
+  } else if (attribute == "path") {
+    if (!value.starts_with('/') || value.ends_with('/') || value.size() > path_max ||
+        (value + "/").find("/../") != std::string::npos || value.find('\t') != std::string::npos)
+      return fail(errc::bad_request, "use the absolute path of a file, without \"..\"");
+    file.path = value;
+  } else if (attribute == "mode") {
+    const auto digits = value.size() == 4 && value.front() == '0' ? value.substr(1) : value;
+    if (digits.size() != 3 || digits.find_first_not_of("01234567") != std::string::npos)
+      return fail(errc::bad_request, "use an octal mode such as 0400");
+    file.mode = static_cast<unsigned>(std::stoul(digits, nullptr, 8));
+  } else {
+    return fail(errc::bad_request, "the key must end with .content, .path or .mode");
   }
-  return s.by_name<profile>(in, name);
+  return ok();
 }
 
 }  // namespace
@@ -96,12 +103,35 @@ std::string join_command(const std::vector<std::string>& words) {
   return line;
 }
 
+string_map image_layer_of(const string_map& config) {
+  string_map layer;
+  if (!is_application(config)) return layer;
+  for (auto at = config.lower_bound("image.");
+       at != config.end() && at->first.starts_with("image."); ++at)
+    if (auto key = key_for(at->first); !key.empty()) layer.emplace(std::move(key), at->second);
+  return layer;
+}
+
+string_map inherited_from_image(const state_view& s, const instance& i) {
+  auto layer = image_layer_of(i.config);
+  if (layer.empty()) return layer;
+  auto without_image = i;
+  without_image.config.erase("image.type");
+  const auto above = expand(s, without_image).config;
+  std::erase_if(layer, [&](const auto& item) { return above.contains(item.first); });
+  return layer;
+}
+
+void drop_inherited(const state_view& s, const instance& before, string_map& written) {
+  for (const auto& [key, value] : inherited_from_image(s, before)) {
+    if (!written.contains(key) && key.starts_with("environment.")) written.erase("image." + key);
+    if (value_in(written, key) == value) written.erase(key);
+  }
+}
+
 void take_from_image(const state_view& s, instance& i) {
-  if (!is_application(i.config)) return;
-  const auto said = expand(s, i).config;
-  for (const auto& [property, value] : said)
-    if (const auto key = key_for(property); !key.empty() && !said.contains(key))
-      i.config[key] = value;
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+    i.config.merge(inherited_from_image(s, i));
 }
 
 void give_back_to_image(string_map& config) {
@@ -140,6 +170,11 @@ std::optional<health_check> health_check_of(const string_map& config) {
     c.command = split_command(text).value_or(c.command);
     if (c.command.empty()) return std::nullopt;
   }
+  if (text == value_in(config, "image.oci.healthcheck")) {
+    constexpr std::uint64_t default_of_docker_s = 30;
+    c.every_s = c.patience_s = default_of_docker_s;
+    c.start_s = 0;
+  }
   constexpr std::uint64_t most = 86'400;
   for (const auto& [key, number] : {std::pair{"interval", &c.every_s},
                                     {"timeout", &c.patience_s},
@@ -150,36 +185,41 @@ std::optional<health_check> health_check_of(const string_map& config) {
   return c;
 }
 
-std::vector<instance> replicas_of(const state_view& s, const profile& application) {
-  auto all = s.referring<instance>({table::profile, application.name}, application.head.project);
-  std::erase_if(all, [id = std::to_string(application.head.id.value)](const instance& i) {
-    return value_in(i.config, replica_of_key) != id;
-  });
-  return all;
+std::optional<health_check> readiness_check_of(const string_map& config) {
+  return health_check_of(
+      {{"oci.healthcheck", value_in(config, "oci.readiness")},
+       {"oci.healthcheck.timeout", value_in(config, "oci.healthcheck.timeout")}});
 }
 
-bool is_serving(const state_view& s, const instance& i) {
-  if (i.wanted != power::running || i.status != instance_status::running ||
-      i.config.contains(replica_leaves_key) ||
-      s.row<member_standing>({}, {i.owner.value}).value_or(member_standing{}).is_offline)
-    return false;
-  return !is_application(i.config) || !health_check_of(expand(s, i).config) ||
-         value_in(i.config, health_key) == "healthy";
-}
-
-load_balancer with_replicas(const state_view& s, load_balancer b) {
-  for (auto& one : std::exchange(b.backends, {})) {
-    if (!names_application(one)) {
-      b.backends.push_back(std::move(one));
-      continue;
-    }
-    const auto application = application_named(s, b, one.target_address.substr(1));
-    for (const auto& i : application ? replicas_of(s, *application) : std::vector<instance>{})
-      for (const auto& lease : s.referring<network_lease>(by_id(table::instance, i.head.id)))
-        if (lease.head.project == b.head.project && is_serving(s, i))
-          b.backends.push_back({one.name, one.description, lease.name, one.target_port});
+result<std::vector<configured_file>> configured_files_of(const string_map& config) {
+  constexpr std::size_t files_max = 64;
+  constexpr unsigned readable_by_all = 0444;
+  constexpr std::string_view letters =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
+  std::map<std::string, configured_file> files;
+  for (const auto& [key, value] : config) {
+    if (!key.starts_with(file_key_prefix) || value.empty()) continue;
+    const auto rest = key.substr(file_key_prefix.size());
+    const auto name = rest.substr(0, rest.rfind('.'));
+    const auto refusal = "Invalid key \"" + key + "\": ";
+    if (name == rest || name.empty() || name.starts_with('.') ||
+        name.find_first_not_of(letters) != std::string::npos)
+      return fail(errc::bad_request, refusal +
+                                         "use oci.files.NAME.content, where NAME has "
+                                         "letters, digits, dots, hyphens and underscores");
+    auto& file =
+        files.try_emplace(name, configured_file{name, "/run/secrets/" + name, readable_by_all, {}})
+            .first->second;
+    if (auto set = set_file_attribute(file, rest.substr(name.size() + 1), value); !set)
+      return fail(errc::bad_request, refusal + set.error().detail);
+    if (files.size() > files_max)
+      return fail(errc::bad_request,
+                  refusal + "an instance has at most " + std::to_string(files_max) + " files");
   }
-  return b;
+  std::vector<configured_file> all;
+  all.reserve(files.size());
+  for (auto& [name, file] : files) all.push_back(std::move(file));
+  return all;
 }
 
 }  // namespace muster

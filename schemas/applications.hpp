@@ -1,15 +1,10 @@
 #pragma once
 #include "schemas/state_view.hpp"
 
-/// Application containers: instances of OCI images, which run one program and no system. An
-/// application is a profile that says how many of them there are to be.
+/// Application containers: instances of OCI images, which run one program and no system.
 namespace muster {
 
-/// Notes of an instance.
-inline constexpr const char* replica_of_key = "volatile.application.profile";  ///< its id
-inline constexpr const char* replica_version_key = "volatile.application.version";
-inline constexpr const char* replica_leaves_key = "volatile.application.leaves";
-/// starting, healthy or unhealthy
+/// Instance key: starting, healthy or unhealthy.
 inline constexpr const char* health_key = "volatile.health";
 
 /// @param config of an instance
@@ -23,10 +18,18 @@ std::optional<std::vector<std::string>> split_command(std::string_view line);
 /// One line, whatever they hold.
 std::string join_command(const std::vector<std::string>& words);
 
-/// An instance gets what its image says of program, user, folder and environment, unless it or a
-/// profile says otherwise.
+/// Returns the keys that the image of an application container sets: program, user, working
+/// directory, environment and health check. They lie beneath those of profiles.
+string_map image_layer_of(const string_map& config);
+/// Returns the keys of the image layer that neither a profile nor the instance overrides. The API
+/// shows them in the instance's configuration.
+string_map inherited_from_image(const state_view& s, const instance& i);
+/// Takes those keys out of a configuration that a client has written back. An environment variable
+/// of the image that the client has left out is removed from the image layer.
+void drop_inherited(const state_view& s, const instance& before, string_map& written);
+/// Copies the image layer into the instance while members of an earlier release need it there.
 void take_from_image(const state_view& s, instance& i);
-/// What it has got so goes, before it gets another image.
+/// Removes those copies, before the instance gets another image.
 void give_back_to_image(string_map& config);
 
 /// What an image of it has to say to run as it does; nothing if it is no application container.
@@ -45,18 +48,21 @@ struct health_check {
   std::uint64_t start_s = 60;  ///< for so long it may fail before its first success
   bool operator==(const health_check&) const = default;
 };
-/// None: it has none, or it is damaged.
+/// Returns the health check, or nothing if there is none. The check of an image has Docker's
+/// defaults.
 std::optional<health_check> health_check_of(const string_map& config);
+/// Returns the check of `oci.readiness`, or nothing.
+std::optional<health_check> readiness_check_of(const string_map& config);
 
-/// Those that were made for it.
-std::vector<instance> replicas_of(const state_view& s, const profile& application);
-/// Whether it runs and is well, as far as the records know.
-bool is_serving(const state_view& s, const instance& i);
-/// Backends that are called @PROFILE or @PROJECT/PROFILE become the replicas that serve on that
-/// network, each under the same name.
-load_balancer with_replicas(const state_view& s, load_balancer b);
-inline bool names_application(const balancer_backend& b) {
-  return b.target_address.starts_with('@');
-}
+/// A file from the keys `oci.files.NAME.*`.
+struct configured_file {
+  std::string name;
+  std::string path;
+  unsigned mode = 0;
+  std::string content;
+};
+inline constexpr std::string_view file_key_prefix = "oci.files.";
+/// Parses all keys of such files. @errors errc::bad_request, naming the key
+result<std::vector<configured_file>> configured_files_of(const string_map& config);
 
 }  // namespace muster

@@ -118,5 +118,6 @@ struct Command {
     noteVault @98 :Row;
     reportHost @99 :Row;
     planEvacuation @104 :Row;
+    recordRevision @105 :Row;
   }
 }

@@ -376,6 +376,13 @@ struct plan_evacuation {
 };
 #define FIELDS_plan_evacuation(F) F(value, PlanEvacuation)
 
+/// Leader: stores the next `application_revision`, or the progress of the latest one.
+struct record_revision {
+  object value;
+  bool operator==(const record_revision&) const = default;
+};
+#define FIELDS_record_revision(F) F(value, RecordRevision)
+
 /// All commands, in the order of commands.capnp: name, name there, first format that has it. V: its
 /// one field stands there in place of a group; N: it has none.
 #define ALL_COMMANDS(C, V, N)                              \
@@ -416,7 +423,8 @@ struct plan_evacuation {
   C(lease_addresses, LeaseAddresses, fourth)               \
   V(note_vault, NoteVault, fifth)                          \
   V(report_host, ReportHost, sixth)                        \
-  V(plan_evacuation, PlanEvacuation, sixth)
+  V(plan_evacuation, PlanEvacuation, sixth)                \
+  V(record_revision, RecordRevision, sixth)
 using command_body = one_of_many<void ALL_COMMANDS(AS_TYPE, AS_TYPE, AS_TYPE)>;
 
 struct command {

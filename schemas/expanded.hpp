@@ -3,7 +3,7 @@
 
 namespace muster {
 
-/// What an instance is with its profiles laid under it.
+/// What an instance is with its profiles, and the configuration of an OCI image, laid under it.
 struct expanded {
   string_map config;
   device_map devices;

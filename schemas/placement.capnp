@@ -16,6 +16,7 @@ struct Bounds {
   awayFrom @7 :UInt64;
   withoutMachines @8 :List(UInt64);
   emulating @9 :List(UInt64);
+  unsuitable @10 :List(UInt64);
 }
 struct PlacementWish {
   project @0 :UInt64;

@@ -250,6 +250,19 @@ struct EvacuationStep {
   reason @5 :Text;
 }
 struct EvacuationPlan { mode @0 :Text; isDecided @1 :Bool; steps @2 :List(EvacuationStep); }
+struct ApplicationRevision {
+  home @0 :UInt64;
+  version @1 :Text;
+  image @2 :Text;
+  config @3 :List(Pair);
+  devices @4 :List(Device);
+  profileConfig @5 :List(Pair);
+  profileDevices @6 :List(Device);
+  hasServed @7 :Bool;
+  failure @8 :Text;
+  dataVolumes @9 :List(UInt64);
+  dataMembers @10 :List(UInt64);
+}
 struct EventShare { bytes @0 :UInt64; reservedBytes @1 :UInt64; completeAfter @2 :UInt64; }
 struct ClusterGroup { name @0 :Text; description @1 :Text; config @2 :List(Pair); }
 struct RemovedMember {
@@ -349,5 +362,6 @@ struct Row {
     hostReport @35 :HostReport;
     eventShare @36 :EventShare;
     evacuationPlan @37 :EvacuationPlan;
+    applicationRevision @38 :ApplicationRevision;
   }
 }

@@ -51,6 +51,7 @@ row_key parent_of(const object& row) {
   if (const auto* b = std::get_if<load_balancer>(&row)) return in(table::network, *b);
   if (const auto* r = std::get_if<zone_record>(&row)) return in(table::network_zone, *r);
   if (const auto* n = std::get_if<vault_note>(&row)) return in(table::vault, *n);
+  if (const auto* r = std::get_if<application_revision>(&row)) return in(table::profile, *r);
   return {};
 }
 
@@ -93,6 +94,7 @@ bool is_named(table t) {
     case table::leftover:
     case table::host_report:
     case table::evacuation_plan:
+    case table::application_revision:
     case table::volume:  // another member may have one of that name
       return false;
   }

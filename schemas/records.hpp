@@ -1,4 +1,5 @@
 #pragma once
+#include "schemas/application_records.hpp"
 #include "schemas/basic/kinds.hpp"
 #include "schemas/basic/result.hpp"
 #include "schemas/evacuation_records.hpp"
@@ -544,7 +545,8 @@ struct leftover {
   R(vault_note, VaultNote, fifth)                \
   R(host_report, HostReport, sixth)              \
   R(event_share, EventShare, sixth)              \
-  R(evacuation_plan, EvacuationPlan, sixth)
+  R(evacuation_plan, EvacuationPlan, sixth)      \
+  R(application_revision, ApplicationRevision, sixth)
 using object = one_of_many<void ALL_RECORDS(AS_TYPE)>;
 using row_ptr = std::shared_ptr<const object>;  ///< a row that many share; null: there is none
 

@@ -56,7 +56,8 @@ enum class table : std::uint8_t {
   host_report = 35,
   event_share = 36,
   evacuation_plan = 37,
-  last = evacuation_plan,
+  application_revision = 38,
+  last = application_revision,
 };
 
 /// Where a row lies. `project` is none for tables that know no projects; snapshots and backups have

@@ -14,7 +14,7 @@ muster_library(muster_sftp SOURCES files/packets.cpp files/server.cpp LINKS must
 muster_library(muster_box_verbs
   SOURCES ids/user_ids.cpp lxc/mounts.cpp lxc/lxcfs.cpp lxc/lxc_config.cpp box/attaching.cpp box/container_helper.cpp devices/disks.cpp devices/ends/lent_link.cpp devices/nics.cpp devices/device_rules.cpp devices/routed_nics.cpp lxc/hooks.cpp devices/proxies.cpp devices/fit.cpp
           trees/copy_tree.cpp trees/pack.cpp travel/parcel.cpp travel/foreign.cpp travel/folder_verbs.cpp files/file_server.cpp files/image_texts.cpp templates/template_files.cpp
-          applications/application_start.cpp applications/registry_verbs.cpp applications/shared_files.cpp box/outside_program.cpp box/seclusion.cpp replicas/replica_copy.cpp trees/restic_verb.cpp
+          applications/application_start.cpp applications/image_volumes.cpp applications/registry_verbs.cpp applications/shared_files.cpp box/outside_program.cpp box/seclusion.cpp replicas/replica_copy.cpp trees/restic_verb.cpp
           travel/refreshing.cpp replicas/rounds.cpp replicas/round_steps.cpp replicas/mirror_sending.cpp replicas/mirror_taking.cpp replicas/mirror_opening.cpp replicas/pauses.cpp
           machines/machine_files.cpp machines/hardware_file.cpp machines/qmp.cpp machines/qemu.cpp machines/launch.cpp machines/monitor.cpp machines/copying.cpp machines/agent_calls.cpp
           machines/cdroms.cpp machines/taps.cpp machines/fitting.cpp machines/disk_files.cpp machines/life.cpp machines/machine_verbs.cpp machines/agent/channels.cpp machines/agent/messages.cpp
@@ -22,5 +22,5 @@ muster_library(muster_box_verbs
 
 muster_library(muster_instances
   SOURCES lxc/container_watch.cpp box/group_moves.cpp lxc/lxc_driver.cpp lxc/driver_pools.cpp exec.cpp instance_kinds.cpp machines/machine_driver.cpp trees/upkeep.cpp trees/shown_names.cpp trees/keeping.cpp travel/carrying.cpp travel/settling.cpp travel/remaking.cpp
-          applications/addresses.cpp applications/endings.cpp applications/probes.cpp turns/turns.cpp worker.cpp instances_actor.cpp boot/boot_intent.cpp boot/priorities.cpp container_of.cpp devices/node_watch.cpp limits/holding.cpp lost/lost.cpp lost/record_files.cpp order_log.cpp volumes/volume_rounds.cpp
+          applications/addresses.cpp applications/endings.cpp applications/output_log.cpp applications/probes.cpp turns/turns.cpp worker.cpp instances_actor.cpp boot/boot_intent.cpp boot/priorities.cpp container_of.cpp devices/node_watch.cpp limits/holding.cpp lost/lost.cpp lost/record_files.cpp order_log.cpp volumes/volume_rounds.cpp
   LINKS muster_box_verbs muster_state_core muster_volumes muster_codec CAF::core)

@@ -28,6 +28,7 @@ struct exec_wish {
   unsigned gid = 0;
   bool with_terminal = false;
   bool is_console = false;  ///< instead of a command: what is said on its console, both ways
+  bool is_probe = false;    ///< its child processes are killed when it ends
 };
 
 /// What an image that is made of an instance is to be.
@@ -100,7 +101,8 @@ public:
   /// The unpacked image of `from`, which is here, is also where `c` wants it.
   virtual status bring_unpacked(const container& c, object_id from) = 0;
   /// The folder `c.tree` of it, which is not there yet, becomes what a new container has.
-  virtual status renew(const container& c) = 0;
+  /// The volumes that the image of an application container declares are copied from `before`.
+  virtual status renew(const container& c, const container& before) = 0;
   /// It and its snapshots are copied to the pool where `next`, the same container, lies: `create`
   /// puts them in its place once the record is that. It must not run.
   virtual status gather(const container& now, const container& next,

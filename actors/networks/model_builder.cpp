@@ -10,7 +10,7 @@
 #include "actors/state/networks/network_users.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/ties.hpp"
-#include "schemas/applications.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
@@ -104,9 +104,23 @@ private:
           removed_nics_.erase(interface.text());
           if (is_local && is_isolated) model_.isolated_interfaces.insert(interface.text());
         }
+        if (is_overlay_) add_application_name(user, port);
         model_.ports.push_back(std::move(port));
       }
     });
+  }
+
+  void add_application_name(const instance& user, const network_port& port) {
+    const auto id = units::number(value_in(user.config, replica_of_key));
+    const auto application = id ? s_.row<profile>(user.head.project, {*id}) : std::nullopt;
+    // A name with a dot could stand for an instance of another project.
+    if (!application || application->name.find('.') != std::string::npos || !is_serving(s_, user))
+      return;
+    auto named = user;
+    named.name = application->name;
+    const auto name = net::dns_name::parse(state::name_on(s_, model_.row, named));
+    for (const auto& address : port.addresses)
+      if (name && address.is_v4()) model_.application_names.emplace_back(*name, address);
   }
 
   network_port port_of(const instance& user, const string_map& device, const instances::nic& nic,

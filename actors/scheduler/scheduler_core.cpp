@@ -26,6 +26,7 @@ enum rule : std::uint32_t {
   full_disk,
   no_machines,
   no_kvm,
+  lacks_resources,
 };
 constexpr std::array rule_texts{"offline",
                                 "evacuated",
@@ -41,7 +42,8 @@ constexpr std::array rule_texts{"offline",
                                 "it is there",
                                 "its disk is full",
                                 "runs no virtual machines",
-                                "no KVM"};
+                                "no KVM",
+                                "its volume or port is not available"};
 
 constexpr std::uint32_t bit(rule r) { return 1U << r; }
 
@@ -107,7 +109,7 @@ public:
 
   [[nodiscard]] bool is_needed() const {
     return what_.by_resources || what_.must_fit || !what_.takes.beside.empty() ||
-           !what_.without_machines.empty() || !what_.emulating.empty();
+           !what_.without_machines.empty() || !what_.emulating.empty() || !what_.unsuitable.empty();
   }
 
   [[nodiscard]] std::uint64_t beside(const host& h) const {
@@ -134,7 +136,8 @@ public:
     // For a 32-bit instance the list names the members that have no 32-bit mode.
     const auto unable =
         architectures::is_personality(what_.architecture) ? wrong_architecture : no_machines;
-    std::uint32_t all = among(what_.without_machines, unable) | among(what_.emulating, no_kvm);
+    std::uint32_t all = among(what_.without_machines, unable) | among(what_.emulating, no_kvm) |
+                        among(what_.unsuitable, lacks_resources);
     const auto there = beside(h);
     if (what_.near.is_strict && !what_.takes.beside.empty() &&
         (what_.near.is_compact ? most_ > 0 && there == 0 : there > 0))

@@ -22,6 +22,7 @@ struct wish {
   member_id away_from{};      ///< it moves: this member is not chosen again
   std::vector<member_id> without_machines{};  ///< of a virtual machine: they cannot run it
   std::vector<member_id> emulating{};         ///< the same: they have no KVM, and others have
+  std::vector<member_id> unsuitable{};  ///< they lack its volumes, or its ports are taken there
 };
 
 /// What was found of a member, so that the choice can be explained.

@@ -1,6 +1,6 @@
 muster_core(muster_state_core
   SOURCES transaction.cpp apply.cpp cluster_facts.cpp commands/lifecycle.cpp commands/objects.cpp rules/rules.cpp rules/first_level.cpp rules/texts.cpp commands/members.cpp
-          cluster/standings.cpp commands/tokens.cpp commands/instances.cpp commands/carried_volumes.cpp commands/images.cpp commands/groups.cpp rules/projects.cpp rules/vaults.cpp rules/volumes.cpp volumes.cpp restrictions/restrictions.cpp restrictions/notes.cpp restrictions/ties.cpp restrictions/told.cpp commands/removal.cpp commands/remaking.cpp
+          cluster/standings.cpp commands/tokens.cpp commands/instances.cpp commands/carried_volumes.cpp commands/images.cpp commands/groups.cpp rules/applications.cpp rules/projects.cpp rules/vaults.cpp rules/volumes.cpp volumes.cpp restrictions/restrictions.cpp restrictions/notes.cpp restrictions/ties.cpp restrictions/told.cpp commands/removal.cpp commands/remaking.cpp
           networks/host_reports.cpp networks/host_conflicts.cpp networks/acl_rules.cpp networks/port_mappings.cpp networks/network_numbers.cpp networks/isolation.cpp networks/network_users.cpp networks/network_changes.cpp networks/acls.cpp networks/forwards.cpp networks/zones.cpp networks/zone_entries.cpp networks/zone_settings.cpp networks/leases.cpp networks/network_checks.cpp
           cluster/recovery.cpp cluster/outdated.cpp cluster/kept_events.cpp spreads/spreads.cpp spreads/warnings.cpp
           restrictions/principal.cpp restrictions/quotas.cpp cluster/event_shares.cpp spreads/warning_scope.cpp

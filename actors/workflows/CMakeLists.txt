@@ -17,6 +17,7 @@ muster_library(muster_workflows
           replicas/confirmations.cpp replicas/kept_files.cpp replicas/sync_schedule.cpp replicas/sync_space.cpp replicas/round_ways.cpp replicas/subvolume_rounds.cpp replicas/mirror_rounds.cpp instances/refresh_changes.cpp
           machines/abilities.cpp machines/live_moves.cpp
           vaults/restic.cpp vaults/saved_record.cpp stage.cpp vaults/saving.cpp vaults/vault_runs.cpp vaults/restoring.cpp vaults/way_back.cpp
-          applications/application_keeper.cpp applications/health_keeper.cpp images/remote/registry.cpp images/remote/runtime_config.cpp periodic.cpp
+          applications/application_keeper.cpp applications/exclusive_resources.cpp applications/health_keeper.cpp applications/log_handover.cpp applications/readiness.cpp applications/replica_steps.cpp applications/revisions.cpp applications/rollout.cpp
+          images/remote/registry.cpp images/remote/registry_logins.cpp images/remote/runtime_config.cpp periodic.cpp
           projects/emptying.cpp recovery/take_up.cpp networks/in_force.cpp
   LINKS muster_events_core muster_failover_core muster_renewal_core muster_json muster_websocket muster_codec muster_node muster_images muster_instances muster_volumes muster_keeper muster_networks muster_scheduler muster_fence muster_host)

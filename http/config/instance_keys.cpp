@@ -5,6 +5,7 @@
 #include "actors/instances/limits/lxc_lines.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/trees/schedule.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/keys/instance_key_table.hpp"
@@ -65,6 +66,7 @@ status check_lxc_key(const std::string& key, const std::string& value) {
 
 status check_instance_config(const string_map& config) {
   if (auto good = text_rules::check_config(config); !good) return good;
+  if (const auto files = configured_files_of(config); !files) return files.error();
   for (const auto& [key, value] : config) {
     const auto* known = find_key(instance_keys(), key);
     if (!known) return fail(errc::bad_request, "Unknown configuration key: " + key);

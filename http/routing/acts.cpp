@@ -13,6 +13,7 @@ constexpr act known_acts[] = {
     {"POST", "/1.0/images/{fingerprint}/secret", "image-secret-created", 3},
     {"POST", "/1.0/instances/{name}/console", "instance-console", 3},
     {"GET", "/1.0/instances/{name}/console", "instance-console-retrieved", 3},
+    {"GET", "/1.0/instances/{name}/output", "instance-console-retrieved", 3},
     {"DELETE", "/1.0/instances/{name}/console", "instance-console-reset", 3},
     {"POST", "/1.0/instances/{name}/exec", "instance-exec", 3},
     {"GET", "/1.0/instances/{name}/files", "instance-file-retrieved", 3},

@@ -153,9 +153,12 @@ status check_config(const string_map& config, bool allows_escapes) {
                  std::to_string(limits::config_value_bytes_max) + " bytes");
     const bool may_escape =
         allows_escapes && (key.starts_with("user.") || key.starts_with("cloud-init."));
-    if (!is_clean(value, may_have_lines(key), may_escape))
+    const bool has_lines =
+        may_have_lines(key) ||
+        (allows_escapes && key.starts_with("oci.files.") && key.ends_with(".content"));
+    if (!is_clean(value, has_lines, may_escape))
       return bad("The value of " + key + " has control characters" +
-                 (may_have_lines(key) ? "" : " or line breaks"));
+                 (has_lines ? "" : " or line breaks"));
   }
   return ok();
 }

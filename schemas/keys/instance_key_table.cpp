@@ -75,6 +75,10 @@ bool is_rigor(std::string_view v) { return values::is_one_of(v, {"strict", "perm
 bool is_replica_count(std::string_view v) {
   return units::number(v, application_replicas_max).has_value();
 }
+bool is_rollout_seconds(std::string_view v) { return units::number(v, 86'400).has_value(); }
+bool is_strategy(std::string_view v) {
+  return values::is_one_of(v, {"auto", "start-first", "stop-first"});
+}
 bool is_command(std::string_view v) {
   return !split_command(v).value_or(std::vector<std::string>{}).empty();
 }
@@ -109,14 +113,48 @@ constexpr value_kind parsed_by_api{"string", [](std::string_view) { return false
 
 using namespace key_columns;
 constexpr config_key instance_table[] = {
+    {"application.drain",
+     {"integer", is_rollout_seconds},
+     acts,
+     harmless,
+     allowed,
+     "Of a profile: seconds between a replica's removal from load balancers and its stop",
+     "2"},
     {"application.image", values::any, acts, harmless, allowed,
      "Of a profile: alias or fingerprint of the image of its replicas"},
+    {"application.min_healthy",
+     {"integer", is_rollout_seconds},
+     acts,
+     harmless,
+     allowed,
+     "Of a profile: seconds that a new replica must serve before the rollout continues; unset: 1 "
+     "with a health check, else 5"},
+    {"application.paused", values::flag, acts, harmless, allowed,
+     "Of a profile: whether changes wait instead of being rolled out", "false"},
     {"application.replicas",
      {"integer", is_replica_count},
      acts,
      harmless,
      allowed,
      "Of a profile: how many instances of it the cluster keeps running"},
+    {"application.restarted", values::any, acts, harmless, allowed,
+     "Of a profile: a change of this value replaces all replicas"},
+    {"application.rollback", values::flag, acts, harmless, allowed,
+     "Of a profile: whether a failed stop-first rollout returns to the last good revision", "true"},
+    {"application.strategy",
+     {"string", is_strategy},
+     acts,
+     harmless,
+     allowed,
+     "Of a profile: start-first, stop-first, or auto: stop first if a resource is exclusive",
+     "auto"},
+    {"application.timeout",
+     {"integer", is_rollout_seconds},
+     acts,
+     harmless,
+     allowed,
+     "Of a profile: seconds after which a new replica that does not serve fails the rollout",
+     "120"},
     {"boot.autorestart", values::flag, acts, harmless, allowed,
      "Whether it is started again when it ends by itself, up to ten times a minute. Application "
      "containers: after growing pauses; unset, if they have failed",
@@ -289,6 +327,9 @@ constexpr config_key instance_table[] = {
      secret,
      allowed,
      "Its program with arguments, quoted as in a shell"},
+    {"oci.files.", values::any, start, secret, allowed,
+     "Read-only files of an application container: NAME.content, NAME.path (default "
+     "/run/secrets/NAME) and NAME.mode (default 0444)"},
     {"oci.gateway",
      {"string", is_ipv4_address},
      start,
@@ -315,6 +356,13 @@ constexpr config_key instance_table[] = {
      "Seconds after its start in which they may fail", "60"},
     {"oci.healthcheck.timeout", values::seconds, acts, harmless, allowed,
      "Seconds that one may take", "5"},
+    {"oci.readiness",
+     {"string", is_health_check},
+     acts,
+     secret,
+     allowed,
+     "Check that a replica must pass to get requests, in the form of oci.healthcheck. A failure "
+     "restarts nothing"},
     {"oci.uid",
      {"integer", is_id_inside},
      start,

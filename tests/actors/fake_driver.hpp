@@ -34,7 +34,7 @@ public:
     return note("keep", c.id);
   }
   status bring_unpacked(const container&, object_id) override { return ok(); }
-  status renew(const container&) override { return ok(); }
+  status renew(const container&, const container&) override { return ok(); }
   status gather(const container&, const container&, const std::vector<std::string>&) override {
     return ok();
   }

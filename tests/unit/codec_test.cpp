@@ -112,6 +112,18 @@ std::vector<object> samples() {
   all.emplace_back(event_share{head, 3, 2, 1});
   all.emplace_back(evacuation_plan{
       head, "m", true, {{{table::instance, {1}, {2}}, {3}, true, true, true, "r"}}});
+  all.emplace_back(application_revision{head,
+                                        {3},
+                                        "v",
+                                        "i",
+                                        {{"a", "b"}},
+                                        {{"d", {{"k", "v"}}}},
+                                        {{"c", "d"}},
+                                        {{"e", {{"k", "v"}}}},
+                                        true,
+                                        "f",
+                                        {4},
+                                        {{5}}});
   return all;
 }
 
@@ -268,6 +280,7 @@ BOOST_AUTO_TEST_CASE(commands_come_back) {
       {{{1}, {2}, 3}, {}, {}, note_vault{vault_note{}}},
       {{{1}, {2}, 3}, {}, {}, report_host{host_report{}}},
       {{{1}, {2}, 3}, {}, {}, plan_evacuation{evacuation_plan{}}},
+      {{{1}, {2}, 3}, {}, {}, record_revision{application_revision{}}},
   };
   for (const auto& c : others) {
     auto back = codec::decode_command(codec::encode(c));

@@ -58,6 +58,16 @@ struct referring_world : world {
     return targets[table::volume] =
                put(volume{head_in(home), "v", "u", targets[table::storage_pool].id, owner, "", {}});
   }
+  row_key put_revision() {
+    auto application = std::get<profile>(*state.get(targets[table::profile]));
+    application.config["application.replicas"] = "1";
+    put(application);
+    application_revision revision;
+    revision.head = head_in({application.head.id.value}, {1});
+    revision.home = home;
+    revision.image = "base";
+    return put(revision);
+  }
   record_head child_head() {
     return head_in({put_instance([](instance&) {}).id.value});
   }
@@ -91,6 +101,14 @@ struct referring_world : world {
       return put(evacuation_plan{head_in({}, {2}), "", true, {}});
     if (name == "evacuation_plan.target")
       return put(evacuation_plan{head_in({}, {1}), "", true, {{{}, n2, false, false, false, ""}}});
+    if (name.starts_with("revision.")) return put_revision();
+    if (name == "backend.profile") {
+      load_balancer balancer;
+      balancer.head = head_in({77});
+      balancer.name = "192.0.2.1";
+      balancer.backends = {{"web", "", "@web", "80"}};
+      return put(balancer);
+    }
     if (name == "warning.location") {
       warning w;
       w.uuid = "w";
@@ -118,7 +136,8 @@ void check_reaction(const referring_world& w, const state::declared_reference& r
   BOOST_REQUIRE((row == nullptr) == (expected == reaction::erase));
   if (expected == reaction::follow || expected == reaction::none)
     BOOST_TEST(reference.refers(*row, *successor));
-  if (expected == reaction::refuse) BOOST_TEST(reference.refers(*row, before));
+  if (expected == reaction::refuse || expected == reaction::warn)
+    BOOST_TEST(reference.refers(*row, before));
   if (expected == reaction::clear) BOOST_TEST(!reference.refers(*row, before));
   if (expected == reaction::clear && successor) BOOST_TEST(!reference.refers(*row, *successor));
   if (expected == reaction::pin) BOOST_TEST(state::is_image_pinned(w.state, "base"));

@@ -19,7 +19,7 @@ inline ended end_of(const status& done) { return done ? ended(0) : ended(done.er
 #define MUSTER_COMMANDS(F) \
   F(token) F(init) F(join) F(ready) F(shutdown) F(status) F(page) F(probe) F(recover) F(reset) \
   F(explain) F(scriptlet) F(what_if) F(rebalance) F(events) F(history) F(logs) F(log_level) F(support) \
-  F(adopt) F(undelete) F(backup) F(restore) F(vault) F(replica) F(doctor)
+  F(adopt) F(undelete) F(backup) F(restore) F(vault) F(replica) F(app) F(doctor)
 // clang-format on
 #define MUSTER_DECLARE_COMMAND(name) void add_##name(CLI::App& app, ended& how);
 MUSTER_COMMANDS(MUSTER_DECLARE_COMMAND)

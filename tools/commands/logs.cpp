@@ -1,4 +1,4 @@
-#include "schemas/applications.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "tools/commands/commands.hpp"
@@ -18,6 +18,7 @@ struct logs_options {
   std::string name;
   std::string project = "default";
   bool follows = false;
+  bool has_timestamps = false;
 };
 
 /// The instance of that name, else the replicas of that profile.
@@ -39,37 +40,109 @@ result<std::vector<std::string>> instances_meant(const logs_options& with, const
   return names;
 }
 
-/// The log loses its beginning when it grows.
-std::string new_in_log(const std::string& now, const std::string& before) {
-  if (now.starts_with(before)) return now.substr(before.size());
-  const auto end = before.substr(before.size() - std::min<std::size_t>(before.size(), 1024));
-  const auto at = now.rfind(end);
-  return at == std::string::npos ? now : now.substr(at + end.size());
-}
+/// Prints the logs of instances, and remembers how far.
+class log_printer {
+public:
+  explicit log_printer(const logs_options& with)
+      : with_(with), in_project_("?project=" + text_rules::percent_encode(with.project)) {}
 
-/// Nothing of it is an order to the terminal.
-void print_log(const std::string& text, const std::string& prefix) {
-  bool begins = true;
-  for (const char c : text) {
-    if (std::exchange(begins, c == '\n')) std::cout << prefix;
-    if (c == '\n' || c == '\t' || static_cast<unsigned char>(c) >= ' ') std::cout << c;
+  /// Prints what the instance has written since the last call.
+  status print_new(const std::string& name) {
+    auto& read = positions_[name];
+    for (bool has_more = !read.has_console_only; has_more;) {
+      const auto text = ask_member_text(
+          with_.data_dir, "GET",
+          path_of(name, "/output") + "&after=" + std::to_string(read.last_number), "");
+      const auto answer = text ? json_object::parse(*text, text->size()) : text.error();
+      if (!answer && read.last_number != 0) return answer.error();
+      if (!answer) return print_console(name, read);  // only application containers have records
+      const auto page = answer->object("metadata");
+      for (const auto& record : page.objects("records").value_or(std::vector<json_object>{}))
+        print_record(name, record, read);
+      std::cout << std::flush;
+      has_more = page.flag("more");
+    }
+    return read.has_console_only ? print_console(name, read) : ok();
   }
-  std::cout << (begins || prefix.empty() ? "" : "\n") << std::flush;
-}
+
+private:
+  struct position {
+    std::int64_t last_number = 0;
+    bool has_console_only = false;
+    std::string console;
+  };
+
+  [[nodiscard]] std::string path_of(const std::string& name, const char* part) const {
+    return "/1.0/instances/" + text_rules::percent_encode(name) + part + in_project_;
+  }
+
+  void print_record(const std::string& name, const json_object& record, position& read) {
+    const auto number = record.number("number");
+    const auto missed = number - std::exchange(read.last_number, number) - 1;
+    if (missed > 0) announce_gap(name, std::to_string(missed) + " lines are no longer stored");
+    if (missed < 0) announce_gap(name, "the log has begun again, and lines may be missing");
+    const auto kind = record.text("kind");
+    if (kind == "gap")
+      return announce_gap(
+          name, "the program wrote faster than its log was read, and lines may be missing");
+    print_text(name, with_.has_timestamps ? record.text("time") + " " : "",
+               record.text("text") + (kind == "line" ? "\n" : ""));
+  }
+
+  /// The console's log loses its beginning when it grows.
+  status print_console(const std::string& name, position& read) {
+    const auto now = ask_member_text(with_.data_dir, "GET", path_of(name, "/console"), "");
+    if (!now) return now.error();
+    if (with_.has_timestamps)
+      return fail(errc::bad_request,
+                  "The log of \"" + name +
+                      "\" has no timestamps: only that of an application container has them");
+    read.has_console_only = true;
+    const auto before = std::exchange(read.console, *now);
+    const auto end = before.substr(before.size() - std::min<std::size_t>(before.size(), 1024));
+    const auto at = now->starts_with(before) ? before.size() - end.size() : now->rfind(end);
+    if (at == std::string::npos)
+      announce_gap(name, "the log was rotated, and lines may be missing");
+    print_text(name, "", at == std::string::npos ? *now : now->substr(at + end.size()));
+    std::cout << std::flush;
+    return ok();
+  }
+
+  static void announce_gap(const std::string& name, const std::string& what) {
+    std::cout << std::flush;
+    std::cerr << "Gap in the log of " << name << ": " << what << "\n";
+  }
+
+  /// Leaves out control characters, so that the text gives no commands to the terminal.
+  void print_text(const std::string& name, const std::string& time, const std::string& text) {
+    if (text.empty()) return;
+    if (!unfinished_of_.empty() && unfinished_of_ != name) std::cout << "\n";
+    bool begins = unfinished_of_ != name;
+    std::string shown;
+    for (const char c : text) {
+      if (std::exchange(begins, c == '\n'))
+        shown += (name == with_.name ? "" : name + " | ") + time;
+      if (c == '\n' || c == '\t' || static_cast<unsigned char>(c) >= ' ') shown += c;
+    }
+    std::cout << shown;
+    unfinished_of_ = begins ? "" : name;
+  }
+
+  const logs_options& with_;
+  std::string in_project_;
+  std::map<std::string, position> positions_;
+  std::string unfinished_of_;  ///< the instance whose last printed line has no line break yet
+};
 
 status show_logs(const logs_options& with) {
   const auto in = "?project=" + text_rules::percent_encode(with.project);
-  for (string_map seen;; std::this_thread::sleep_for(std::chrono::milliseconds(500))) {
+  for (log_printer printer(with);; std::this_thread::sleep_for(std::chrono::milliseconds(500))) {
     const auto names = instances_meant(with, in);
     if (!names) return names.error();
     for (const auto& name : *names) {
-      const auto log =
-          ask_member_text(with.data_dir, "GET", "/1.0/instances/" + name + "/console" + in, "");
-      if (!log && name == with.name) return log.error();
-      if (!log && !with.follows) std::cerr << name << ": " << log.error().detail << "\n";
-      if (log)
-        print_log(new_in_log(*log, std::exchange(seen[name], *log)),
-                  name == with.name ? "" : name + " | ");
+      auto printed = printer.print_new(name);
+      if (!printed && name == with.name) return printed;
+      if (!printed && !with.follows) std::cerr << name << ": " << printed.error().detail << "\n";
     }
     if (!with.follows) return ok();
   }
@@ -84,6 +157,7 @@ void add_logs(CLI::App& app, ended& how) {
   to->add_option("NAME", with->name, "of an instance or a profile")->required();
   to->add_option("--project", with->project)->capture_default_str();
   to->add_flag("-f,--follow", with->follows, "and what comes, until it is ended");
+  to->add_flag("-t,--timestamps", with->has_timestamps, "Begin each line with its time");
   add_data_dir(to, with->data_dir);
   to->callback([with, &how] { how = end_of(show_logs(*with)); });
 }

@@ -1,5 +1,7 @@
 #include "actors/instances/applications/application_start.hpp"
 
+#include "actors/instances/applications/output_log.hpp"
+#include "actors/instances/devices/disks.hpp"
 #include "actors/instances/files/file_server.hpp"
 #include "actors/instances/ids/user_ids.hpp"
 #include "schemas/applications.hpp"
@@ -9,7 +11,10 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <fcntl.h>
+#include <filesystem>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -83,6 +88,45 @@ void replace_inside(const char* path, const std::string& text) {
   (void)storage::write_all(file.fd, text);
 }
 
+bool is_variable_name(const std::string& name) {
+  return name.find_first_not_of(
+             "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") ==
+             std::string::npos &&
+         !steers_hooks(name, "");
+}
+
+/// Writes the files of `oci.files.*` to a tmpfs, so that no snapshot or image of the container
+/// holds them, and adds the lines that mount them. The tmpfs is unmounted with the disks.
+status add_configured_files(const container& c, const id_range& ids, lxc_lines& lines) {
+  const auto files = configured_files_of(c.config);
+  if (!files || files->empty()) return files ? ok() : status(files.error());
+  const auto place = container_directory(c.data_dir, c.id) + "/disks/.oci files";
+  std::error_code failed;
+  std::filesystem::create_directories(place, failed);
+  if (::mount("tmpfs", place.c_str(), "tmpfs", MS_NODEV | MS_NOSUID, "mode=711") != 0)
+    return fail(errc::refused,
+                std::string("Failed to mount a tmpfs for oci.files: ") + std::strerror(errno));
+  const auto owner = [&](const char* key) {
+    const auto id = static_cast<unsigned>(units::number(value_in(c.config, key)).value_or(0));
+    return ids.base + (ids.count == 0 || id < ids.count ? id : 0);
+  };
+  for (const auto& file : *files) {
+    const auto path = place + "/" + file.name;
+    const storage::descriptor out(
+        ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+    if (out.fd < 0 || !storage::write_all(out.fd, file.content) ||
+        ::fchown(out.fd, owner("oci.uid"), owner("oci.gid")) != 0 ||
+        ::fchmod(out.fd, file.mode) != 0)
+      return fail(errc::refused,
+                  "Failed to write oci.files." + file.name + ": " + std::strerror(errno));
+    lines.emplace_back("lxc.mount.entry",
+                       as_fstab_field(path) + " " +
+                           as_fstab_field(file.path.substr(file.path.find_first_not_of('/'))) +
+                           " none bind,ro,create=file 0 0");
+  }
+  return ok();
+}
+
 }  // namespace
 
 result<std::vector<std::string>> first_process_of(const container& c) {
@@ -119,7 +163,7 @@ status write_names(const container& c, layout how) {
   return add_inside(container_directory(c.data_dir, c.id) + "/rootfs", *ids, write);
 }
 
-lxc_lines application_lines(const container& c, const id_range& ids) {
+result<lxc_lines> application_lines(const container& c, const id_range& ids) {
   const auto set = [&](const char* key, const char* otherwise) {
     const auto value = value_in(c.config, key);
     return value.empty() ? std::string(otherwise) : value;
@@ -133,7 +177,8 @@ lxc_lines application_lines(const container& c, const id_range& ids) {
       {"lxc.init.uid", set("oci.uid", "0")},
       {"lxc.init.gid", set("oci.gid", "0")},
       {"lxc.console.buffer.size", ""},  // it would replace what earlier runs have said
-      {"lxc.log.level", "INFO"},        // there it says how the program has ended
+      {"lxc.console.size", std::to_string(output_file_bytes)},
+      {"lxc.log.level", "INFO"},  // there it says how the program has ended
       {"lxc.mount.entry",
        std::string(tini_here) + " " + tini_inside + " none bind,ro,create=file,optional 0 0"},
       {"lxc.mount.entry", "shm dev/shm tmpfs rw,nosuid,nodev,mode=1777,create=dir,optional 0 0"},
@@ -143,6 +188,12 @@ lxc_lines application_lines(const container& c, const id_range& ids) {
   if (!groups.empty()) all.emplace_back("lxc.init.groups", groups);
   if (const auto signal = set("image.oci.signal", has_init ? "" : "SIGTERM"); !signal.empty())
     all.emplace_back("lxc.signal.halt", signal);
+  if (!c.config.contains("environment.HOSTNAME"))
+    all.emplace_back("lxc.environment", "HOSTNAME=" + c.host_name);
+  for (const auto& name : units::words(set("image.oci.empty_variables", "")))
+    if (is_variable_name(name) && !c.config.contains("environment." + name))
+      all.emplace_back("lxc.environment", name + "=");
+  if (auto added = add_configured_files(c, ids, all); !added) return added.error();
   return all;
 }
 

@@ -14,6 +14,6 @@ result<std::vector<std::string>> first_process_of(const container& c);
 /// Its name and name servers go to its /etc. Its root is laid out for the start.
 status write_names(const container& c, layout how);
 /// What liblxc is told beside that.
-lxc_lines application_lines(const container& c, const id_range& ids);
+result<lxc_lines> application_lines(const container& c, const id_range& ids);
 
 }  // namespace muster::instances

@@ -1,6 +1,6 @@
 #include "actors/instances/applications/endings.hpp"
 
-#include "schemas/applications.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "storage/identity.hpp"

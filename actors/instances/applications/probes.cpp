@@ -3,6 +3,7 @@
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 
+#include <arpa/inet.h>
 #include <array>
 #include <csignal>
 #include <cstring>
@@ -16,7 +17,7 @@ namespace muster::instances {
 
 namespace {
 
-status probe_port(pid_t init, const health_check& how) {
+status probe_port(pid_t init, const health_check& how, in_addr address) {
   const auto port = "port " + std::to_string(how.port);
   const storage::descriptor network(
       ::open(("/proc/" + std::to_string(init) + "/ns/net").c_str(), O_RDONLY | O_CLOEXEC));
@@ -25,8 +26,7 @@ status probe_port(pid_t init, const health_check& how) {
   const timeval patience{static_cast<time_t>(how.patience_s), 0};
   for (const int way : {SO_SNDTIMEO, SO_RCVTIMEO})
     ::setsockopt(to.fd, SOL_SOCKET, way, &patience, sizeof patience);
-  const sockaddr_in at{
-      AF_INET, htons(static_cast<std::uint16_t>(how.port)), {htonl(INADDR_LOOPBACK)}, {}};
+  const sockaddr_in at{AF_INET, htons(static_cast<std::uint16_t>(how.port)), address, {}};
   if (::connect(to.fd, reinterpret_cast<const sockaddr*>(&at), sizeof at) != 0)
     return fail(errc::refused,
                 port + ": " + std::strerror(errno == EINPROGRESS ? ETIMEDOUT : errno));
@@ -44,19 +44,26 @@ status probe_port(pid_t init, const health_check& how) {
 status probe_by_command(const instance_driver& driver, const container& c,
                         const health_check& how) {
   constexpr std::string_view of_environment = "environment.";
-  exec_wish what{
-      how.command, {{"PATH", "/usr/sbin:/usr/bin:/sbin:/bin"}}, value_in(c.config, "oci.cwd")};
+  exec_wish what{how.command,
+                 {{"PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
+                  {"HOSTNAME", c.host_name}},
+                 value_in(c.config, "oci.cwd")};
   for (const auto& [key, value] : c.config)
     if (key.starts_with(of_environment))
       what.environment[key.substr(of_environment.size())] = value;
   what.uid = static_cast<unsigned>(units::number(value_in(c.config, "oci.uid")).value_or(0));
   what.gid = static_cast<unsigned>(units::number(value_in(c.config, "oci.gid")).value_or(0));
+  what.is_probe = true;
   const auto helper = driver.exec(c, what, {});
   if (!helper) return helper.error();
   const auto running = mark_of(*helper);
   const bool is_late =
       running && !wait_until_ended(*running, static_cast<int>(how.patience_s * 1000));
-  if (is_late) ::kill(*helper, SIGKILL);
+  if (is_late) {
+    constexpr int for_helper_ms = 2000;
+    ::sigqueue(*helper, SIGRTMIN, {.sival_int = SIGKILL});  // it passes this on to the check
+    if (!wait_until_ended(*running, for_helper_ms)) ::kill(*helper, SIGKILL);
+  }
   const int code = wait_for_end(*helper);
   if (code == 0) return ok();
   return fail(errc::refused,
@@ -67,8 +74,16 @@ status probe_by_command(const instance_driver& driver, const container& c,
 }  // namespace
 
 status probe_health(const instance_driver& driver, const container& c, const health_check& how) {
-  return how.by == health_check::way::command ? probe_by_command(driver, c, how)
-                                              : probe_port(driver.pid_of(c.id), how);
+  return how.by == health_check::way::command
+             ? probe_by_command(driver, c, how)
+             : probe_port(driver.pid_of(c.id), how, {htonl(INADDR_LOOPBACK)});
+}
+
+status probe_tcp(pid_t init, const std::string& address, unsigned port) {
+  in_addr parsed{};
+  if (::inet_pton(AF_INET, address.c_str(), &parsed) != 1)
+    return fail(errc::bad_request, address + " is no IPv4 address");
+  return probe_port(init, {.by = health_check::way::tcp, .port = port, .patience_s = 1}, parsed);
 }
 
 }  // namespace muster::instances

@@ -7,5 +7,8 @@ namespace muster::instances {
 /// Asks a running container once whether it is well. Blocks; for a thread of its own, which may
 /// stay in the container's network. @errors errc::refused says what it has found
 status probe_health(const instance_driver& driver, const container& c, const health_check& how);
+/// Connects to an IPv4 address from the network namespace of the process `init`. The calling thread
+/// stays in that namespace.
+status probe_tcp(pid_t init, const std::string& address, unsigned port);
 
 }  // namespace muster::instances

@@ -52,12 +52,14 @@ void pass_signals_on() {
 struct command_line {
   std::vector<char*> argv;
   bool with_terminal = false;
+  bool is_probe = false;
 };
 
 /// Runs inside the container.
 int run_command(void* argument) {
   auto& line = *static_cast<command_line*>(argument);
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // whoever kills the helper means the command
+  if (line.is_probe) ::setsid();
   if (line.with_terminal) {
     ::setsid();
     ::ioctl(0, TIOCSCTTY, 0);
@@ -112,6 +114,7 @@ int run_in_container(helper_wish& w) {
   for (auto& word : w.command) line.argv.push_back(word.data());
   line.argv.push_back(nullptr);
   line.with_terminal = w.option("terminal") == "true";
+  line.is_probe = w.option("probe") == "true";
   std::vector<std::string> environment;
   for (const auto& [key, value] : w.environment) environment.push_back(key + "=" + value);
   std::vector<char*> variables;
@@ -132,6 +135,13 @@ int run_in_container(helper_wish& w) {
   if (lxc->attach(lxc.get(), run_command, &line, &how, &attached) != 0)
     return report_not_runnable("the command could not be started in the container");
   if (heard_early != 0) ::kill(attached, heard_early);
+  if (line.is_probe) {  // its process group is killed while the group's id is still reserved
+    siginfo_t ended{};
+    while (::waitid(P_PID, static_cast<id_t>(attached), &ended, WEXITED | WNOWAIT) < 0 &&
+           errno == EINTR) {
+    }
+    ::kill(-attached, SIGKILL);
+  }
   int state = 0;
   while (::waitpid(attached, &state, 0) < 0 && errno == EINTR) {
   }

@@ -1,6 +1,7 @@
 #include "actors/instances/box/container_helper.hpp"
 
 #include "actors/instances/applications/application_start.hpp"
+#include "actors/instances/applications/image_volumes.hpp"
 #include "actors/instances/applications/registry_verbs.hpp"
 #include "actors/instances/applications/shared_files.hpp"
 #include "actors/instances/box/attaching.hpp"
@@ -197,7 +198,8 @@ status begin(container c, opened& o) {
   if (auto written = write_templates(c, who->how); !written) return written;
   auto program = is_application(c.config) ? first_process_of(c) : std::vector<std::string>{};
   if (!program) return program.error();
-  auto configured = configure(lxc, c, who->how);
+  auto configured = is_application(c.config) ? seed_volumes(c, who->how) : ok();
+  if (configured) configured = configure(lxc, c, who->how);
   if (configured && is_application(c.config)) configured = write_names(c, who->how);
   lxc->want_daemonize(lxc, true);
   lxc->want_close_all_fds(lxc, true);
@@ -383,7 +385,8 @@ status renew(const wish& w) {
   if (!who) return who.error();
   if (auto ours = check_container_identity(*who, w.what); !ours) return ours;
   if (auto ended = end_file_servers(directory); !ended) return ended;
-  return begin_tree(w.what, who->how, tell);
+  const auto begun = begin_tree(w.what, who->how, tell);
+  return begun ? carry_image_volumes(w, who->how, tell) : begun;
 }
 
 /// Folders of it go to the trash: those that the command names. What it runs from stays, whatever

@@ -138,7 +138,7 @@ status make_part(const disk& d) {
 result<std::string> hold_beneath(const container& c, const disk& d) {
   if (auto made = make_part(d); !made && d.is_required) return made.error();
   const storage::descriptor it(open_beneath(d.below, d.host_path));
-  struct stat about {};
+  struct stat about{};
   if (it.fd < 0 || ::fstat(it.fd, &about) != 0 ||
       !(S_ISDIR(about.st_mode) || S_ISREG(about.st_mode)))
     return d.is_required ? result<std::string>(not_here(d)) : std::string{};
@@ -170,7 +170,7 @@ result<node_wish> read_node(const disk& d) {
   if (kind == 'b') w.kind = S_IFBLK;
   w.number = makedev(static_cast<unsigned>(major), static_cast<unsigned>(minor));
   if (major >= 0 && minor >= 0) return w;
-  struct stat about {};
+  struct stat about{};
   if (::stat(d.host_path.c_str(), &about) != 0 || (about.st_mode & S_IFMT) != w.kind)
     return fail(errc::refused, "Failed to start device \"" + d.device + "\": " + d.host_path +
                                    " is no " + (kind == 'b' ? "block" : "character") +
@@ -256,7 +256,7 @@ result<std::string> find_source(const container& c, const disk& d, const id_rang
   if (!d.below.empty()) return hold_beneath(c, d);
   if (!d.node.empty()) return make_node(c, d, ids);
   const auto source = d.host_path.empty() ? d.directory + "/files" : d.host_path;
-  struct stat about {};
+  struct stat about{};
   if ((d.host_path.empty() && d.directory.empty()) || ::stat(source.c_str(), &about) != 0)
     return d.is_required ? result<std::string>(not_here(d)) : std::string{};
   if (S_ISBLK(about.st_mode)) return mount_device(c, d);
@@ -273,6 +273,8 @@ result<std::string> source_of(const container& c, const disk& d, const id_range&
 }
 
 }  // namespace
+
+std::string as_fstab_field(const std::string& path) { return escaped(path); }
 
 result<lxc_lines> disk_lines(const container& c, const id_range& ids) {
   lxc_lines all;
@@ -325,7 +327,7 @@ void hide_node(const container& c, const disk& d) {
 
 void let_go(const container& c, const disk& d, bool began_with_it) {
   const auto place = mounted_in(c) + "/" + d.device;
-  struct stat about {};
+  struct stat about{};
   unmount_all(place);
   if (::lstat(place.c_str(), &about) != 0 || (began_with_it && S_ISDIR(about.st_mode))) return;
   std::error_code failed;

@@ -28,5 +28,7 @@ status unplug(const disk& d, pid_t init, const id_range& ids);
 /// A privileged container has lost `gone`: it keeps the right to devices that it still has, and to
 /// those that all have.
 void take_right(const container& c, const disk& gone);
+/// Escapes a path for a line of liblxc's mount table.
+std::string as_fstab_field(const std::string& path);
 
 }  // namespace muster::instances

@@ -34,9 +34,7 @@ status make_veth(const container& c, const nic& n, pid_t init) {
                   "name", n.name, "mtu", mtu, "address", n.hwaddr, "netns", std::to_string(init)});
        },
        [&] { return mark_end(c.uuid, n); },
-       [&] {
-         return n.link.empty() ? ok() : set_interface({}, n.host_name, {"master", n.link});
-       },
+       [&] { return n.link.empty() ? ok() : set_interface({}, n.host_name, {"master", n.link}); },
        [&] { return join_vlan(n); }, [&] { return set_interface({}, n.host_name, {"up"}); }});
 }
 
@@ -73,9 +71,7 @@ status make(const container& c, const nic& n, pid_t init) {
   lend(c, n);
   return in_turn(
       {[&] { return set_interface({}, n.link, {"down"}); },
-       [&] {
-         return set_interface({}, n.link, {"name", n.name, "netns", std::to_string(init)});
-       },
+       [&] { return set_interface({}, n.link, {"name", n.name, "netns", std::to_string(init)}); },
        [&] { return note_inside(c, n, init), hold_network(c, n, init), ok(); }});
 }
 
@@ -107,8 +103,7 @@ status hold_to_rates(const container& c, const nic& n) {
 
 result<lxc_lines> nic_lines(const container& c) {
   const bool has_wires_only = std::all_of(c.nics.begin(), c.nics.end(), is_routed_nic);
-  if (c.nics.empty()) return lxc_lines{{"lxc.net.0.type", "empty"}};
-  if (::geteuid() != 0)
+  if (!c.nics.empty() && ::geteuid() != 0)
     return fail(errc::refused, "network devices need root: this server runs as an ordinary user");
   for (const auto& n : c.nics)
     if (auto there = prepare_vlan(n); !there) return there.error();

@@ -93,7 +93,7 @@ void set_views(items& to, bool is_privileged) {
                               "/sys/kernel/security",
                               "/sys/kernel/tracing"};
   for (const std::string path : all) {
-    struct stat about {};
+    struct stat about{};
     if (::stat(path.c_str(), &about) != 0) continue;
     to.set("lxc.mount.entry",
            path + " " + path.substr(1) + " none " +
@@ -179,7 +179,7 @@ status check_passage(const std::string& directory) {
   std::error_code ignored;
   for (auto p = std::filesystem::weakly_canonical(directory, ignored).parent_path();
        p != p.root_path(); p = p.parent_path()) {
-    struct stat s {};
+    struct stat s{};
     if (::stat(p.c_str(), &s) == 0 && !(s.st_mode & S_IXOTH))
       return fail(errc::refused, "unprivileged containers cannot pass through " + p.string() +
                                      ": allow it with chmod o+x " + p.string());
@@ -309,8 +309,9 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   to.set("lxc.console.rotate", "1");    // and the one before is kept
   to.set("lxc.tty.max", "0");           // the server has only some thousand terminals for all
   set_limits(to, c);
-  if (is_application(c.config))
-    for (const auto& [key, value] : application_lines(c, *ids)) to.set(key, value);
+  const auto of_application = is_application(c.config) ? application_lines(c, *ids) : lxc_lines{};
+  if (!of_application) return of_application.error();
+  for (const auto& [key, value] : *of_application) to.set(key, value);
   for (const auto& [key, value] : lines_of(c.config)) to.set(key, value);
   if (auto set = to.result(); !set) return set;
   if (!lxc->save_config(lxc, nullptr))

@@ -13,6 +13,7 @@
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/parcel.hpp"
 #include "actors/instances/travel/settling.hpp"
+#include "schemas/applications.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/folder_modes.hpp"
 #include "storage/identity.hpp"
@@ -313,7 +314,7 @@ status lxc_driver::keep(const container& c, const std::string& to, const std::st
   return run_long("keep", {c, {{"from", from}, {"to", to}, {"into", into}}, {}, {}}, {});
 }
 
-status lxc_driver::renew(const container& c) {
+status lxc_driver::renew(const container& c, const container& before) {
   const auto pool = pool_of(data_dir_, c.id);
   if (auto there = check_pool(pool); !there) return there;
   if (const auto who = load_container_identity(container_directory(data_dir_, c.id));
@@ -325,7 +326,10 @@ status lxc_driver::renew(const container& c) {
     if (auto own = identify(c); !own) return own.error();
   }
   if (auto unpacked = unpack(pool, c); !unpacked) return unpacked;
-  return run_long("renew", {c, {}, {}, {}}, {});
+  helper_wish w{c, {{"old_image", before.image}, {"old_tree", before.tree}}, {}, {}};
+  if (is_application(c.config) && is_application(before.config))
+    w.command = split_command(value_in(before.config, "image.oci.volumes")).value_or(w.command);
+  return run_long("renew", w, {});
 }
 
 status lxc_driver::gather(const container& now, const container& next,
@@ -493,6 +497,7 @@ result<pid_t> lxc_driver::exec(const container& c, const exec_wish& what,
   w.options["gid"] = std::to_string(what.gid);
   if (!what.cwd.empty()) w.options["cwd"] = what.cwd;
   if (what.with_terminal) w.options["terminal"] = "true";
+  if (what.is_probe) w.options["probe"] = "true";
   return spawn_box(arguments_of(what.is_console ? "console" : "exec", c), io, encode(w));
 }
 

@@ -26,7 +26,7 @@ public:
   status keep(const container& c, const std::string& to, const std::string& from,
               const std::string& into) override;
   status bring_unpacked(const container& c, object_id from) override;
-  status renew(const container& c) override;
+  status renew(const container& c, const container& before) override;
   status gather(const container& now, const container& next,
                 const std::vector<std::string>& snapshots) override;
   status unpack_backup(const container& c, const backup_wish& what) override;

@@ -52,7 +52,7 @@ status prepare(const subject& of, const remake_wish& wish, const container& next
       if (auto fetched = of.with.fetch_image(home_of(s, of.row.head.project, "images"), next.image);
           !fetched)
         return fetched;
-    return of.with.driver->renew(next);
+    return of.with.driver->renew(next, container_of(s, of.row, next.data_dir));
   }
   if (wish.how == files_from::of_another) {
     if (auto there = of.with.driver->bring_unpacked(next, wish.from.head.id); !there) return there;

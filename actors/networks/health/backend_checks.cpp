@@ -1,7 +1,7 @@
 #include "actors/networks/health/backend_checks.hpp"
 
 #include "actors/state/networks/port_mappings.hpp"
-#include "schemas/applications.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>

@@ -1,5 +1,7 @@
 #include "actors/networks/rules/dnsmasq_arguments.hpp"
 
+#include "schemas/basic/text_rules.hpp"
+
 namespace muster::networks {
 
 namespace {
@@ -110,6 +112,12 @@ std::string overlay_names(const network_model& model) {
   for (const auto& port : model.ports)
     for (const auto& address : port.addresses)
       if (port.name) lines += address.text() + " " + port.name->text() + "\n";
+  std::set<std::string> of_instances;
+  for (const auto& port : model.ports)
+    if (port.name) of_instances.insert(text_rules::lower(port.name->text()));
+  for (const auto& [name, address] : model.application_names)
+    if (!of_instances.contains(text_rules::lower(name.text())))
+      lines += address.text() + " " + name.text() + "\n";
   return lines;
 }
 

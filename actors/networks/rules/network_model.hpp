@@ -75,6 +75,8 @@ struct network_model {
   /// The addresses of the names in those ACLs: "$SET", "@internal" and the names of ACLs.
   std::map<std::string, std::vector<net::range>> subjects;
   std::vector<network_service> services;
+  /// The name of each application on an overlay network, with each address that serves it.
+  std::vector<std::pair<net::dns_name, net::address>> application_names;
   state::isolation isolated = state::isolation::nobody;
   /// The host ends of this member's isolated NICs.
   std::set<std::string> isolated_interfaces;

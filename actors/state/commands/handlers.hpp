@@ -43,6 +43,7 @@ outcome handle(transaction& tx, const requestor& who, const lease_addresses& b);
 outcome handle(transaction& tx, const requestor& who, const note_vault& b);
 outcome handle(transaction& tx, const requestor& who, const report_host& b);
 outcome handle(transaction& tx, const requestor& who, const plan_evacuation& b);
+outcome handle(transaction& tx, const requestor& who, const record_revision& b);
 
 inline outcome refuse(errc code, std::string text) {
   return {false, {code, std::move(text)}, {}, {}};

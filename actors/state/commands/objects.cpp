@@ -6,6 +6,7 @@
 #include "actors/state/references/reference_table.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/ties.hpp"
+#include "actors/state/rules/applications.hpp"
 #include "actors/state/rules/first_level.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/rules/rules.hpp"
@@ -231,6 +232,7 @@ outcome handle(transaction& tx, const requestor& who, const rename_object& b) {
   if (auto* const i = std::get_if<instance>(&row); i && tx.level() >= levels::second)
     i->config.try_emplace(due_templates_key, "rename");
   settle_spread(tx, old.get(), row);
+  if (const auto* p = std::get_if<profile>(old.get())) rename_in_backends(tx, *p, b.name);
   tx.put(row);
   if (std::holds_alternative<cluster_group>(row)) rename_in_members(tx, old_name, b.name);
   if (std::holds_alternative<project>(row)) rename_project(tx, old_name, b.name);

@@ -39,6 +39,8 @@ void erase_dependents(transaction& tx, const object& row) {
     });
   if (std::holds_alternative<project>(row)) {
     tx.each(table::profile, project_id{head_of(row).id.value}, collect);
+    for (const auto& profile_key : std::vector(keys))
+      tx.each(table::application_revision, project_id{profile_key.id.value}, collect);
     forget_project(tx, name_of(row));
     erase_event_share(tx, {head_of(row).id.value});
   }
@@ -57,6 +59,7 @@ void erase_dependents(transaction& tx, const object& row) {
   if (std::holds_alternative<network_zone>(row)) tx.each(table::zone_record, within, collect);
   if (std::holds_alternative<volume>(row)) tx.each(table::volume_snapshot, within, collect);
   if (std::holds_alternative<vault>(row)) tx.each(table::vault_note, within, collect);
+  if (std::holds_alternative<profile>(row)) tx.each(table::application_revision, within, collect);
   const auto* one = std::get_if<instance>(&row);
   if ((std::holds_alternative<vault>(row) || std::holds_alternative<profile>(row) ||
        (one && is_application(one->config))) &&

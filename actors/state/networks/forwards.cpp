@@ -1,6 +1,6 @@
 #include "actors/state/networks/forwards.hpp"
 
-#include "schemas/applications.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"

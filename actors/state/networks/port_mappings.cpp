@@ -1,7 +1,7 @@
 #include "actors/state/networks/port_mappings.hpp"
 
 #include "actors/state/restrictions/restrictions.hpp"
-#include "schemas/applications.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 

@@ -84,6 +84,17 @@ bool is_in_cluster_group(const object& row, const object& target) {
   return std::ranges::count(std::get<member>(row).groups, name_of(target)) != 0;
 }
 
+bool is_image_of_revision(const object& row, const object& target) {
+  return std::get<application_revision>(row).image == std::get<image>(target).fingerprint;
+}
+
+bool has_application_backend(const object& row, const object& target) {
+  const std::string name(name_of(target));
+  return std::ranges::any_of(std::get<load_balancer>(row).backends, [&](const auto& backend) {
+    return backend.target_address == "@" + name || backend.target_address.ends_with("/" + name);
+  });
+}
+
 constexpr auto by_id_only = reaction::none;
 constexpr auto not_replaced = reaction::none;
 
@@ -128,6 +139,12 @@ constexpr declared_reference reference_rows[] = {
      by_id_only, reaction::refuse, not_replaced, is_in_pool, nullptr},
     {"instance.profiles", table::instance, table::profile,
      reaction::follow, reaction::refuse, not_replaced, names_target, nullptr},
+    {"revision.profile", table::application_revision, table::profile,
+     by_id_only, reaction::erase, not_replaced, is_child_of, nullptr},
+    {"revision.image", table::application_revision, table::image,
+     by_id_only, reaction::refuse, not_replaced, is_image_of_revision, nullptr},
+    {"backend.profile", table::load_balancer, table::profile,
+     reaction::follow, reaction::warn, not_replaced, has_application_backend, nullptr},
     {"instance.group", table::instance, table::cluster_group,
      reaction::refuse, reaction::refuse, not_replaced, names_target, nullptr},
     {"member.groups", table::member, table::cluster_group,

@@ -12,6 +12,7 @@ enum class reaction : unsigned char {
   refuse,  ///< the change of the target is refused
   clear,   ///< the reference is dropped, and the record stays
   erase,   ///< the record is deleted with its target
+  warn,    ///< the reference stays, and a warning says that its target is missing
   pin,     ///< the target's record may be deleted, but its files stay while they are referred to
 };
 

@@ -5,6 +5,7 @@
 #include "actors/state/networks/forwards.hpp"
 #include "actors/state/networks/network_checks.hpp"
 #include "actors/state/networks/zones.hpp"
+#include "actors/state/rules/applications.hpp"
 #include "actors/state/rules/projects.hpp"
 #include "actors/state/rules/vaults.hpp"
 #include "actors/state/rules/volumes.hpp"
@@ -451,6 +452,7 @@ table_rules make_rules(table where) {
     case table::image:
       return {.noun = "image",
               .collection = "images",
+              .may_erase = may_erase_image,
               .taken = taken_image,
               .check_name = check_fingerprint,
               .keep = keep_image};
@@ -481,6 +483,8 @@ table_rules make_rules(table where) {
       return vault_rules();
     case table::vault_note:
       return {.noun = "note", .may_create = refuse_direct};
+    case table::application_revision:
+      return {.noun = "revision", .may_create = refuse_direct};
     case table::counters:
     case table::cluster:
     case table::server_config:

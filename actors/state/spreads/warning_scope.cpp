@@ -9,7 +9,8 @@ namespace muster::state {
 
 namespace {
 
-constexpr std::string_view advisory_warning_types[]{network_not_isolated, too_few_voters};
+constexpr std::string_view advisory_warning_types[]{network_not_isolated, too_few_voters,
+                                                    "Image could not be updated"};
 
 /// Faults that follow from the configuration or the programs of the warning's object.
 constexpr std::string_view workload_warning_types[]{"Application container ends by itself",
@@ -17,6 +18,7 @@ constexpr std::string_view workload_warning_types[]{"Application container ends 
                                                     "Application is not as its profile says",
                                                     "Failed to autostart instance",
                                                     failover_impossible,
+                                                    "Load balancer backend names no application",
                                                     "Network zones are not answered",
                                                     "Scheduled snapshot finds no name",
                                                     "Scheduled snapshot of a storage volume waits",

@@ -1,9 +1,12 @@
 #include "actors/workflows/applications/health_keeper.hpp"
 
 #include "actors/instances/applications/endings.hpp"
+#include "actors/instances/applications/output_log.hpp"
 #include "actors/instances/applications/probes.hpp"
 #include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/applications/readiness.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/expanded.hpp"
 
 #include <future>
@@ -14,16 +17,71 @@ namespace muster::workflows {
 namespace {
 
 using namespace std::chrono_literals;
+constexpr auto while_ready = 2s;    ///< between two readiness probes
+constexpr int stop_timeout_s = 10;  ///< for an unhealthy container, as in Docker
+
+struct watched_instance {
+  instance row;
+  std::optional<health_check> check;
+  readiness_probes probes;
+};
 
 /// One run of a container.
 struct checked_run {
   pid_t init = 0;
-  std::string found = "starting";
+  std::string health = "starting";
   clock::time_point began = clock::now();
   clock::time_point due{};
+  clock::time_point last_counted = began;  ///< when a failure was last counted during the start
   std::uint64_t failures = 0;
   std::future<status> answer{};
+  readiness ready{"it is starting"};
+  bool has_missed_once = false;  ///< a single failed readiness probe changes nothing
+  clock::time_point readiness_due{};
+  std::future<readiness> readiness_answer{};
+  std::string log_failure{};
+
+  /// Returns the time between probes until the first success.
+  [[nodiscard]] clock::duration eager_interval() const {
+    return clock::now() - began < 10s ? clock::duration(200ms) : 1s;
+  }
 };
+
+template <class T>
+bool has_answered(const std::future<T>& answer) {
+  return answer.valid() && answer.wait_for(0s) == std::future_status::ready;
+}
+
+/// Each probe has a thread of its own, because it enters the container's network namespace.
+template <class Probe>
+auto begin_probe(Probe probe) {
+  std::packaged_task<decltype(probe())()> task(std::move(probe));
+  auto answer = task.get_future();
+  std::thread(std::move(task)).detach();
+  return answer;
+}
+
+/// Takes the result of a health check. Returns why the container is unhealthy, if it has just
+/// become so. A starting container is probed more often than its interval, but its failures count
+/// only once in each interval, and not before the start period has ended.
+std::string take_health(checked_run& run, const health_check& how, const status& result) {
+  const auto now = clock::now();
+  const std::chrono::seconds interval(how.every_s);
+  const bool is_starting = run.health == "starting";
+  run.due = now + (is_starting && !result ? run.eager_interval() : interval);
+  if (result) {
+    run.failures = 0;
+    run.health = "healthy";
+    return {};
+  }
+  if (is_starting &&
+      (now - run.began < std::chrono::seconds(how.start_s) || now - run.last_counted < interval))
+    return {};
+  run.last_counted = now;
+  if (++run.failures != how.retries) return {};
+  run.health = "unhealthy";
+  return result.error().detail;
+}
 
 class health_keeper {
 public:
@@ -32,84 +90,123 @@ public:
   std::chrono::milliseconds look() {
     const auto me = ctx_.server().acting();
     if (!me) return 1s;
-    if (std::exchange(seen_, me->view->applied()) != me->view->applied()) list_checked(*me);
+    if (std::exchange(seen_, me->view->applied()) != me->view->applied()) list_watched(*me);
     std::map<object_id, checked_run> next;
-    for (const auto& [row, how] : checked_) {
-      const auto init = ctx_.driver().pid_of(row.head.id);
+    for (const auto& one : watched_) {
+      const auto id = one.row.head.id;
+      const auto init = ctx_.driver().pid_of(id);
       if (init == 0) continue;
-      auto& run = next[row.head.id] = std::move(runs_[row.head.id]);
-      if (run.init != init) run = {init};
-      if (is_first_ && value_in(row.config, health_key) == "healthy") run.found = "healthy";
-      follow(*me, row, how, run);
+      auto& run = next[id] = std::move(runs_[id]);
+      if (run.init != init) run = is_first_ ? run_from_record(one.row, init) : checked_run{init};
+      follow(*me, one, run);
     }
     runs_ = std::move(next);
     is_first_ = false;
-    return checked_.empty() ? 1000ms : 200ms;
+    return watched_.empty() ? 1000ms : 200ms;
   }
 
 private:
-  /// The record of one that stops is left alone: a move wants it unchanged.
-  void list_checked(const acting_member& me) {
-    checked_.clear();
-    for (auto& row : me.view->referring<instance>(by_id(table::member, me.self)))
-      if ((is_application(row.config) || row.config.contains(health_key)) &&
-          row.wanted == power::running) {
-        if (auto how = health_check_of(expand(*me.view, row).config);
-            how && is_application(row.config))
-          checked_.emplace_back(std::move(row), *std::move(how));
-        else if (row.config.contains(health_key) && row.status == instance_status::running)
-          tell(me, row, {.found = ""}, "");
-      }
+  /// After a restart of musterd, the record describes the run that it finds.
+  static checked_run run_from_record(const instance& row, pid_t init) {
+    checked_run run{init};
+    if (value_in(row.config, health_key) == "healthy") run.health = "healthy";
+    run.ready = {value_in(row.config, unready_key), value_in(row.config, closed_ports_key)};
+    return run;
   }
 
-  void follow(const acting_member& me, const instance& row, const health_check& how,
-              checked_run& run) const {
-    std::string why;
-    if (run.answer.valid() && run.answer.wait_for(0s) == std::future_status::ready) {
-      const auto well = run.answer.get();
-      const bool may_fail =
-          run.found == "starting" && clock::now() - run.began < std::chrono::seconds(how.start_s);
-      run.failures = well || may_fail ? 0 : run.failures + 1;
-      if (well) run.found = "healthy";
-      if (run.failures == how.retries) why = well.error().detail;
-      if (!why.empty()) run.found = "unhealthy";
-      run.due = clock::now() +
-                (run.found == "starting" ? 200ms : std::chrono::milliseconds(1000 * how.every_s));
+  /// The record of an instance that stops is left alone: a move needs it unchanged.
+  void list_watched(const acting_member& me) {
+    watched_.clear();
+    std::optional<std::vector<load_balancer>> balancers;
+    for (auto& row : me.view->referring<instance>(by_id(table::member, me.self))) {
+      const bool is_replica = row.config.contains(replica_revision_key);
+      if (row.wanted != power::running ||
+          !(is_application(row.config) || is_replica || row.config.contains(health_key)))
+        continue;
+      if (is_replica && !balancers) balancers = me.view->all<load_balancer>();
+      auto check =
+          is_application(row.config) ? health_check_of(expand(*me.view, row).config) : std::nullopt;
+      auto probes = is_replica && balancers ? readiness_probes_of(*me.view, row, *balancers)
+                                            : readiness_probes{};
+      watched_.push_back({std::move(row), std::move(check), std::move(probes)});
     }
-    tell(me, row, run, why);
-    if (run.answer.valid() || clock::now() < run.due) return;
-    std::packaged_task<status()> ask(
-        [&driver = ctx_.driver(), how,
-         c = instances::container_of(*me.view, row, ctx_.server().data_dir())] {
-          return instances::probe_health(driver, c, how);
-        });
-    run.answer = ask.get_future();
-    std::thread(std::move(ask)).detach();
   }
 
-  /// @param why it has just turned out to be unhealthy
-  void tell(const acting_member& me, const instance& row, const checked_run& run,
-            const std::string& why) const {
+  void follow(const acting_member& me, const watched_instance& one, checked_run& run) const {
+    const auto& row = one.row;
+    const auto box = [&] {
+      return instances::container_of(*me.view, row, ctx_.server().data_dir());
+    };
+    if (is_application(row.config)) collect_output(row, run);
+    std::string why_unhealthy;
+    if (one.check && has_answered(run.answer))
+      why_unhealthy = take_health(run, *one.check, run.answer.get());
+    if (one.check && !run.answer.valid() && clock::now() >= run.due)
+      run.answer = begin_probe([&driver = ctx_.driver(), c = box(), how = *one.check] {
+        return instances::probe_health(driver, c, how);
+      });
+    if (has_answered(run.readiness_answer)) take_readiness(run, run.readiness_answer.get());
+    if (one.probes.empty())
+      run.ready = {};
+    else if (!run.readiness_answer.valid() && clock::now() >= run.readiness_due)
+      run.readiness_answer = begin_probe([&driver = ctx_.driver(), c = box(), all = one.probes] {
+        return probe_readiness(driver, c, all);
+      });
+    if (one.check || row.status == instance_status::running)
+      store(me, row, one.check ? run.health : "", run.ready);
+    if (!why_unhealthy.empty()) restart_unhealthy(me, row, run.init, why_unhealthy);
+  }
+
+  static void take_readiness(checked_run& run, readiness found) {
+    const bool is_worse = run.ready.unready.empty() && found != run.ready && found != readiness{};
+    run.has_missed_once = is_worse && !run.has_missed_once;
+    if (!run.has_missed_once) run.ready = std::move(found);
+    const bool is_settled = run.ready == readiness{} && !run.has_missed_once;
+    run.readiness_due = clock::now() + (is_settled ? while_ready : run.eager_interval());
+  }
+
+  void collect_output(const instance& row, checked_run& run) const {
+    const auto done = instances::collect_output(
+        instances::container_directory(ctx_.server().data_dir(), row.head.id));
+    const auto failure = done ? "" : done.error().detail;
+    if (std::exchange(run.log_failure, failure) != failure && !done)
+      ctx_.log("warning", "Failed to store the log of instance " + row.name + ": " + failure);
+  }
+
+  void store(const acting_member& me, const instance& row, const std::string& health,
+             const readiness& ready) const {
+    const string_map notes{
+        {health_key, health}, {unready_key, ready.unready}, {closed_ports_key, ready.closed_ports}};
+    const bool is_stored = std::ranges::all_of(
+        notes, [&](const auto& note) { return value_in(row.config, note.first) == note.second; });
+    if (is_stored || !ctx_.server().wait_readable()) return;
     const auto by = the_cluster("health");
-    if (value_in(row.config, health_key) != run.found && ctx_.server().wait_readable()) {
-      (void)edit_config(ctx_, by, key_of(row), {{health_key, run.found}}).ok();  // else next time
-      if ((run.found == "healthy" || run.found.empty()) &&
-          state::is_raised(*me.view, application_unhealthy, me.self, key_of(row)))
-        (void)ctx_.submit(by, settle_warning{application_unhealthy, me.self, key_of(row)}).ok();
-    }
-    if (why.empty()) return;
+    (void)edit_config(ctx_, by, key_of(row), notes).ok();  // else the next call tries again
+    if ((health == "healthy" || health.empty()) &&
+        state::is_raised(*me.view, application_unhealthy, me.self, key_of(row)))
+      (void)ctx_.submit(by, settle_warning{application_unhealthy, me.self, key_of(row)}).ok();
+  }
+
+  /// Sends the stop signal first, and kills the container if it does not end.
+  void restart_unhealthy(const acting_member& me, const instance& row, pid_t init,
+                         const std::string& why) const {
+    const auto by = the_cluster("health");
     // Without a quorum it would not be started again.
-    const auto told = ctx_.submit(
+    const auto raised = ctx_.submit(
         by, raise_warning{application_unhealthy, me.self, key_of(row), why, severity::moderate});
-    if (told && instances::is_to_restart(row, expand(*me.view, row).config, true) &&
-        ctx_.driver().pid_of(row.head.id) == run.init)
-      ctx_.driver().kill(row.head.id);
+    if (!raised || !instances::is_to_restart(row, expand(*me.view, row).config, true)) return;
+    std::thread([&ctx = ctx_, by, key = key_of(row), init] {
+      const auto is_same_run = [&] { return ctx.driver().pid_of(key.id) == init; };
+      if (is_same_run() && !ctx.order(by, key, instances::orders::restart{false, stop_timeout_s}) &&
+          is_same_run())
+        ctx.driver().kill(key.id);
+    }).detach();
   }
 
   const context& ctx_;
   log_index seen_;
-  bool is_first_ = true;  ///< what the records say is of the runs that it finds
-  std::vector<std::pair<instance, health_check>> checked_;
+  bool is_first_ = true;
+  std::vector<watched_instance> watched_;
   std::map<object_id, checked_run> runs_;
 };
 

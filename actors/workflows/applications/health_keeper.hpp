@@ -6,8 +6,8 @@ namespace muster::workflows {
 
 inline constexpr const char* application_unhealthy = "Application container is unhealthy";
 
-/// Application containers of this member with `oci.healthcheck` are asked whether they are well.
-/// Their records say what was found; one that is not is ended, if it is started again then.
+/// Watches the application containers and replicas of this member: runs their health and readiness
+/// checks, stores the results in their records, restarts unhealthy ones, and collects their output.
 periodic_settings health_keeper_of(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows

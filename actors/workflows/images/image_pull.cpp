@@ -2,6 +2,7 @@
 
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
+#include "actors/workflows/images/remote/registry_logins.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/projects.hpp"
@@ -133,10 +134,11 @@ status ensure_image(const context& ctx, const caller& by, const image_quest& que
 status copy_from_registry(const context& ctx, const caller& by, const image_quest& quest,
                           image_wish w, node::operations::handle& h) {
   const auto pulled = pull_from_registry(ctx, by, quest, w, h);
-  if (!pulled || pulled->is_new) return pulled ? ok() : status(pulled.error());
+  if (!pulled) return pulled.error();
   w.fingerprint = pulled->row.fingerprint;
   w.origin = quest.from;
-  return change_known(ctx, by, pulled->row, w, h);
+  const auto changed = pulled->is_new ? ok() : change_known(ctx, by, pulled->row, w, h);
+  return changed ? replace_logins(ctx, by, w.project, quest.from) : changed;
 }
 
 status copy_image(const context& ctx, const caller& by, const remote_image& from,

@@ -63,9 +63,15 @@ status update(const context& ctx, const std::vector<image>& all, node::operation
     const auto running = ctx.server().now();
     if (!running || (*running)->board().raft.now != raft::role::leader) break;
     if (!ctx.server().local_view()->row<image>(i.head.project, i.head.id)) continue;
-    if (const auto done = refresh_image(ctx, nobody, i, h); !done)
-      ctx.log("warning", "image " + i.fingerprint.substr(0, 12) +
-                             " could not be updated: " + done.error().detail);
+    const auto done = refresh_image(ctx, nobody, i, h);
+    if (done) continue;
+    const auto text =
+        "image " + i.fingerprint.substr(0, 12) + " could not be updated: " + done.error().detail;
+    ctx.log("warning", text);
+    (void)ctx
+        .submit(the_cluster("image update"),
+                raise_warning{image_update_failed, {}, key_of(i), text, severity::low})
+        .ok();
   }
   return ok();
 }

@@ -1,8 +1,10 @@
 #include "actors/workflows/images/image_updates.hpp"
 
 #include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "actors/workflows/images/image_pull.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
@@ -38,6 +40,7 @@ status move_aliases(const context& ctx, const caller& by, const image& from, con
 status inherit(const context& ctx, const caller& by, const image& from, image to) {
   const auto before = to;
   to.is_public = to.is_public || from.is_public;
+  if (to.cached && from.cached) to.auto_update = to.auto_update || from.auto_update;
   if (to.cached && !from.cached) {
     to.cached = false;
     to.auto_update = from.auto_update;
@@ -99,6 +102,20 @@ result<std::string> bring_newest(const context& ctx, const caller& by, const ima
   return w.fingerprint;
 }
 
+/// Deletes an image that a newer one has replaced. One that an application needs stays as a cached
+/// image without updates, and expires when it is no longer needed.
+status retire_image(const context& ctx, const caller& by, const image& old) {
+  const auto s = ctx.server().local_view();
+  auto kept = s->row<image>(old.head.project, old.head.id);
+  if (!kept) return ok();
+  const bool is_needed = is_needed_by_application(*s, *kept);
+  kept->cached = true;
+  kept->auto_update = false;
+  const auto done = ctx.submit(by, is_needed ? command_body{replace_object{*kept, {}}}
+                                             : command_body{erase_object{key_of(old), {}}});
+  return done || done.error().code == errc::not_found ? ok() : status(done.error());
+}
+
 }  // namespace
 
 bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms) {
@@ -106,7 +123,8 @@ bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms) {
   const auto days = units::number(
       image_setting(s, i.head.project, "images.remote_cache_expiry", "10"), setting_max);
   const auto used_ms = std::max(i.last_used_ms, i.head.created_ms);
-  return days.value_or(0) != 0 && used_ms + *days * day_ms() < now_ms;
+  return days.value_or(0) != 0 && used_ms + *days * day_ms() < now_ms &&
+         !is_needed_by_application(s, i);
 }
 
 bool is_of_bounded(const state_view& s, const image& i) {
@@ -161,14 +179,17 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
                                     old.type == machine_type},
                                    h);
   if (!newest) return newest.error();
+  if (state::is_raised(*view, image_update_failed, {}, key_of(old)))
+    if (auto settled = ctx.submit(by, settle_warning{image_update_failed, {}, key_of(old)});
+        !settled)
+      return settled.error();
   if (*newest == old.fingerprint) return false;
   const auto next = ctx.server().local_view()->by_name<image>(old.head.project, *newest);
   if (!next) return fail(errc::unavailable, "the newer image has gone again");
   if (auto same = check_same_architecture(old, *next); !same) return same.error();
   if (auto inherited = inherit(ctx, by, old, *next); !inherited) return inherited.error();
   if (auto moved = move_aliases(ctx, by, old, *next); !moved) return moved.error();
-  auto gone = ctx.submit(by, erase_object{key_of(old), {}});
-  if (!gone && gone.error().code != errc::not_found) return gone.error();
+  if (auto retired = retire_image(ctx, by, old); !retired) return retired.error();
   return true;
 }
 

@@ -5,6 +5,9 @@
 /// Newer versions of images, and what configuration says of them.
 namespace muster::workflows {
 
+/// Type of the warning that an automatic update has failed.
+inline constexpr const char* image_update_failed = "Image could not be updated";
+
 /// A key of images: as the project has it, else the server, else `otherwise`.
 std::string image_setting(const state_view& s, project_id where, const std::string& key,
                           const std::string& otherwise);

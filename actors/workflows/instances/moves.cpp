@@ -3,6 +3,7 @@
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/volumes.hpp"
+#include "actors/workflows/applications/log_handover.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/machines/live_moves.hpp"
 #include "actors/workflows/peers/parcel_post.hpp"
@@ -127,6 +128,7 @@ status take_over(const context& ctx, const caller& by, const instance& i, bool s
   auto done = i.status == instance_status::creating
                   ? ctx.order(by, key_of(i), instances::orders::create{})
                   : ok();
+  if (done) store_fetched_log(ctx, i);
   return done && start ? make_run(ctx, by, i) : done;
 }
 
@@ -212,6 +214,7 @@ status move_here_to(const context& ctx, const caller& by, const instance& i, con
     const auto is_there = [&ctx, by, to, path = arrival_path(*now)] {
       return ask_member(ctx, by, to, "GET", path + "&came=1");
     };
+    offer_log(ctx, by, *now, to);
     const bool by_rounds = goes_by_rounds(ctx, *now, to);
     auto sent = by_rounds ? send_rest(ctx, by, *now, to, is_there) : ok();
     // A tarball holds what a round refuses, such as very deep folders.

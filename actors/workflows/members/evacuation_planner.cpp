@@ -1,6 +1,7 @@
 #include "actors/workflows/members/evacuation_planner.hpp"
 
 #include "actors/instances/boot/priorities.hpp"
+#include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
@@ -16,16 +17,28 @@ namespace {
 constexpr std::string_view moving_modes[]{"auto", "migrate", "live-migrate", "refresh-migrate"};
 constexpr std::string_view stopping_modes[]{"stop", "stateful-stop", "force-stop"};
 
+/// Returns whether the instance is an application's replica, and all its volumes can move with it.
+bool has_movable_data(const state_view& s, const instance& i) {
+  const auto devices = expand(s, i).devices;
+  const auto pool = root_pool_of(devices);
+  return holds_application_data(s, i) && what_bars_rounds(s, pool).empty() &&
+         std::ranges::none_of(
+             devices,
+             [](const auto& named) { return value_in(named.second, "source").starts_with('/'); }) &&
+         std::ranges::all_of(volumes_of(s, i),
+                             [&](const attached_volume& v) { return what_ties(v, pool).empty(); });
+}
+
 /// Returns the name of a device that only this server has, or nothing.
 std::string local_device(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
   const auto wish = replica_wish_of(s, i);
-  const bool has_replicas = wish.count != 0 && wish.barred_by.empty();  // its volumes move with it
+  const bool takes_volumes = (wish.count != 0 && wish.barred_by.empty()) || has_movable_data(s, i);
   for (const auto& [name, device] : devices) {
     const auto type = value_in(device, "type");
     const auto source = value_in(device, "source");
     const bool is_disk_here =
-        type == "disk" && !has_replicas && !source.empty() && !source.ends_with(":config");
+        type == "disk" && !takes_volumes && !source.empty() && !source.ends_with(":config");
     if (is_disk_here || type.starts_with("unix-")) return name;
   }
   return {};
@@ -33,7 +46,7 @@ std::string local_device(const state_view& s, const instance& i) {
 
 std::string move_obstacle(const state_view& s, const instance& i, const member& to) {
   if (const auto may = check_move(s, i, to, true); !may) return may.error().detail;
-  if (replica_wish_of(s, i).count != 0)
+  if (replica_wish_of(s, i).count != 0 || holds_application_data(s, i))
     for (const auto& v : volumes_of(s, i))
       if (has_namesake(s, v.row, to.id()))
         return "it has another volume named \"" + v.row.name + "\": rename one";

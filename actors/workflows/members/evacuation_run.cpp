@@ -1,5 +1,6 @@
 #include "actors/workflows/members/evacuation_run.hpp"
 
+#include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"
 #include "actors/workflows/members/maintenance.hpp"
@@ -68,8 +69,23 @@ private:
     return errors_.contains(i.head.id) ? errors_.at(i.head.id) : "";
   }
 
+  /// Waits for the successor of an application's replica. If none comes, the plan applies.
+  bool is_replaced(const instance& i, const evacuation_step& step) {
+    const bool is_to_stop = !step.must_move && step.reason.empty();  // by the requested mode
+    if (is_to_stop || !is_replaced_on_evacuation(*ctx_.server().local_view(), i)) return false;
+    report_progress(operation_, "Replacing \"" + i.name + "\" on another member");
+    const auto replaced = await_replacement(ctx_, i);
+    if (!replaced)
+      ctx_.log("warning",
+               "Failed to replace the replica " + i.name + ": " + replaced.error().detail);
+    const std::lock_guard guard(lock_);
+    replaced_ += replaced ? 1 : 0;
+    return replaced.ok();
+  }
+
   void clear_out(const instance& listed) {
     const auto step = step_of(listed);
+    if (is_replaced(listed, step)) return;
     if (step.target) move_out(step);
     const auto i = current(step.instance);
     if (!i || i->owner != self_) return;
@@ -177,6 +193,7 @@ private:
     report_progress(
         operation_,
         std::to_string(moved) + " moved" +
+            (replaced_ == 0 ? "" : ", " + std::to_string(replaced_) + " replaced") +
             (here.empty() ? "" : ", " + std::to_string(here.size()) + " stopped" + stayed));
     const auto name = ctx_.server().name();
     if (!running.empty())
@@ -200,6 +217,7 @@ private:
   std::set<object_id> ordered_;
   mutable std::mutex lock_;
   std::map<object_id, std::string> errors_;
+  std::size_t replaced_ = 0;
 };
 
 }  // namespace

@@ -13,8 +13,10 @@
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
 #include "actors/workflows/placement/placement_messages.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 
@@ -134,28 +136,51 @@ result<std::optional<std::vector<member>>> members_with_volumes(const state_view
   return all;
 }
 
+/// Returns whether volumes of the same name on several members are all as good for the instance. A
+/// single instance that writes to its volume always gets that of the first member.
+bool may_use_any_namesake(const state_view& s, const instance& i) {
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return false;
+  return i.config.contains(replica_of_key) ||
+         std::ranges::none_of(expand(s, i).devices, [](const auto& named) {
+           return !value_in(named.second, "source").empty() &&
+                  !value_in(named.second, "pool").empty() &&
+                  !units::is_true(value_in(named.second, "readonly"));
+         });
+}
+
 /// An instance goes where its volumes are.
 status heed_volumes(const context& ctx, const state_view& s, instance& what,
                     scheduler::placement_wish& asked) {
   const auto all = members_with_volumes(s, what);
   if (!all || !*all) return all ? ok() : status(all.error());
   const auto online = ctx.online();
-  const auto& bounds = asked.bounds;
-  const auto at = std::find_if((*all)->begin(), (*all)->end(), [&](const member& m) {
-    return m.state == member_state::created && online.contains(m.id()) &&
-           scheduler::check_architecture(what, m).ok() &&
-           (bounds.allowed_groups.empty() || contains_any(m.groups, bounds.allowed_groups)) &&
-           (bounds.group.empty() || contains_any(m.groups, {bounds.group}));
+  auto& bounds = asked.bounds;
+  auto able = **all;
+  std::erase_if(able, [&](const member& m) {
+    return m.state != member_state::created || !online.contains(m.id()) ||
+           std::ranges::count(bounds.unsuitable, m.id()) != 0 ||
+           !scheduler::check_architecture(what, m).ok() ||
+           (!bounds.allowed_groups.empty() && !contains_any(m.groups, bounds.allowed_groups)) ||
+           (!bounds.group.empty() && !contains_any(m.groups, {bounds.group}));
   });
-  if (at == (*all)->end())
+  if (able.empty())
     if (auto runs = scheduler::check_architecture(what, (*all)->front()); !runs)
       return fail(errc::bad_request,
                   "The instance must run beside its storage volumes. " + runs.error().detail);
-  if (at == (*all)->end())
+  if (able.empty())
     return fail(errc::bad_request, "The storage volumes of the instance are on \"" +
                                        (*all)->front().name + "\", which cannot take it now");
-  asked.target = at->id();
-  what.config[choice_key] = at->name + ": has its storage volumes";
+  const bool is_scheduled = std::ranges::any_of(able, [](const member& m) {
+    const auto mode = value_in(m.config, "scheduler.instance");
+    return mode.empty() || mode == "all";
+  });
+  if (able.size() > 1 && is_scheduled && may_use_any_namesake(s, what)) {
+    for (const auto& m : s.all<member>())
+      if (std::ranges::count(able, m.id(), &member::id) == 0) bounds.unsuitable.push_back(m.id());
+    return ok();
+  }
+  asked.target = able.front().id();
+  what.config[choice_key] = able.front().name + ": has its storage volumes";
   return ok();
 }
 
@@ -254,6 +279,7 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
   note(choice_key, wish.made ? wish.made->why : "");
   auto bounds = scheduler::wish_of(s, what);
   bounds.away_from = what.owner;
+  bounds.unsuitable = wish.unsuitable;
   if (wish.made) return named_member(s, target, bounds.allowed_groups, what);
   if (auto may = target.empty() ? ok() : check_may_target(s, by, what.head.project); !may)
     return may.error();

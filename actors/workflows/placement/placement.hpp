@@ -12,12 +12,13 @@ struct made_choice {
 
 /// What is asked of a place for an instance.
 struct place_wish {
-  std::string target{};               ///< a member, or "@GROUP"; empty: any
-  std::string reason = "new";         ///< or relocation, evacuation
-  bool only_look = false;             ///< nothing is to be made
-  std::string source = "{}";          ///< JSON, for a scriptlet: what it is made from
-  bool start = false;                 ///< for a scriptlet
-  std::optional<made_choice> made{};  ///< `target` was chosen by it
+  std::string target{};                 ///< a member, or "@GROUP"; empty: any
+  std::string reason = "new";           ///< or relocation, evacuation
+  bool only_look = false;               ///< nothing is to be made
+  std::string source = "{}";            ///< JSON, for a scriptlet: what it is made from
+  bool start = false;                   ///< for a scriptlet
+  std::optional<made_choice> made{};    ///< `target` was chosen by it
+  std::vector<member_id> unsuitable{};  ///< these members are not chosen
 };
 
 /// An instance that needs a member, as a scriptlet is told of it.

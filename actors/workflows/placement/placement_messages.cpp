@@ -8,10 +8,11 @@
   F(cpus, Cpus), F(memory, Memory), F(disk, Disk), F(pool, Pool), F(beside, Beside)
 #define FIELDS_together(F) \
   F(is_compact, IsCompact), F(over_domains, OverDomains), F(is_strict, IsStrict)
-#define FIELDS_wish(F)                                                                    \
-  F(architecture, Architecture), F(group, Group), F(allowed_groups, AllowedGroups),       \
-      F(takes, Takes), F(near, Near), F(by_resources, ByResources), F(must_fit, MustFit), \
-      F(away_from, AwayFrom), F(without_machines, WithoutMachines), F(emulating, Emulating)
+#define FIELDS_wish(F)                                                                       \
+  F(architecture, Architecture), F(group, Group), F(allowed_groups, AllowedGroups),          \
+      F(takes, Takes), F(near, Near), F(by_resources, ByResources), F(must_fit, MustFit),    \
+      F(away_from, AwayFrom), F(without_machines, WithoutMachines), F(emulating, Emulating), \
+      F(unsuitable, Unsuitable)
 #define FIELDS_placement_wish(F)                                            \
   F(project, Project), F(name, Name), F(bounds, Bounds), F(target, Target), \
       F(only_look, OnlyLook), F(is_given_up, IsGivenUp)

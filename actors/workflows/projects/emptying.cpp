@@ -6,6 +6,7 @@
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/projects.hpp"
@@ -105,6 +106,16 @@ status empty_records(const context& ctx, const caller& by, const state_view& s, 
   return ok();
 }
 
+/// Keeps the leader from replacing the replicas that are about to be deleted.
+status end_applications(const context& ctx, const caller& by, const state_view& s,
+                        project_id within) {
+  for (auto& one : s.all<profile>(within))
+    if (one.config.erase(replica_count_key) != 0)
+      if (auto done = gone(ctx.submit(by, replace_object{one, one.head.modified})); !done)
+        return fail(errc::refused, "Application \"" + one.name + "\": " + done.error().detail);
+  return ok();
+}
+
 /// Each goes before what it may name.
 status empty_networks(const context& ctx, const caller& by, const state_view& s,
                       project_id within) {
@@ -175,12 +186,15 @@ status empty_project(const context& ctx, const caller& by, const state_view& s, 
   const auto refused = [](const std::string& what, const status& why) {
     return fail(errc::refused, what + ": " + why.error().detail);
   };
-  for (const auto& i : s.all<instance>(within))
-    if (auto done =
-            end_at(ctx, by, key_of(i), "instances", end_instance, owner_of<instance>(key_of(i)));
-        !done)
-      return refused("Instance \"" + i.name + "\"", done);
-  if (auto done = empty_records(ctx, by, s, within); !done)
+  if (auto ended = end_applications(ctx, by, s, within); !ended) return ended;
+  // The second pass finds a replica whose creation was under way.
+  for (int pass = 0; pass < 2; ++pass)
+    for (const auto& i : ctx.server().local_view()->all<instance>(within))
+      if (auto done =
+              end_at(ctx, by, key_of(i), "instances", end_instance, owner_of<instance>(key_of(i)));
+          !done)
+        return refused("Instance \"" + i.name + "\"", done);
+  if (auto done = empty_records(ctx, by, *ctx.server().local_view(), within); !done)
     return fail(errc::refused, done.error().detail);
   for (const auto& v : s.all<volume>(within))
     if (auto done = end_at(ctx, by, key_of(v), "volumes", end_volume, owner_of<volume>(key_of(v)));

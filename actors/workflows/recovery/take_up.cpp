@@ -4,7 +4,7 @@
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/state/commands/handlers.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
-#include "schemas/applications.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
@@ -125,7 +125,7 @@ status take_up_instance(const context& ctx, const caller& by, const state_view& 
   i.owner = ctx.server().self();
   i.generation = 1;
   i.carried = 0;
-  i.config.erase(replica_of_key);  // else it would be one too many, and go again
+  release_replica(i.config);  // else it would be one too many, and go again
   i.wanted = power::stopped;
   i.status = instance_status::creating;
   if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;

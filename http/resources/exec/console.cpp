@@ -1,3 +1,4 @@
+#include "actors/instances/applications/output_log.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "http/resources/exec/exec_session.hpp"
 #include "http/resources/files/logs.hpp"
@@ -5,6 +6,7 @@
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/machines/screens.hpp"
 #include "http/resources/resources.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/projects.hpp"
 
 #include <chrono>
@@ -112,7 +114,9 @@ response show_log(api& a, const request& r) {
 response forget_log(api& a, const request& r) {
   return at_owner(a, r, nobody_here, [&](const state_view&, const instance& i) {
     for (const char* file : {console_log_before, console_log}) clear_log(a, i, file);
-    return empty_sync();
+    if (!is_application(i.config)) return empty_sync();
+    return answer_of(
+        instances::clear_output(instances::container_directory(a.server().data_dir(), i.head.id)));
   });
 }
 

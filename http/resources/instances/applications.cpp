@@ -1,7 +1,6 @@
 #include "http/resources/instances/applications.hpp"
 
 #include "actors/state/commands/lifecycle.hpp"
-#include "actors/workflows/applications/application_keeper.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
 #include "actors/workflows/instances/creation.hpp"
@@ -9,7 +8,6 @@
 #include "http/resources/instances/places.hpp"
 #include "http/resources/instances/sources.hpp"
 #include "http/resources/resources.hpp"
-#include "schemas/basic/units.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::http {
@@ -67,16 +65,6 @@ std::optional<response> create_of_registry(api& a, const request& r, const state
         const auto to = workflows::choose_member(a.work(), by, *now, *i, asked);
         return to ? workflows::create_on(a.work(), by, *std::move(i), *to, start) : to.error();
       });
-}
-
-void add_application_routes(router& routes, api& a) {
-  routes.add("POST", "/internal/applications/{id}", [&a](const request& r, const captures& c) {
-    const row_key key{table::instance,
-                      {units::number(r.parameter("home")).value_or(0)},
-                      {units::number(c.at("id")).value_or(0)}};
-    const auto done = workflows::settle_replica(a.work(), a.for_whom(r), key);
-    return done ? empty_sync() : error(done.error());
-  });
 }
 
 }  // namespace muster::http

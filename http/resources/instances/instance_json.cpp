@@ -154,7 +154,9 @@ std::string whole(const state_view& s, const instance& row, bool is_owner_online
   const auto status = is_owner_online ? status_of(row) : shown_status{"Error", 112};
   json_writer w;
   w.begin_object().field("architecture", row.architecture);
-  write_config(w, "config", row, with_interfaces(s, row, all.devices, row.config), cloud_init);
+  auto shown = with_interfaces(s, row, all.devices, row.config);
+  shown.merge(inherited_from_image(s, row));
+  write_config(w, "config", row, shown, cloud_init);
   w.field("devices", row.devices);
   w.field("ephemeral", row.ephemeral)
       .field("profiles", row.profiles)

@@ -426,6 +426,7 @@ result<instance> merged(const state_view& s, const request& r, const instance& n
   auto i = now;
   const bool is_whole = r.method == "PUT";
   auto devices = body.devices("devices");
+  i.config.merge(inherited_from_image(s, now));
   if (is_whole) i.config.clear();
   for (auto& [key, value] : config.value_or(string_map{})) i.config[key] = value;
   if (is_whole) i.devices.clear();
@@ -434,6 +435,7 @@ result<instance> merged(const state_view& s, const request& r, const instance& n
   if (!is_whole || !is_config_of_another(now, i.config))
     if (auto good = check_identity(s, now, i.config); !good) return good.error();
   drop_shown_only(i.config);
+  drop_inherited(s, now, i.config);
   if (auto good = settle_notes(now.config, i.config, !is_whole); !good) return good.error();
   i.description = body.text("description", is_whole ? "" : i.description);
   i.ephemeral = body.flag("ephemeral", !is_whole && i.ephemeral);

@@ -1,6 +1,7 @@
 #include "http/resources/instances/rebuild.hpp"
 
 #include "actors/scheduler/architecture_rules.hpp"
+#include "actors/workflows/applications/revisions.hpp"
 #include "actors/workflows/instances/remakes.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
 #include "http/resources/instances/instance_json.hpp"
@@ -23,6 +24,10 @@ response rebuild_instance(api& a, const request& r) {
   if (!body) return error(body.error());
   return at_owner(a, r, "Instance not found", [&](const state_view& s, const instance& i) {
     if (i.wanted != power::stopped) return error(400, "Instance must be stopped to be rebuilt");
+    if (workflows::application_keeping(s, i))
+      return error(400, "Cannot rebuild \"" + i.name +
+                            "\": it is a replica of an application. Set "
+                            "application.image in the application's profile instead");
     if (!s.all<instance_snapshot>(workflows::within(i)).empty())
       return error(
           400, "Instances with snapshots cannot be rebuilt: a restore would need the old image");

@@ -3,7 +3,7 @@
 #include "actors/state/networks/host_reports.hpp"
 #include "actors/state/networks/port_mappings.hpp"
 #include "http/resources/networks/named_objects.hpp"
-#include "schemas/applications.hpp"
+#include "schemas/application_replicas.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/network_kinds.hpp"

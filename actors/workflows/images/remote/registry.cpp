@@ -4,6 +4,7 @@
 #include "actors/node/join_token.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/workflows/images/image_updates.hpp"
+#include "actors/workflows/images/remote/registry_logins.hpp"
 #include "actors/workflows/images/remote/runtime_config.hpp"
 #include "actors/workflows/stage.hpp"
 #include "schemas/applications.hpp"
@@ -17,6 +18,7 @@
 #include "storage/identity.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <filesystem>
 #include <sys/stat.h>
 
@@ -25,6 +27,7 @@ namespace muster::workflows {
 namespace {
 
 using registry_words = std::vector<std::string>;
+constexpr std::size_t config_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t layer_digits = 16;  ///< of a digest, in the property oci.layers
 constexpr std::pair<std::string_view, const char*> architectures_of_oci[]{
     {"x86_64", "amd64"},    {"aarch64", "arm64"},      {"i686", "386"},
@@ -65,6 +68,11 @@ std::uint64_t traffic_max(const std::string& manifest) {
   for (const auto& one : layers.value_or(std::vector<json_object>{}))
     bytes += static_cast<std::uint64_t>(std::clamp<std::int64_t>(one.number("size"), 0, layer_max));
   return layers ? beside + times * bytes : without_sizes;
+}
+
+bool is_sha256_digest(const std::string& text) {
+  constexpr std::string_view prefix = "sha256:";
+  return text.starts_with(prefix) && storage::is_fingerprint(text.substr(prefix.size()));
 }
 
 std::string our_architecture(const std::string& name) {
@@ -131,11 +139,51 @@ failure told_by_tool(const failure& why) {
   if (says("unauthorized") || says("denied"))
     return fail(errc::forbidden,
                 text + ": if it is private, name the remote as https://USER:PASSWORD@HOST");
-  const bool is_away = why.code == errc::timed_out || says("pinging container registry");
-  return fail(says("unknown") ? errc::not_found
-              : is_away       ? errc::unavailable
-                              : errc::refused,
+  const auto says_any = [&](std::initializer_list<const char*> parts) {
+    return std::ranges::any_of(parts, says);
+  };
+  // skopeo reports failures only as text.
+  const bool is_away =
+      why.code == errc::timed_out ||
+      says_any({"pinging container registry", "toomanyrequests", "oo many requests",
+                "HTTP status: 5", "StatusCode: 5", "status code from registry 5"});
+  const bool is_missing = says_any(
+      {"manifest unknown", "name unknown", "blob unknown", "not found", "StatusCode: 404"});
+  return fail(is_away      ? errc::unavailable
+              : is_missing ? errc::not_found
+                           : errc::refused,
               text.substr(0, 1000));
+}
+
+/// Returns whether every processor of the architecture runs this variant of it.
+bool is_baseline_variant(const std::string& architecture, const std::string& variant) {
+  return variant.empty() || (architecture == "x86_64" && variant == "v1") ||
+         (architecture == "aarch64" && variant == "v8") ||
+         (architecture == "armv7l" && variant == "v7");
+}
+
+/// Returns the entries of an index that may lead to an image for the architecture, in the order of
+/// the index. Variants for later processors come last, the lowest first.
+std::vector<json_object> entries_for(const std::vector<json_object>& entries,
+                                     const std::string& architecture) {
+  std::vector<json_object> baseline;
+  std::multimap<std::string, json_object> later;
+  for (const auto& one : entries) {
+    const auto type = one.text("mediaType");
+    const auto platform = one.object("platform");
+    if (!one.has("platform")) {
+      if (entries.size() == 1 || type.ends_with("index.v1+json") || type.ends_with("list.v2+json"))
+        baseline.push_back(one);
+    } else if (platform.text("os") == "linux" &&
+               our_architecture(platform.text("architecture")) == architecture) {
+      if (is_baseline_variant(architecture, platform.text("variant")))
+        baseline.push_back(one);
+      else
+        later.emplace(platform.text("variant"), one);
+    }
+  }
+  for (const auto& [variant, one] : later) baseline.push_back(one);
+  return baseline;
 }
 
 /// One image on its way.
@@ -167,6 +215,8 @@ public:
       written = storage::write_passing_file(in("registry.crt"), quest_.from.certificate);
     if (!written) return written.error();
     const auto manifest = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
+    if (!manifest && manifest.error().code == errc::refused && goes_on_())  // it has not said no
+      return fail(errc::unavailable, manifest.error().detail);
     if (!manifest) return manifest.error();
     if (!name_.version.starts_with('@')) name_.version = "@sha256:" + sha256_hex(*manifest);
     manifest_ = *manifest;
@@ -177,16 +227,11 @@ public:
     ::mkdir(layers_folder(ctx_.server().data_dir()).c_str(), 0700);
     ::mkdir(blobs_.c_str(), 0700);
     if (auto chosen = choose_manifest(); !chosen) return chosen;
-    const auto config = skopeo({"inspect", "--config", "--raw", source()}, "--cert-dir=");
+    const auto config = download();
     if (!config) return config.error();
-    const auto copied =
-        skopeo({"copy", "--quiet", "--remove-signatures", "--retry-times=2",
-                "--dest-compress-format=gzip",  // umoci reads no zstd
-                "--dest-shared-blob-dir=" + blobs_, source(), "oci:" + in("oci") + ":it"},
-               "--src-cert-dir=");
-    if (!copied) return copied.error();
     const auto bytes = note_layers(w.properties);
     if (!bytes) return bytes.error();
+    if (auto readable = recompress_zstd(); !readable) return readable;
     const auto runtime = unpack(*bytes);
     const auto said = runtime ? properties_in_runtime_config(*runtime) : runtime.error();
     if (!said) return said.error();
@@ -218,31 +263,77 @@ private:
     return said ? std::move(said) : told_by_tool(said.error());
   }
 
-  /// The one of its architecture. skopeo would fetch any URL that it names.
+  /// Follows indexes to the first manifest for the architecture.
   status choose_manifest() {
-    const auto index = json_object::parse(manifest_);
-    if (const auto several = index ? index->objects("manifests") : std::nullopt;
-        several && !several->empty()) {
-      const auto it = std::find_if(several->rbegin(), several->rend(), [&](const json_object& one) {
-        const auto platform = one.object("platform");
-        return (!one.has("platform") && several->size() == 1) ||
-               (platform.text("os") == "linux" &&
-                our_architecture(platform.text("architecture")) == architecture_);
-      });
-      if (it == several->rend())
+    constexpr int fetches_max = 8;
+    std::vector<json_object> untried;
+    for (int fetches = 0;; ++fetches) {
+      const auto index = json_object::parse(manifest_);
+      const auto entries = index ? index->objects("manifests") : std::nullopt;
+      if (!entries || entries->empty()) break;
+      const auto matching = entries_for(*entries, architecture_);
+      untried.insert(untried.end(), matching.rbegin(), matching.rend());
+      if (untried.empty())
         return fail(errc::not_found,
                     "the image is not there for the architecture " + architecture_);
-      const auto digest = it->text("digest");
-      if (!digest.starts_with("sha256:") || !storage::is_fingerprint(digest.substr(7)))
+      if (fetches == fetches_max)
+        return fail(errc::bad_request,
+                    "the image has more than " + std::to_string(fetches_max) + " nested indexes");
+      const auto digest = untried.back().text("digest");
+      untried.pop_back();
+      if (!is_sha256_digest(digest))
         return fail(errc::bad_request, "the image names a manifest by what is no digest");
       name_.version = "@" + digest;
       auto one = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
       if (!one) return one.error();
       manifest_ = *std::move(one);
     }
+    // skopeo would fetch any URL that the manifest names.
     if (!may_have_field(manifest_, "urls") && !may_have_field(manifest_, "manifests")) return ok();
     return fail(errc::bad_request,
                 "the image has parts that lie outside its registry, or lists within lists");
+  }
+
+  /// Downloads the layers that the project's cache lacks, and returns the image's configuration.
+  /// Each run of skopeo costs a request for the manifest, which registries meter. An image in OCI
+  /// format is stored unchanged, with its configuration. The conversion of one in Docker's format
+  /// drops the health check, so its configuration needs a further run.
+  result<std::string> download() const {
+    const auto manifest = json_object::parse(manifest_);
+    const auto digest = manifest ? manifest->object("config").text("digest") : "";
+    const bool is_oci = manifest && is_sha256_digest(digest) &&
+                        manifest->object("config").text("mediaType") ==
+                            "application/vnd.oci.image.config.v1+json" &&
+                        manifest->text("mediaType").find("docker") == std::string::npos;
+    auto config =
+        is_oci ? std::string{} : skopeo({"inspect", "--config", "--raw", source()}, "--cert-dir=");
+    if (!config) return config;
+    const auto copied =
+        skopeo({"copy", "--quiet", "--remove-signatures", "--retry-times=2",
+                is_oci ? "--preserve-digests" : "--dest-compress-format=gzip",
+                "--dest-shared-blob-dir=" + blobs_, source(), "oci:" + in("oci") + ":it"},
+               "--src-cert-dir=");
+    if (!copied) return copied.error();
+    return is_oci ? storage::read_file(blobs_ + "/sha256/" + digest.substr(digest.find(':') + 1),
+                                       config_bytes_max)
+                  : config;
+  }
+
+  /// umoci reads no zstd. The cache keeps such layers as the registry has them, so that the next
+  /// image finds them, and this pull continues with a converted copy.
+  status recompress_zstd() {
+    if (manifest_.find("+zstd") == std::string::npos) return ok();
+    if (::rename(in("oci").c_str(), in("zstd").c_str()) != 0 ||
+        ::mkdir(in("gzip").c_str(), 0700) != 0)
+      return fail(errc::refused, "Failed to prepare the conversion in " + place_->folder() + ": " +
+                                     std::strerror(errno));
+    const auto converted =
+        skopeo({"--insecure-policy", "copy", "--quiet", "--dest-compress-format=gzip",
+                "--src-shared-blob-dir=" + blobs_, "--dest-shared-blob-dir=" + in("gzip"),
+                "oci:" + in("zstd") + ":it", "oci:" + in("oci") + ":it"},
+               "--src-cert-dir=");
+    blobs_ = in("gzip");
+    return converted ? ok() : status(converted.error());
   }
 
   /// Gives how large they are.
@@ -386,12 +477,18 @@ result<image> pull_for_instance(const context& ctx, const caller& by, const imag
   w.auto_update = units::is_true(
       image_setting(*ctx.server().local_view(), where, "images.auto_update_cached", "true"));
   const auto pulled = pull_from_registry(ctx, by, quest, w, h);
-  if (pulled) return pulled->row;
+  if (pulled) {
+    const auto stored = replace_logins(ctx, by, where, quest.from);
+    return stored ? result<image>(pulled->row) : stored.error();
+  }
   const auto earlier = newest_image(ctx, where, [&](const image& i) {
     return i.origin == quest.from && architectures::can_run(quest.architecture, i.architecture);
   });
-  if (earlier && pulled.error().code == errc::unavailable) return *earlier;
-  return pulled.error();
+  if (!earlier || pulled.error().code != errc::unavailable) return pulled.error();
+  ctx.log("warning", "Using the stored copy of image " + quest.from.alias +
+                         ", as its registry is not available: " + pulled.error().detail);
+  say_progress(h, "The registry is not available: using the stored copy of the image");
+  return *earlier;
 }
 
 void drop_unused_layers(const context& ctx) {

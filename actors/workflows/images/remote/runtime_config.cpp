@@ -46,9 +46,13 @@ result<string_map> properties_in_runtime_config(const std::string& json) {
       {"oci.signal", signal_named(value_in(all->map("annotations").value_or(string_map{}),
                                            "org.opencontainers.image.stopSignal"))},
       {"oci.volumes", join_command(volumes_in(*all))}};
-  for (const auto& one : process.list("env").value_or(config_words{}))
-    if (const auto equals = one.find('='); equals != std::string::npos && equals != 0)
-      said["environment." + one.substr(0, equals)] = one.substr(equals + 1);
+  auto& empty = said["oci.empty_variables"];  // a key cannot have an empty value
+  for (const auto& one : process.list("env").value_or(config_words{})) {
+    const auto equals = one.find('=');
+    if (equals == std::string::npos || equals == 0) continue;
+    said["environment." + one.substr(0, equals)] = one.substr(equals + 1);
+    if (equals + 1 == one.size()) empty += (empty.empty() ? "" : ",") + one.substr(0, equals);
+  }
   std::erase_if(said, [](const auto& item) { return item.second.empty(); });
   const auto good = text_rules::check_config(said);
   if (!good) return fail(errc::bad_request, "the image cannot be run: " + good.error().detail);
@@ -61,15 +65,20 @@ string_map health_check_in(const std::string& json) {
   const auto check = all->object("config").object("Healthcheck");
   auto test = check.list("Test").value_or(config_words{});
   if (test.size() < 2) return {};
-  if (test.front() == "CMD-SHELL") test.insert(test.begin() + 1, {"/bin/sh", "-c"});
+  if (test.front() != "CMD" && test.front() != "CMD-SHELL") return {};
+  auto shell = all->object("config").list("Shell").value_or(config_words{});
+  if (shell.empty()) shell = {"/bin/sh", "-c"};
+  if (test.front() == "CMD-SHELL") test.insert(test.begin() + 1, shell.begin(), shell.end());
   string_map said{{"oci.healthcheck", join_command({test.begin() + 1, test.end()})}};
+  constexpr std::int64_t day_s = 86'400;
   constexpr std::int64_t second_ns = 1'000'000'000;
   for (const auto& [field, key, unit] : {std::tuple{"Interval", "interval", second_ns},
                                          {"Timeout", "timeout", second_ns},
                                          {"StartPeriod", "start", second_ns},
                                          {"Retries", "retries", 1}})
-    if (const auto n = check.number(field) / unit; n > 0)
-      said[std::string("oci.healthcheck.") + key] = std::to_string(n);
+    if (const auto n = check.number(field); n > 0)  // rounded up to whole seconds
+      said[std::string("oci.healthcheck.") + key] =
+          std::to_string(std::min<std::int64_t>((n - 1) / unit + 1, day_s));
   return text_rules::check_config(said) ? said : string_map{};
 }
 

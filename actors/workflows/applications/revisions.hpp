@@ -1,0 +1,42 @@
+#pragma once
+#include "schemas/application_replicas.hpp"
+
+#include <chrono>
+
+/// Derives revisions from a profile, and replicas and profiles from a revision. Pure.
+namespace muster::workflows {
+
+enum class rollout_strategy : unsigned char { automatic, start_first, stop_first };
+
+/// The `application.*` keys of a profile.
+struct application_settings {
+  std::size_t replicas = 0;
+  rollout_strategy strategy = rollout_strategy::automatic;
+  bool is_paused = false;
+  bool rolls_back = true;
+  std::chrono::seconds drain{2};
+  std::chrono::seconds timeout{120};
+  std::optional<std::chrono::seconds> min_healthy{};
+};
+/// Returns nothing if the profile is no application.
+std::optional<application_settings> settings_of(const profile& p);
+/// Returns the application that would replace this instance, or nothing.
+std::optional<profile> application_keeping(const state_view& s, const instance& i);
+
+/// Returns the revision that the profile describes now, without a number.
+/// @errors errc::not_found: `application.image` names no image
+result<application_revision> described_revision(const state_view& s, const profile& p);
+/// Returns whether the replica was created from a revision with the same version.
+bool has_version(const instance& replica, const application_revision& revision);
+/// Gives an instance the settings of a revision, so that profiles no longer change them.
+void pin_to(instance& replica, const application_revision& revision);
+/// Returns a new replica without a name. @errors errc::not_found: the revision's image is gone
+result<instance> replica_from(const state_view& s, const profile& p,
+                              const application_revision& revision);
+
+/// Returns the profile with the image and the settings of an earlier revision.
+/// @param number 0: the last revision that has served and differs from the profile
+/// @errors errc::bad_request, errc::not_found
+result<profile> undone(const state_view& s, const profile& p, std::uint64_t number);
+
+}  // namespace muster::workflows

@@ -1,0 +1,347 @@
+#include "actors/workflows/applications/rollout.hpp"
+
+#include "actors/instances/applications/endings.hpp"
+#include "actors/workflows/applications/replica_steps.hpp"
+#include "actors/workflows/instances/creation.hpp"
+#include "schemas/applications.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/projects.hpp"
+
+#include <algorithm>
+#include <thread>
+
+namespace muster::workflows {
+
+namespace {
+
+using namespace std::chrono_literals;
+constexpr auto after_a_failed_step = 10s;
+constexpr std::size_t failed_steps_max = 3;  ///< until the rollout counts as failed
+constexpr std::uint64_t exits_max = 4;       ///< of a new replica's program, until then
+
+std::optional<warning> find_open_warning(const state_view& s, std::string_view type,
+                                         const row_key& about) {
+  for (auto& w : s.referring<warning>(by_subject(about)))
+    if (w.type == type && w.status != warning_status::resolved) return std::move(w);
+  return std::nullopt;
+}
+
+bool is_on_offline_member(const state_view& s, const instance& i) {
+  return s.row<member_standing>({}, {i.owner.value}).value_or(member_standing{}).is_offline;
+}
+
+bool is_on_evacuated_member(const state_view& s, const instance& i) {
+  return !may_receive(s.row<member>({}, {i.owner.value}).value_or(member{}));
+}
+
+/// Returns whether a user has stopped the replica. With `boot.autorestart=false` its program may
+/// have ended, and a successor would end as well.
+bool was_stopped(const state_view& s, const instance& i) {
+  return intent_of(i) == power::stopped && i.status == instance_status::stopped &&
+         !has_never_run(i) && !i.config.contains(was_running_key) &&
+         units::flag(value_in(expand(s, i).config, "boot.autorestart")).value_or(true);
+}
+
+/// Returns a load balancer port at which only the replicas of other versions answer.
+std::string port_lost_by(const instance& successor, const std::vector<instance>& serving) {
+  for (const auto& port : units::words(value_in(successor.config, closed_ports_key)))
+    for (const auto& other : serving)
+      if (value_in(other.config, replica_version_key) !=
+              value_in(successor.config, replica_version_key) &&
+          std::ranges::count(units::words(value_in(other.config, closed_ports_key)), port) == 0)
+        return port;
+  return {};
+}
+
+/// Returns whether the step belongs to an update, and not to keeping the number of replicas.
+bool is_update_step(const renewal_step& step, std::size_t wanted,
+                    const std::vector<application_replica>& all) {
+  const auto present = static_cast<std::size_t>(std::ranges::count_if(all, [](const auto& r) {
+    return !r.is_away && !r.is_broken && !r.leaves && !r.is_displaced;
+  }));
+  if (step.adds) return present >= wanted && !step.adds_last_good;
+  return present == wanted && std::ranges::any_of(all, [&](const application_replica& r) {
+           return step.retires == r.id && r.serves && !r.is_displaced;
+         });
+}
+
+/// Describes a replica that does not run, and is not replaced because it holds data or an address.
+std::string stranded_replica(const state_view& s, const std::vector<instance>& replicas) {
+  for (const auto& i : replicas) {
+    const bool is_left_behind =
+        s.row<member>({}, {i.owner.value}).value_or(member{}).state == member_state::evacuated;
+    if (is_on_offline_member(s, i) || was_stopped(s, i) || is_left_behind)
+      return i.name + " does not serve (" + why_not_serving(s, i) +
+             "). It is not replaced, as it holds the application's data or address";
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string open_warning(const state_view& s, std::string_view type, const row_key& about) {
+  return find_open_warning(s, type, about).value_or(warning{}).message;
+}
+
+std::string failure_text(const profile& p, const application_revision& failed) {
+  return "Failed to roll out revision " + std::to_string(failed.number()) + ": " + failed.failure +
+         ". Correct the profile, or run \"muster app undo " + p.name + "\"";
+}
+
+std::string why_not_serving(const state_view& s, const instance& replica) {
+  if (is_serving(s, replica)) return {};
+  if (is_on_offline_member(s, replica)) return "its member is offline";
+  if (replica.config.contains(replica_leaves_key)) return "it is being retired";
+  if (replica.status == instance_status::error) return "its files are lost";
+  if (replica.status == instance_status::frozen) return "it is paused";
+  if (has_never_run(replica) || replica.status == instance_status::creating)
+    return "it has not started";
+  if (replica.wanted == power::stopped) return "it is stopped";
+  if (value_in(replica.config, health_key) == "unhealthy") return "its health check fails";
+  if (find_open_warning(s, instances::application_ends, key_of(replica)))
+    return "its program keeps exiting";
+  const auto unready = value_in(replica.config, unready_key);
+  return unready.empty() ? "its health check has not passed yet" : unready;
+}
+
+/// What one reconciliation has found.
+struct rollout::observation {
+  const state_view& s;
+  const profile& application;
+  const application_settings& settings;
+  application_revision target;
+  std::optional<application_revision> last_good{};
+  std::vector<instance> rows{};
+  std::vector<instance> serving{};
+  std::vector<application_replica> replicas{};  ///< in the order of `rows`
+  renewal_policy policy{};
+};
+
+void rollout::report(const profile& p, const std::string& text) {
+  if (open_warning(*ctx_.server().local_view(), application_lacks, key_of(p)) == text) return;
+  const auto by = the_cluster("application");
+  // If this fails, the next reconciliation finds the same difference.
+  (void)(text.empty()
+             ? ctx_.submit(by, settle_warning{application_lacks, {}, key_of(p)})
+             : ctx_.submit(by,
+                           raise_warning{application_lacks, {}, key_of(p), text, severity::high}))
+      .ok();
+}
+
+/// Returns false while a step is under way.
+bool rollout::take_step_result() {
+  if (!step_.valid()) return true;
+  if (step_.wait_for(0s) != std::future_status::ready) return false;
+  const auto done = step_.get();
+  step_failure_ = done ? "" : done.error().detail;
+  failed_steps_ = done ? 0 : failed_steps_ + 1;
+  if (!done) not_before_ = clock::now() + after_a_failed_step;
+  if (adds_last_good_ && failed_steps_ >= failed_steps_max) {
+    lacks_last_good_ = true;
+    failed_steps_ = 0;
+  }
+  return true;
+}
+
+/// Returns the revision that the replicas are to have, and stores it first if it is new. While the
+/// profile names no image, the replicas keep the latest stored revision.
+std::optional<application_revision> rollout::target_revision(const state_view& s, const profile& p,
+                                                             const application_settings& settings,
+                                                             std::string& problem) {
+  const auto stored = revisions_of(s, p);
+  auto described = described_revision(s, p);
+  if (!described && settings.replicas != 0) problem = described.error().detail;
+  if (!stored.empty() &&
+      (!described || settings.is_paused || described->version == stored.back().version))
+    return stored.back();
+  if (!described && settings.replicas == 0) return application_revision{};
+  if (!described) {
+    report(p, problem);
+    lacks_image_ = !open_warning(s, application_lacks, key_of(p)).empty();
+    return std::nullopt;
+  }
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return *described;
+  described->head.id = {stored.empty() ? 1 : stored.back().number() + 1};
+  if (!stored.empty()) {
+    described->data_volumes = stored.back().data_volumes;
+    described->data_members = stored.back().data_members;
+  }
+  report(p, "");  // it was about the revision before
+  if (const auto done = ctx_.submit(the_cluster("application"), record_revision{*described}); !done)
+    report(p, "Failed to store a new revision: " + done.error().detail);
+  else
+    ctx_.log("info", "Rolling out revision " + std::to_string(described->number()) +
+                         " of application " + project_name(s, p.head.project) + "/" + p.name);
+  return std::nullopt;
+}
+
+/// A new replica counts when it has served for a while: without a check, it may be about to end.
+void rollout::observe_replicas(observation& seen) {
+  decltype(serving_since_) still;
+  decltype(awaited_since_) awaited;
+  const auto now = clock::now();
+  for (const auto& i : seen.rows)
+    if (is_serving(seen.s, i)) seen.serving.push_back(i);
+  for (const auto& i : seen.rows) {
+    auto& r = seen.replicas.emplace_back(application_replica{i.head.id, i.owner});
+    const bool is_evacuated = is_on_evacuated_member(seen.s, i);
+    r.is_current = has_version(i, seen.target);
+    r.is_last_good = !r.is_current && seen.last_good && has_version(i, *seen.last_good);
+    r.is_away = is_on_offline_member(seen.s, i) ||
+                (seen.policy.is_tied && is_evacuated && seen.settings.replicas != 0);
+    r.is_displaced = is_evacuated || was_stopped(seen.s, i);
+    r.is_broken = i.status == instance_status::error;
+    r.leaves = i.config.contains(replica_leaves_key);
+    if (is_serving(seen.s, i)) {
+      // A new leader takes the time of the last change for the start of the service.
+      const std::chrono::milliseconds unchanged(wall_ms() -
+                                                std::min(wall_ms(), i.head.modified_ms));
+      const std::pair run{i.head.id, i.last_used_ms};
+      const auto since = still[run] =
+          serving_since_.try_emplace(run, now - unchanged).first->second;
+      const auto needed =
+          seen.settings.min_healthy.value_or(i.config.contains(health_key) ? 1s : 5s);
+      r.serves = !r.is_current || (now - since > needed && port_lost_by(i, seen.serving).empty());
+      if (now - since <= needed) continue;
+    }
+    if (r.serves || r.is_away || r.is_displaced) continue;
+    awaited[r.id] = awaited_since_.try_emplace(r.id, now).first->second;
+    const auto exits = find_open_warning(seen.s, instances::application_ends, key_of(i));
+    r.is_overdue = now - awaited[r.id] > seen.settings.timeout ||
+                   value_in(i.config, health_key) == "unhealthy" ||
+                   (exits && exits->count >= exits_max) ||
+                   (has_never_run(i) && failed_steps_ >= failed_steps_max);
+    if (r.is_overdue) awaited[r.id] = clock::time_point{} - seen.settings.timeout;  // and stays so
+  }
+  serving_since_ = std::move(still);
+  awaited_since_ = std::move(awaited);
+}
+
+/// Returns why a replica of the wanted revision holds up the rollout, or an empty text.
+std::string rollout::stall_of(const observation& seen) const {
+  for (std::size_t n = 0; n < seen.rows.size(); ++n) {
+    const auto& r = seen.replicas[n];
+    const auto& i = seen.rows[n];
+    if (!r.is_current || !r.is_overdue || r.leaves) continue;
+    auto why =
+        has_never_run(i) && !step_failure_.empty() ? step_failure_ : why_not_serving(seen.s, i);
+    if (why.empty()) why = "port " + port_lost_by(i, seen.serving) + " does not answer";
+    return i.name + " does not serve (" + why + "). See \"muster logs " + i.name + "\"";
+  }
+  const bool lacks_replicas = seen.rows.size() < seen.settings.replicas;
+  return failed_steps_ >= failed_steps_max && !adds_last_good_ && lacks_replicas ? step_failure_
+                                                                                 : "";
+}
+
+/// Stores whether the revision has served or failed, and where the data is. Returns whether the
+/// stored revision was up to date.
+bool rollout::store_progress(const observation& seen, const std::string& stall) {
+  if (seen.target.number() == 0) return true;
+  auto next = seen.target;
+  note_data_of(seen.s, seen.application, seen.rows, next);
+  const auto proven = static_cast<std::size_t>(std::ranges::count_if(
+      seen.replicas, [](const application_replica& r) { return r.is_current && r.serves; }));
+  const bool is_undone = seen.policy.stops_first && seen.policy.rolls_back && seen.last_good;
+  if (proven != 0 && proven >= seen.settings.replicas) next.has_served = true;
+  if (next.has_served || (stall.empty() && proven != 0 && !is_undone))
+    next.failure.clear();
+  else if (next.failure.empty())
+    next.failure = stall;
+  if (next == seen.target) return true;
+  const auto done = ctx_.submit(the_cluster("application"), record_revision{next});
+  const auto name = "revision " + std::to_string(next.number()) + " of application " +
+                    project_name(seen.s, next.home) + "/" + seen.application.name;
+  if (!done)
+    report(seen.application,
+           "Failed to store the progress of " + name + ": " + done.error().detail);
+  else if (next.has_served && !seen.target.has_served)
+    ctx_.log("info", "All replicas serve with " + name);
+  else if (!next.failure.empty() && seen.target.failure.empty())
+    ctx_.log("warning", "Failed to roll out " + name + ": " + next.failure);
+  return false;
+}
+
+rollout::step_work rollout::work_for(const observation& seen, const renewal_step& step) {
+  const auto& ctx = ctx_;
+  const auto& p = seen.application;
+  adds_last_good_ = step.adds_last_good;
+  if (step.adds) {
+    const auto& from = step.adds_last_good && seen.last_good ? *seen.last_good : seen.target;
+    return [&ctx, p, from, latest = seen.target](const caller& by) {
+      return add_replica(ctx, by, p, from, latest);
+    };
+  }
+  for (std::size_t n = 0; n < seen.rows.size(); ++n) {
+    const auto& i = seen.rows[n];
+    const auto& r = seen.replicas[n];
+    if (step.retires == i.head.id) {
+      // The successor's place is checked while this replica still runs.
+      const bool makes_room = seen.policy.stops_first && r.serves && !r.is_current &&
+                              seen.serving.size() <= seen.settings.replicas && !r.is_displaced;
+      return [&ctx, p, i, makes_room, latest = seen.target,
+              drain = seen.settings.drain](const caller& by) {
+        const auto may = makes_room ? check_successor(ctx, p, latest, i) : ok();
+        return may ? retire_replica(ctx, by, i, drain) : may;
+      };
+    }
+    if (!step.retires && (r.is_current || r.is_last_good) && !r.is_away && !r.is_displaced &&
+        has_never_run(i))
+      return [&ctx, i](const caller& by) { return have_settled(ctx, by, i); };
+  }
+  return {};
+}
+
+void rollout::begin(step_work work) {
+  std::packaged_task<status()> task(
+      [work = std::move(work)] { return work(the_cluster("application")); });
+  step_ = task.get_future();
+  std::thread(std::move(task)).detach();
+}
+
+void rollout::reconcile(const profile& p, const application_settings& settings) {
+  if (!take_step_result()) return;
+  const auto s = ctx_.server().local_view();
+  lacks_image_ = false;
+  std::string problem;
+  auto target = target_revision(*s, p, settings, problem);
+  if (!target) return;
+  if (const auto version = target->version + std::to_string(settings.replicas);
+      std::exchange(version_, version) != version) {
+    step_failure_.clear();
+    failed_steps_ = 0;
+    not_before_ = {};
+    lacks_last_good_ = false;
+  }
+  observation seen{*s, p, settings, *std::move(target)};
+  seen.rows = replicas_of(*s, p);
+  if (const auto pinned = pin_earlier_replica(ctx_, seen.rows, seen.target); !pinned || *pinned)
+    return pinned ? void() : report(p, pinned.error().detail);
+  const auto stored = revisions_of(*s, p);
+  if (const auto* good = last_good_revision(stored, seen.target.version);
+      good && !seen.target.has_served && !lacks_last_good_ && replica_from(*s, p, *good))
+    seen.last_good = *good;
+  const auto next = replica_from(*s, p, seen.target);
+  seen.policy =
+      policy_for(settings, next ? exclusive_resources_of(*s, p, *next) : exclusive_resources{});
+  seen.policy.has_last_good = seen.last_good.has_value();
+  seen.policy.has_failed = !seen.target.failure.empty();
+  observe_replicas(seen);
+  const auto stall = stall_of(seen);
+  if (!store_progress(seen, stall)) return;
+  auto step = next_renewal_step(settings.replicas, seen.replicas, seen.policy);
+  if (settings.is_paused && is_update_step(step, settings.replicas, seen.replicas)) step = {};
+  auto work = work_for(seen, step);
+  if (!work) step_failure_.clear();
+  const auto failed = seen.policy.has_failed ? failure_text(p, seen.target) : "";
+  const auto stranded = seen.policy.is_tied ? stranded_replica(*s, seen.rows) : "";
+  for (const auto& text : {step_failure_, failed, stall, stranded})
+    if (problem.empty() && settings.replicas != 0) problem = text;
+  report(p, problem.empty() ? step_failure_ : problem);
+  if (work && clock::now() >= not_before_) begin(std::move(work));
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,57 @@
+#pragma once
+#include "actors/workflows/applications/exclusive_resources.hpp"
+#include "actors/workflows/context.hpp"
+
+#include <future>
+
+namespace muster::workflows {
+
+inline constexpr const char* application_lacks = "Application is not as its profile says";
+
+/// Returns why a replica does not serve, or an empty text if it serves.
+std::string why_not_serving(const state_view& s, const instance& replica);
+/// Describes the failed rollout of a revision, and what to do.
+std::string failure_text(const profile& p, const application_revision& failed);
+/// Returns the message of the open warning of this type about the object, or an empty text.
+std::string open_warning(const state_view& s, std::string_view type, const row_key& about);
+
+/// Brings the replicas of one application to its latest revision. It takes one step at a time, on a
+/// thread of its own.
+class rollout {
+public:
+  explicit rollout(const context& ctx) : ctx_(ctx) {}
+
+  void reconcile(const profile& p, const application_settings& settings);
+  /// Returns whether nothing but a change of the records can give it work.
+  [[nodiscard]] bool waits_for_change() const { return lacks_image_; }
+  /// Raises the application's warning, or resolves it if the text is empty.
+  void report(const profile& p, const std::string& text);
+
+private:
+  struct observation;
+  using step_work = std::function<status(const caller&)>;
+
+  bool take_step_result();
+  std::optional<application_revision> target_revision(const state_view& s, const profile& p,
+                                                      const application_settings& settings,
+                                                      std::string& problem);
+  void observe_replicas(observation& seen);
+  [[nodiscard]] std::string stall_of(const observation& seen) const;
+  bool store_progress(const observation& seen, const std::string& stall);
+  step_work work_for(const observation& seen, const renewal_step& step);
+  void begin(step_work work);
+
+  const context& ctx_;
+  std::future<status> step_;
+  clock::time_point not_before_;
+  std::string step_failure_;
+  std::size_t failed_steps_ = 0;  ///< in a row
+  bool adds_last_good_ = false;   ///< what the step under way does
+  bool lacks_last_good_ = false;  ///< a replica of the last good revision could not be created
+  bool lacks_image_ = false;      ///< and the warning about that is raised
+  std::string version_;           ///< that these fields are about
+  std::map<std::pair<object_id, std::uint64_t>, clock::time_point> serving_since_;
+  std::map<object_id, clock::time_point> awaited_since_;
+};
+
+}  // namespace muster::workflows

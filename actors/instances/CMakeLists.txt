@@ -14,7 +14,7 @@ muster_library(muster_sftp SOURCES files/packets.cpp files/server.cpp LINKS must
 muster_library(muster_box_verbs
   SOURCES ids/user_ids.cpp lxc/mounts.cpp lxc/lxcfs.cpp lxc/lxc_config.cpp box/attaching.cpp box/container_helper.cpp devices/disks.cpp devices/ends/lent_link.cpp devices/nics.cpp devices/device_rules.cpp devices/routed_nics.cpp lxc/hooks.cpp devices/proxies.cpp devices/fit.cpp
           trees/copy_tree.cpp trees/pack.cpp travel/parcel.cpp travel/foreign.cpp travel/folder_verbs.cpp files/file_server.cpp files/image_texts.cpp templates/template_files.cpp
-          applications/application_start.cpp applications/image_volumes.cpp applications/registry_verbs.cpp applications/shared_files.cpp box/outside_program.cpp box/seclusion.cpp replicas/replica_copy.cpp trees/restic_verb.cpp
+          applications/application_start.cpp applications/image_volumes.cpp applications/registry_verbs.cpp applications/shared_files.cpp box/outside_program.cpp box/seclusion.cpp replicas/replica_copy.cpp trees/restic_verb.cpp trees/sparse_writes.cpp
           travel/refreshing.cpp replicas/rounds.cpp replicas/round_steps.cpp replicas/mirror_sending.cpp replicas/mirror_taking.cpp replicas/mirror_opening.cpp replicas/pauses.cpp
           machines/machine_files.cpp machines/hardware_file.cpp machines/qmp.cpp machines/qemu.cpp machines/launch.cpp machines/monitor.cpp machines/copying.cpp machines/agent_calls.cpp
           machines/cdroms.cpp machines/taps.cpp machines/fitting.cpp machines/disk_files.cpp machines/life.cpp machines/machine_verbs.cpp machines/agent/channels.cpp machines/agent/messages.cpp

@@ -50,6 +50,8 @@ status watch_outside(int processes, pid_t child, const outside_program& what) {
         return fail(errc::too_large, "it holds too much for its size");
       told = now;
       (void)storage::write_all(STDOUT_FILENO, ".");
+    } else {
+      (void)storage::write_all(STDOUT_FILENO, " ");
     }
   }
   return ok();
@@ -73,7 +75,8 @@ status run_outside(outside_program what) {
   (void)::signal(SIGPIPE, SIG_IGN);
   const storage::descriptor processes(what.processes >= 0 ? ::dup(what.processes)
                                                           : ::open("/proc", O_PATH | O_CLOEXEC));
-  const storage::descriptor output(::memfd_create("output", MFD_CLOEXEC));
+  const storage::descriptor output(what.discards_output ? ::open("/dev/null", O_RDWR | O_CLOEXEC)
+                                                        : ::memfd_create("output", MFD_CLOEXEC));
   const pid_t child = output.fd < 0 ? -1 : ::fork();
   if (child < 0) return fail(errc::unavailable, std::string("fork: ") + std::strerror(errno));
   if (child == 0) {
@@ -106,8 +109,12 @@ result<std::string> ask_outside(const std::string& verb, const helper_wish& w,
   const auto end = std::chrono::steady_clock::now() + std::chrono::hours(48);
   std::string output;
   bool has_begun = false;
+  auto last_progress = std::chrono::steady_clock::now();
   const auto take = [&](std::string_view part) -> status {
     if (!has_begun) {
+      const auto now = std::chrono::steady_clock::now();
+      if (part.find_first_not_of(' ') != std::string_view::npos) last_progress = now;
+      if (now - last_progress > silence) return fail(errc::timed_out, "no progress");
       const auto dots = part.find('\n');
       has_begun = dots != std::string_view::npos;
       part.remove_prefix(has_begun ? dots + 1 : part.size());

@@ -66,6 +66,12 @@ constexpr std::uint32_t exclusive = 32;
 
 /// An extension of our own, for small files: path, how it is opened, attributes, content.
 constexpr const char* put_name = "put@muster";
+/// Extensions for restores, which do not follow a link. The first takes a path, the name of an
+/// extended attribute and its value; the second a path and a name; the third a path and attributes,
+/// of which it sets the owner and the times.
+constexpr const char* set_xattr_name = "lsetxattr@muster";
+constexpr const char* remove_xattr_name = "lremovexattr@muster";
+constexpr const char* change_link_name = "lsetstat@muster";
 constexpr std::uint32_t same_owner = 0xffffffff;
 
 struct attributes {

@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 #include <vector>
 
@@ -116,7 +117,7 @@ std::pair<int, int> open_regular(const std::string& path, std::uint32_t how,
                                  const attributes& first) {
   const int fd = open_file_at(path, flags_of(how), first);
   if (fd < 0) return {-1, errno};
-  struct stat about {};
+  struct stat about{};
   if (::fstat(fd, &about) == 0 && (S_ISREG(about.st_mode) || S_ISDIR(about.st_mode)))
     return {fd, 0};
   ::close(fd);
@@ -325,7 +326,7 @@ std::string server::put(question& q) {
 std::string server::look(question& q) {
   const auto path = q.path();
   if (!q.in.is_good()) return damaged(q.id);
-  struct stat s {};
+  struct stat s{};
   const int looked = q.what == kind::stat ? ::stat(path.c_str(), &s) : ::lstat(path.c_str(), &s);
   return looked == 0 ? q.begin(kind::attributes).about(attributes_of(s)).take() : told(q.id, errno);
 }
@@ -333,7 +334,7 @@ std::string server::look(question& q) {
 std::string server::look_at_open(question& q) {
   const auto* f = find(q.in.text());
   if (!f) return damaged(q.id);
-  struct stat s {};
+  struct stat s{};
   return ::fstat(f->folder ? ::dirfd(f->folder) : f->fd, &s) == 0
              ? q.begin(kind::attributes).about(attributes_of(s)).take()
              : told(q.id, errno);
@@ -358,7 +359,7 @@ std::string server::list(question& q) {
   std::vector<std::pair<std::string, struct stat>> all;
   const dirent* entry = nullptr;
   while (all.size() < names_a_packet && (errno = 0, entry = ::readdir(f->folder)) != nullptr) {
-    struct stat s {};
+    struct stat s{};
     if (::fstatat(::dirfd(f->folder), entry->d_name, &s, AT_SYMLINK_NOFOLLOW) == 0)
       all.emplace_back(entry->d_name, s);  // else it has gone meanwhile
   }
@@ -415,10 +416,41 @@ std::string server::link(question& q) {
   return q.in.is_good() ? told_of(q.id, ::symlink(to.c_str(), path.c_str())) : damaged(q.id);
 }
 
+namespace {
+
+/// Sets or removes an extended attribute. Those that overlayfs or security modules read are
+/// refused.
+std::string change_xattr(std::uint32_t id, packet_reader& in, const std::string& path, bool sets) {
+  const auto name = in.path();
+  const auto value = sets ? in.text() : std::string_view{};
+  if (!in.is_good()) return damaged(id);
+  const bool is_allowed = (name.starts_with("user.") && !name.starts_with("user.overlay.")) ||
+                          name.starts_with("system.posix_acl_") || name == "security.capability";
+  if (!is_allowed) return told(id, EPERM);
+  if (sets)
+    return told_of(id, ::lsetxattr(path.c_str(), name.c_str(), value.data(), value.size(), 0));
+  const bool is_gone =
+      ::lremovexattr(path.c_str(), name.c_str()) == 0 || errno == ENODATA || errno == ENOTSUP;
+  return told(id, is_gone ? 0 : errno);
+}
+
+std::string change_link(std::uint32_t id, packet_reader& in, const std::string& path) {
+  const auto to = in.about();
+  if (!in.is_good() || !to.owner || !to.times) return damaged(id);
+  if (::lchown(path.c_str(), to.owner->first, to.owner->second) != 0) return told(id, errno);
+  const timespec times[2]{{to.times->first, 0}, {to.times->second, 0}};
+  return told_of(id, ::utimensat(AT_FDCWD, path.c_str(), times, AT_SYMLINK_NOFOLLOW));
+}
+
+}  // namespace
+
 std::string server::extended(question& q) {
   const auto name = q.in.text();
   if (name == put_name) return put(q);
   const auto first = q.path();
+  if (name == set_xattr_name || name == remove_xattr_name)
+    return change_xattr(q.id, q.in, first, name == set_xattr_name);
+  if (name == change_link_name) return change_link(q.id, q.in, first);
   if (name == "posix-rename@openssh.com" || name == "hardlink@openssh.com") {
     const auto second = q.path();
     if (!q.in.is_good()) return damaged(q.id);
@@ -433,7 +465,7 @@ std::string server::extended(question& q) {
   }
   if (name != "statvfs@openssh.com")
     return told(q.id, outcome::unsupported, "Operation unsupported");
-  struct statvfs s {};
+  struct statvfs s{};
   if (::statvfs(first.c_str(), &s) != 0) return told(q.id, errno);
   auto out = q.begin(kind::extended_reply);
   for (const std::uint64_t n :

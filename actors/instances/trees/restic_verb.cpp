@@ -4,6 +4,7 @@
 #include "actors/instances/box/seclusion.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/travel/parcel.hpp"
+#include "actors/instances/trees/sparse_writes.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
 #include "storage/written_disk.hpp"
@@ -90,6 +91,9 @@ status run_restic(const helper_wish& w) {
     disks.emplace_back(value);
   }
   if (::chdir(restic_files) != 0) return fail(errc::refused, "restic has no folder to work in");
+  restic.discards_output = w.options.contains("discard");
+  std::optional<sparse_writes> sparse;
+  if (w.options.contains("sparse")) sparse.emplace();
   auto done = run_outside(std::move(restic));
   for (const auto& disk : disks)
     if (done) done = disk.sync();

@@ -14,7 +14,10 @@ inline constexpr const char* restic_secrets = "/run/muster-vault/secrets";
 ///   show:NAME    a folder, to be read            fill:NAME    an empty one, to be written
 ///   below        an unpacked image: `show:rootfs` is what a container has written over it
 ///   root         a new folder, in which `rootfs` comes to lie as the wish's container is to have
-///   it written      another folder that it writes to
+///                it
+///   written      another folder that it writes to
+///   sparse       zeros in the files that it writes become holes
+///   discard      its standard output is dropped
 status run_restic(const helper_wish& w);
 
 }  // namespace muster::instances

@@ -53,10 +53,10 @@ std::vector<const application_revision*> needed_revisions(
   return needed;
 }
 
-bool is_needed_by_application(const state_view& s, const image& i) {
+bool is_needed_by_application(const state_view& s, const image& i, std::uint64_t replicas_min) {
   const auto needs = [&](const profile& p) {
-    if (units::number(value_in(p.config, replica_count_key)).value_or(0) == 0 ||
-        home_of(s, p.head.project, "images") != i.head.project)
+    const auto count = units::number(value_in(p.config, replica_count_key));
+    if (!count || *count < replicas_min || home_of(s, p.head.project, "images") != i.head.project)
       return false;
     const auto revisions = revisions_of(s, p);
     return std::ranges::any_of(needed_revisions(revisions),

@@ -37,8 +37,9 @@ const application_revision* last_good_revision(const std::vector<application_rev
 /// Returns the latest revision, and the one to which an undo returns.
 std::vector<const application_revision*> needed_revisions(
     const std::vector<application_revision>& all);
-/// Returns whether an application with replicas runs the image, or needs it for an undo.
-bool is_needed_by_application(const state_view& s, const image& i);
+/// Returns whether an application runs the image, or needs it for an undo.
+/// @param replicas_min applications that are to have fewer replicas do not count
+bool is_needed_by_application(const state_view& s, const image& i, std::uint64_t replicas_min = 0);
 
 /// Returns the instances that were created for the application.
 std::vector<instance> replicas_of(const state_view& s, const profile& application);

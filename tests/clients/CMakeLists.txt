@@ -24,3 +24,13 @@ foreach(name abroad applications console incus incusd journeys projects refresh 
     PROPERTIES FIXTURES_REQUIRED incus_client ${properties}
     ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/${client}/incus)
 endforeach()
+
+# Applications. The cases that lose a member wait for the offline threshold.
+set(with_client_7 FIXTURES_REQUIRED incus_client ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client-7/incus)
+set(run_rollouts python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py rollouts_test)
+muster_server_test(clients_oci_images_test oci_images_test TIER extended PROPERTIES ${with_client_7})
+muster_add_test(clients_rollouts_test TIER extended NEEDS test_programs COMMAND ${run_rollouts} --except LostMember
+  PROPERTIES COST 100 ${with_client_7})
+muster_add_test(clients_rollouts_lost_member_test TIER long NEEDS test_programs COMMAND ${run_rollouts} --only LostMember
+  PROPERTIES ${with_client_7})
+muster_add_test(trial_database TIER long NEEDS test_programs COMMAND ../chaos/database PROPERTIES RUN_SERIAL TRUE ${with_client_7})

@@ -98,3 +98,54 @@ BOOST_AUTO_TEST_CASE(several_replicas_of_a_member_that_is_back_are_waited_for_bu
   all[6].is_overdue = true;
   BOOST_CHECK(next_renewal_step(6, all).retires == object_id{7});
 }
+
+BOOST_AUTO_TEST_CASE(failed_rollout_fills_up_from_the_last_good_version) {
+  const renewal_policy failed{.has_last_good = true, .has_failed = true};
+  const auto good = [](std::uint64_t n, bool serves) {
+    return application_replica{.id = {n}, .on = {n}, .serves = serves, .is_last_good = true};
+  };
+  std::vector<application_replica> all{good(1, true), good(2, true), {{4}, {1}, true}};
+  BOOST_TEST(next_renewal_step(3, all, failed).adds_last_good);
+  all.push_back(good(3, false));  // it is still starting
+  BOOST_CHECK(next_renewal_step(3, all, failed) == renewal_step{});
+  all.push_back({{5}, {3}, true});  // a second replica of the failed version is back
+  const auto retired = next_renewal_step(3, all, failed).retires;
+  BOOST_CHECK(retired == object_id{4} || retired == object_id{5});
+}
+
+BOOST_AUTO_TEST_CASE(stop_first_never_has_more_replicas_than_wanted_and_rolls_back) {
+  for (const bool is_good : {true, false}) {
+    renewal_policy policy{.stops_first = true, .is_tied = true, .has_last_good = true};
+    std::vector<application_replica> all;
+    for (std::uint64_t n = 1; n <= 3; ++n)
+      all.push_back({.id = {n}, .on = {n}, .serves = true, .is_last_good = true});
+    std::uint64_t id = 3;
+    for (auto step = next_renewal_step(3, all, policy); step != renewal_step{};
+         step = next_renewal_step(3, all, policy)) {
+      const bool serves = is_good || step.adds_last_good;
+      if (step.adds)
+        all.push_back({.id = {++id},
+                       .on = {1},
+                       .is_current = !step.adds_last_good,
+                       .serves = serves,
+                       .is_overdue = !serves,
+                       .is_last_good = step.adds_last_good});
+      policy.has_failed = policy.has_failed || (step.adds && !serves);
+      std::erase_if(all, [&](const application_replica& r) { return r.id == step.retires; });
+      BOOST_REQUIRE(all.size() <= 3 && serving(all) >= 2 && id < 10);
+    }
+    BOOST_TEST(serving(all) == 3U);
+    BOOST_TEST(std::ranges::count(all, is_good, &application_replica::is_current) == 3);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(replica_with_data_is_not_replaced_while_away_or_stopped) {
+  const renewal_policy tied{.stops_first = true, .is_tied = true};
+  application_replica only{.id = {1}, .on = {1}, .is_current = true, .is_away = true};
+  BOOST_CHECK(next_renewal_step(1, {only}, tied) == renewal_step{});
+  BOOST_TEST(next_renewal_step(1, {only}).adds);
+  only.is_away = false;
+  only.is_displaced = true;
+  BOOST_CHECK(next_renewal_step(1, {only}, tied) == renewal_step{});
+  BOOST_TEST(next_renewal_step(1, {only}).adds);
+}

@@ -48,7 +48,7 @@ outcome handle(transaction& tx, const requestor&, const record_revision& b) {
 
 status may_erase_image(const state_view& s, const object& row) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return ok();
-  if (!is_needed_by_application(s, std::get<image>(row))) return ok();
+  if (!is_needed_by_application(s, std::get<image>(row), 1)) return ok();
   return fail(errc::bad_request,
               "Cannot delete image " + std::get<image>(row).fingerprint.substr(0, 12) +
                   ": an application runs it, or keeps it for an undo. See \"muster app history\", "

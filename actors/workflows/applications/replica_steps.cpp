@@ -115,7 +115,8 @@ status have_settled(const context& ctx, const caller& by, const instance& replic
                         "?home=" + std::to_string(replica.head.project.value));
 }
 
-bool is_replaced_on_evacuation(const state_view& s, const instance& i) {
+bool waits_for_successor(const state_view& s, const instance& i, const evacuation_step& step) {
+  if (!step.must_move && step.reason.empty()) return false;
   const auto application = application_keeping(s, i);
   return application && s.only<cluster>().value_or(cluster{}).level >= levels::sixth &&
          !exclusive_resources_of(s, *application, i).is_tied() && check_protection(s, i);

@@ -27,8 +27,9 @@ status settle_replica(const context& ctx, const caller& by, const row_key& key);
 /// Has the replica's member call `settle_replica`.
 status have_settled(const context& ctx, const caller& by, const instance& replica);
 
-/// Returns whether the leader replaces this instance when its member is evacuated.
-bool is_replaced_on_evacuation(const state_view& s, const instance& i);
+/// Returns whether an evacuation waits for the leader to replace this instance. It does not if the
+/// requested mode is to stop.
+bool waits_for_successor(const state_view& s, const instance& i, const evacuation_step& step);
 /// Returns whether the instance is a replica whose volumes hold its application's data.
 bool holds_application_data(const state_view& s, const instance& i);
 /// Waits until the leader has replaced and deleted the replica.

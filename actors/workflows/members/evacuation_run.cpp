@@ -71,8 +71,7 @@ private:
 
   /// Waits for the successor of an application's replica. If none comes, the plan applies.
   bool is_replaced(const instance& i, const evacuation_step& step) {
-    const bool is_to_stop = !step.must_move && step.reason.empty();  // by the requested mode
-    if (is_to_stop || !is_replaced_on_evacuation(*ctx_.server().local_view(), i)) return false;
+    if (!waits_for_successor(*ctx_.server().local_view(), i, step)) return false;
     report_progress(operation_, "Replacing \"" + i.name + "\" on another member");
     const auto replaced = await_replacement(ctx_, i);
     if (!replaced)

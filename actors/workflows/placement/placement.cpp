@@ -163,13 +163,16 @@ status heed_volumes(const context& ctx, const state_view& s, instance& what,
            (!bounds.allowed_groups.empty() && !contains_any(m.groups, bounds.allowed_groups)) ||
            (!bounds.group.empty() && !contains_any(m.groups, {bounds.group}));
   });
-  if (able.empty())
-    if (auto runs = scheduler::check_architecture(what, (*all)->front()); !runs)
+  if (able.empty()) {
+    const auto suitable = std::ranges::find_if(
+        **all, [&](const member& m) { return std::ranges::count(bounds.unsuitable, m.id()) == 0; });
+    const auto& holder = suitable == (*all)->end() ? (*all)->front() : *suitable;
+    if (auto runs = scheduler::check_architecture(what, holder); !runs)
       return fail(errc::bad_request,
                   "The instance must run beside its storage volumes. " + runs.error().detail);
-  if (able.empty())
-    return fail(errc::bad_request, "The storage volumes of the instance are on \"" +
-                                       (*all)->front().name + "\", which cannot take it now");
+    return fail(errc::bad_request, "The storage volumes of the instance are on \"" + holder.name +
+                                       "\", which cannot take it now");
+  }
   const bool is_scheduled = std::ranges::any_of(able, [](const member& m) {
     const auto mode = value_in(m.config, "scheduler.instance");
     return mode.empty() || mode == "all";

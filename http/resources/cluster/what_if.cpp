@@ -2,6 +2,7 @@
 
 #include "actors/fence/marks.hpp"
 #include "actors/scheduler/wishes.hpp"
+#include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/resources.hpp"
@@ -109,7 +110,10 @@ response show_evacuation_plan(api& a, const request& r) {
     w.begin_object().field("name", project_name(s, i->head.project) + "/" + i->name);
     w.field("to", s.row<member>({}, {step.target.value}).value_or(member{}).name);
     w.field("running", step.was_running).field("must_move", step.must_move);
-    w.field("why", step.reason).end_object();
+    const bool is_replaced = workflows::waits_for_successor(s, *i, step);
+    w.field("why", (is_replaced ? "a successor replaces it if one can start; otherwise: " : "") +
+                       step.reason)
+        .end_object();
   }
   return sync(w.end_array().end_object().take());
 }

@@ -1,0 +1,210 @@
+"""What the fields of an OCI image mean, how images are pulled, and the files and logs of application containers."""
+import contextlib
+import http.server
+import json
+import os
+import re
+import ssl
+import tempfile
+import threading
+import unittest
+
+from incus_test import Incus
+from loopback import Cluster, wait_for
+from registry import Registry, busybox, command, file, folder, link
+
+STAYS = "; trap exit TERM; sleep 9999 & wait"
+DOCKER = ("--format=v2s2",)
+INDEX = "application/vnd.oci.image.index.v1+json"
+SECOND = 10**9
+
+
+class OciImages(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.registry = Registry(tempfile.mktemp(prefix="registry."))
+        cls.addClassCleanup(cls.registry.close)
+        os.environ["SSL_CERT_FILE"] = cls.registry.certificate
+        cls.registry.serve()
+        cls.registry.make("base", [busybox()], over="")
+        cls.c = cls.enterClassContext(Cluster(2))
+        cls.incus = Incus(cls.c.folder, cls.c[0].dir)
+        cls.incus("remote", "add", "ours", cls.registry.url, "--protocol=oci")
+
+    def launch(self, image: str, name: str, *more: str) -> None:
+        self.incus("launch", f"ours:{image}", name, "--target", "n1", *more, given="")
+        self.addCleanup(self.incus.run, "delete", "-f", name)
+
+    def inside(self, name: str, script: str) -> str:
+        return self.incus("exec", name, "--", "sh", "-c", script, given="").strip()
+
+    def log_of(self, name: str) -> str:
+        return self.c[0].muster("logs", name).stdout
+
+    def key(self, name: str, key: str) -> str:
+        return self.incus("config", "get", name, key).strip()
+
+    def pull(self, server: str, name: str, **more: object) -> None:
+        self.c[0].unix(60).done("POST", "/1.0/images", {"source": {"type": "image", "protocol": "oci", "server": server, "alias": name}, **more})
+
+    def test_image_is_a_layer_beneath_profiles(self) -> None:
+        self.registry.make("layer", [], "--config.user=www", "--config.env=V=image", "--config.env=EMPTY=",
+                           *command('echo "$(id -u) $V ${EMPTY-unset}."' + STAYS))
+        self.incus("profile", "create", "above")
+        self.launch("layer", "layer", "-p", "default", "-p", "above", "-c", "oci.uid=0")
+        self.assertEqual(self.key("layer", "environment.V"), "image")
+        self.incus("config", "set", "layer", "oci.entrypoint=true", "user.other=1")
+        for key in ("oci.uid", "oci.entrypoint"):
+            self.incus("config", "unset", "layer", key)
+        self.incus("profile", "set", "above", "environment.V=profile")
+        self.incus("restart", "layer")
+        self.incus("config", "set", "layer", "environment.V=image")
+        self.incus("restart", "layer")
+        wait_for(lambda: self.log_of("layer") == "0 image .\n33 profile .\n33 image .\n")
+        self.assertEqual(self.key("layer", "oci.uid"), "33")
+
+    def test_failures_of_a_slow_start_count_once_in_each_interval(self) -> None:
+        self.registry.make("slow", [], *command("echo begins; sleep 4; touch /tmp/up" + STAYS), push=DOCKER)
+        self.registry.change_config("slow", Healthcheck={"Test": ["CMD-SHELL", "test -e /tmp/up"], "StartPeriod": SECOND})
+        self.launch("slow", "slow")
+        wait_for(lambda: self.key("slow", "volatile.health") == "healthy", 30, 0.2)
+        self.assertEqual(self.log_of("slow"), "begins\n")
+
+    def test_unhealthy_container_gets_its_stop_signal_and_starts_again(self) -> None:
+        self.registry.make("ill", [], "--config.stopsignal=SIGUSR1", *command("trap 'echo ends; exit' USR1; echo begins; sleep 9999 & wait"))
+        self.launch("ill", "ill", *(f"-coci.healthcheck{key}" for key in ("=false", ".start=1", ".interval=1", ".retries=1")))
+        wait_for(lambda: self.log_of("ill").startswith("begins\nends\nbegins\n"), 30, 0.2)
+
+    def test_port_check_passes_without_a_network_interface(self) -> None:
+        self.registry.make("alone", [], *command("httpd -p 80" + STAYS))
+        self.launch("alone", "alone", "-c", "oci.healthcheck=tcp:80")
+        wait_for(lambda: self.key("alone", "volatile.health") == "healthy")
+
+    def test_timed_out_checks_leave_no_processes(self) -> None:
+        self.registry.make("hangs", [], *command("true" + STAYS))
+        self.launch("hangs", "hangs", "-c", "oci.healthcheck=sh -c 'echo >>/tmp/tries; sleep 777 || false'", "-c", "oci.healthcheck.timeout=1")
+        wait_for(lambda: int(self.inside("hangs", "cat /tmp/tries | wc -l")) >= 4, 30, 0.5)
+        self.assertLessEqual(int(self.inside("hangs", "ps | grep -c '  sleep 77[7]' || true")), 1)
+
+    def test_rebuild_carries_declared_volumes_over(self) -> None:
+        for version in "12":
+            layer = [folder("srv"), folder("srv/data", uid=33), file("srv/data/seed", version), file("srv/data/removed"), file("version", version)]
+            self.registry.make(f"db:{version}", [[*layer, link("way", "/srv")]], "--config.volume=/way/data", *command("true" + STAYS))
+        self.launch("db:1", "db")
+        self.inside("db", "cd /srv/data; echo rows >table; chown 33:34 table; rm removed; touch /other")
+        self.incus("stop", "db")
+        self.incus("rebuild", "ours:db:2", "db")
+        self.incus("start", "db")
+        self.assertEqual(self.inside("db", "cd /srv/data; echo $(ls . /other 2>/dev/null) $(cat seed table /version) $(stat -c %u:%g . table)"),
+                         ".: seed table 1rows 2 33:0 33:34")
+
+    def test_empty_volume_gets_the_content_and_owner_of_the_image(self) -> None:
+        self.registry.make("seeds", [[folder("data", uid=33, mode=0o700), file("data/seed", "first", uid=33)]], *command("true" + STAYS))
+        self.incus("storage", "volume", "create", "default", "seeded", "--target", "n1")
+        self.launch("seeds", "seeds")
+        self.incus("stop", "seeds")
+        self.incus("config", "device", "add", "seeds", "data", "disk", "pool=default", "source=seeded", "path=/data")
+        self.incus("start", "seeds")
+        self.assertEqual(self.inside("seeds", "stat -c '%u %a' /data; cat /data/seed; rm /data/seed"), "33 700\nfirst")
+        self.incus("restart", "seeds")
+        self.assertEqual(self.inside("seeds", "ls /data"), "")
+
+    def test_configured_files_are_read_only_and_not_in_the_root_disk(self) -> None:
+        self.registry.make("files", [], "--config.user=www", *command("true" + STAYS))
+        self.launch("files", "files", "-c", "oci.files.key.pem.content=two\nlines", "-c", "oci.files.key.pem.mode=0400",
+                    "-c", "oci.files.conf.content=a=b", "-c", "oci.files.conf.path=/etc/my app/conf")
+        self.assertEqual(self.inside("files", "cd /run/secrets; stat -c '%u %a' key.pem; echo x 2>/dev/null >key.pem; cat key.pem '/etc/my app/conf'"),
+                         "33 400\ntwo\nlinesa=b")
+        self.incus("stop", "files")
+        self.assertEqual(self.incus("file", "pull", "files/run/secrets/key.pem", "-"), "")
+        for key in ("oci.files.a.path=relative", "oci.files.a.path=/a/../../b", "oci.files.a.mode=4755", "oci.files.a=b", "oci.files.a.owner=1"):
+            self.assertIn(key.split("=")[0], self.incus.run("config", "set", "files", key).stderr)
+
+    def test_log_has_timestamps_counts_lost_lines_and_survives_a_move(self) -> None:
+        self.registry.make("talks", [], *command("[ -e /tmp/ran ] && echo again || { touch /tmp/ran; seq 100000; echo last; }" + STAYS))
+        self.launch("talks", "talks")
+        wait_for(lambda: self.log_of("talks").endswith("last\n"), 60, 0.5)
+        self.incus("move", "talks", "--target", "n2")
+        wait_for(lambda: self.log_of("talks").endswith("last\nagain\n"), 30, 0.5)
+        shown = self.c[0].muster("logs", "talks", "--timestamps")
+        missed = int(re.search(r"Gap in the log of talks: (\d+) lines", shown.stderr)[1])
+        lines = shown.stdout.splitlines()
+        self.assertEqual([line.split()[1] for line in lines], [*map(str, range(missed + 1, 100_001)), "last", "again"])
+        self.assertRegex(lines[-1], r"^\d{4}-\d\d-\d\dT[\d:.]+Z again$")
+        self.assertRegex(self.incus("console", "talks", "--show-log"), r"last\s+again\s+$")
+
+    def test_nested_index_yields_the_first_baseline_variant(self) -> None:
+        entries = []
+        for name, variant in (("later", {"variant": "v4"}), ("first", {}), ("second", {})):
+            self.registry.make(f"variants:{name}", [], *command(f"echo {name}" + STAYS))
+            entries.append(self.registry.described("variants", name) | {"platform": {"os": "linux", "architecture": "amd64", **variant}})
+        inner = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": entries}).encode()
+        with self.registry.ask("PUT", "variants/manifests/inner", inner, INDEX) as stored:
+            nested = {"mediaType": INDEX, "size": len(inner), "digest": stored.headers["Docker-Content-Digest"]}
+        self.registry.put_manifest("variants", {"schemaVersion": 2, "mediaType": INDEX, "manifests": [nested]})
+        self.launch("variants", "variants")
+        self.assertEqual(wait_for(lambda: self.log_of("variants")), "first\n")
+
+    def test_pull_reads_the_manifest_twice_and_a_shared_zstd_layer_once(self) -> None:
+        self.registry.make("packed:base", [[file("shared", os.urandom(1000))]], push=None)
+        for tag in "12":
+            self.registry.make(f"packed:{tag}", [], *command(f"echo {tag}"), over="packed-base", push=("--dest-compress-format=zstd",))
+        layer = json.load(self.registry.ask("GET", "packed/manifests/1"))["layers"][-1]
+        self.assertIn("zstd", layer["mediaType"])
+
+        def manifest_requests() -> int:
+            with open(f"{self.registry.place}/log") as log:
+                return sum('"GET /v2/packed/manifests/' in line for line in log)
+        before = manifest_requests()
+        for tag in "12":
+            self.pull(self.registry.url, f"packed:{tag}")
+        self.assertEqual((manifest_requests() - before, self.registry.times_fetched(layer["digest"])), (4, 1))
+
+    @contextlib.contextmanager
+    def registry_front(self, state: dict[str, object]):
+        """Redirects to the registry, unless `state` has a status to answer with, or the client lacks the login in it."""
+        registry = self.registry
+
+        class Front(http.server.BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                refused = state.get("login") not in (None, self.headers["Authorization"])
+                self.send_response(401 if refused else 200 if self.path == "/v2/" else state.get("status", 307))
+                for name, value in (("Location", registry.url + self.path), ("WWW-Authenticate", 'Basic realm="test"'), ("Retry-After", "0")):
+                    self.send_header(name, value)
+                self.end_headers()
+
+            def log_message(self, *_: object) -> None:
+                pass
+        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Front) as server:
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(registry.certificate, f"{registry.place}/key")
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            yield f"127.0.0.1:{server.server_port}"
+            server.shutdown()
+
+    def test_stored_image_launches_while_the_registry_refuses_service(self) -> None:
+        self.registry.make("limited", [], *command("true"))
+        state: dict[str, object] = {}
+        with self.registry_front(state) as host:
+            self.pull(f"https://{host}", "limited")
+            source = {"type": "image", "protocol": "oci", "server": f"https://{host}", "alias": "limited"}
+            for state["status"] in (429, 503):
+                self.c[0].unix(90).done("POST", "/1.0/instances", {"name": f"c{state['status']}", "source": source})
+        self.assertIn("Using the stored copy of image limited", "".join(m.log_text() for m in self.c.members))
+
+    def test_new_password_replaces_that_of_all_images_of_the_user(self) -> None:
+        for name in ("one", "two"):
+            self.registry.make(name, [], *command(f"echo {name}"))
+        state: dict[str, object] = {"login": "Basic bWU6Zmlyc3Q="}  # me:first
+        with self.registry_front(state) as host:
+            self.pull(f"https://me:first@{host}", "one", aliases=[{"name": "one"}], auto_update=True)
+            state["login"] = "Basic bWU6c2Vjb25k"  # me:second
+            self.assertNotEqual(self.incus.run("image", "refresh", "one").returncode, 0)
+            self.pull(f"https://me:second@{host}", "two")
+            self.registry.make("one", [], *command("echo newer"))
+            self.assertIn("refreshed successfully", self.incus("image", "refresh", "one"))
+
+
+if __name__ == "__main__":
+    unittest.main()

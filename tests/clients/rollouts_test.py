@@ -1,0 +1,204 @@
+"""Revisions and rollouts of applications, on three members with a registry and a load balancer."""
+import json
+import unittest
+from typing import Any
+
+from applications import DOOR, Served, ask, asked
+from loopback import wait_for
+from registry import command, file, folder
+from replicas_test import end_of
+
+SERVE = 'trap exit TERM; [ -z "$BROKEN" ] || exit 1; sleep ${DELAY:-0}; httpd -p 80 -h /www; sleep 9999 & wait'
+WRITE = 'trap exit TERM; [ -z "$BROKEN" ] || exit 1; httpd -p 80; while :; do hostname >>/data/writers; sleep 0.1; done'
+
+
+class WithApplications(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.c = Served()
+        cls.addClassCleanup(cls.c.__exit__, None)
+        cls.incus = cls.c.incus
+        cls.c.registry.make("web", [[folder("www"), file("www/index.html", "up")]], *command(SERVE))
+        cls.c.registry.make("writer", [], *command(WRITE))
+        for name in ("web", "writer"):
+            cls.incus("image", "copy", f"ours:{name}", "local:", "--alias", name)
+
+    def create(self, name: str, *devices: str, replicas: int = 1, image: str = "web", check: str = "tcp:80") -> None:
+        self.incus("profile", "create", name)
+        self.addCleanup(self.incus.run, "profile", "set", name, "application.replicas=0")
+        for device in devices:
+            self.incus("profile", "device", "add", name, *device.split())
+        self.incus("profile", "set", name, f"application.image={image}", f"application.replicas={replicas}", f"oci.healthcheck={check}",
+                   "application.drain=0", "application.min_healthy=0")
+
+    def app(self, *arguments: str, code: int = 0) -> str:
+        done = self.c[0].muster("app", *arguments, timeout=200)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def status(self, name: str) -> dict[str, Any]:
+        return json.loads(self.app("status", name, "--json"))
+
+    def rolled_out(self, name: str) -> list[dict[str, Any]]:
+        return json.loads(self.app("status", name, "--wait", "--timeout", "120", "--json"))["instances"]
+
+    def serving(self, name: str) -> list[dict[str, Any]]:
+        return [i for i in self.status(name)["instances"] if i["serving"]]
+
+    def balance(self, name: str) -> None:
+        self.incus("network", "load-balancer", "create", "lan", DOOR)
+        self.addCleanup(self.incus, "network", "load-balancer", "delete", "lan", DOOR)
+        self.incus("network", "load-balancer", "backend", "add", "lan", DOOR, "web", f"@{name}", "80")
+        self.incus("network", "load-balancer", "port", "add", "lan", DOOR, "tcp", "80", "web")
+
+
+class Rollouts(WithApplications):
+    def test_old_replicas_keep_their_settings_and_undo_keeps_them_running(self) -> None:
+        self.create("pinned", replicas=2)
+        old = {i["name"] for i in self.rolled_out("pinned")}
+        self.incus("profile", "set", "pinned", "environment.BROKEN=1", "limits.processes=77", "user.label=new")
+        self.incus("profile", "device", "add", "pinned", "t", "disk", "source=tmpfs:", "path=/t")
+        self.assertIn("keeps exiting", self.app("status", "pinned", "--wait", code=1))
+        for name in old:
+            shown = self.c.shown(name)
+            self.assertEqual([shown["expanded_config"].get(key) for key in ("environment.BROKEN", "limits.processes", "user.label")], [None, None, "new"])
+            self.assertNotIn("t", shown["expanded_devices"])
+        self.incus("profile", "set", "pinned", "application.replicas=3")
+        wait_for(lambda: [i["revision"] for i in self.serving("pinned")] == [1, 1, 1], 60, 0.2)
+        self.app("undo", "pinned", "--wait")
+        self.assertLess(old, {i["name"] for i in self.serving("pinned")})
+        history = json.loads(self.app("history", "pinned", "--json"))
+        self.assertEqual([history[0]["outcome"], history[-2]["outcome"], history[-1]["outcome"]], ["served", "failed", "served"])
+        self.assertEqual(history[-1]["changes"], ["device t", "environment.BROKEN", "limits.processes"])
+
+    def test_restart_replaces_replicas_and_pause_holds_changes_back(self) -> None:
+        self.create("again")
+        first, = self.rolled_out("again")
+        self.incus("profile", "set", "again", "application.paused=true", "environment.A=1")
+        self.assertIn("paused", self.app("status", "again", "--wait", code=1))
+        self.incus("profile", "set", "again", "application.paused=", "environment.A=")
+        self.assertEqual(self.rolled_out("again"), [first])
+        self.app("restart", "again", "--wait")
+        second, = self.rolled_out("again")
+        self.assertEqual((second["revision"], second["name"] != first["name"]), (2, True))
+        self.incus("stop", second["name"])
+        wait_for(lambda: [i["name"] != second["name"] for i in self.status("again")["instances"]] == [True], 60, 0.2)
+
+    def test_refresh_keeps_the_last_good_image_for_an_undo(self) -> None:
+        self.c.registry.make("tag", [], *command(SERVE), over="web")
+        self.incus("image", "copy", "ours:tag", "local:", "--alias", "tag", "--auto-update")
+        self.create("fresh", image="tag")
+        self.rolled_out("fresh")
+        good = self.status("fresh")["revisions"][0]["image"]
+        self.c.registry.make("tag", [], *command("exit 1"))
+        self.incus("image", "refresh", "tag")
+        self.assertIn("an application runs it", self.incus.run("image", "delete", good).stderr)
+        self.assertIn(f"application.image is now {good}", self.app("undo", "fresh", "--wait"))
+        self.incus("profile", "set", "fresh", f"application.image={good[:12]}", "application.replicas=2")
+        self.assertEqual(len(self.rolled_out("fresh")), 2)
+
+    def test_writable_volume_has_one_writer_through_update_rollback_and_evacuation(self) -> None:
+        self.incus("storage", "volume", "create", "default", "data", "--target", "n2")
+        self.create("db", "data disk pool=default source=data path=/data", image="writer")
+        names = [self.rolled_out("db")[0]["name"]]
+        self.incus("storage", "volume", "create", "default", "data", "--target", "n1")  # a namesake without the data
+        self.incus("profile", "set", "db", "environment.A=1")
+        names += [i["name"] for i in self.rolled_out("db")]
+        self.incus("profile", "set", "db", "environment.BROKEN=1")
+        self.app("status", "db", "--wait", code=1)
+        back, = wait_for(lambda: self.serving("db"), 60, 0.2)
+        self.assertEqual((back["revision"], back["location"], self.status("db")["state"]), (2, "n2", "failed"))
+        self.app("undo", "db", "--wait")
+        self.incus("cluster", "evacuate", "n2", "--force")
+        self.addCleanup(self.incus, "cluster", "restore", "n2", "--force")
+        moved, = self.rolled_out("db")
+        self.assertEqual((moved["name"], moved["location"]), (back["name"], "n3"))
+        self.assertEqual(self.c.inside(moved["name"], "uniq /data/writers").split(), [*names, back["name"]])
+        self.incus("profile", "set", "db", "application.replicas=3")
+        wait_for(lambda: "No member can take another replica" in self.c.warnings(), 60, 0.2)
+        self.assertEqual(sorted(i["location"] for i in self.status("db")["instances"]), ["n1", "n3"])
+        self.incus("profile", "set", "db", "application.replicas=0")
+        self.rolled_out("db")
+
+    def test_host_port_on_every_member_is_updated_stop_first(self) -> None:
+        self.create("port", "port proxy listen=tcp:0.0.0.0:8080 connect=tcp:127.0.0.1:80", replicas=3)
+        self.rolled_out("port")
+        self.incus("profile", "set", "port", "environment.A=1")
+        self.assertEqual(sorted((i["location"], i["revision"]) for i in self.rolled_out("port")), [("n1", 2), ("n2", 2), ("n3", 2)])
+
+    def test_read_only_volumes_spread_replicas_and_evacuation_replaces_them(self) -> None:
+        for member in ("n2", "n3"):
+            self.incus("storage", "volume", "create", "default", "settings", "--target", member)
+        self.create("spread", "eth0 nic network=lan", "settings disk pool=default source=settings path=/s readonly=true", replicas=2)
+        self.assertEqual(sorted(i["location"] for i in self.rolled_out("spread")), ["n2", "n3"])
+        self.incus("cluster", "evacuate", "n3", "--force")
+        self.addCleanup(self.incus, "cluster", "restore", "n3", "--force")
+        self.assertEqual([(i["location"], i["serving"]) for i in self.status("spread")["instances"]], [("n2", True)] * 2)
+
+    def test_update_without_health_check_waits_for_the_load_balancer_port(self) -> None:
+        self.balance("slow")
+        wait_for(lambda: "names the profile \"slow\", which does not exist" in self.c.warnings())
+        self.create("slow", "eth0 nic network=lan", check="none")
+        self.incus("profile", "set", "slow", "application.drain=1", "application.min_healthy=1")
+        wait_for(lambda: all(ask(1) == "up" for _ in range(20)), 60)
+        with asked(10, 0.1) as answers:
+            self.incus("profile", "set", "slow", "environment.DELAY=7")
+            replica, = self.rolled_out("slow")
+        self.assertEqual({said for _, said in answers}, {"up"})
+        self.assertNotIn("does not exist", self.c.warnings())
+        self.incus("profile", "rename", "slow", "shop")
+        self.addCleanup(self.incus.run, "profile", "set", "shop", "application.replicas=0")
+        self.assertIn("@shop", self.incus("network", "load-balancer", "show", "lan", DOOR))
+        wait_for(lambda: self.c.inside(replica["name"], "wget -qO- http://shop.incus/ || true") == "up")
+        self.assertEqual((ask(5), self.rolled_out("shop")), ("up", [replica]))
+
+    def test_failed_readiness_check_ends_service_without_a_restart(self) -> None:
+        self.create("ready")
+        self.incus("profile", "set", "ready", "oci.readiness=test ! -e /tmp/busy")
+        name = self.rolled_out("ready")[0]["name"]
+        started = self.c.shown(name)["last_used_at"]
+        self.c.inside(name, "touch /tmp/busy")
+        wait_for(lambda: [i["reason"] for i in self.status("ready")["instances"]] == ["its readiness check fails"], 30, 0.2)
+        self.c.inside(name, "rm /tmp/busy")
+        self.assertEqual(([i["name"] for i in self.rolled_out("ready")], self.c.shown(name)["last_used_at"]), ([name], started))
+
+    def test_forced_deletion_of_a_project_ends_its_applications(self) -> None:
+        self.incus("project", "create", "gone", "-c", "features.images=false")
+        self.incus("profile", "device", "add", "default", "root", "disk", "pool=default", "path=/", "--project", "gone")
+        self.incus("profile", "set", "default", "application.image=web", "application.replicas=3", "application.min_healthy=0", "--project", "gone")
+        self.app("status", "default", "--project", "gone", "--wait")
+        self.incus("project", "delete", "gone", "--force", given="yes\n")
+        self.assertNotIn("gone", self.incus("project", "list"))
+
+
+class LostMember(WithApplications):
+    def test_failed_rollout_and_a_reboot_cost_no_working_replica(self) -> None:
+        self.incus("config", "set", "cluster.offline_threshold=10")
+        self.create("web", replicas=3)
+        self.incus("profile", "set", "web", "environment.DELAY=4")
+        self.rolled_out("web")
+        good = self.status("web")["revision"]
+        self.incus("profile", "set", "web", "environment.BROKEN=1")
+        self.app("status", "web", "--wait", code=1)
+        end_of(self.c[2])
+        wait_for(lambda: [(i["revision"], i["location"] != "n3") for i in self.serving("web")] == [(good, True)] * 3, 90, 0.5)
+        self.c.restart(self.c[2])
+        wait_for(lambda: len(self.serving("web")) >= 3 or self.fail(self.status("web")))
+        wait_for(lambda: sorted(i["revision"] for i in self.status("web")["instances"]) == [good] * 3 + [good + 1], 90, 0.5)
+        self.assertEqual(len(self.serving("web")), 3)
+
+    def test_replica_with_data_is_not_replaced_while_its_member_is_offline(self) -> None:
+        self.incus("config", "set", "cluster.offline_threshold=10")
+        self.incus("storage", "volume", "create", "default", "data", "--target", "n2")
+        self.create("db", "data disk pool=default source=data path=/data", image="writer")
+        replica, = self.rolled_out("db")
+        self.incus("storage", "volume", "create", "default", "data", "--target", "n1")
+        end_of(self.c[1])
+        wait_for(lambda: "It is not replaced" in self.c.warnings(), 60, 0.5)
+        self.c.restart(self.c[1])
+        self.assertEqual(wait_for(lambda: self.serving("db"), 60, 0.5), [replica])
+        self.assertEqual(self.rolled_out("db"), [replica])
+
+
+if __name__ == "__main__":
+    unittest.main()

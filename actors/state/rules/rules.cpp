@@ -360,6 +360,15 @@ table_rules profile_rules() {
           .check_name = check_profile_name};
 }
 
+table_rules image_rules() {
+  return {.noun = "image",
+          .collection = "images",
+          .may_erase = may_erase_image,
+          .taken = taken_image,
+          .check_name = check_fingerprint,
+          .keep = keep_image};
+}
+
 table_rules network_rules() {
   return {.noun = "network",
           .collection = "networks",
@@ -450,12 +459,7 @@ table_rules make_rules(table where) {
     case table::warning:
       return warning_rules();
     case table::image:
-      return {.noun = "image",
-              .collection = "images",
-              .may_erase = may_erase_image,
-              .taken = taken_image,
-              .check_name = check_fingerprint,
-              .keep = keep_image};
+      return image_rules();
     case table::image_alias:
       return {.noun = "image-alias",
               .collection = "images/aliases",

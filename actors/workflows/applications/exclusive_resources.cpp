@@ -40,7 +40,8 @@ std::optional<std::vector<std::uint64_t>> written_volumes(const state_view& s, c
                                                           member_id on) {
   std::vector<std::uint64_t> ids;
   const auto home = home_of(s, i.head.project, "storage.volumes");
-  for (const auto& [name, device] : expand(s, i).devices) {
+  const auto devices = expand(s, i).devices;
+  for (const auto& [name, device] : devices) {
     const auto pool = value_in(device, "pool");
     const auto source = value_in(device, "source");
     if (pool.empty() || source.empty()) continue;

@@ -76,7 +76,8 @@ void write_replicas(json_writer& w, const state_view& s, const std::vector<insta
 std::vector<std::string> unmounted_volumes(const state_view& s, const instance& replica) {
   auto paths = split_command(value_in(replica.config, "image.oci.volumes"))
                    .value_or(std::vector<std::string>{});
-  for (const auto& [name, device] : expand(s, replica).devices)
+  const auto devices = expand(s, replica).devices;
+  for (const auto& [name, device] : devices)
     if (const auto at = value_in(device, "path"); !value_in(device, "source").empty())
       std::erase_if(paths, [&](const std::string& path) {
         return (path + "/").starts_with(at.ends_with('/') ? at : at + "/");

@@ -39,7 +39,7 @@ muster_library(muster_http
           resources/sql/sql.cpp
           resources/travel/incoming_parcels.cpp
           resources/volumes/buckets.cpp resources/volumes/root_disks.cpp resources/volumes/volume_arrivals.cpp resources/volumes/volume_backups.cpp resources/volumes/volume_copies.cpp resources/volumes/volume_json.cpp resources/volumes/volume_snapshots.cpp resources/volumes/volume_state.cpp resources/volumes/volumes.cpp
-          resources/vaults/folder_return.cpp resources/vaults/vault_json.cpp resources/vaults/vaults.cpp resources/instances/applications.cpp
+          resources/vaults/folder_return.cpp resources/vaults/tree_upload.cpp resources/vaults/vault_json.cpp resources/vaults/vaults.cpp resources/instances/applications.cpp
           resources/wishes/instance_wishes.cpp
           resources/networks/acls.cpp resources/networks/allocations.cpp resources/networks/forwards.cpp resources/networks/zones.cpp
   LINKS muster_http_server muster_page muster_overview_core muster_sql muster_scriptlet muster_events muster_workflows)

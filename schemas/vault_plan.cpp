@@ -14,6 +14,7 @@ namespace muster {
 namespace {
 
 constexpr std::uint64_t vault_hour_ms = 3'600'000;
+constexpr std::uint64_t vault_day_ms = 24 * vault_hour_ms;
 constexpr std::string_view volume_mark = "volume-";
 
 failure no_place(std::string_view to) {
@@ -87,6 +88,73 @@ result<std::uint64_t> read_period(const string_map& config, const std::string& k
               key + ": " + in_quotes(text) + " is no span of time: say 30M, 6H, 1d, 1w or never");
 }
 
+/// Parses the key `at`, and returns the first scheduled time after the vault's creation.
+result<std::uint64_t> read_first_run(const vault& v, std::uint64_t every_ms) {
+  if (!v.config.contains("at")) return std::uint64_t{0};
+  const auto& text = v.config.at("at");
+  const auto colon = std::min(text.find(':'), text.size());
+  const auto hour = units::number(text.substr(0, colon), 23);
+  const auto minute =
+      text.size() == colon + 3 ? units::number(text.substr(colon + 1), 59) : std::nullopt;
+  if (!hour || !minute)
+    return fail(errc::bad_request,
+                "at: " + in_quotes(text) + " is not a time of day: use HH:MM in UTC, as in 02:30");
+  if (every_ms == 0 || (every_ms % vault_day_ms != 0 && vault_day_ms % every_ms != 0))
+    return fail(errc::bad_request,
+                "at: a time of day needs an interval of whole days, or one that divides a day: "
+                "set every to 1d, 1w or 6H, or unset at");
+  const auto created_ms = v.head.created_ms;
+  const auto ms = created_ms - created_ms % vault_day_ms + (*hour * 60 + *minute) * 60'000;
+  const auto step_ms = std::min(every_ms, vault_day_ms);
+  return created_ms + (ms + vault_day_ms - created_ms - 1) % step_ms + 1;
+}
+
+result<std::vector<std::string>> read_exclusions(const std::string& text) {
+  constexpr std::size_t patterns_max = 64;
+  constexpr std::size_t pattern_bytes_max = 1024;
+  auto patterns = units::words(text);
+  if (patterns.size() > patterns_max)
+    return fail(errc::bad_request, "exclude: at most 64 patterns are allowed");
+  for (auto& pattern : patterns) {
+    if (pattern.size() > 1 && pattern.ends_with('/')) pattern.pop_back();
+    const auto has = [&](const char* part) {
+      return (pattern + "/").find(part) != std::string::npos;
+    };
+    if (!pattern.starts_with('/') || pattern.size() > pattern_bytes_max ||
+        !text_rules::is_line(pattern) || has("//") || has("/./") || has("/../") ||
+        pattern.find_first_of("[]\\") != std::string::npos ||
+        pattern.find_first_not_of("/*") == std::string::npos)
+      return fail(errc::bad_request,
+                  "exclude: each pattern must be an absolute path below / of at most 1024 bytes, "
+                  "with only * and ? as wildcards, as in /var/cache,/home/*/.cache");
+  }
+  return patterns;
+}
+
+/// Parses `newer_vault_keys` into the plan.
+status read_newer_keys(const vault& v, vault_plan& plan) {
+  const auto first_run = read_first_run(v, plan.every_ms);
+  if (!first_run) return first_run.error();
+  plan.first_run_ms = *first_run;
+  const auto expire = read_period(v.config, "expire", "never");
+  if (!expire) return expire.error();
+  plan.expire_ms = *expire;
+  auto excluded = read_exclusions(value_in(v.config, "exclude"));
+  if (!excluded) return excluded.error();
+  plan.excluded = *std::move(excluded);
+  if (const auto text = value_in(v.config, "bandwidth"); !text.empty()) {
+    plan.bytes_per_second = units::bytes(text).value_or(0);
+    if (plan.bytes_per_second < (16U << 10) || plan.bytes_per_second > (1ULL << 40))
+      return fail(errc::bad_request, "bandwidth: " + in_quotes(text) +
+                                         " is not a rate: give bytes per second between 16KiB and "
+                                         "1TiB, as in 10MiB");
+  }
+  const auto records = v.config.contains("records") ? units::flag(v.config.at("records")) : true;
+  if (!records) return fail(errc::bad_request, "records: the value must be true or false");
+  plan.saves_records = *records;
+  return ok();
+}
+
 bool is_listed(const std::vector<std::string>& all, const std::string& name) {
   return std::find(all.begin(), all.end(), name) != all.end();
 }
@@ -121,12 +189,14 @@ result<vault_place> read_vault_place(std::string_view to) {
 }
 
 result<vault_plan> plan_of(const vault& v) {
-  const std::vector<std::string> keys{"to",       "every",    "keep",     "check",
-                                      "projects", "profiles", "instances"};
+  std::vector<std::string> keys{"to",       "every",    "keep",     "check",
+                                "projects", "profiles", "instances"};
+  keys.insert(keys.end(), std::begin(newer_vault_keys), std::end(newer_vault_keys));
   for (const auto& [key, value] : v.config)
     if (!is_listed(keys, key))
       return fail(errc::bad_request, "a vault has no key " + in_quotes(key) +
-                                         ": to, every, keep, check, projects, profiles, instances");
+                                         ": to, every, at, keep, expire, check, bandwidth, "
+                                         "projects, profiles, instances, exclude, records");
   auto to = read_vault_place(value_in(v.config, "to"));
   if (!to) return to.error();
   const auto every = read_period(v.config, "every", "1d");
@@ -140,9 +210,16 @@ result<vault_plan> plan_of(const vault& v) {
     return fail(errc::bad_request,
                 "S3 wants to know who asks: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
   const auto names = [&](const char* key) { return units::words(value_in(v.config, key)); };
-  return vault_plan{
+  vault_plan plan{
       *std::move(to),    *every, *check, *std::move(keep), names("projects"), names("profiles"),
       names("instances")};
+  if (auto good = read_newer_keys(v, plan); !good) return good.error();
+  return plan;
+}
+
+bool is_scoped(const vault& v) {
+  return v.config.contains("projects") || v.config.contains("profiles") ||
+         v.config.contains("instances");
 }
 
 std::vector<vault_subject> subjects_of(const state_view& s, const vault_plan& plan) {
@@ -157,9 +234,7 @@ std::vector<vault_subject> subjects_of(const state_view& s, const vault_plan& pl
   for (const auto& v : s.all<volume>()) {
     const auto pool = s.row<storage_pool>({}, v.pool);
     if (taken.contains(v.head.id) || !pool || !is_in_projects(s, plan, v.head.project)) continue;
-    all.push_back({key_of(v),
-                   std::string(volume_mark) + std::to_string(v.head.id.value) + "-" +
-                       std::to_string(v.head.created_ms),
+    all.push_back({key_of(v), volume_origin(v),
                    project_name(s, v.head.project) + "/" + pool->name + "/" + v.name, v.owner});
   }
   return all;
@@ -182,6 +257,20 @@ std::vector<std::string> missing_names(const state_view& s, const vault_plan& pl
 
 bool is_of_volume(std::string_view note_name) { return note_name.starts_with(volume_mark); }
 
+std::string volume_origin(const volume& v) {
+  return std::string(volume_mark) + std::to_string(v.head.id.value) + "-" +
+         std::to_string(v.head.created_ms);
+}
+
+std::uint64_t creation_of_origin(std::string_view origin) {
+  return is_of_volume(origin) ? units::number(origin.substr(origin.rfind('-') + 1)).value_or(0) : 0;
+}
+
+bool is_backup_note(const vault_note& n) {
+  return n.name != run_note && !n.name.starts_with(restore_note_prefix) &&
+         !n.name.starts_with(deleted_note_prefix);
+}
+
 vault_note note_in(const state_view& s, const vault& v, const std::string& name) {
   vault_note fresh;
   fresh.head.project = {v.head.id.value};
@@ -193,10 +282,17 @@ bool is_resting(const state_view& s, const vault& v) {
   return s.only<cluster>().value_or(cluster{}).epoch_counter != v.epoch;
 }
 
+bool is_backup_due(const vault_plan& plan, std::uint64_t last_ms, std::uint64_t now_ms) {
+  if (plan.first_run_ms == 0) return has_passed(last_ms, plan.every_ms, now_ms);
+  if (now_ms < plan.first_run_ms) return false;
+  const auto slot_ms = now_ms - (now_ms - plan.first_run_ms) % plan.every_ms;
+  return last_ms < slot_ms || last_ms > now_ms + vault_hour_ms;
+}
+
 bool is_run_due(const vault_plan& plan, const vault_note& run, std::uint64_t now_ms) {
   if (plan.every_ms == 0) return false;
   return run.error.empty()
-             ? has_passed(run.saved_ms, plan.every_ms, now_ms)
+             ? is_backup_due(plan, run.saved_ms, now_ms)
              : has_passed(run.tried_ms, std::min(plan.every_ms, vault_hour_ms), now_ms);
 }
 

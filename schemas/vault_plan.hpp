@@ -7,6 +7,11 @@ namespace muster {
 /// Notes that are of no instance or volume. The first is of a run as a whole.
 inline constexpr const char* run_note = "run";
 inline constexpr const char* records_note = "records";
+/// Prefix of a note that is one outstanding step of a restore. "ORIGIN@DESTINATION"
+/// follows; `shown` and `owner` are the destination, and `saved_ms` is the time of the backup.
+inline constexpr const char* restore_note_prefix = "restore:";
+/// Prefix of a note whose `tried_ms` says since when an origin has been deleted.
+inline constexpr const char* deleted_note_prefix = "deleted:";
 
 /// Its `secrets`.
 inline constexpr const char* vault_key = "key";
@@ -34,7 +39,16 @@ struct vault_plan {
   std::vector<std::string> projects;
   std::vector<std::string> profiles;
   std::vector<std::string> instances;
+  std::uint64_t first_run_ms = 0;       ///< the first scheduled time after its creation; 0: no `at`
+  std::uint64_t expire_ms = 0;          ///< 0: backups of deleted objects never expire
+  std::uint64_t bytes_per_second = 0;   ///< 0: unlimited
+  std::vector<std::string> excluded{};  ///< absolute patterns of paths in containers
+  bool saves_records = true;
 };
+/// Keys that members below `levels::sixth` do not know.
+inline constexpr const char* newer_vault_keys[]{"at", "bandwidth", "exclude", "expire", "records"};
+/// Returns whether the vault selects projects, profiles or instances.
+bool is_scoped(const vault& v);
 /// @errors errc::bad_request names the key
 result<vault_plan> plan_of(const vault& v);
 
@@ -49,10 +63,18 @@ std::vector<vault_subject> subjects_of(const state_view& s, const vault_plan& pl
 /// Projects, profiles and instances that it names, and that are not there.
 std::vector<std::string> missing_names(const state_view& s, const vault_plan& plan);
 bool is_of_volume(std::string_view note_name);
+/// Returns the origin of a volume: "volume-ID-CREATED". It survives renames and moves.
+std::string volume_origin(const volume& v);
+/// Returns the creation time in the origin of a volume, or 0 for any other text.
+std::uint64_t creation_of_origin(std::string_view origin);
+/// Returns whether a note reports on the backups of an instance, a volume or the records.
+bool is_backup_note(const vault_note& n);
 
 /// An empty one if there is none yet.
 vault_note note_in(const state_view& s, const vault& v, const std::string& name);
 bool is_resting(const state_view& s, const vault& v);
+/// Returns whether the schedule asks for another backup of an object last saved at `last_ms`.
+bool is_backup_due(const vault_plan& plan, std::uint64_t last_ms, std::uint64_t now_ms);
 /// What has failed is tried again before its next turn.
 bool is_run_due(const vault_plan& plan, const vault_note& run, std::uint64_t now_ms);
 bool is_check_due(const vault_plan& plan, const vault_note& run, std::uint64_t now_ms);

@@ -127,7 +127,8 @@ public:
   status join(const join_intent& intent);
   /// This empty server takes the place of a member in the cluster of a backup: see
   /// recovery/restore.hpp. @errors errc::bad_request: it is not empty
-  status go_on_from(const std::string& backup_file, const std::string& member_name);
+  status go_on_from(const std::string& backup_file, const std::string& member_name,
+                    const std::vector<member_key>& overrides);
   /// The other side: what a joiner may have. @param fingerprint of the joiner's certificate.
   result<codec::join_accepted> accept_join(const codec::join_request& asked,
                                            const std::string& certificate,

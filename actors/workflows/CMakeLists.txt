@@ -17,6 +17,8 @@ muster_library(muster_workflows
           replicas/confirmations.cpp replicas/kept_files.cpp replicas/sync_schedule.cpp replicas/sync_space.cpp replicas/round_ways.cpp replicas/subvolume_rounds.cpp replicas/mirror_rounds.cpp instances/refresh_changes.cpp
           machines/abilities.cpp machines/live_moves.cpp
           vaults/restic.cpp vaults/saved_record.cpp stage.cpp vaults/saving.cpp vaults/vault_runs.cpp vaults/restoring.cpp vaults/way_back.cpp
+          vaults/backup_origins.cpp vaults/disaster_recovery.cpp vaults/restore_checks.cpp vaults/restore_plan.cpp vaults/restore_request.cpp
+          vaults/vault_expiry.cpp vaults/vault_jobs.cpp vaults/vault_setup.cpp
           applications/application_keeper.cpp applications/exclusive_resources.cpp applications/health_keeper.cpp applications/log_handover.cpp applications/readiness.cpp applications/replica_steps.cpp applications/revisions.cpp applications/rollout.cpp
           images/remote/registry.cpp images/remote/registry_logins.cpp images/remote/runtime_config.cpp periodic.cpp
           projects/emptying.cpp recovery/take_up.cpp networks/in_force.cpp

@@ -88,6 +88,8 @@ constexpr std::array of_server{
     endpoint{"GET", "/1.0/vaults/{name}/backups", open_to::whole},
     endpoint{"POST", "/1.0/vaults/{name}/run", open_to::whole},
     endpoint{"POST", "/1.0/vaults/{name}/check", open_to::whole},
+    endpoint{"POST", "/1.0/vaults/{name}/cancel", open_to::whole},
+    endpoint{"POST", "/1.0/vaults/{name}/key", open_to::whole},
     endpoint{"POST", "/1.0/vaults/{name}/restore", open_to::whole},
     endpoint{"POST", "/1.0/vaults/{name}/everything", open_to::whole},
     endpoint{"GET", "/1.0/warnings", open_to::listed},

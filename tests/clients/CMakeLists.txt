@@ -34,3 +34,10 @@ muster_add_test(clients_rollouts_test TIER extended NEEDS test_programs COMMAND 
 muster_add_test(clients_rollouts_lost_member_test TIER long NEEDS test_programs COMMAND ${run_rollouts} --only LostMember
   PROPERTIES ${with_client_7})
 muster_add_test(trial_database TIER long NEEDS test_programs COMMAND ../chaos/database PROPERTIES RUN_SERIAL TRUE ${with_client_7})
+
+# Restores from vaults. Two cases run in CI; the others take several minutes together.
+set(with_client FIXTURES_REQUIRED incus_client ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client/incus)
+set(restores python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py vault_restores_test)
+muster_add_test(clients_vault_restores_test TIER extended NEEDS test_programs COMMAND ${restores} --only Essentials PROPERTIES ${with_client})
+muster_add_test(clients_vault_restores_test_rest TIER long NEEDS test_programs COMMAND ${restores} --except Essentials
+  PROPERTIES TIMEOUT 3600 ${with_client})

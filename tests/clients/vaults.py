@@ -1,11 +1,14 @@
 """A cluster with a vault, and what tests and trials ask of it. Needs root and restic."""
+import contextlib
 import json
 import os
+import socket
 import subprocess
+from collections.abc import Iterator
 from typing import Any
 
 from incus_test import Incus
-from loopback import Cluster, Member, upload_image, wait_for
+from loopback import Cluster, Member, free_port, upload_image, wait_for
 
 FILL = """cd {0}; mkdir -p d/'a [b]*'; head -c 99999 /dev/urandom >d/noise; echo $RANDOM >d/'a [b]*'/odd; ln d/noise hard; ln -s /etc soft
 mkfifo pipe; chown 7:8 hard; chmod 4604 hard; chown 9 d"""
@@ -14,10 +17,30 @@ FILES = """find / /v -xdev -mindepth 1 2>/dev/null | grep -Ev '^/(proc|sys|dev|r
 if [ -f "$f" ] && [ ! -L "$f" ]; then stat -c '%n %a %u %g %h %Y' "$f"; md5sum <"$f"; else stat -c '%N %a %u %g %F' "$f"; fi; done"""
 
 
+@contextlib.contextmanager
+def sftp_server(folder: str) -> Iterator[tuple[str, tuple[str, ...]]]:
+    """Runs an sshd on loopback. Yields the location of a vault there, and the options that let members in."""
+    port, ssh = free_port(), os.path.join(folder, "ssh")
+    os.makedirs("/run/sshd", exist_ok=True)
+    os.mkdir(ssh)
+    for key in ("host", "client"):
+        subprocess.run(["ssh-keygen", "-qt", "ed25519", "-N", "", "-f", f"{ssh}/{key}"], check=True)
+    with open(f"{ssh}/host.pub") as public, open(f"{ssh}/known", "w") as known:
+        known.write(f"[127.0.0.1]:{port} {public.read()}")
+    options = (f"ListenAddress=127.0.0.1:{port}", f"HostKey={ssh}/host", f"AuthorizedKeysFile={ssh}/client.pub", "StrictModes=no",
+               "PidFile=none", "Subsystem=sftp internal-sftp", "UsePAM=yes")
+    with subprocess.Popen(["/usr/sbin/sshd", "-Df", "/dev/null", *(f"-o{one}" for one in options)]) as server:
+        try:
+            wait_for(lambda: socket.socket().connect_ex(("127.0.0.1", port)) == 0)
+            yield f"sftp://root@127.0.0.1:{port}{ssh}/vault", ("--ssh-key", f"{ssh}/client", "--known-hosts", f"{ssh}/known")
+        finally:
+            server.kill()
+
+
 class Vaulted(Cluster):
     def __init__(self, count: int = 3, env: dict[str, str] | None = None) -> None:
         super().__init__(count, env)
-        self.wait_voters(count)
+        self.wait_voters(count if count > 2 else 1)
         self.incus = Incus(self.folder, self[0].dir)
         upload_image(self[0].unix(60), self.folder)
 
@@ -64,6 +87,19 @@ class Vaulted(Cluster):
         self.incus.run("start", name, *project)
         return self.inside(name, FILES, *project)
 
+    def put(self, path: str, text: str, *more: str) -> None:
+        """Writes INSTANCE/PATH."""
+        self.incus("file", "push", "-", path, "--mode", "0644", *more, given=text)
+
+    def get(self, path: str, *more: str) -> str:
+        return self.incus("file", "pull", path, "-", *more)
+
+    def names(self, *more: str) -> list[str]:
+        return [row[0] for row in self.incus.rows("list", "-c", "n", *more)]
+
+    def volumes(self, pool: str = "default", *more: str) -> list[str]:
+        return sorted(v["name"] for v in self.incus.json("storage", "volume", "list", pool, *more) if v["type"] == "custom")
+
     def warnings(self) -> str:
         return json.dumps([w for w in self[0].unix().get("/1.0/warnings?recursion=1").metadata if w["status"] == "new"])
 
@@ -73,7 +109,7 @@ class Vaulted(Cluster):
             m.kill()
         wait_for(lambda: subprocess.run(["pkill", "-KILL", "-f", f"lxc monitor.*{self.folder}/n"]).returncode != 0)
         with open("/proc/self/mounts") as mounts:
-            for point in reversed([line.split()[1] for line in mounts if line.split()[1].startswith(self.folder + "/n")]):
+            for point in reversed([line.split()[1] for line in mounts if line.split()[1].startswith((self.folder + "/n", self.folder + "/disk"))]):
                 subprocess.run(["umount", "-l", point])
         subprocess.run(["rm", "-rf", *(m.dir for m in self.members)], check=True)
         self.members = [Member(self.folder, m.name + "-new").start().wait_ready() for m in self.members]

@@ -4,15 +4,14 @@ import json
 import os
 import re
 import shutil
-import socket
 import subprocess
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from loopback import ROOT, free_port, wait_for
+from loopback import ROOT, wait_for
 from replicas_test import end_of
-from vaults import Vaulted
+from vaults import Vaulted, sftp_server
 
 
 def restics_of(place: str) -> list[int]:
@@ -96,24 +95,14 @@ class Vaults(unittest.TestCase):
         self.assertEqual((c.files("read-only"), c.files("despite")), (files, files))
 
     def test_a_project_comes_back_by_sftp(self) -> None:
-        c, port, ssh = self.c, free_port(), os.path.join(self.c.folder, "ssh")
-        os.makedirs("/run/sshd", exist_ok=True)
-        os.mkdir(ssh)
-        for key in ("host", "client"):
-            subprocess.run(["ssh-keygen", "-qt", "ed25519", "-N", "", "-f", f"{ssh}/{key}"], check=True)
-        with open(f"{ssh}/host.pub") as public, open(f"{ssh}/known", "w") as known:
-            known.write(f"[127.0.0.1]:{port} {public.read()}")
-        options = (f"ListenAddress=127.0.0.1:{port}", f"HostKey={ssh}/host", f"AuthorizedKeysFile={ssh}/client.pub", "StrictModes=no",
-                   "PidFile=none", "Subsystem=sftp internal-sftp", "UsePAM=yes")
-        server = subprocess.Popen(["/usr/sbin/sshd", "-Df", "/dev/null", *(f"-o{one}" for one in options)])
-        self.addCleanup(lambda: (server.kill(), server.wait()))
-        wait_for(lambda: socket.socket().connect_ex(("127.0.0.1", port)) == 0)
+        c = self.c
+        place, login = self.enterContext(sftp_server(c.folder))
         shop = ("--project", "shop")
         self.incus("project", "create", "shop", "-c", "features.images=false", "-c", "limits.instances=3")
         self.incus("profile", "device", "add", "default", "root", "disk", "path=/", "pool=default", *shop)
         self.incus("storage", "volume", "create", "default", "alone", "size=1GiB", "--target", "n1", *shop)
         files = c.fill("db", "n3", *shop)
-        self.create("far", *shop, "--ssh-key", f"{ssh}/client", "--known-hosts", f"{ssh}/known", to=f"sftp://root@127.0.0.1:{port}{ssh}/vault")
+        self.create("far", *shop, *login, to=place)
         self.incus("init", "tiny", "gone", *shop, given="")
         c.vault("run", "far")
         self.incus("delete", "gone", *shop)

@@ -1,5 +1,7 @@
 #include "schemas/vault_plan.hpp"
 
+#include "schemas/vault_secrets.hpp"
+
 #include <boost/test/unit_test.hpp>
 
 using namespace muster;
@@ -52,4 +54,45 @@ BOOST_AUTO_TEST_CASE(runs_are_due_by_their_turn_after_failures_and_when_the_cloc
   run.saved_ms = run.tried_ms - 1;  // somebody has asked for one more, and that has failed
   BOOST_CHECK(is_run_due(plan, run, 1025 * hour_ms));
   BOOST_CHECK(!is_run_due(*plan_with({{"every", "never"}}), run, 5000 * hour_ms));
+}
+
+BOOST_AUTO_TEST_CASE(a_manual_run_does_not_move_the_time_of_day) {
+  const auto plan = *plan_with({{"at", "02:00"}});
+  vault_note run;
+  BOOST_CHECK(!is_run_due(plan, run, 2 * hour_ms - 1));
+  BOOST_CHECK(is_run_due(plan, run, 2 * hour_ms));
+  run.tried_ms = run.saved_ms = 12 * hour_ms;
+  BOOST_CHECK(!is_run_due(plan, run, 26 * hour_ms - 1));
+  BOOST_CHECK(is_run_due(plan, run, 26 * hour_ms));
+  const auto often = *plan_with({{"at", "20:00"}, {"every", "6H"}});
+  BOOST_CHECK_EQUAL(often.first_run_ms, 2 * hour_ms);
+  BOOST_CHECK(!is_run_due(often, run, 14 * hour_ms - 1));
+  BOOST_CHECK(is_run_due(often, run, 14 * hour_ms));
+}
+
+BOOST_AUTO_TEST_CASE(invalid_times_rates_and_exclusions_are_refused) {
+  const std::vector<string_map> invalid{{{"at", "24:00"}},
+                                        {{"at", "2"}},
+                                        {{"at", "02:00"}, {"every", "5H"}},
+                                        {{"at", "02:00"}, {"every", "never"}},
+                                        {{"bandwidth", "fast"}},
+                                        {{"bandwidth", "100"}},
+                                        {{"exclude", "cache"}},
+                                        {{"exclude", "/*"}},
+                                        {{"exclude", "/a/../b"}},
+                                        {{"expire", "soon"}},
+                                        {{"records", "maybe"}}};
+  for (const auto& config : invalid)
+    BOOST_CHECK_MESSAGE(!plan_with(config).ok(), config.begin()->second);
+}
+
+BOOST_AUTO_TEST_CASE(key_files_are_decoded_as_restic_does_or_refused) {
+  using namespace std::string_view_literals;
+  for (const auto text :
+       {"\xEF\xBB\xBF k\xF0\x9F\x94\x91\r\n"sv, "\xFF\xFEk\0\x3D\xD8\x11\xDD\n\0"sv,
+        "\xFE\xFF\0k\xD8\x3D\xDD\x11\0\xA0"sv})
+    BOOST_CHECK_EQUAL(decode_secret_file(text).value(), "k\xF0\x9F\x94\x91");
+  for (const auto text :
+       {"k\0rest"sv, "k\xE9y"sv, "\xC0\x80"sv, "\xFF\xFEk"sv, "\xFF\xFE\x3D\xD8"sv, " \n"sv})
+    BOOST_CHECK(!decode_secret_file(text).ok());
 }

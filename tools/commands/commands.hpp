@@ -27,9 +27,6 @@ MUSTER_COMMANDS(MUSTER_DECLARE_COMMAND)
 /// What `muster token` prints.
 result<std::string> join_token_for(const std::string& data_dir, const std::string& name,
                                    bool replaces);
-/// As `muster join`.
-status join_by_token(const std::string& data_dir, const std::string& token,
-                     const std::string& address);
 
 /// Where the Debian package has the member.
 inline constexpr const char* default_data_dir = "/var/lib/muster";

@@ -2,6 +2,7 @@
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "tools/commands/commands.hpp"
+#include "tools/commands/member_keys.hpp"
 #include "tools/init.hpp"
 #include "tools/own_member.hpp"
 #include "tools/service/own_address.hpp"
@@ -85,11 +86,8 @@ status join(const begin_options& with) {
   json_writer w;
   w.begin_object().field("enabled", true).field("server_name", token->server_name);
   w.field("server_address", *address).field("cluster_token", with.token);
-  w.key("member_config").begin_array();
-  for (const auto& [entity, keys] :
-       {std::pair{"network", &with.networks}, {"storage-pool", &with.pools}})
-    if (auto written = write_own_keys(w, entity, *keys); !written) return written;
-  w.end_array().end_object();
+  if (auto written = write_member_config(w, with.networks, with.pools); !written) return written;
+  w.end_object();
   if (auto joined = have_member_do(with.data_dir, "PUT", cluster, w.take()); !joined) return joined;
   std::cout << "This server is now the member " << token->server_name
             << ". Next: `muster status` shows the whole cluster.\n";
@@ -98,9 +96,19 @@ status join(const begin_options& with) {
 
 }  // namespace
 
-status join_by_token(const std::string& data_dir, const std::string& token,
-                     const std::string& address) {
-  return join({data_dir, {}, address, token, {}, {}});
+status write_member_config(json_writer& w, const std::vector<std::string>& networks,
+                           const std::vector<std::string>& pools) {
+  w.key("member_config").begin_array();
+  for (const auto& [entity, keys] : {std::pair{"network", &networks}, {"storage-pool", &pools}})
+    if (auto written = write_own_keys(w, entity, *keys); !written) return written;
+  w.end_array();
+  return ok();
+}
+
+status join_with_keys(const std::string& data_dir, const std::string& token,
+                      const std::string& address, const std::vector<std::string>& networks,
+                      const std::vector<std::string>& pools) {
+  return join({data_dir, {}, address, token, networks, pools});
 }
 
 void add_init(CLI::App& app, ended& how) {

@@ -1,8 +1,10 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/vault_plan.hpp"
+#include "schemas/vault_secrets.hpp"
 #include "storage/identity.hpp"
 #include "tools/commands/commands.hpp"
+#include "tools/commands/member_keys.hpp"
 #include "tools/own_member.hpp"
 #include "tools/service/own_address.hpp"
 #include "tools/vault/vault_screens.hpp"
@@ -11,6 +13,7 @@
 #include <iostream>
 #include <thread>
 #include <unistd.h>
+#include <utility>
 
 /// `muster vault`: backups that lie elsewhere.
 namespace muster::tools {
@@ -28,17 +31,22 @@ struct vault_options {
   std::string token;
   bool shows_key = false;
   bool everything = false;
+  std::map<std::string, bool> flags;  ///< fields of the request
+  bool is_confirmed = false;
+  bool saves_records = false;
+  std::vector<std::string> pools;  ///< of a restore
+  std::vector<std::string> networks;
 
   [[nodiscard]] std::string url(const char* below = "") const {
     return "/1.0/vaults/" + text_rules::percent_encode(name) + below;
   }
 };
 
-/// As an editor may have left it.
-std::string without_edges(std::string text) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
-  text.erase(text.find_last_not_of(" \t\r\n") + 1);
-  return text.erase(0, text.find_first_not_of(" \t\r\n"));
+result<std::string> read_secret_file(const std::string& file) {
+  const auto bytes = storage::read_file(file);
+  if (!bytes) return bytes;
+  auto text = decode_secret_file(*bytes);
+  return text ? text : fail(errc::bad_request, "Cannot use " + file + ": " + text.error().detail);
 }
 
 /// The object stays open.
@@ -54,13 +62,13 @@ result<json_writer> begin_vault_body(const vault_options& with) {
       return fail(errc::bad_request, "\"" + change + "\" is not KEY=VALUE");
     config[change.substr(0, equals)] = change.substr(equals + 1);
   }
+  if (with.saves_records) config["records"] = "true";
   string_map secrets;
   for (const auto& [name, file] : with.secret_files) {
     if (file.empty()) continue;
-    const auto text = storage::read_file(file);
+    const auto text = read_secret_file(file);
     if (!text) return text.error();
-    secrets[name] = without_edges(*text);
-    if (secrets[name].empty()) return fail(errc::bad_request, file + " is empty");
+    secrets[name] = *text;
   }
   for (const auto& [name, variable] :
        {std::pair{s3_id, "AWS_ACCESS_KEY_ID"}, {s3_secret, "AWS_SECRET_ACCESS_KEY"}})
@@ -70,16 +78,19 @@ result<json_writer> begin_vault_body(const vault_options& with) {
   json_writer w;
   w.begin_object().field("secrets", secrets);
   if (!config.empty()) w.field("config", config);
+  for (const auto& [field, is_set] : with.flags)
+    if (is_set) w.field(field, true);
   return w;
 }
 
-/// Prints what the operation tells, for as long as it runs.
+/// Prints the output of an operation until it ends, and at a terminal its progress.
 status have_told(const vault_options& with, const char* method, const std::string& url,
-                 const std::string& body) {
+                 const std::string& body, std::ostream& out = std::cout) {
   auto shown = ask_member(with.data_dir, method, url, body);
   if (!shown) return shown.error();
   const auto id = json_at(*shown, "id").value_or("");
   std::int64_t printed = 0;
+  std::string progress;
   for (int unanswered = 0; unanswered < 100;
        std::this_thread::sleep_for(std::chrono::milliseconds(100)),
            shown = ask_member(with.data_dir, "GET", "/1.0/operations/" + id, "")) {
@@ -89,10 +100,14 @@ status have_told(const vault_options& with, const char* method, const std::strin
     auto number = operation->object("metadata").number("before");
     for (const auto& line :
          operation->object("metadata").list("told").value_or(std::vector<std::string>{}))
-      if (number++ >= printed) std::cout << line << '\n' << std::flush;
+      if (number++ >= printed) out << line << '\n' << std::flush;
     printed = number;
+    const auto step = operation->object("metadata").text("vault_progress");
+    if (std::exchange(progress, step) != step && ::isatty(STDERR_FILENO) != 0)
+      std::cerr << step << '\n';
     if (operation->text("status") == "Success") return ok();
-    if (operation->text("status") != "Running") return fail(errc::refused, operation->text("err"));
+    if (operation->text("status") != "Running" && operation->text("status") != "Cancelling")
+      return fail(errc::refused, operation->text("err"));
   }
   return fail(errc::unknown_outcome, "the member that does it answers no more; muster vault show " +
                                          with.name + " and incus list say how far it has come");
@@ -103,18 +118,52 @@ result<std::string> key_of_vault(const vault_options& with) {
   return shown ? result<std::string>(json_at(*shown, "key").value_or("")) : shown;
 }
 
-status create_vault(const vault_options& with) {
-  auto body = begin_vault_body(with);
-  if (!body) return body.error();
-  const auto made =
-      have_told(with, "POST", "/1.0/vaults", body->field("name", with.name).end_object().take());
-  if (!made || !with.secret_files.at(vault_key).empty()) return made;
+status print_key_of_vault(const vault_options& with) {
   const auto key = key_of_vault(with);
   if (!key) return key.error();
   std::cout << "The key of vault " << with.name << ":\n\n  " << *key
             << "\n\nKeep it away from this cluster: without it, nothing comes back once the "
                "cluster is lost.\n";
   return ok();
+}
+
+/// The report goes to standard error: scripts read the key from standard output.
+status request_vault(const vault_options& with, bool refuses_own_disk) {
+  auto body = begin_vault_body(with);
+  if (!body) return body.error();
+  body->field("name", with.name).field("refuse_own_disk", refuses_own_disk);
+  return have_told(with, "POST", "/1.0/vaults", body->end_object().take(), std::cerr);
+}
+
+status create_vault(const vault_options& with) {
+  auto made = request_vault(
+      with, !with.is_confirmed && ::isatty(STDIN_FILENO) != 0 && ::isatty(STDERR_FILENO) != 0);
+  constexpr std::string_view own_disk = "No repository was created: ";
+  if (!made && made.error().detail.starts_with(own_disk)) {
+    std::cerr << made.error().detail.substr(own_disk.size())
+              << ".\nCreate a new repository there? (yes/no) [default=no]: ";
+    std::string answer;
+    std::getline(std::cin, answer);
+    if (answer != "yes" && answer != "y") return fail(errc::refused, "Nothing was changed");
+    made = request_vault(with, false);
+  }
+  return made && with.secret_files.at(vault_key).empty() ? print_key_of_vault(with) : made;
+}
+
+status rotate_key(const vault_options& with) {
+  const auto& file = with.secret_files.at(vault_key);
+  const auto key = file.empty() ? result<std::string>(file) : read_secret_file(file);
+  if (!key) return key.error();
+  json_writer w;
+  const auto done = have_told(with, "POST", with.url("/key"),
+                              w.begin_object().field("key", *key).end_object().take(), std::cerr);
+  return done && file.empty() ? print_key_of_vault(with) : done;
+}
+
+status cancel_vault(const vault_options& with) {
+  auto body = begin_vault_body(with);
+  return body ? have_told(with, "POST", with.url("/cancel"), body->end_object().take())
+              : body.error();
 }
 
 status set_vault(const vault_options& with) {
@@ -165,7 +214,8 @@ status restore_of_vault(const vault_options& with) {
   if (!at) return at.error();
   asked["at"] = *at;
   if (!with.token.empty()) {
-    const auto joined = join_by_token(with.data_dir, with.token, asked["address"]);
+    const auto joined =
+        join_with_keys(with.data_dir, with.token, asked["address"], with.networks, with.pools);
     if (!joined && joined.error().detail.find("already clustered") == std::string::npos)
       return joined;
   } else if (!asked["address"].empty()) {
@@ -177,9 +227,13 @@ status restore_of_vault(const vault_options& with) {
   if (!body) return body.error();
   for (const auto& [field, value] : asked)
     if (!value.empty()) body->field(field, value);
+  if (!with.everything)
+    body->field("pools", with.pools).field("networks", with.networks);
+  else if (auto written = write_member_config(*body, with.networks, with.pools); !written)
+    return written;
   auto done = have_told(with, "POST", with.url(with.everything ? "/everything" : "/restore"),
                         body->end_object().take());
-  if (!with.everything || with.config.at("to").empty()) return done;
+  if (!with.everything || with.config.at("to").empty() || with.flags.at("dry_run")) return done;
   const auto seen = ask_member(with.data_dir, "GET", "/internal/overview", "");
   const auto all = seen ? json_object::parse(*seen, seen->size()) : seen.error();
   for (const auto& m :
@@ -203,31 +257,82 @@ void add_place_options(CLI::App* to, vault_options& with) {
                  "for sftp: a file as ssh-keyscan writes it; else root's");
 }
 
+void add_create_options(CLI::App* to, vault_options& with) {
+  to->add_option("INSTANCE", with.lists["instances"]);
+  to->add_option("--to", with.config["to"],
+                 "/FOLDER, sftp://USER@HOST[:PORT]/FOLDER or s3:https://HOST/BUCKET")
+      ->required();
+  to->add_option("--every", with.config["every"], "6H, 1d, never; default: 1d");
+  to->add_option("--keep", with.config["keep"],
+                 "the last of so many hours, days, weeks, months, years; default: 7d,4w,12m");
+  to->add_option("--check", with.config["check"],
+                 "how often one is read and verified; default: 1w");
+  to->add_option("--project", with.lists["projects"], "only of these")->allow_extra_args(false);
+  to->add_option("--profile", with.lists["profiles"], "instances that have one of these")
+      ->allow_extra_args(false);
+  to->add_option("--at", with.config["at"], "Run at this time of day, HH:MM in UTC");
+  to->add_option(
+      "--expire", with.config["expire"],
+      "Remove the backups of deleted instances and volumes after this time: 90d; default: never");
+  to->add_option("--bandwidth", with.config["bandwidth"],
+                 "Limit each member to so many bytes per second: 10MiB");
+  to->add_option("--exclude", with.lists["exclude"],
+                 "Leave this path of containers out: /var/cache")
+      ->allow_extra_args(false);
+  to->add_flag(
+      "--records", with.saves_records,
+      "Save the cluster's records, with all its secrets, although only a part is selected");
+  to->add_flag("--existing", with.flags["existing"], "Fail instead of creating a new repository");
+  to->add_flag("--yes", with.is_confirmed,
+               "Do not ask about a directory on this server's own disk");
+  add_place_options(to, with);
+}
+
+/// Adds the options that say how a backup is restored. Returns those that --everything lacks.
+std::vector<CLI::Option*> add_destination_options(CLI::App* to, vault_options& with) {
+  to->add_option("--pool", with.pools,
+                 "Restore into the pool NEW, or replace one: OLD=NEW. With --everything, set a key "
+                 "of this member: NAME:KEY=VALUE")
+      ->allow_extra_args(false);
+  to->add_option("--network", with.networks, "Do the same as --pool, for networks")
+      ->allow_extra_args(false);
+  to->add_flag("--ignore-space", with.flags["ignore_space"],
+               "Try even if the plan finds too little space");
+  return {
+      to->add_option("--id", with.asked["id"],
+                     "Restore the backup with this id from muster vault list"),
+      to->add_option("--target-project", with.asked["target_project"], "Restore into this project"),
+      to->add_flag("--copy-volumes", with.flags["copy_volumes"],
+                   "Take volumes from the backup even if they still exist"),
+      to->add_option("--as", with.asked["as"], "under this name; with --path: into this instance"),
+      to->add_option("--path", with.asked["path"],
+                     "only this folder or file, beside what the instance has there")};
+}
+
 void add_restore_options(CLI::App* to, vault_options& with) {
   auto* what =
-      to->add_option("WHAT", with.asked["name"], "INSTANCE or POOL/VOLUME; none: all of --project");
+      to->add_option("WHAT", with.asked["name"],
+                     "INSTANCE, POOL/VOLUME or the id of a backup; none: all of --project");
   to->add_option("--project", with.asked["project"]);
   to->add_option("--at", with.asked["at"],
-                 "the last backup by then: 2026-03-01, \"2026-03-01 14:30\", 3d");
-  to->add_option("--as", with.asked["as"], "under this name; with --path: into this instance")
-      ->needs(what);
-  to->add_option("--path", with.asked["path"],
-                 "only this folder or file, beside what the instance has there")
-      ->needs(what);
+                 "the last backup by then: 2026-03-01, \"2026-03-01 14:30\", 3d, 6h");
   to->add_option("--target", with.asked["target"], "on this member; else where it was");
+  auto* dry_run =
+      to->add_flag("--dry-run", with.flags["dry_run"], "Show the plan, and change nothing");
   auto* all = to->add_flag("--everything", with.everything,
                            "the cluster is lost: this empty server takes a member's place")
                   ->excludes(what);
+  for (auto* option : add_destination_options(to, with)) all->excludes(option);
   auto* place = to->add_option("--to", with.config["to"], "on the first server: where the vault is")
                     ->needs(all);
   to->add_option("--name", with.asked["member"], "there: which member it is; else as it is called")
       ->needs(place);
   to->add_option("--cluster", with.asked["cluster"],
-                 "there: which cluster, if the vault has several")
-      ->needs(place);
+                 "Use the backups of the cluster with this uuid");
   to->add_option("--token", with.token, "on the others: what the first one has printed")
       ->needs(all)
-      ->excludes(place);
+      ->excludes(place)
+      ->excludes(dry_run);
   to->add_option("--address", with.asked["address"],
                  "HOST:PORT or INTERFACE:PORT where the others find it")
       ->needs(all);
@@ -238,7 +343,7 @@ void add_restore_options(CLI::App* to, vault_options& with) {
 
 void add_vault(CLI::App& app, ended& how) {
   const auto with = std::make_shared<vault_options>();
-  auto* all = app.add_subcommand("vault", "backups that lie elsewhere, and come back");
+  auto* all = app.add_subcommand("vault", "Manage scheduled off-site backups");
   all->require_subcommand(1);
   const auto add = [&](const char* name, const char* text, status (*then)(const vault_options&)) {
     auto* to = all->add_subcommand(name, text);
@@ -249,24 +354,20 @@ void add_vault(CLI::App& app, ended& how) {
   };
   auto* to =
       add("create", "a place, and what goes there when; without names, everything", create_vault);
-  to->add_option("INSTANCE", with->lists["instances"]);
-  to->add_option("--to", with->config["to"],
-                 "/FOLDER, sftp://USER@HOST[:PORT]/FOLDER or s3:https://HOST/BUCKET")
-      ->required();
-  to->add_option("--every", with->config["every"], "6H, 1d, never; default: 1d");
-  to->add_option("--keep", with->config["keep"],
-                 "the last of so many hours, days, weeks, months, years; default: 7d,4w,12m");
-  to->add_option("--check", with->config["check"],
-                 "how often one is restored and compared; default: 1w");
-  to->add_option("--project", with->lists["projects"], "only of these")->allow_extra_args(false);
-  to->add_option("--profile", with->lists["profiles"], "instances that have one of these")
-      ->allow_extra_args(false);
-  add_place_options(to, *with);
-  to = add("set", "change to, every, keep, check, projects, profiles or instances", set_vault);
+  add_create_options(to, *with);
+  to = add("set",
+           "Change keys: to, every, at, keep, expire, check, bandwidth, projects, profiles, "
+           "instances, exclude, records",
+           set_vault);
   to->add_option("SETTINGS", with->changes)->type_name("KEY=VALUE");
   add_place_options(to, *with);
   add("run", "save now", run_vault);
-  add("check", "restore one backup, compare and delete it, now", check_vault);
+  add("check", "Read and verify one backup now", check_vault);
+  add("cancel", "Cancel the runs, checks and restores that are under way", cancel_vault)
+      ->add_flag("--forget", with->flags["forget"], "Also give up the outstanding restores");
+  add("rotate-key", "Replace the key that opens the repository", rotate_key)
+      ->add_option("--key-file", with->secret_files[vault_key],
+                   "Use this key instead of a new random one");
   add("list", "all vaults, or the backups in one", list_vaults)
       ->add_option("WHAT", with->asked["name"], "only of this instance");
   add("show", "what goes there, and how that stands", show_vault)

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <ctime>
+#include <set>
 
 namespace muster::tools {
 
@@ -46,6 +47,11 @@ std::string vault_screen(const json_object& vault) {
                     local_time(one, "saved_at"), one_line(one.text("saved_by")),
                     std::to_string(one.number("bytes") >> 10) + "KiB",
                     local_time(one, "restorable_at"), trouble_of(one)});
+  if (rows.size() > 1) text += "\n" + table_of(rows);
+  rows = {{"OUTSTANDING RESTORE", "ON", "BACKUP", "ERROR"}};
+  for (const auto& one : vault.objects("restores").value_or(std::vector<json_object>{}))
+    rows.push_back({one_line(one.text("name")), one_line(one.text("location")),
+                    local_time(one, "saved_at"), one_line(one.text("error"))});
   return text + (rows.size() == 1 ? "" : "\n" + table_of(rows));
 }
 
@@ -58,11 +64,28 @@ std::string vaults_screen(const std::vector<json_object>& all) {
 }
 
 std::string backups_screen(const std::vector<json_object>& all, const std::string& only) {
-  std::vector<std::vector<std::string>> rows{{"NAME", "TIME", "WAS ON", "ID"}};
+  const auto objects_of = [](const json_object& b) {
+    auto objects = b.objects("volumes").value_or(std::vector<json_object>{});
+    objects.push_back(b);
+    return objects;
+  };
+  std::set<std::string> origins;  // so that backups under earlier names are listed, too
   for (const auto& b : all)
-    if (only.empty() || ("/" + b.text("name")).ends_with("/" + only))
+    for (const auto& one : objects_of(b))
+      for (const char* field : {"name", "current_name"})
+        if (("/" + one.text(field)).ends_with("/" + only)) origins.insert(one.text("origin"));
+  std::vector<std::vector<std::string>> rows{{"NAME", "TIME", "WAS ON", "ID", "CLUSTER"}};
+  for (const auto& b : all) {
+    const auto objects = objects_of(b);
+    if (only.empty() || std::any_of(objects.begin(), objects.end(), [&](auto& one) {
+          return origins.contains(one.text("origin"));
+        }))
       rows.push_back({one_line(b.text("name")), local_time(b, "created_at"),
-                      one_line(b.text("location")), b.text("id").substr(0, 8)});
+                      one_line(b.text("location")), b.text("id").substr(0, 8),
+                      b.flag("own_cluster") ? "this" : one_line(b.text("cluster").substr(0, 8))});
+  }
+  if (std::all_of(all.begin(), all.end(), [](auto& b) { return b.flag("own_cluster", true); }))
+    for (auto& row : rows) row.pop_back();
   std::sort(rows.begin() + 1, rows.end());
   return rows.size() == 1 ? "it has no such backups\n" : table_of(rows);
 }
@@ -71,7 +94,10 @@ result<std::string> time_meant(const std::string& text) {
   if (text.empty() || node::ms_of_rfc3339(text)) return text;
   if (text.ends_with('m'))
     return fail(errc::bad_request, "--at: m may be minutes or months: say 30M, or 30d");
-  if (const auto ago_ms = units::span_ms(text); ago_ms && *ago_ms < wall_ms())
+  auto span = text;
+  std::replace(span.begin(), span.end(), 'h', 'H');
+  std::replace(span.begin(), span.end(), 'D', 'd');
+  if (const auto ago_ms = units::span_ms(span); ago_ms && *ago_ms < wall_ms())
     return node::rfc3339(wall_ms() - *ago_ms);
   for (const char* form : {"%F", "%F %R", "%F %T", "%FT%R", "%FT%T"}) {
     std::tm at{};

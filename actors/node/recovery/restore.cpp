@@ -10,6 +10,7 @@
 #include "actors/snapshots/fetch.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/spread.hpp"
+#include "schemas/vault_plan.hpp"
 #include "storage/owners/set_back.hpp"
 #include "storage/rows/state_store.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
@@ -78,6 +79,30 @@ std::vector<member_key> own_keys(const state_view& state, member_id of) {
   return all;
 }
 
+/// Returns the member's own keys that `overrides` does not replace.
+std::vector<member_key> keys_without(const state_view& state, member_id of,
+                                     const std::vector<member_key>& overrides) {
+  auto all = own_keys(state, of);
+  for (const auto& given : overrides)
+    std::erase_if(all, [&](const member_key& k) {
+      return k.where == given.where && k.name == given.name && k.key == given.key;
+    });
+  return all;
+}
+
+status check_overrides(const state_view& state, const std::vector<member_key>& overrides) {
+  for (const auto& k : overrides) {
+    if (!state.find(k.where, {}, k.name) || !is_member_key(k.where, k.key))
+      return fail(
+          errc::bad_request,
+          "Cannot set " + k.name + ":" + k.key +
+              ": the backup has no such pool or network, or the key is not specific to a member");
+    if (k.key == "parent" && k.value.empty())
+      return fail(errc::bad_request, "Cannot unset " + k.name + ":parent: name an interface");
+  }
+  return ok();
+}
+
 /// Pools elsewhere were made once: what is not there is waited for, and nothing is made in its
 /// place.
 status note_made(const std::string& data_dir, const state_view& state, const storage::identity& who,
@@ -96,7 +121,8 @@ status note_made(const std::string& data_dir, const state_view& state, const sto
 
 /// How a server that has lost its disk joins again, said by itself: nobody else is there.
 std::vector<command_body> take_place_of(const state_view& state, const member& old,
-                                        const cluster& of, const std::string& certificate) {
+                                        const cluster& of, const std::string& certificate,
+                                        const std::vector<member_key>& overrides) {
   token ticket;
   ticket.name = old.name;
   ticket.uuid = make_uuid(old.id());
@@ -106,7 +132,8 @@ std::vector<command_body> take_place_of(const state_view& state, const member& o
   join_member join;
   join.secret_hash = ticket.secret_hash;
   join.value = old;
-  join.config = own_keys(state, old.id());
+  join.config = keys_without(state, old.id(), overrides);
+  join.config.insert(join.config.end(), overrides.begin(), overrides.end());
   join.value.certificate = certificate;
   join.value.fingerprint = *tls::fingerprint_of(certificate);
   join.value.architecture = machine();
@@ -132,7 +159,8 @@ result<std::string> pair_to_keep(const std::string& data_dir) {
 }
 
 result<std::uint64_t> restore(const std::string& data_dir, const storage::backup_file& from,
-                              const std::string& name, const std::string& address) {
+                              const std::string& name, const std::string& address,
+                              const std::vector<member_key>& overrides) {
   auto found = find_identity(data_dir);
   if (!found) return found.error();
   if (*found)
@@ -144,6 +172,7 @@ result<std::uint64_t> restore(const std::string& data_dir, const storage::backup
   const auto state = (*store)->view();
   auto old = member_named(*state, name);
   if (!old) return old.error();
+  if (auto good = check_overrides(*state, overrides); !good) return good.error();
   if (!address.empty()) old->address = address;
   const auto info = state->only<cluster>();
   const auto own = tls::load_or_make(data_dir, "server", name);
@@ -155,11 +184,12 @@ result<std::uint64_t> restore(const std::string& data_dir, const storage::backup
                               info->epoch_counter + 1,
                               random_number()};
   auto commands = forget_replicas(*state);
-  for (auto& one : take_place_of(*state, *old, *info, own->certificate))
+  for (auto& one : take_place_of(*state, *old, *info, own->certificate, overrides))
     commands.push_back(std::move(one));
   commands.push_back(recover_cluster{who.epoch_counter, who.epoch_random, who.member, {}});
   if (auto noted = storage::note_set_back(data_dir); !noted) return noted.error();
-  if (auto noted = note_made(data_dir, *state, who, own_keys(*state, old->id())); !noted)
+  if (auto noted = note_made(data_dir, *state, who, keys_without(*state, old->id(), overrides));
+      !noted)
     return noted.error();
   const auto at = (*store)->meta();
   const raft::hard_state hard{{at.term.value + 1}, {}};
@@ -169,8 +199,26 @@ result<std::uint64_t> restore(const std::string& data_dir, const storage::backup
   return who.epoch_counter;
 }
 
+result<restore_preview> preview_restore(const std::string& scratch, const std::string& backup_file,
+                                        const std::string& name,
+                                        const std::vector<member_key>& overrides) {
+  const auto from = storage::backup_file::open(backup_file);
+  const auto store = from ? put_state(scratch, *from) : from.error();
+  if (!store) return store.error();
+  const auto state = (*store)->view();
+  const auto old = member_named(*state, name);
+  if (!old) return old.error();
+  if (auto good = check_overrides(*state, overrides); !good) return good.error();
+  restore_preview preview{keys_without(*state, old->id(), overrides), {}};
+  preview.keys.insert(preview.keys.end(), overrides.begin(), overrides.end());
+  for (const auto& one : subjects_of(*state, {}))
+    if (one.owner == old->id()) preview.objects[one.name] = one.shown;
+  return preview;
+}
+
 /// If that fails, it is an empty server again.
-status node::go_on_from(const std::string& backup_file, const std::string& member_name) {
+status node::go_on_from(const std::string& backup_file, const std::string& member_name,
+                        const std::vector<member_key>& overrides) {
   const std::lock_guard one_at_a_time(join_lock_);
   if (auto empty = check_empty(); !empty) return empty;
   if (auto good = check_reachable(); !good) return good;
@@ -179,7 +227,8 @@ status node::go_on_from(const std::string& backup_file, const std::string& membe
   const auto own = address();
   end_runtime();
   auto done = put_aside(with_.data_dir, aside::membership);
-  if (const auto epoch = done ? restore(with_.data_dir, *from, member_name, own) : done.error();
+  if (const auto epoch =
+          done ? restore(with_.data_dir, *from, member_name, own, overrides) : done.error();
       !epoch) {
     done = epoch.error();
     (void)put_aside(with_.data_dir, aside::membership).ok();

@@ -9,6 +9,10 @@
 #include "actors/state/spreads/spreads.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
+#include "schemas/spread.hpp"
+#include "schemas/tunnel_keys.hpp"
+
+#include <algorithm>
 
 namespace muster::state {
 
@@ -54,6 +58,35 @@ void emit_cluster(transaction& tx, const requestor& who, std::string action, std
   e.source = std::move(source);
   e.who = who;
   tx.emit(std::move(e));
+}
+
+/// Returns whether a member-specific key also holds for a server that replaces the member. An order
+/// to wipe a disk does not, nor does what the old server generated or kept in its data directory.
+bool is_inherited(const object& row, const std::string& key, const std::string& value) {
+  if (key == "source.wipe" || key.starts_with("volatile.") || key == public_tunnel_key)
+    return false;
+  const std::string name(name_of(row));
+  return table_of(row) != table::storage_pool || key != "source" ||
+         !(value.ends_with("/storage-pools/" + name) || value.ends_with("/disks/" + name + ".img"));
+}
+
+/// Adds the replaced member's keys of pools and networks to those that the new server has given.
+std::vector<member_key> with_inherited_keys(const state_view& s, member_id old,
+                                            std::vector<member_key> keys) {
+  each_spread(s, [&](const object& row) {
+    const auto& parts = spread_of(row)->parts;
+    const auto own = parts.find(old);
+    if (own == parts.end()) return true;
+    for (const auto& item : own->second.config) {
+      const bool is_given = std::any_of(keys.begin(), keys.end(), [&](const member_key& k) {
+        return k.where == table_of(row) && k.name == name_of(row) && k.key == item.first;
+      });
+      if (!is_given && is_inherited(row, item.first, item.second))
+        keys.push_back({table_of(row), std::string(name_of(row)), item.first, item.second});
+    }
+    return true;
+  });
+  return keys;
 }
 
 /// The old member's disk is lost: its images are elsewhere or gone, its instances stand to be made
@@ -185,7 +218,10 @@ outcome handle(transaction& tx, const requestor& who, const join_member& b) {
     if (m.fingerprint == b.value.fingerprint)
       return refuse(errc::conflict, "The cluster already has a member with this certificate");
   }
-  if (auto good = check_member_keys(tx, b.config); !good) return refuse(good.error());
+  const auto keys = ticket->replaces && tx.level() >= levels::sixth
+                        ? with_inherited_keys(tx, ticket->replaces, b.config)
+                        : b.config;
+  if (auto good = check_member_keys(tx, keys); !good) return refuse(good.error());
   tx.erase(key_of(*ticket));
   member row = b.value;
   row.head = {};
@@ -195,7 +231,7 @@ outcome handle(transaction& tx, const requestor& who, const join_member& b) {
   if (const auto was = tx.find(table::removed_member, {}, row.fingerprint))
     tx.erase({table::removed_member, {}, *was});
   tx.put(row);
-  (void)spread_to(tx, row.id(), b.config).ok();  // checked above
+  (void)spread_to(tx, row.id(), keys).ok();  // checked above
   emit_for(tx, who, row, "added");
   return done(row.head.id);
 }

@@ -20,6 +20,11 @@ status check_vault(const state_view& s, const object& row) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::fifth)
     return fail(errc::unavailable,
                 "members of an earlier version know no vaults: upgrade them first");
+  for (const char* key : newer_vault_keys)
+    if (std::get<vault>(row).config.contains(key) &&
+        s.only<cluster>().value_or(cluster{}).level < levels::sixth)
+      return fail(errc::bad_request, std::string("Cannot set the vault key \"") + key +
+                                         "\": upgrade all cluster members first");
   const auto plan = plan_of(std::get<vault>(row));
   return plan ? ok() : status(plan.error());
 }

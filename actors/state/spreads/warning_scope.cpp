@@ -9,8 +9,9 @@ namespace muster::state {
 
 namespace {
 
-constexpr std::string_view advisory_warning_types[]{network_not_isolated, too_few_voters,
-                                                    "Image could not be updated"};
+constexpr std::string_view advisory_warning_types[]{
+    network_not_isolated, too_few_voters, "Image could not be updated",
+    "Vault for part of the cluster holds all its secrets"};
 
 /// Faults that follow from the configuration or the programs of the warning's object.
 constexpr std::string_view workload_warning_types[]{"Application container ends by itself",

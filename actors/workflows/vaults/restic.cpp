@@ -41,6 +41,14 @@ std::string ssh_command(const vault& v, const vault_place& at, instances::helper
   return line + (at.port.empty() ? "" : " -p " + at.port) + " " + at.login + " -s sftp";
 }
 
+/// Returns the text of an error that newer versions of restic print as JSON.
+std::string message_in(const std::string& line) {
+  const auto parsed = json_object::parse(line);
+  if (!parsed) return line;
+  const auto text = parsed->text("message", parsed->object("error").text("message"));
+  return text.empty() ? line : text;
+}
+
 /// Of restic's complaints the first and the last say most.
 failure in_plain_words(const vault& v, failure why) {
   constexpr std::size_t line_max = 300;
@@ -59,8 +67,10 @@ failure in_plain_words(const vault& v, failure why) {
   text.erase(text.find_last_not_of("\r\n ") + 1);
   const auto first_end = text.find('\n');
   if (first_end != std::string::npos)
-    text = text.substr(0, std::min(first_end, line_max)) + " ... " +
-           text.substr(text.rfind('\n') + 1, line_max);
+    text = message_in(text.substr(0, first_end)).substr(0, line_max) + " ... " +
+           message_in(text.substr(text.rfind('\n') + 1)).substr(0, line_max);
+  else
+    text = message_in(text);
   std::replace_if(text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, ' ');
   if (says("unable to create lock")) why.code = errc::busy;
   if (!is_missing) return fail(why.code, to + ": " + text);
@@ -76,16 +86,7 @@ std::string tag_of(const std::string& name, std::string value) {
   return "--tag=" + name + "=" + value;
 }
 
-/// It matches this path alone.
-std::string as_pattern(const std::string& path) {
-  std::string pattern;
-  for (const char c : path)
-    pattern += std::string_view("*?[]\\").find(c) == std::string_view::npos ? std::string{c}
-                                                                            : std::string{'\\', c};
-  return pattern;
-}
-
-/// Versions before 0.15 write holes out.
+/// Returns whether restic has the option --sparse, which came with version 0.15.
 bool keeps_holes() {
   const auto help =
       instances::run_program({"restic", "restore", "--help"}, std::chrono::seconds(30));
@@ -93,6 +94,14 @@ bool keeps_holes() {
 }
 
 }  // namespace
+
+std::string as_pattern(const std::string& path) {
+  std::string pattern;
+  for (const char c : path)
+    pattern += std::string_view("*?[]\\").find(c) == std::string_view::npos ? std::string{c}
+                                                                            : std::string{'\\', c};
+  return pattern;
+}
 
 result<std::string> repository::run(restic_words words, instances::helper_wish w,
                                     std::string* said) const {
@@ -113,15 +122,36 @@ result<std::string> repository::run(restic_words words, instances::helper_wish w
     w.environment["AWS_ACCESS_KEY_ID"] = value_in(of_.secrets, s3_id);
     w.environment["AWS_SECRET_ACCESS_KEY"] = value_in(of_.secrets, s3_secret);
   }
+  // A restore is urgent, and is not limited.
+  if (const auto plan = plan_of(of_); plan && plan->bytes_per_second != 0 && words[0] != "restore")
+    for (const char* option : {"--limit-upload=", "--limit-download="})
+      words.push_back(option + std::to_string(plan->bytes_per_second >> 10));
   words.insert(words.end(), {"--quiet", "--cleanup-cache"});
   w.command = std::move(words);
   auto output = instances::ask_outside("restic", w, restic_silence_max(), goes_on_, said);
+  if (const auto wanted = !output && goes_on_ ? goes_on_() : ok(); !wanted) {
+    // Only on this server can restic tell at once that the lock of the killed process is stale.
+    w.command[0] = "unlock";
+    std::erase_if(w.command, [](const std::string& word) {
+      return word != "unlock" && !word.starts_with("--option=");
+    });
+    std::erase_if(w.options,
+                  [](const auto& option) { return !option.first.starts_with("secret:"); });
+    (void)instances::ask_outside("restic", w, std::chrono::seconds(10), {})
+        .ok();  // else it expires
+    return wanted.error();
+  }
   return output ? std::move(output) : in_plain_words(of_, output.error());
 }
 
-status repository::begin() const {
-  auto done = run({"cat", "config", "--no-lock"});
-  if (!done && done.error().code == errc::not_found) done = run({"init"});
+result<bool> repository::exists() const {
+  const auto done = run({"cat", "config", "--no-lock"});
+  if (!done && done.error().code != errc::not_found) return done.error();
+  return done.ok();
+}
+
+status repository::create() const {
+  const auto done = run({"init"});
   return done ? ok() : status(done.error());
 }
 
@@ -130,7 +160,8 @@ status repository::open() const {
   return done ? ok() : status(done.error());
 }
 
-saving_outcome repository::save(instances::helper_wish shown, const saved_backup& what) const {
+saving_outcome repository::save(instances::helper_wish shown, const saved_backup& what,
+                                const restic_words& excluded) const {
   restic_words words{"backup",
                      ".",
                      "--json",
@@ -139,7 +170,11 @@ saving_outcome repository::save(instances::helper_wish shown, const saved_backup
                      tag_of("member", what.owner),
                      tag_of("cluster", what.cluster),
                      tag_of("vault", of_.name),
-                     tag_of("of", of_.uuid)};
+                     tag_of("of", of_.uuid),
+                     tag_of("volumes", std::to_string(what.volumes.size()))};
+  for (const auto& v : what.volumes) words.push_back(tag_of("volume", v.origin + "/" + v.shown));
+  for (const auto& pattern : excluded)
+    words.push_back(std::string("--exclude=") + instances::restic_files + pattern);
   saving_outcome out{.time_ms = what.time_ms != 0 ? what.time_ms : wall_ms()};
   if (what.time_ms != 0)
     words.push_back("--time=" + node::rfc3339(what.time_ms).substr(0, 19).replace(10, 1, " "));
@@ -164,14 +199,20 @@ result<std::vector<saved_backup>> repository::list() const {
   std::vector<saved_backup> all;
   for (const auto& one : told->objects("all").value_or(std::vector<json_object>{})) {
     string_map tags;
-    for (const auto& tag : one.list("tags").value_or(restic_words{}))
-      if (const auto equals = tag.find('='); equals != std::string::npos)
-        tags[tag.substr(0, equals)] =
-            text_rules::percent_decode(tag.substr(equals + 1), false).value_or("");
+    std::vector<contained_volume> volumes;
+    for (const auto& tag : one.list("tags").value_or(restic_words{})) {
+      const auto equals = tag.find('=');
+      if (equals == std::string::npos) continue;
+      const auto value = text_rules::percent_decode(tag.substr(equals + 1), false).value_or("");
+      tags[tag.substr(0, equals)] = value;
+      if (const auto slash = value.find('/');
+          tag.starts_with("volume=") && slash != std::string::npos)
+        volumes.push_back({value.substr(0, slash), value.substr(slash + 1)});
+    }
     if (!tags.contains("of")) continue;  // somebody else uses the repository, too
     all.push_back({one.text("id"), node::ms_of_rfc3339(one.text("time")).value_or(0),
                    one.text("hostname"), tags["name"], tags["member"], tags["cluster"],
-                   tags["vault"]});
+                   tags["vault"], std::move(volumes), tags.contains("volumes"), tags["of"]});
   }
   std::stable_sort(all.begin(), all.end(),
                    [](const auto& a, const auto& b) { return a.time_ms > b.time_ms; });
@@ -186,6 +227,7 @@ status repository::restore(const std::string& id, instances::helper_wish into,
                            const restic_words& only) const {
   restic_words words{"restore", id, "--target=" + into.option("written", ".")};
   if (keeps_holes()) words.emplace_back("--sparse");
+  into.options["sparse"] = "true";
   for (const auto& path : only) words.push_back("--include=" + as_pattern(path));
   // A lock keeps what it reads from being removed. But the vault may be read-only or full, or have
   // the lock of a server that was lost. restic would try a folder for a minute.
@@ -199,11 +241,31 @@ status repository::restore(const std::string& id, instances::helper_wish into,
   return done ? ok() : status(done.error());
 }
 
-status repository::check(const std::string& id, const std::string& folder) const {
-  restic_words words{"restore", id, "--no-lock", "--no-cache", "--verify", "--target=" + folder};
-  if (keeps_holes()) words.emplace_back("--sparse");
-  auto done = run(std::move(words), {{}, {{"written", folder}}, {}, {}});
+status repository::check(const std::string& id) const {
+  // restic verifies the digest of every piece that it reads.
+  auto done = run({"dump", id, "/", "--archive=tar", "--no-lock", "--no-cache"},
+                  {{}, {{"discard", "true"}}, {}, {}});
   if (done) done = run({"check", "--no-lock"});
+  return done ? ok() : status(done.error());
+}
+
+result<std::string> repository::add_key(const std::string& key) const {
+  const auto text = run({"key", "list", "--json"});
+  const auto keys = text ? json_object::parse("{\"all\":" + *text + "}") : text.error();
+  if (!keys) return keys.error();
+  std::string current;
+  for (const auto& one : keys->objects("all").value_or(std::vector<json_object>{}))
+    if (one.flag("current")) current = one.text("id");
+  if (current.empty())
+    return fail(errc::unavailable, "restic does not list the key that is in use");
+  const auto added =
+      run({"key", "add", std::string("--new-password-file=") + instances::restic_secrets + "/new"},
+          {{}, {{"secret:new", key}}, {}, {}});
+  return added ? result<std::string>(current) : added;
+}
+
+status repository::remove_key(const std::string& id) const {
+  const auto done = run({"key", "remove", id});
   return done ? ok() : status(done.error());
 }
 

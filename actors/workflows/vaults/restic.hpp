@@ -7,6 +7,12 @@
 /// The repository of a vault, by restic. All of it blocks.
 namespace muster::workflows {
 
+/// A custom volume that is stored in the backup of an instance.
+struct contained_volume {
+  std::string origin;  ///< see `volume_origin`; empty in backups of earlier releases
+  std::string shown;   ///< PROJECT/POOL/VOLUME
+};
+
 /// A snapshot, as restic calls it.
 struct saved_backup {
   std::string id;
@@ -16,6 +22,9 @@ struct saved_backup {
   std::string owner;
   std::string cluster;  ///< uuid
   std::string vault_name;
+  std::vector<contained_volume> volumes{};
+  bool lists_volumes = true;  ///< false in backups of earlier releases: see their record.json
+  std::string vault_uuid{};
 };
 
 struct saving_outcome {
@@ -31,12 +40,15 @@ public:
   repository(std::string data_dir, vault of, std::function<status()> goes_on = {})
       : data_dir_(std::move(data_dir)), of_(std::move(of)), goes_on_(std::move(goes_on)) {}
 
-  /// Opens the one that is there, or makes one.
-  [[nodiscard]] status begin() const;
+  /// Returns whether a repository is at the vault's location. A wrong key is an error.
+  [[nodiscard]] result<bool> exists() const;
+  [[nodiscard]] status create() const;
   /// Whether it is there, and takes the key. Locks of who has died go.
   [[nodiscard]] status open() const;
   /// @param shown see trees/restic_verb.hpp. @param what without id; time 0: now
-  [[nodiscard]] saving_outcome save(instances::helper_wish shown, const saved_backup& what) const;
+  /// @param excluded patterns of paths in the backup
+  [[nodiscard]] saving_outcome save(instances::helper_wish shown, const saved_backup& what,
+                                    const std::vector<std::string>& excluded = {}) const;
   /// The newest first.
   [[nodiscard]] result<std::vector<saved_backup>> list() const;
   [[nodiscard]] result<std::string> read(const std::string& id, const std::string& file) const;
@@ -44,8 +56,12 @@ public:
   /// @param only paths in the backup; none: all
   [[nodiscard]] status restore(const std::string& id, instances::helper_wish into,
                                const std::vector<std::string>& only) const;
-  /// All of it comes to that folder and is read again; all that the repository names is looked for.
-  [[nodiscard]] status check(const std::string& id, const std::string& folder) const;
+  /// Reads a backup completely and compares it with its digests, without writing it anywhere. Then
+  /// checks the structure of the repository.
+  [[nodiscard]] status check(const std::string& id) const;
+  /// Makes `key` open the repository, too. Returns the id of the key that the vault has now.
+  [[nodiscard]] result<std::string> add_key(const std::string& key) const;
+  [[nodiscard]] status remove_key(const std::string& id) const;
   /// Those go, then what `keep` does not want of this vault's own, and the room is given back.
   [[nodiscard]] status thin_out(const std::vector<std::string>& flawed) const;
 
@@ -57,5 +73,8 @@ private:
   vault of_;
   std::function<status()> goes_on_;
 };
+
+/// Returns a restic pattern that matches only this path.
+std::string as_pattern(const std::string& path);
 
 }  // namespace muster::workflows

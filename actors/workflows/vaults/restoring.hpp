@@ -1,20 +1,15 @@
 #pragma once
-#include "actors/workflows/context.hpp"
+#include "actors/workflows/vaults/restore_request.hpp"
+#include "actors/workflows/vaults/vault_jobs.hpp"
 
-/// One backup of a vault comes back on this member. Nothing that is there is replaced.
+/// Carries out one step of a restore on this member. Nothing that exists is replaced.
 namespace muster::workflows {
 
-struct restore_wish {
-  std::string id;
-  std::string as{};  ///< empty: as it was called
-  /// A volume that is there is the instance's as it is. Else it gets its own, under another name.
-  bool shares_volumes = false;
-  bool starts = false;  ///< if it ran
-};
-
-/// An instance whose files are lost keeps its record. A project and profiles that have gone are
-/// made again. Blocks. Gives what was done, for people. @errors errc::conflict: its name is taken
-result<std::string> restore_here(const context& ctx, const caller& by, const vault& v,
-                                 const restore_wish& wish);
+/// Plans the step and, unless it is a dry run, stores and executes it. An instance and its volumes
+/// are restored together or not at all. Blocks. Returns a report for the user.
+result<std::string> restore_here(const context& ctx, const vault_job& job, const vault& v,
+                                 const restore_request& request);
+/// Removes the records that a restore had created when this member was killed. Blocks.
+status roll_back_interrupted_restore(const context& ctx);
 
 }  // namespace muster::workflows

@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/workflows/vaults/restic.hpp"
 #include "schemas/state_view.hpp"
 
 /// What the records said of an instance or a volume when it was saved. It lies beside the files as
@@ -10,6 +11,8 @@ inline constexpr const char* saved_record_name = "record.json";
 struct saved_volume {
   std::string pool;
   volume row;
+  std::string origin{};     ///< see `volume_origin`; empty in backups of earlier releases
+  std::uint64_t bytes = 0;  ///< that its files had allocated; 0: unknown
   /// Where its files lie in the backup.
   [[nodiscard]] std::string folder() const { return "volumes/" + pool + "/" + row.name; }
 };
@@ -19,6 +22,15 @@ struct saved_record {
   std::optional<instance> it;  ///< none: it is of a volume alone
   std::vector<profile> profiles{};
   std::vector<saved_volume> volumes{};
+  std::uint64_t root_bytes = 0;         ///< as `saved_volume::bytes`
+  std::vector<std::string> excluded{};  ///< the vault's key `exclude`, for a container
+
+  /// Returns the devices of the instance, including those of its saved profiles.
+  [[nodiscard]] device_map devices() const;
+  /// Returns the volumes as the repository lists them.
+  [[nodiscard]] std::vector<contained_volume> contained() const;
+  /// Returns `excluded` as patterns of paths in the backup.
+  [[nodiscard]] std::vector<std::string> excluded_in_backup() const;
 };
 
 /// @param of an instance or a volume. None: it has gone.
@@ -26,5 +38,7 @@ std::optional<saved_record> record_to_save(const state_view& s, const row_key& o
 std::string text_of(const saved_record& r);
 /// Rows have no heads. @errors errc::corrupt
 result<saved_record> read_saved_record(const std::string& text);
+/// Reads the record of the backup `id`. Blocks.
+result<saved_record> read_saved_record(const repository& repo, const std::string& id);
 
 }  // namespace muster::workflows

@@ -8,6 +8,7 @@
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
+#include "storage/disk/disk_room.hpp"
 #include "storage/sizes/counted_folder.hpp"
 
 #include <algorithm>
@@ -161,8 +162,20 @@ status check_wanted(const context& ctx, const vault& v, const row_key& what) {
   return fail(errc::changed, "it was taken out of the vault meanwhile");
 }
 
-result<saving_outcome> save_subject(const context& ctx, const caller& by, const vault& v,
+/// Adds to the record what a restore needs for its plan: sizes, and the paths that are left out.
+void describe_files(kept_files& files, const vault_plan& plan) {
+  const auto bytes_of = [&](const std::string& option) {
+    const auto directory = files.shown.option(option);
+    return directory.empty() ? 0 : storage::allocated_bytes(directory);
+  };
+  files.record.root_bytes = bytes_of("show:rootfs") + bytes_of("below");
+  for (auto& v : files.record.volumes) v.bytes = bytes_of("show:" + v.folder());
+  if (files.record.it && !is_machine(*files.record.it)) files.record.excluded = plan.excluded;
+}
+
+result<saving_outcome> save_subject(const context& ctx, const vault_job& job, const vault& v,
                                     const row_key& what, std::uint64_t after_ms) {
+  if (auto wanted = job.check(); !wanted) return wanted.error();
   const auto now = ctx.server().read(node::freshness::strict);
   if (!now) return now.error();
   const auto& s = *now->state;
@@ -178,20 +191,24 @@ result<saving_outcome> save_subject(const context& ctx, const caller& by, const 
     return fail(errc::busy, "it is being created or moved");
   if (!i && it->owner != ctx.server().self()) return fail(errc::changed, "it has moved meanwhile");
   kept_files files(ctx, *std::move(record));
-  const auto kept = it->owner == ctx.server().self() ? files.take_own(by, what)
+  const auto kept = it->owner == ctx.server().self() ? files.take_own(job.by(), what)
                                                      : files.take_replica(*i, after_ms);
   if (!kept) return kept.error();
   fault_point("vault.before_restic");
+  describe_files(files, *plan);
   files.shown.options[std::string("text:") + saved_record_name] = text_of(files.record);
   auto& beside = files.shown.options[std::string("text:") + project_file_name];
   for (const auto& one : all)
     if (one.key.project == what.project) beside += one.name + "\n";
   const auto below = number_of_folder(files.shown.option("below"));
   const auto owner = s.row<member>({}, {it->owner.value}).value_or(member{}).name;
-  auto out =
-      repository(ctx.server().data_dir(), v, [&] {
-        return check_wanted(ctx, v, what);
-      }).save(files.shown, {{}, files.time_ms, it->name, it->shown, owner, cluster_of(s), {}});
+  const repository repo(ctx.server().data_dir(), v, [&] {
+    const auto wanted = job.check();
+    return wanted ? check_wanted(ctx, v, what) : wanted;
+  });
+  saved_backup label{{}, files.time_ms, it->name, it->shown, owner, cluster_of(s), {}};
+  if (i) label.volumes = files.record.contained();
+  auto out = repo.save(files.shown, label, files.record.excluded_in_backup());
   if (out.error.empty() && below != number_of_folder(files.shown.option("below")))
     out.error = "its image was removed while it was read";
   return out;
@@ -206,40 +223,30 @@ status write_records(const context& ctx, const std::string& file) {
 
 }  // namespace
 
-saving_outcome save_here(const context& ctx, const caller& by, const vault& v, const row_key& what,
-                         bool waits, std::uint64_t after_ms) {
+saving_outcome save_here(const context& ctx, const vault_job& job, const vault& v,
+                         const row_key& what, bool waits, std::uint64_t after_ms) {
   static std::timed_mutex one_at_a_time;
   const std::unique_lock alone(one_at_a_time, std::chrono::hours(waits ? 12 : 0));
   if (!alone) return {.error = "it is busy with another backup"};
-  auto saved = save_subject(ctx, by, v, what, after_ms);
+  auto saved = save_subject(ctx, job, v, what, after_ms);
   return saved ? *std::move(saved) : saving_outcome{.error = saved.error().detail};
 }
 
-saving_outcome save_records(const context& ctx, const vault& v) {
+saving_outcome save_records(const context& ctx, const vault_job& job, const vault& v) {
   const auto place = stage::begin(ctx.server().data_dir());
   if (!place) return {.error = place.error().detail};
   const auto folder = (*place)->folder() + "/records";
   ::mkdir(folder.c_str(), 0700);
   if (const auto written = write_records(ctx, folder + "/" + records_file_name); !written)
     return {.error = written.error().detail};
-  return repository(ctx.server().data_dir(), v)
-      .save({{}, {{"show:records", folder}}, {}, {}}, {{},
-                                                       0,
-                                                       records_note,
-                                                       records_note,
-                                                       ctx.server().name(),
-                                                       cluster_of(*ctx.server().local_view()),
-                                                       {}});
-}
-
-status check_here(const context& ctx, const vault& v, const std::string& id,
-                  const std::string& pool) {
-  if (auto there = ctx.driver().check_pool(pool); !there) return there;
-  const auto place = stage::begin(ctx.server().data_dir(), pool);
-  if (!place) return place.error();
-  const auto folder = (*place)->folder() + "/restored";
-  ::mkdir(folder.c_str(), 0700);
-  return repository(ctx.server().data_dir(), v).check(id, folder);
+  return job.open(v).save({{}, {{"show:records", folder}}, {}, {}},
+                          {{},
+                           0,
+                           records_note,
+                           records_note,
+                           ctx.server().name(),
+                           cluster_of(*ctx.server().local_view()),
+                           {}});
 }
 
 }  // namespace muster::workflows

@@ -1,6 +1,6 @@
 #pragma once
 #include "actors/workflows/context.hpp"
-#include "actors/workflows/vaults/restic.hpp"
+#include "actors/workflows/vaults/vault_jobs.hpp"
 
 /// What this member puts into a vault. All of it blocks.
 namespace muster::workflows {
@@ -12,12 +12,9 @@ inline constexpr const char* project_file_name = "project.txt";
 /// An instance with its volumes as they are at one moment, or a volume: this member's own, or from
 /// the replica that it holds. One at a time. @param waits else it says that it is busy
 /// @param after_ms a replica has to be newer
-saving_outcome save_here(const context& ctx, const caller& by, const vault& v, const row_key& what,
-                         bool waits, std::uint64_t after_ms);
+saving_outcome save_here(const context& ctx, const vault_job& job, const vault& v,
+                         const row_key& what, bool waits, std::uint64_t after_ms);
 /// The file that `muster backup` writes.
-saving_outcome save_records(const context& ctx, const vault& v);
-/// It is restored, compared and deleted.
-status check_here(const context& ctx, const vault& v, const std::string& id,
-                  const std::string& pool);
+saving_outcome save_records(const context& ctx, const vault_job& job, const vault& v);
 
 }  // namespace muster::workflows

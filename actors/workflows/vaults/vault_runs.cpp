@@ -1,20 +1,17 @@
 #include "actors/workflows/vaults/vault_runs.hpp"
 
-#include "actors/node/secrets.hpp"
 #include "actors/state/spreads/warnings.hpp"
-#include "actors/state/volumes.hpp"
 #include "actors/workflows/at_once.hpp"
-#include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/stage.hpp"
 #include "actors/workflows/vaults/restoring.hpp"
 #include "actors/workflows/vaults/saving.hpp"
-#include "schemas/basic/text_rules.hpp"
+#include "actors/workflows/vaults/vault_expiry.hpp"
+#include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
-#include "schemas/expanded.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
-#include "schemas/relations/identities.hpp"
 
 #include <algorithm>
 
@@ -33,35 +30,27 @@ std::timed_mutex& turn_of_vault(object_id id) {
   return all[id];
 }
 
-result<vault> vault_now(const context& ctx, object_id id) {
-  const auto now = ctx.server().read(node::freshness::strict);
-  if (!now) return now.error();
-  auto v = now->state->row<vault>({}, id);
-  return v ? result<vault>(*std::move(v)) : fail(errc::not_found, "Vault not found");
-}
-
 void warn_of_vault(const context& ctx, const caller& by, const vault& v, const char* type,
-                   const std::string& why) {
+                   const std::string& why, severity level = severity::high) {
   if (!why.empty())
-    (void)ctx.submit(by, raise_warning{type, {}, key_of(v), why, severity::high}).ok();
+    (void)ctx.submit(by, raise_warning{type, {}, key_of(v), why, level}).ok();
   else if (state::is_raised(*ctx.server().local_view(), type, {}, key_of(v)))
     (void)ctx.submit(by, settle_warning{type, {}, key_of(v)}).ok();
 }
 
 class vault_run {
 public:
-  vault_run(const context& ctx, const caller& by, vault v, vault_plan plan, bool is_asked,
-            const vault_teller& tell)
+  vault_run(const context& ctx, const vault_job& job, vault v, vault_plan plan, bool is_asked)
       : ctx_(ctx),
-        by_(by),
+        job_(job),
+        by_(job.by()),
         v_(std::move(v)),
         plan_(std::move(plan)),
-        is_asked_(is_asked),
-        tell_(tell) {}
+        is_asked_(is_asked) {}
 
   /// The records come last: they say what lies there.
   status run() {
-    if (const auto there = repository(ctx_.server().data_dir(), v_).open(); !there) {
+    if (const auto there = job_.open(v_).open(); !there) {
       complain(there.error().detail);
       return end();
     }
@@ -70,31 +59,41 @@ public:
       complain("there is no " + name + ": muster vault set " + v_.name +
                " changes what goes there");
     const auto all = subjects_of(*s, plan_);
-    forget_all_but(*s, all);
+    drop_outdated_notes(ctx_, by_, *s, v_, all);
+    std::atomic<std::size_t> begun = 0;
     std::map<member_id, std::vector<vault_subject>> of_members;
     for (const auto& one : all) of_members[one.owner].push_back(one);
     at_once(of_members.size(), savers_at_once, [&] {
       return [&](std::size_t n) {
-        for (const auto& one : std::next(of_members.begin(), static_cast<long>(n))->second)
-          if (leads(ctx_)) save(one);
+        for (const auto& one : std::next(of_members.begin(), static_cast<long>(n))->second) {
+          if (!leads(ctx_) || !job_.check()) return;
+          job_.progress("Saving " + one.shown, ++begun, all.size());
+          save(one);
+        }
       };
     });
     if (!leads(ctx_))
       return fail(errc::unknown_outcome, "another member leads now, and goes on when that is due");
-    if (const auto records = note_in(*s, v_, records_note); !ctx_.server().is_clustered())
-      tell_(
+    if (const auto wanted = job_.check(); !wanted) {
+      complain(wanted.error().detail);
+      return end();
+    }
+    if (const auto records = note_in(*s, v_, records_note); !plan_.saves_records)
+      job_.tell("the cluster's records are not saved: the vault has records=false");
+    else if (!ctx_.server().is_clustered())
+      job_.tell(
           "pools, networks and trust are not saved: that takes a cluster, if only of one (muster "
           "init --address)");
     else if (has_saved_ || is_due(records))
       note(records, records_note, ctx_.server().name(), ctx_.server().name(),
-           save_records(ctx_, v_));
+           save_records(ctx_, job_, v_));
     thin_out();
     return end();
   }
 
 private:
   void complain(const std::string& text) {
-    tell_(text);
+    job_.tell(text);
     const std::lock_guard guard(lock_);
     complaints_.push_back(text);
   }
@@ -102,16 +101,7 @@ private:
   /// What is tried again pushes out no backups of the rest.
   [[nodiscard]] bool is_due(const vault_note& n) const {
     return is_asked_ || !n.error.empty() || n.tried_ms > began_ms_ ||
-           n.tried_ms + plan_.every_ms <= began_ms_;
-  }
-
-  /// Their backups stay.
-  void forget_all_but(const state_view& s, const std::vector<vault_subject>& all) const {
-    std::set<std::string> names{run_note, records_note};
-    for (const auto& one : all) names.insert(one.name);
-    for (const auto& n : s.all<vault_note>(project_id{v_.head.id.value}))
-      if (!names.contains(n.name) && n.flawed.empty())
-        (void)ctx_.submit(by_, erase_object{key_of(n), {}}).ok();
+           is_backup_due(plan_, n.tried_ms, began_ms_);
   }
 
   [[nodiscard]] saving_outcome ask(const member& who, const row_key& what, bool waits,
@@ -119,7 +109,7 @@ private:
     if (who.id() != ctx_.server().self() && !ctx_.online().contains(who.id()))
       return {.error = "it is offline"};
     const auto said = ask_for_vault(
-        ctx_, by_, who, v_,
+        ctx_, job_, who, v_,
         {{what.where == table::volume ? "volume" : "instance", std::to_string(what.id.value)},
          {"home", std::to_string(what.project.value)},
          {"after", std::to_string(after_ms)},
@@ -150,12 +140,12 @@ private:
     const auto fresh_ms = is_online ? began_ms_ - std::min(plan_.every_ms, began_ms_) : 0;
     for (const auto id : holders) {
       const auto holder = s->row<member>({}, {id.value});
-      if (out.error.empty() || !holder) continue;
+      if (out.error.empty() || !holder || !job_.check()) continue;
       if (!out.id.empty()) n.flawed.push_back(out.id);
       saver = holder->name;
       out = ask(*holder, one.key, true, std::max(n.saved_ms, fresh_ms));
     }
-    if (!out.error.empty() && !holders.empty() && is_online) {
+    if (!out.error.empty() && !holders.empty() && is_online && job_.check()) {
       if (!out.id.empty()) n.flawed.push_back(out.id);
       saver = owner.name;
       out = ask(owner, one.key, true);
@@ -175,8 +165,8 @@ private:
       n.saved_ms = out.time_ms;
       n.bytes = out.bytes;
       n.saved_by = saver;
-      tell_(shown + " is saved, by " + saver + ": " + std::to_string(out.bytes >> 10) +
-            " KiB are new");
+      job_.tell(shown + " is saved, by " + saver + ": " + std::to_string(out.bytes >> 10) +
+                " KiB are new");
     } else {
       if (!out.id.empty()) n.flawed.push_back(out.id);
       complain(shown + " is not saved: " + n.error);
@@ -191,8 +181,9 @@ private:
     std::vector<std::string> flawed;
     for (const auto& n : notes) flawed.insert(flawed.end(), n.flawed.begin(), n.flawed.end());
     const auto now = vault_now(ctx_, v_.head.id);  // somebody may want to keep more by now
-    const auto done =
-        now ? repository(ctx_.server().data_dir(), *now).thin_out(flawed) : status(now.error());
+    const auto expired = now ? expired_backups(ctx_, job_, *now) : now.error();
+    if (expired) flawed.insert(flawed.end(), expired->begin(), expired->end());
+    const auto done = expired ? job_.open(*now).thin_out(flawed) : status(expired.error());
     if (!done) return complain("old backups are not removed: " + done.error().detail);
     for (auto& n : notes) {
       n.flawed.clear();
@@ -215,11 +206,11 @@ private:
   }
 
   const context& ctx_;
+  const vault_job& job_;
   const caller& by_;
   const vault v_;
   const vault_plan plan_;
   const bool is_asked_;
-  const vault_teller& tell_;
   const std::uint64_t began_ms_ = wall_ms();
   std::atomic<bool> has_saved_ = false;
   std::mutex lock_;
@@ -227,22 +218,58 @@ private:
   std::vector<std::string> complaints_;
 };
 
-/// Where it lives there is room for one like it.
-status have_checked(const context& ctx, const caller& by, const vault& v, const vault_note& n) {
-  const auto all = backups_in(ctx, v);
+/// Has the owner verify the newest backup, which also shows that the owner can read the vault.
+status have_checked(const context& ctx, const vault_job& job, const vault& v, const vault_note& n) {
+  const auto all = backups_in(ctx, job.open(v), v);
   if (!all) return all.error();
-  const auto it = std::find_if(all->begin(), all->end(), [&](auto& b) { return b.of == n.name; });
-  if (it == all->end()) return fail(errc::not_found, "the vault has no backup of it");
   const auto s = ctx.server().local_view();
+  const auto it = std::find_if(all->begin(), all->end(), [&](const saved_backup& b) {
+    return b.of == n.name && b.cluster == cluster_of(*s);
+  });
+  if (it == all->end()) return fail(errc::not_found, "the vault has no backup of it");
   auto who = s->by_name<member>({}, n.owner);
-  if (!who || !ctx.online().contains(who->id()))
+  // Members of earlier releases would restore it into a pool.
+  if (!who || !ctx.online().contains(who->id()) ||
+      s->only<cluster>().value_or(cluster{}).level < levels::sixth)
     who = s->row<member>({}, {ctx.server().self().value});
-  std::string pool = "default";
-  for (const auto& i : s->referring<instance>(by_uuid(n.name)))
-    if (const auto own = root_pool_of(expand(*s, i).devices); !own.empty()) pool = own;
-  const auto said =
-      ask_for_vault(ctx, by, who.value_or(member{}), v, {{"check", it->id}, {"pool", pool}});
+  job.progress("Checking " + n.shown, 1, 1);
+  const auto said = ask_for_vault(ctx, job, who.value_or(member{}), v, {{"check", it->id}});
   return said ? ok() : status(said.error());
+}
+
+void advise_on_records(const context& ctx, const state_view& s, const vault& v) {
+  const bool is_exposed =
+      is_scoped(v) && !v.config.contains("records") && ctx.server().is_clustered();
+  if (s.only<cluster>().value_or(cluster{}).level < levels::sixth ||
+      is_exposed == state::is_raised(s, vault_holds_secrets, {}, key_of(v)))
+    return;
+  warn_of_vault(ctx, the_cluster("vault"), v, vault_holds_secrets,
+                is_exposed ? "Vault " + v.name +
+                                 " saves the cluster's records, so its key reveals the secrets of "
+                                 "all projects and vaults. Decide with: muster vault set " +
+                                 v.name + " records=false (or true)"
+                           : "",
+                severity::low);
+}
+
+result<std::string> work_in_job(const context& ctx, const vault_job& job, const vault& v,
+                                const string_map& parameters) {
+  const auto set = [&](const char* name) { return value_in(parameters, name); };
+  if (parameters.contains("restore"))
+    return restore_here(ctx, job, v, restore_request_of(parameters));
+  if (parameters.contains("check")) {
+    const auto whole = job.open(v).check(set("check"));
+    return whole ? result<std::string>(std::string{}) : whole.error();
+  }
+  const bool is_volume = parameters.contains("volume");
+  const row_key what{is_volume ? table::volume : table::instance,
+                     {units::number(set("home")).value_or(0)},
+                     {units::number(set(is_volume ? "volume" : "instance")).value_or(0)}};
+  const auto out =
+      save_here(ctx, job, v, what, !set("waits").empty(), units::number(set("after")).value_or(0));
+  json_writer w;
+  w.begin_object().field("id", out.id).field("bytes", out.bytes).field("time_ms", out.time_ms);
+  return w.field("error", out.error).end_object().take();
 }
 
 /// At most one of each at a time.
@@ -252,18 +279,32 @@ void begin_vault_work(const context& ctx, const vault& v, bool is_check,
   if (is_at->exchange(true)) return;
   auto o = ctx.new_operation((is_check ? "Checking vault " : "Saving to vault ") + v.name);
   o.is_due = true;
-  const auto begun = ctx.begin(std::move(o), [&ctx, id = v.head.id, is_check, is_at](auto&) {
-    const auto by = the_cluster("vault");
-    const auto nobody_hears = [](const std::string&) {};
-    auto done = is_check ? check_vault(ctx, by, id, nobody_hears)
-                         : run_vault(ctx, by, id, false, nobody_hears);
-    *is_at = false;
-    return done;
-  });
+  const auto begun = begin_vault_job(ctx, the_cluster("vault"), std::move(o), v.head.id,
+                                     [&ctx, id = v.head.id, is_check, is_at](const vault_job& job) {
+                                       auto done = is_check ? check_vault(ctx, job, id)
+                                                            : run_vault(ctx, job, id, false);
+                                       *is_at = false;
+                                       return done;
+                                     });
   if (!begun) *is_at = false;
 }
 
 }  // namespace
+
+result<vault> vault_now(const context& ctx, object_id id) {
+  const auto now = ctx.server().read(node::freshness::strict);
+  if (!now) return now.error();
+  auto v = now->state->row<vault>({}, id);
+  return v ? result<vault>(*std::move(v)) : fail(errc::not_found, "Vault not found");
+}
+
+result<std::unique_lock<std::timed_mutex>> lock_vault(const vault_job& job, object_id id) {
+  for (const auto end = clock::now() + vault_work_max; clock::now() < end;) {
+    if (auto wanted = job.check(); !wanted) return wanted.error();
+    if (std::unique_lock held(turn_of_vault(id), std::chrono::milliseconds(200)); held) return held;
+  }
+  return fail(errc::busy, "another run is under way: incus operation list");
+}
 
 status wake_vault(const context& ctx, const caller& by, object_id id) {
   auto v = vault_now(ctx, id);
@@ -275,36 +316,24 @@ status wake_vault(const context& ctx, const caller& by, object_id id) {
   return done ? ok() : status(done.error());
 }
 
-/// The record comes first: no repository is made with a key that nobody has.
-status create_vault(const context& ctx, const caller& by, vault v) {
-  v.uuid = node::make_uuid({0});
-  v.secrets.try_emplace(vault_key, node::random_hex(24));
-  const auto made = ctx.submit(by, create_object{v});
-  if (!made) return made.error();
-  auto begun = repository(ctx.server().data_dir(), v).begin();
-  if (begun) return wake_vault(ctx, by, made->id);
-  (void)ctx.submit(by.for_rollback(), erase_object{{table::vault, {}, made->id}, {}}).ok();
-  return begun;
-}
-
-status run_vault(const context& ctx, const caller& by, object_id id, bool is_asked,
-                 const vault_teller& tell) {
-  const std::unique_lock alone(turn_of_vault(id), vault_work_max);
-  if (!alone) return fail(errc::busy, "another run is under way: incus operation list");
-  if (auto awake = is_asked ? wake_vault(ctx, by, id) : ok(); !awake) return awake;
+status run_vault(const context& ctx, const vault_job& job, object_id id, bool is_asked) {
+  const auto alone = lock_vault(job, id);
+  if (!alone) return alone.error();
+  if (auto awake = is_asked ? wake_vault(ctx, job.by(), id) : ok(); !awake) return awake;
   const auto v = vault_now(ctx, id);
   const auto plan = v ? plan_of(*v) : v.error();
-  return plan ? vault_run(ctx, by, *v, *plan, is_asked, tell).run() : plan.error();
+  return plan ? vault_run(ctx, job, *v, *plan, is_asked).run() : plan.error();
 }
 
-status check_vault(const context& ctx, const caller& by, object_id id, const vault_teller& tell) {
-  const std::unique_lock alone(turn_of_vault(id), vault_work_max);
-  if (!alone) return fail(errc::busy, "a run is under way: incus operation list");
+status check_vault(const context& ctx, const vault_job& job, object_id id) {
+  const auto alone = lock_vault(job, id);
+  if (!alone) return alone.error();
+  const auto& by = job.by();
   const auto v = vault_now(ctx, id);
   if (!v) return v.error();
   const auto s = ctx.server().local_view();
   auto notes = s->all<vault_note>(project_id{id.value});
-  std::erase_if(notes, [](const vault_note& n) { return n.name == run_note || n.saved_ms == 0; });
+  std::erase_if(notes, [](const vault_note& n) { return !is_backup_note(n) || n.saved_ms == 0; });
   auto run = note_in(*s, *v, run_note);
   run.checked_ms = wall_ms();
   // One that has failed is next again, until it is whole.
@@ -316,7 +345,11 @@ status check_vault(const context& ctx, const caller& by, object_id id, const vau
     (void)ctx.submit(by, note_vault{run}).ok();
     return fail(errc::not_found, "nothing was saved yet: muster vault run " + v->name);
   }
-  const auto whole = have_checked(ctx, by, *v, *next);
+  const auto whole = have_checked(ctx, job, *v, *next);
+  if (auto wanted = job.check(); !wanted) {
+    (void)ctx.submit(by, note_vault{run}).ok();  // the schedule does not start it again at once
+    return wanted;
+  }
   run.shown = next->shown;
   for (auto* n : {&*next, &run}) {
     n->checked_ms = run.checked_ms;
@@ -326,12 +359,13 @@ status check_vault(const context& ctx, const caller& by, object_id id, const vau
   }
   warn_of_vault(ctx, by, *v, vault_unrestorable, run.check_error);
   if (!whole) return fail(errc::refused, run.check_error);
-  tell(next->shown + " was restored, compared and deleted");
+  job.tell(next->shown + " was read completely, and matches its digests");
   return ok();
 }
 
-result<std::vector<saved_backup>> backups_in(const context& ctx, const vault& v) {
-  auto all = repository(ctx.server().data_dir(), v).list();
+result<std::vector<saved_backup>> backups_in(const context& ctx, const repository& repo,
+                                             const vault& v) {
+  auto all = repo.list();
   if (!all) return all;
   for (const auto& n : ctx.server().local_view()->all<vault_note>(project_id{v.head.id.value}))
     for (const auto& id : n.flawed)
@@ -339,44 +373,33 @@ result<std::vector<saved_backup>> backups_in(const context& ctx, const vault& v)
   return all;
 }
 
-result<std::string> ask_for_vault(const context& ctx, const caller& by, const member& who,
-                                  const vault& v, const string_map& parameters) {
-  if (who.id() == ctx.server().self()) return work_for_vault(ctx, by, v.head.id, parameters);
-  json_writer w;
-  const auto target = "/internal/vaults/" + std::to_string(v.head.id.value) +
-                      "?work=" + text_rules::percent_encode(w.value(parameters).text());
-  return fetch_from_member(ctx, by, who, "POST", target, vault_work_max);
+result<std::string> ask_for_vault(const context& ctx, const vault_job& job, const member& who,
+                                  const vault& v, string_map parameters) {
+  if (who.id() == ctx.server().self()) {
+    const auto now = vault_now(ctx, v.head.id);
+    return now ? work_in_job(ctx, job, *now, parameters) : now.error();
+  }
+  parameters["job"] = job.id();
+  return send_vault_work(ctx, job.by(), who, v.head.id, parameters, vault_work_max);
 }
 
 result<std::string> work_for_vault(const context& ctx, const caller& by, object_id id,
                                    const string_map& parameters) {
+  if (parameters.contains("cancel"))
+    return std::to_string(vault_job::cancel_here(id, parameters.at("cancel")));
+  const vault_job job(ctx, by, id, value_in(parameters, "job"));
   const auto v = vault_now(ctx, id);
-  if (!v) return v.error();
-  const auto set = [&](const char* name) { return value_in(parameters, name); };
-  if (parameters.contains("restore"))
-    return restore_here(
-        ctx, by, *v, {set("restore"), set("as"), !set("shares").empty(), !set("starts").empty()});
-  if (parameters.contains("check")) {
-    const auto whole = check_here(ctx, *v, set("check"), set("pool"));
-    return whole ? result<std::string>(std::string{}) : whole.error();
-  }
-  const bool is_volume = parameters.contains("volume");
-  const row_key what{is_volume ? table::volume : table::instance,
-                     {units::number(set("home")).value_or(0)},
-                     {units::number(set(is_volume ? "volume" : "instance")).value_or(0)}};
-  const auto out =
-      save_here(ctx, by, *v, what, !set("waits").empty(), units::number(set("after")).value_or(0));
-  json_writer w;
-  w.begin_object().field("id", out.id).field("bytes", out.bytes).field("time_ms", out.time_ms);
-  return w.field("error", out.error).end_object().take();
+  return v ? work_in_job(ctx, job, *v, parameters) : v.error();
 }
 
 periodic_settings vault_keeper_of(const context& ctx, raft::stop_member stop) {
   using flags = std::map<object_id, std::shared_ptr<std::atomic<bool>>>;
   const auto look = [&ctx, at_work = flags{}, is_first = true]() mutable {
     if (std::exchange(is_first, false)) drop_left_stages(ctx.server().data_dir());
+    (void)roll_back_interrupted_restore(ctx).ok();  // without a quorum, the next poll does it
     const auto s = ctx.server().local_view();
     for (const auto& v : leads(ctx) ? s->all<vault>() : std::vector<vault>{}) {
+      advise_on_records(ctx, *s, v);
       const auto plan = plan_of(v);
       if (!plan || is_resting(*s, v)) continue;
       auto& is_at = at_work[v.head.id];

@@ -1,13 +1,10 @@
 #include "actors/workflows/vaults/way_back.hpp"
 
-#include "actors/node/join_token.hpp"
-#include "actors/state/volumes.hpp"
-#include "actors/workflows/stage.hpp"
-#include "actors/workflows/vaults/restoring.hpp"
+#include "actors/workflows/vaults/restore_plan.hpp"
 #include "actors/workflows/vaults/saving.hpp"
-#include "schemas/basic/limits.hpp"
+#include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/quotes.hpp"
-#include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 
@@ -17,191 +14,256 @@ namespace muster::workflows {
 
 namespace {
 
-std::string minute_of(std::uint64_t ms) { return node::rfc3339(ms).substr(0, 16) + "Z"; }
+std::string project_in(const std::string& shown) { return shown.substr(0, shown.find('/')); }
+std::string name_in(const std::string& shown) { return shown.substr(shown.rfind('/') + 1); }
 
-/// Of each instance and volume its newest that is no later; the newest first.
-result<std::vector<saved_backup>> newest_in(const context& ctx, const vault& v,
-                                            std::uint64_t at_ms) {
-  auto all = backups_in(ctx, v);
-  std::set<std::string> seen;
-  if (all)
-    std::erase_if(*all, [&](auto& b) { return b.time_ms > at_ms || !seen.insert(b.of).second; });
-  return all;
-}
-
-/// Whether it has its files, under its own name or another. @param shown of a volume
-bool is_there(const state_view& s, const std::string& name, const std::string& shown,
-              const std::string& owner) {
-  if (!is_of_volume(name)) {
-    const auto all = s.referring<instance>(by_uuid(name));
-    return !all.empty() && all.front().status != instance_status::error;
-  }
-  const auto first = shown.find('/');
-  const auto last = shown.rfind('/');
-  const auto in = s.find(table::project, {}, shown.substr(0, first));
-  const auto on = s.find(table::member, {}, owner);
-  const auto all =
-      in ? state::volumes_named(s, {in->value}, shown.substr(first + 1, last - first - 1),
-                                shown.substr(last + 1))
-         : std::vector<volume>{};
-  return std::any_of(all.begin(), all.end(),
-                     [&](const volume& v) { return !on || v.owner.value == on->value; });
-}
-
-result<member> member_for(const context& ctx, const saved_backup& b, const way_back& wish) {
+/// Chooses the target: where the instance or its volumes are, else where it was saved, else here.
+result<member> member_for(const context& ctx, const found_backup& found, const way_back& wish) {
   const auto s = ctx.server().local_view();
-  const auto same = s->referring<instance>(by_uuid(b.of));
-  auto m = same.empty() ? s->by_name<member>({}, b.owner)
-                        : s->row<member>({}, {same.front().owner.value});
+  if (const auto& target = wish.query.member; !target.empty()) {
+    const auto m = s->by_name<member>({}, target);
+    return m ? result<member>(*m) : fail(errc::not_found, "Cluster member not found");
+  }
+  auto m = s->by_name<member>({}, found.backup.owner);
+  for (const auto& v : found.backup.volumes)
+    for (const auto& kept : volumes_of_origin(*s, v.origin, name_in(v.shown)))
+      if (volume_origin(kept) == v.origin) m = s->row<member>({}, {kept.owner.value});
+  for (const auto& i : s->referring<instance>(by_uuid(found.origin)))
+    m = s->row<member>({}, {i.owner.value});
   if (!m || !ctx.online().contains(m->id()) || m->state != member_state::created)
     m = s->row<member>({}, {ctx.server().self().value});
-  if (!wish.target.empty()) m = s->by_name<member>({}, wish.target);
   return m ? result<member>(*m) : fail(errc::not_found, "Cluster member not found");
 }
 
-status bring_one_back(const context& ctx, const caller& by, const vault& v, const saved_backup& b,
-                      const way_back& wish, const vault_teller& tell) {
-  const auto to = member_for(ctx, b, wish);
-  if (!to) return to.error();
-  const auto said =
-      ask_for_vault(ctx, by, *to, v,
-                    {{"restore", b.id}, {"as", wish.as}, {"shares", wish.name.empty() ? "1" : ""}});
-  if (said) tell(*said + " (as of " + minute_of(b.time_ms) + ")");
-  return said ? ok() : status(said.error());
+/// Refuses options that a member of an earlier release would ignore.
+status check_target_understands(const context& ctx, const restore_step& step,
+                                const saved_backup& b) {
+  const auto& r = step.request;
+  const bool is_plain = !r.is_dry_run && !r.copies_volumes && r.volume.empty() &&
+                        r.pools.names.empty() && r.networks.names.empty() &&
+                        r.project == project_in(b.shown);
+  if (is_plain || step.on.id() == ctx.server().self() ||
+      ctx.server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::sixth)
+    return ok();
+  return fail(errc::bad_request,
+              "Cannot restore with these options on " + step.on.name +
+                  ": upgrade all cluster members first, or run the command there");
 }
 
-/// One that fails holds up no other.
-struct failures {
-  const vault_teller& tell;
-  std::size_t count = 0;
-  void take(const std::string& shown, const status& done) {
-    if (done) return;
-    ++count;
-    tell(shown + " is not back: " + done.error().detail);
+result<restore_step> step_for(const context& ctx, const found_backup& found, const way_back& wish) {
+  const auto on = member_for(ctx, found, wish);
+  if (!on) return on.error();
+  restore_step step{request_for(found, wish), *on};
+  const auto understood = check_target_understands(ctx, step, found.backup);
+  return understood ? result<restore_step>(std::move(step)) : understood.error();
+}
+
+status run_restore_step(const context& ctx, const vault_job& job, const vault& v,
+                        const restore_step& step) {
+  const auto report = ask_for_vault(ctx, job, step.on, v, parameters_of(step.request));
+  if (report) job.tell(*report);
+  return report ? ok() : status(report.error());
+}
+
+void tell_if_foreign(const context& ctx, const vault_job& job, const saved_backup& b) {
+  if (b.cluster != cluster_of(*ctx.server().local_view()))
+    job.tell("Note: restoring from the backups of another cluster, " + b.cluster);
+}
+
+/// Returns the newest backup of each origin that was in the project at its last backup.
+result<std::vector<saved_backup>> newest_of_project(const context& ctx, const vault_job& job,
+                                                    const vault& v, const backup_query& query) {
+  auto all = backups_in(ctx, job.open(v), v);
+  if (all)
+    all = of_one_cluster(*std::move(all), cluster_of(*ctx.server().local_view()), query.cluster);
+  if (!all) return all;
+  std::set<std::string> seen;
+  std::erase_if(*all,
+                [&](auto& b) { return b.time_ms > query.at_ms || !seen.insert(b.of).second; });
+  std::erase_if(*all, [&](auto& b) { return !b.shown.starts_with(query.project + "/"); });
+  if (!all->empty()) return all;
+  return fail(errc::not_found, "the vault has nothing of project " + in_quotes(query.project) +
+                                   " of that time from this cluster: see muster vault list " +
+                                   v.name);
+}
+
+/// Returns the origins that the project had at the last run of this vault, and at the last run of
+/// any vault in the repository.
+result<std::string> origins_at_last_run(const repository& repo, const vault& v,
+                                        const std::vector<saved_backup>& newest) {
+  std::string all;
+  std::set<std::string> vaults;
+  for (const auto& b : newest) {
+    if ((!vaults.empty() && b.vault_name != v.name) || !vaults.insert(b.vault_name).second)
+      continue;
+    const auto text = repo.read(b.id, project_file_name);
+    if (!text) return text;
+    all += *text;
   }
-  [[nodiscard]] status end() const {
-    if (count == 0) return ok();
-    return fail(errc::refused, std::to_string(count) +
-                                   " did not come back; the same command goes "
-                                   "on with them once the cause is mended");
-  }
+  return all;
+}
+
+struct existing_object {
+  member_id owner;
+  std::string name;
+  bool has_files = true;
 };
+
+/// Returns what a backup's origin has become: itself, or its copy in the destination project.
+std::optional<existing_object> existing_for(const state_view& s, const saved_backup& b,
+                                            const restore_request& request) {
+  const bool is_elsewhere = request.project != project_in(b.shown);
+  const project_id home{s.find(table::project, {}, request.project).value_or(object_id{}).value};
+  if (is_of_volume(b.of)) {
+    for (const auto& v : volumes_of_origin(s, b.of, name_in(b.shown)))
+      if (!is_elsewhere || v.head.project == home_of(s, home, "storage.volumes"))
+        return existing_object{v.owner, v.name};
+    return std::nullopt;
+  }
+  for (const auto& uuid : {b.of, uuid_of_copy(b.of, request.step)})
+    for (const auto& i : s.referring<instance>(by_uuid(uuid)))
+      if (!is_elsewhere || i.head.project == home)
+        return existing_object{
+            i.owner, i.name,
+            i.status != instance_status::error && i.status != instance_status::creating};
+  return std::nullopt;
+}
+
+/// Adds steps for the volumes in the backup of an existing instance that have been deleted since.
+status add_deleted_volumes(const context& ctx, const state_view& s, const saved_backup& b,
+                           const way_back& wish, std::vector<restore_step>& steps) {
+  for (const auto& v : b.volumes) {
+    if (v.origin.empty() || !current_name(s, v.origin, v.shown).empty() ||
+        std::any_of(steps.begin(), steps.end(),
+                    [&](auto& one) { return one.request.origin == v.origin; }))
+      continue;
+    auto step = step_for(ctx, {b, v.origin, v.shown, v.shown.substr(v.shown.find('/') + 1)}, wish);
+    if (!step) return step.error();
+    steps.push_back(*std::move(step));
+  }
+  return ok();
+}
+
+status restore_project(const context& ctx, const vault_job& job, const vault& v, way_back wish) {
+  wish.options.is_one_of_many = true;
+  const auto all = newest_of_project(ctx, job, v, wish.query);
+  const auto had = all ? origins_at_last_run(job.open(v), v, *all) : all.error();
+  if (!had) return had.error();
+  tell_if_foreign(ctx, job, all->front());
+  const auto now = ctx.server().read(node::freshness::strict);
+  if (!now) return now.error();
+  const auto& s = *now->state;
+  std::vector<restore_step> steps;
+  std::size_t failures = 0;
+  for (const auto& b : *all) {
+    found_backup found{b, b.of, b.shown};
+    const auto there = existing_for(s, b, request_for(found, wish));
+    if (there) found.shown = b.shown.substr(0, b.shown.rfind('/') + 1) + there->name;
+    auto step = step_for(ctx, found, wish);
+    if (!step) return step.error();
+    const bool is_wanted = is_outstanding(s, v, b.of, step->request.step);
+    if (auto online = there ? check_owner_online(ctx, s, there->owner, b.shown) : ok(); !online) {
+      ++failures;
+      job.tell(b.shown + " is not back: " + online.error().detail);
+    } else if (there && there->has_files && !is_wanted) {
+      job.tell(b.shown + " is there, and stays as it is");
+      if (auto added = add_deleted_volumes(ctx, s, b, wish, steps); !added) return added;
+    } else if (std::any_of(steps.begin(), steps.end(),
+                           [&](auto& one) { return one.request.origin == b.of; })) {
+      continue;  // a volume, which a newer backup of its instance has, too
+    } else if (!there && !is_wanted && had->find(b.of + "\n") == std::string::npos) {
+      job.tell(b.shown + " had gone before the last run: name it, if it is wanted");
+    } else {
+      steps.push_back(*std::move(step));
+    }
+  }
+  return run_restore_steps(ctx, job, v, steps, failures);
+}
+
+/// Fills in the volumes of a backup of an earlier release, from its record.
+status load_volumes(const repository& repo, saved_backup& b) {
+  if (b.lists_volumes || b.of == records_note || is_of_volume(b.of)) return ok();
+  const auto record = read_saved_record(repo, b.id);
+  if (!record) return record.error();
+  b.volumes = record->contained();
+  b.lists_volumes = true;
+  return ok();
+}
 
 }  // namespace
 
-result<saved_backup> find_backup(const context& ctx, const vault& v, const way_back& wish) {
-  auto all = backups_in(ctx, v);
+result<found_backup> find_backup(const context& ctx, const vault_job& job, const vault& v,
+                                 const backup_query& query) {
+  const auto repo = job.open(v);
+  auto all = backups_in(ctx, repo, v);
   if (!all) return all.error();
-  const auto shown = wish.project + "/" + wish.name;
-  const auto s = ctx.server().local_view();
-  const auto in = s->find(table::project, {}, wish.project);
-  const auto now = in ? s->by_name<instance>({in->value}, wish.name) : std::nullopt;
-  std::erase_if(*all, [&](auto& b) { return b.shown != shown && !(now && b.of == now->uuid); });
-  for (const auto& b : *all)
-    if (b.time_ms <= wish.at_ms) return b;
-  return fail(errc::not_found, all->empty()
-                                   ? "the vault has no " + shown + ": muster vault list " + v.name
-                                   : "its oldest backup is of " + minute_of(all->back().time_ms));
+  std::set<std::string> seen;
+  const bool is_volume = query.name.find('/') != std::string::npos;
+  for (auto& b : *all)
+    if (is_volume && b.time_ms <= query.at_ms && b.id.starts_with(query.id) &&
+        seen.insert(b.of).second)
+      if (auto loaded = load_volumes(repo, b); !loaded) return loaded.error();
+  auto found = resolve_backup(*ctx.server().local_view(), *all, query);
+  if (!found) return found;
+  tell_if_foreign(ctx, job, found->backup);
+  if (!found->remark.empty()) job.tell(found->remark);
+  return found;
 }
 
-status restore_from(const context& ctx, const caller& by, const vault& v, const way_back& wish,
-                    const vault_teller& tell) {
-  if (!wish.name.empty()) {
-    const auto b = find_backup(ctx, v, wish);
-    return b ? bring_one_back(ctx, by, v, *b, wish, tell) : b.error();
-  }
-  auto all = newest_in(ctx, v, wish.at_ms);
-  if (!all) return all.error();
-  std::erase_if(*all, [&](auto& b) { return !b.shown.starts_with(wish.project + "/"); });
-  if (all->empty())
-    return fail(errc::not_found, "the vault has nothing of project " + in_quotes(wish.project) +
-                                     " of that time: muster vault list " + v.name);
-  const auto had = repository(ctx.server().data_dir(), v).read(all->front().id, project_file_name);
-  if (!had) return had.error();
-  failures failed{tell};
-  for (const auto& b : *all) {
-    if (is_there(*ctx.server().local_view(), b.of, b.shown, b.owner))
-      tell(b.shown + " is there, and stays as it is");
-    else if (had->find(b.of + "\n") == std::string::npos)
-      tell(b.shown + " had gone before the last run: name it, if it is wanted");
-    else
-      failed.take(b.shown, bring_one_back(ctx, by, v, b, wish, tell));
-  }
-  return failed.end();
+restore_request request_for(const found_backup& found, const way_back& wish) {
+  auto request = wish.options;
+  request.id = found.backup.id;
+  request.time_ms = found.backup.time_ms;
+  request.origin = found.origin;
+  request.volume = found.volume;
+  if (request.project.empty()) request.project = project_in(found.shown);
+  request.is_copy = !wish.as.empty();
+  request.name = request.is_copy ? wish.as : name_in(found.shown);
+  const auto first = found.shown.find('/');
+  const auto last = found.shown.rfind('/');
+  const auto pool =
+      first == last ? "" : request.pools(found.shown.substr(first + 1, last - first - 1)) + "/";
+  request.step = request.project + "/" + pool + request.name;
+  return request;
 }
 
-status restore_records(const context& ctx, const caller& by, const vault& v,
-                       const std::string& member_name, const std::string& of_cluster,
-                       std::uint64_t at_ms, const vault_teller& tell) {
-  auto all = backups_in(ctx, v);
-  if (!all) return all.error();
-  std::erase_if(*all, [&](const saved_backup& b) {
-    return b.of != records_note || b.vault_name != v.name || b.time_ms > at_ms ||
-           !b.cluster.starts_with(of_cluster);
-  });
-  if (all->empty())
-    return fail(errc::not_found, "no vault " + in_quotes(v.name) + " has saved the records of a " +
-                                     "cluster there by then: `restic snapshots` shows its name");
-  const auto& b = all->front();
-  for (const auto& other : *all)
-    if (other.cluster != b.cluster)
-      return fail(errc::bad_request, "several clusters are saved there: say --cluster " +
-                                         b.cluster + " or --cluster " + other.cluster);
-  const auto place = stage::begin(ctx.server().data_dir());
-  if (!place) return place.error();
-  const auto& folder = (*place)->folder();
-  auto done =
-      repository(ctx.server().data_dir(), v).restore(b.id, {{}, {{"written", folder}}, {}, {}}, {});
-  if (done) done = ctx.server().go_on_from(folder + "/records/" + records_file_name, member_name);
-  if (!done) return done;
-  tell("the records of " + minute_of(b.time_ms) + " are back; this server is " + member_name);
-  const auto now = ctx.server().read(node::freshness::strict);
-  auto own = now ? now->state->by_name<vault>({}, v.name) : std::nullopt;
-  if (!own) return fail(errc::unavailable, "it does not serve yet: say the same command again");
-  own->config["to"] = value_in(v.config, "to");  // it may be found elsewhere now
-  for (const auto& [name, secret] : v.secrets) own->secrets[name] = secret;
-  const auto noted = ctx.submit(by, replace_object{*own, {}});
-  return noted ? ok() : status(noted.error());
+status run_restore_steps(const context& ctx, const vault_job& job, const vault& v,
+                         const std::vector<restore_step>& steps, std::size_t failures) {
+  const bool is_dry_run = !steps.empty() && steps[0].request.is_dry_run;
+  for (const auto& step : steps)
+    if (auto stored =
+            is_dry_run ? ok() : store_restore_step(ctx, job.by(), v, step.request, step.on.name);
+        !stored)
+      return stored;
+  std::size_t number = 0;
+  for (const auto& step : steps) {
+    if (auto wanted = job.check(); !wanted) return wanted;
+    job.progress((is_dry_run ? "Planning " : "Restoring ") + step.request.step, ++number,
+                 steps.size());
+    const auto done = run_restore_step(ctx, job, v, step);
+    if (done) continue;
+    ++failures;
+    job.tell(step.request.step + (is_dry_run ? " cannot be restored: " : " is not back: ") +
+             done.error().detail);
+    if (!is_dry_run)
+      (void)store_restore_step(ctx, job.by(), v, step.request, step.on.name, done.error().detail)
+          .ok();
+  }
+  if (failures == 0) return ok();
+  return fail(errc::refused,
+              "Failed to " + std::string(is_dry_run ? "plan the restore of " : "restore ") +
+                  std::to_string(failures) +
+                  " of the instances and volumes. Remove the causes above, and repeat the command");
 }
 
-status restore_member(const context& ctx, const caller& by, const vault& v, std::uint64_t at_ms,
-                      const vault_teller& tell) {
-  const auto all = newest_in(ctx, v, at_ms);
-  if (!all) return all.error();
-  const auto self = ctx.server().self();
-  const auto s = ctx.server().local_view();
-  const auto notes = s->all<vault_note>(project_id{v.head.id.value});
-  string_map lost;
-  for (const auto& i : s->referring<instance>(by_id(table::member, self)))
-    if (i.status == instance_status::error)
-      lost[i.uuid] = project_name(*s, i.head.project) + "/" + i.name;
-  for (const auto& n : notes)
-    if (is_of_volume(n.name) && n.owner == ctx.server().name() &&
-        !is_there(*s, n.name, n.shown, n.owner))
-      lost[n.name] = n.shown;
-  failures failed{tell};
-  for (const auto& [name, shown] : lost) {
-    const auto b =
-        std::find_if(all->begin(), all->end(), [&of = name](auto& one) { return one.of == of; });
-    if (b == all->end()) {
-      tell(shown + " is not in this vault");
-      continue;
-    }
-    const auto as = is_of_volume(name) ? "" : shown.substr(shown.find('/') + 1);
-    const auto said = restore_here(ctx, by, v, {b->id, as, true, true});
-    if (said) tell(*said + " (as of " + minute_of(b->time_ms) + ")");
-    failed.take(shown, said ? ok() : status(said.error()));
-  }
-  const auto now = ctx.server().local_view();
-  const auto online = ctx.online();
-  const bool is_whole = std::all_of(notes.begin(), notes.end(), [&](const vault_note& n) {
-    const auto on = now->find(table::member, {}, n.owner);
-    return n.name == run_note || n.name == records_note || n.saved_ms == 0 ||
-           (on && online.contains({on->value}) && is_there(*now, n.name, n.shown, n.owner));
-  });
-  if (is_whole && is_resting(*now, v) && wake_vault(ctx, by, v.head.id))
-    tell("all is back; vault " + v.name + " goes on");
-  return failed.end();
+status restore_from(const context& ctx, const vault_job& job, const vault& v,
+                    const way_back& wish) {
+  if (wish.query.name.empty() && wish.query.id.empty()) return restore_project(ctx, job, v, wish);
+  const auto found = find_backup(ctx, job, v, wish.query);
+  const auto step = found ? step_for(ctx, *found, wish) : found.error();
+  if (!step) return step.error();
+  job.progress("Restoring " + step->request.step, 1, 1);
+  return run_restore_step(ctx, job, v, *step);
 }
 
 }  // namespace muster::workflows

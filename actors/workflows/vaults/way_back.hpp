@@ -1,32 +1,34 @@
 #pragma once
+#include "actors/workflows/vaults/backup_origins.hpp"
+#include "actors/workflows/vaults/restore_request.hpp"
 #include "actors/workflows/vaults/vault_runs.hpp"
 
-/// Which backups of a vault come back, and where. All of it blocks.
+/// Decides which backups of a vault are restored, and on which members. All of it blocks.
 namespace muster::workflows {
 
+/// What a user has asked to restore.
 struct way_back {
-  std::string project;
-  std::string name{};                ///< INSTANCE, or POOL/VOLUME; empty: all of the project
-  std::uint64_t at_ms = UINT64_MAX;  ///< the newest backup that is no later
+  backup_query query;  ///< without name and id: all of its project. `member` is the target
   std::string as{};
-  std::string target{};  ///< a member; empty: where it was, if that can be
+  restore_request options{};  ///< its project, mappings and flags hold for each step
 };
 
-/// @errors errc::not_found says what there is
-result<saved_backup> find_backup(const context& ctx, const vault& v, const way_back& wish);
-/// It comes back stopped. Of a project, what is there stays, and so does what had been deleted
-/// before its last backups were made.
-status restore_from(const context& ctx, const caller& by, const vault& v, const way_back& wish,
-                    const vault_teller& tell);
+struct restore_step {
+  restore_request request;
+  member on;
+};
 
-/// This empty server takes the place of a member of the cluster whose records lie there.
-/// @param v has no record here. @param of_cluster its uuid; empty: there is only one
-status restore_records(const context& ctx, const caller& by, const vault& v,
-                       const std::string& member_name, const std::string& of_cluster,
-                       std::uint64_t at_ms, const vault_teller& tell);
-/// What this member had and has lost comes back, and runs if it ran. Once all members have theirs,
-/// the vault rests no more.
-status restore_member(const context& ctx, const caller& by, const vault& v, std::uint64_t at_ms,
-                      const vault_teller& tell);
+/// Selects the backup for a name or an id. @errors see `resolve_backup`
+result<found_backup> find_backup(const context& ctx, const vault_job& job, const vault& v,
+                                 const backup_query& query);
+/// Returns the request that restores a backup as `wish` says.
+restore_request request_for(const found_backup& found, const way_back& wish);
+/// Stores all steps, then executes them. One that fails holds up no other, and stays outstanding.
+/// @param failures objects that the caller has already reported as not restorable
+status run_restore_steps(const context& ctx, const vault_job& job, const vault& v,
+                         const std::vector<restore_step>& steps, std::size_t failures);
+/// Restores an instance, a volume or a project, stopped. Of a project, what exists stays as it is,
+/// and what had been deleted before its last backups stays deleted.
+status restore_from(const context& ctx, const vault_job& job, const vault& v, const way_back& wish);
 
 }  // namespace muster::workflows

@@ -179,6 +179,27 @@ status sftp_client::make_link(const std::string& path, const std::string& to) {
   return order(packet.text(to).text(path));
 }
 
+status sftp_client::make_hard_link(const std::string& path, const std::string& to) {
+  auto packet = about(sftp::kind::extended);
+  return order(packet.text("hardlink@openssh.com").text(to).text(path));
+}
+
+status sftp_client::change_link(const std::string& path, const sftp::attributes& to) {
+  auto packet = about(sftp::kind::extended);
+  return order(packet.text(sftp::change_link_name).text(path).about(to));
+}
+
+status sftp_client::set_xattr(const std::string& path, const std::string& name,
+                              std::string_view value) {
+  auto packet = about(sftp::kind::extended);
+  return order(packet.text(sftp::set_xattr_name).text(path).text(name).text(value));
+}
+
+status sftp_client::remove_xattr(const std::string& path, const std::string& name) {
+  auto packet = about(sftp::kind::extended);
+  return order(packet.text(sftp::remove_xattr_name).text(path).text(name));
+}
+
 status sftp_client::remove(const std::string& path) {
   const auto is = look(path, false);
   if (!is) return is.error();

@@ -25,6 +25,12 @@ public:
   status make_folder(const std::string& path, const sftp::attributes& first);
   status change(const std::string& path, const sftp::attributes& to);
   status make_link(const std::string& path, const std::string& to);
+  status make_hard_link(const std::string& path, const std::string& to);
+  /// Sets the owner and the times of a symbolic link.
+  status change_link(const std::string& path, const sftp::attributes& to);
+  status set_xattr(const std::string& path, const std::string& name, std::string_view value);
+  /// Succeeds if the attribute is not set.
+  status remove_xattr(const std::string& path, const std::string& name);
   /// A file, a link or an empty folder.
   status remove(const std::string& path);
 

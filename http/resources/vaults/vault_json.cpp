@@ -1,5 +1,6 @@
 #include "http/resources/vaults/vault_json.hpp"
 
+#include "actors/workflows/vaults/backup_origins.hpp"
 #include "http/routing/api.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/vault_plan.hpp"
@@ -30,11 +31,37 @@ void begin_vault(json_writer& w, const state_view& s, const vault& v) {
 void write_vault_notes(json_writer& w, const state_view& s, const vault& v) {
   w.key("contents").begin_array();
   for (const auto& n : s.all<vault_note>(project_id{v.head.id.value})) {
-    if (n.name == run_note) continue;
+    if (!is_backup_note(n)) continue;
     w.begin_object().field("name", n.shown).field("location", n.owner);
     w.field("saved_by", n.saved_by).field("bytes", n.bytes);
     write_times(w, n);
     w.end_object();
+  }
+  w.end_array().key("restores").begin_array();
+  for (const auto& n : s.all<vault_note>(project_id{v.head.id.value})) {
+    if (!n.name.starts_with(restore_note_prefix)) continue;
+    w.begin_object().field("name", n.shown).field("location", n.owner);
+    w.field("saved_at", render::time_or_zero(n.saved_ms)).field("error", n.error).end_object();
+  }
+  w.end_array();
+}
+
+void write_vault_backups(json_writer& w, const state_view& s,
+                         const std::vector<workflows::saved_backup>& all) {
+  const auto own = s.only<cluster>().value_or(cluster{}).uuid;
+  string_map names_now;
+  w.begin_array();
+  for (const auto& b : all) {
+    if (!names_now.contains(b.of)) names_now[b.of] = workflows::current_name(s, b.of, b.shown);
+    w.begin_object().field("id", b.id).field("name", b.shown).field("location", b.owner);
+    w.field("created_at", render::time(b.time_ms))
+        .field("origin", b.of)
+        .field("cluster", b.cluster);
+    w.field("own_cluster", b.cluster == own).field("current_name", names_now[b.of]);
+    w.key("volumes").begin_array();
+    for (const auto& v : b.volumes)
+      w.begin_object().field("name", v.shown).field("origin", v.origin).end_object();
+    w.end_array().end_object();
   }
   w.end_array();
 }
@@ -59,7 +86,7 @@ void write_vault_metrics(metric_page& page, const state_view& s) {
         "Since when a vault has all that goes there; 0: it has never had."},
        [](auto&, auto&, auto& run) { return run.saved_ms / 1000; }},
       {{"muster_vault_restorable_timestamp_seconds", gauge,
-        "When a backup was last restored from it and found whole."},
+        "When a backup was last read completely and found whole."},
        [](auto&, auto&, auto& run) { return run.restored_ms / 1000; }},
       {{"muster_vault_failing", gauge, "1 if its last run has failed, is overdue, or it rests."},
        [](auto& in, auto& v, auto& run) {

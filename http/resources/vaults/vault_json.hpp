@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/workflows/vaults/restic.hpp"
 #include "http/resources/metrics/metric_page.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "schemas/state_view.hpp"
@@ -8,8 +9,11 @@ namespace muster::http {
 
 /// Without its secrets; the object stays open.
 void begin_vault(json_writer& w, const state_view& s, const vault& v);
-/// What goes there, one by one.
+/// Writes what the vault saves, and the outstanding steps of restores.
 void write_vault_notes(json_writer& w, const state_view& s, const vault& v);
+/// Writes the backups of a repository, each with its origin.
+void write_vault_backups(json_writer& w, const state_view& s,
+                         const std::vector<workflows::saved_backup>& all);
 /// What no warning says: that one rests, or has not run for long.
 std::vector<std::string> idle_vaults(const state_view& s);
 void write_vault_metrics(metric_page& page, const state_view& s);

@@ -1,4 +1,7 @@
 #include "actors/node/join_token.hpp"
+#include "actors/workflows/vaults/disaster_recovery.hpp"
+#include "actors/workflows/vaults/vault_setup.hpp"
+#include "http/config/member_config.hpp"
 #include "http/resources/instances/places.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/server/addresses.hpp"
@@ -6,31 +9,20 @@
 #include "http/resources/vaults/folder_return.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/units.hpp"
-#include "schemas/projects.hpp"
+#include "schemas/vault_secrets.hpp"
 
 /// /1.0/vaults: what `muster vault` asks.
 namespace muster::http {
 
 namespace {
 
-using vault_work = std::function<status(const workflows::vault_teller&)>;
+using vault_work = std::function<status(const workflows::vault_job&)>;
 
-/// What the work tells is in the operation's metadata: its last lines, and how many went before.
-response begin_told(api& a, const std::string& description, vault_work work) {
-  return a.start_operation(a.new_operation(description), [work = std::move(work)](auto& h) {
-    constexpr std::size_t lines_max = 200;
-    std::mutex lock;
-    std::vector<std::string> lines;
-    std::uint64_t before = 0;
-    return work([&](const std::string& line) {
-      const std::lock_guard guard(lock);
-      if (lines.size() == lines_max) lines.erase(lines.begin()), ++before;
-      lines.push_back(line);
-      json_writer w;
-      h.set_metadata(
-          w.begin_object().field("told", lines).field("before", before).end_object().take());
-    });
-  });
+/// Starts an operation whose metadata has the job's output and progress.
+response begin_told(api& a, const request& r, const std::string& description, object_id id,
+                    vault_work work) {
+  return a.begun(workflows::begin_vault_job(a.work(), a.for_whom(r), a.new_operation(description),
+                                            id, std::move(work)));
 }
 
 /// Empty values go.
@@ -41,7 +33,12 @@ status take_vault_fields(const json_object& body, vault& v) {
     for (const auto& [key, value] : given) into->insert_or_assign(key, value);
     std::erase_if(*into, [](const auto& item) { return item.second.empty(); });
   }
+  for (const auto& [name, value] : body.map("secrets").value_or(string_map{}))
+    if (auto good = check_vault_secret(name, value); !good) return good;
   if (auto good = body.good(); !good) return good;
+  if (!v.uuid.empty() && !v.secrets.contains(vault_key))
+    return fail(errc::bad_request,
+                "The key of a vault cannot be removed: use muster vault rotate-key");
   const auto plan = plan_of(v);
   return plan ? ok() : status(plan.error());
 }
@@ -69,27 +66,37 @@ response show_vault(const asked_vault& q) {
   return sync(w.end_object().take());
 }
 
-/// Another place or key has to open before it counts.
 response change_vault(const asked_vault& q) {
   auto next = q.v;
   if (auto good = take_vault_fields(q.body, next); !good) return error(good.error());
-  return begin_told(
-      q.a, "Changing vault " + q.v.name,
-      [&a = q.a, by = q.a.for_whom(q.r), old = q.v, next](auto&) {
-        const bool is_other =
-            next.secrets != old.secrets || next.config.at("to") != old.config.at("to");
-        if (auto there =
-                is_other ? workflows::repository(a.server().data_dir(), next).open() : ok();
-            !there)
-          return there;
-        const auto done = a.work().submit(by, replace_object{next, old.head.modified});
-        if (done && next.config.at("to") != old.config.at("to"))  // it may have none of them
-          for (auto n : a.server().local_view()->all<vault_note>(project_id{old.head.id.value})) {
-            n.tried_ms = n.saved_ms = n.restored_ms = 0;
-            (void)a.work().submit(by, note_vault{n}).ok();
-          }
-        return done ? ok() : status(done.error());
-      });
+  const bool sets_records = q.body.object("config").has("records");
+  return begin_told(q.a, q.r, "Changing vault " + q.v.name, q.v.head.id,
+                    [&a = q.a, old = q.v, next, sets_records](auto& job) {
+                      return workflows::change_vault(a.work(), job, old, next, sets_records);
+                    });
+}
+
+response rotate_key_of_vault(const asked_vault& q) {
+  if (auto there = passed_to_leader(q.a, q.r)) return *std::move(there);
+  const auto key = q.body.text("key");
+  if (auto good = q.body.good(); !good) return error(good.error());
+  if (auto good = check_vault_secret(vault_key, key); !good) return error(good.error());
+  // restic reads the new key from a file.
+  if (const auto read = decode_secret_file(key); !key.empty() && (!read || *read != key))
+    return error(400, "The new key must be text that neither begins nor ends with white space");
+  return begin_told(q.a, q.r, "Replacing the key of vault " + q.v.name, q.v.head.id,
+                    [&a = q.a, id = q.v.head.id, key](auto& job) {
+                      return workflows::rotate_vault_key(a.work(), job, id, key);
+                    });
+}
+
+response cancel_work_of_vault(const asked_vault& q) {
+  const bool drops_steps = q.body.flag("forget");
+  if (auto good = q.body.good(); !good) return error(good.error());
+  return begin_told(q.a, q.r, "Cancelling the work of vault " + q.v.name, {},
+                    [&a = q.a, id = q.v.head.id, drops_steps](auto& job) {
+                      return workflows::cancel_vault_work(a.work(), job, id, drops_steps);
+                    });
 }
 
 response delete_vault(const asked_vault& q) {
@@ -98,88 +105,131 @@ response delete_vault(const asked_vault& q) {
 }
 
 response list_vault_backups(const asked_vault& q) {
-  const auto all = workflows::backups_in(q.a.work(), q.v);
+  const auto all = workflows::backups_in(q.a.work(), {q.a.server().data_dir(), q.v}, q.v);
   if (!all) return error(all.error());
   json_writer w;
-  w.begin_array();
-  for (const auto& b : *all) {
-    w.begin_object().field("id", b.id).field("name", b.shown).field("location", b.owner);
-    w.field("created_at", render::time(b.time_ms)).end_object();
-  }
-  return sync(w.end_array().take());
+  write_vault_backups(w, q.s, *all);
+  return sync(w.take());
 }
 
 response run_or_check(const asked_vault& q) {
   if (auto there = passed_to_leader(q.a, q.r)) return *std::move(there);
   const bool is_check = q.r.path.ends_with("/check");
-  return begin_told(q.a, (is_check ? "Checking vault " : "Saving to vault ") + q.v.name,
-                    [&a = q.a, by = q.a.for_whom(q.r), id = q.v.head.id, is_check](auto& tell) {
-                      return is_check ? workflows::check_vault(a.work(), by, id, tell)
-                                      : workflows::run_vault(a.work(), by, id, true, tell);
+  return begin_told(q.a, q.r, (is_check ? "Checking vault " : "Saving to vault ") + q.v.name,
+                    q.v.head.id, [&a = q.a, id = q.v.head.id, is_check](auto& job) {
+                      return is_check ? workflows::check_vault(a.work(), job, id)
+                                      : workflows::run_vault(a.work(), job, id, true);
                     });
+}
+
+result<workflows::way_back> read_restore(const json_object& body) {
+  const auto at_ms = time_asked(body);
+  if (!at_ms) return at_ms.error();
+  workflows::way_back wish{{body.text("project"), body.text("name"), body.text("id"),
+                            body.text("cluster"), body.text("target"), *at_ms},
+                           body.text("as")};
+  auto& options = wish.options;
+  options.project = body.text("target_project");
+  options.copies_volumes = body.flag("copy_volumes");
+  options.ignores_space = body.flag("ignore_space");
+  options.is_dry_run = body.flag("dry_run");
+  for (const auto& [field, into] :
+       {std::pair{"pools", &options.pools}, {"networks", &options.networks}}) {
+    auto mapping =
+        workflows::name_mapping::parse(body.list(field).value_or(std::vector<std::string>{}));
+    if (!mapping) return mapping.error();
+    *into = *std::move(mapping);
+  }
+  const bool has_path = !body.text("path").empty();
+  if (auto good = body.good(); !good) return good.error();
+  if (wish.query.name.empty() && wish.query.id.empty() &&
+      (wish.query.project.empty() || !wish.as.empty() || has_path))
+    return fail(errc::bad_request,
+                "Name an instance, POOL/VOLUME, the id of a backup, or a project alone");
+  if (has_path &&
+      (options.copies_volumes || !options.pools.names.empty() || !options.networks.names.empty()))
+    return fail(errc::bad_request,
+                "--path restores into an existing instance: leave out --pool, --network and "
+                "--copy-volumes");
+  return wish;
 }
 
 response restore_of_vault(const asked_vault& q) {
-  const auto at_ms = time_asked(q.body);
-  if (!at_ms) return error(at_ms.error());
-  const workflows::way_back wish{q.body.text("project", default_project), q.body.text("name"),
-                                 *at_ms, q.body.text("as"), q.body.text("target")};
-  const auto path = q.body.text("path");
-  if (auto good = q.body.good(); !good) return error(good.error());
-  if (wish.name.empty() && (!q.body.has("project") || !wish.as.empty() || !path.empty()))
-    return error(400, "Name an instance, POOL/VOLUME, or a project alone");
-  return begin_told(q.a, "Restoring from vault " + q.v.name,
-                    [&a = q.a, r = q.r, v = q.v, wish, path](auto& tell) {
-                      return path.empty()
-                                 ? workflows::restore_from(a.work(), a.for_whom(r), v, wish, tell)
-                                 : return_folder(a, r, v, wish, path, tell);
-                    });
+  const auto wish = read_restore(q.body);
+  if (!wish) return error(wish.error());
+  return begin_told(
+      q.a, q.r, "Restoring from vault " + q.v.name, q.v.head.id,
+      [&a = q.a, r = q.r, v = q.v, wish = *wish, path = q.body.text("path")](auto& job) {
+        return path.empty() ? workflows::restore_from(a.work(), job, v, wish)
+                            : return_folder(a, r, job, v, wish, path);
+      });
 }
 
 /// It listens where the others are to find it, as one that joins does.
-status become_member(api& a, const request& r, const json_object& body, std::uint64_t at_ms,
-                     const workflows::vault_teller& tell) {
-  vault v;
-  v.name = r.found.at("name");
-  if (!body.has("config") || !body.object("secrets").has(vault_key))
+status become_member(api& a, const workflows::vault_job& job, const vault& given,
+                     const std::string& address, const workflows::recovery_request& wish) {
+  if (given.config.empty() || !given.secrets.contains(vault_key))
     return fail(errc::bad_request,
                 "this server is in no cluster: say where the vault is and what "
                 "opens it (--to, --key-file), or join with --token");
-  if (auto good = take_vault_fields(body, v); !good) return good;
+  if (wish.is_dry_run) return workflows::restore_records(a.work(), job, given, wish);
   const auto before = a.addresses().now();
-  const auto address = body.text("address");
   const auto wanted = a.addresses().is_fixed() || address.empty() ? result<addresses>(before)
                                                                   : for_join(before, address);
   if (!wanted) return wanted.error();
   if (auto heard = a.addresses().set(*wanted); !heard) return heard;
-  auto done =
-      workflows::restore_records(a.work(), a.for_whom(r), v, body.text("member", a.server().name()),
-                                 body.text("cluster"), at_ms, tell);
+  auto done = workflows::restore_records(a.work(), job, given, wish);
   if (!done && !a.server().is_clustered()) (void)a.addresses().set(before).ok();
   return done;
 }
 
+status recover_server(api& a, const workflows::vault_job& job, const vault& given,
+                      const std::string& address, const workflows::recovery_request& wish) {
+  if (!a.server().is_clustered())
+    if (auto done = become_member(a, job, given, address, wish); !done || wish.is_dry_run)
+      return done;
+  const auto now = a.server().read(node::freshness::strict);
+  if (!now) return now.error();
+  const auto own = now->state->by_name<vault>({}, given.name);
+  if (!own) return fail(errc::not_found, "Vault not found");
+  const auto v = given.config.empty() || wish.is_dry_run
+                     ? result<vault>(*own)
+                     : workflows::relocate_vault(a.work(), job, *own, given);
+  if (!v) return v.error();
+  job.belongs_to(v->head.id);
+  return workflows::restore_member(a.work(), job, *v, wish);
+}
+
 response restore_everything(api& a, const request& r, const json_object& body) {
   const auto at_ms = time_asked(body);
-  if (!at_ms) return error(at_ms.error());
-  return begin_told(
-      a, "Restoring from vault " + r.found.at("name"), [&a, r, body, at_ms = *at_ms](auto& tell) {
-        if (auto is = a.server().is_clustered() ? ok() : become_member(a, r, body, at_ms, tell);
-            !is)
-          return is;
-        const auto now = a.server().read(node::freshness::strict);
-        const auto v = now ? now->state->by_name<vault>({}, r.found.at("name")) : std::nullopt;
-        if (!v) return status(now ? fail(errc::not_found, "Vault not found") : now.error());
-        return workflows::restore_member(a.work(), a.for_whom(r), *v, at_ms, tell);
-      });
+  const auto keys = at_ms ? read_member_config(body) : at_ms.error();
+  if (!keys) return error(keys.error());
+  const workflows::recovery_request wish{body.text("member", a.server().name()),
+                                         body.text("cluster"),
+                                         *at_ms,
+                                         *keys,
+                                         body.flag("ignore_space"),
+                                         body.flag("dry_run")};
+  vault given;
+  given.name = r.found.at("name");
+  if (auto good = body.has("config") ? take_vault_fields(body, given) : body.good(); !good)
+    return error(good.error());
+  return begin_told(a, r, "Restoring from vault " + given.name, {},
+                    [&a, given, address = body.text("address"), wish](auto& job) {
+                      return recover_server(a, job, given, address, wish);
+                    });
 }
 
 response create_vault(api& a, const request& r, const json_object& body) {
+  using workflows::new_repository;
   vault v;
   v.name = body.text("name");
+  const auto rule = body.flag("existing")          ? new_repository::refused
+                    : body.flag("refuse_own_disk") ? new_repository::not_on_own_disk
+                                                   : new_repository::allowed;
   if (auto good = take_vault_fields(body, v); !good) return error(good.error());
-  return begin_told(a, "Creating vault", [&a, by = a.for_whom(r), v](auto&) {
-    return workflows::create_vault(a.work(), by, v);
+  return begin_told(a, r, "Creating vault", {}, [&a, v, rule](auto& job) {
+    return workflows::create_vault(a.work(), job, v, rule);
   });
 }
 
@@ -237,6 +287,8 @@ void add_vault_routes(router& routes, api& a) {
   add("GET", "/{name}/backups", of_vault(list_vault_backups));
   add("POST", "/{name}/run", of_vault(run_or_check));
   add("POST", "/{name}/check", of_vault(run_or_check));
+  add("POST", "/{name}/cancel", of_vault(cancel_work_of_vault));
+  add("POST", "/{name}/key", of_vault(rotate_key_of_vault));
   add("POST", "/{name}/restore", of_vault(restore_of_vault));
   add("POST", "/{name}/everything", restore_everything);
   routes.add("POST", "/internal/vaults/{id}",

@@ -1,0 +1,66 @@
+#pragma once
+#include "actors/workflows/context.hpp"
+#include "actors/workflows/vaults/restic.hpp"
+
+#include <atomic>
+#include <mutex>
+
+/// Long work on a vault: its output, its progress and its cancellation.
+namespace muster::workflows {
+
+/// One run, check or restore, or this member's share of it. Thread-safe.
+class vault_job {
+public:
+  /// A job that reports in the metadata of an operation, and ends when that is cancelled.
+  vault_job(const context& ctx, caller by, object_id vault_id, node::operations::handle& operation);
+  /// This member's share of the job `id`, which another member coordinates.
+  vault_job(const context& ctx, caller by, object_id vault_id, std::string id);
+  vault_job(const vault_job&) = delete;
+  vault_job& operator=(const vault_job&) = delete;
+  ~vault_job();
+
+  [[nodiscard]] const caller& by() const { return by_; }
+  [[nodiscard]] const std::string& id() const { return id_; }
+  /// Names the vault, if that had no record when the job began.
+  void belongs_to(object_id vault_id) const;
+  /// Returns an error once the job has been cancelled.
+  [[nodiscard]] status check() const;
+  /// Returns the vault's repository. Its calls end when the job is cancelled.
+  [[nodiscard]] repository open(const vault& v) const;
+  /// Adds lines to the job's output.
+  void tell(const std::string& lines) const;
+  /// Publishes the current step, as in "Saving default/web (2 of 5)".
+  void progress(const std::string& step, std::size_t number, std::size_t count) const;
+
+  /// Cancels this member's jobs on a vault: the job `id`, or all if that is empty. Returns their
+  /// number.
+  static std::size_t cancel_here(object_id vault_id, const std::string& id);
+
+private:
+  void publish() const;
+
+  const context& ctx_;
+  caller by_;
+  mutable object_id vault_id_;  ///< guarded by the registry of jobs
+  std::string id_;
+  node::operations::handle* operation_ = nullptr;
+  std::atomic<bool> is_cancelled_ = false;
+  mutable std::mutex lock_;
+  mutable std::vector<std::string> lines_;
+  mutable std::uint64_t dropped_lines_ = 0;
+  mutable std::string progress_;
+};
+
+/// Sends a request of a job to another member, and returns its answer. Blocks.
+result<std::string> send_vault_work(const context& ctx, const caller& by, const member& to,
+                                    object_id vault_id, const string_map& parameters,
+                                    clock::duration timeout);
+/// Cancels jobs as `vault_job::cancel_here` does, on all members that are online. Blocks.
+result<std::size_t> cancel_vault_jobs(const context& ctx, const caller& by, object_id vault_id,
+                                      const std::string& id);
+/// Starts an operation that can be cancelled, and runs `work` in it. @errors errc::busy
+result<node::operation> begin_vault_job(const context& ctx, const caller& by, node::operation what,
+                                        object_id vault_id,
+                                        std::function<status(const vault_job&)> work);
+
+}  // namespace muster::workflows

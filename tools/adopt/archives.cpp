@@ -3,6 +3,7 @@
 #include "schemas/basic/text_rules.hpp"
 #include "storage/images/parts/backup_index.hpp"
 #include "storage/images/tarball.hpp"
+#include "tools/adopt/attributes.hpp"
 
 #include <archive.h>
 #include <archive_entry.h>
@@ -13,12 +14,6 @@ namespace muster::adopt {
 namespace {
 
 constexpr std::size_t piece_bytes = 1U << 20;
-
-failure archive_failure(archive* of) {
-  const char* why = archive_error_string(of);
-  return fail(errc::bad_request, std::string("the archive is damaged, or cannot be passed on: ") +
-                                     (why ? why : "cut"));
-}
 
 status copy_entry(archive* from, archive_entry* entry, archive* to) {
   if (archive_write_header(to, entry) < ARCHIVE_WARN) return archive_failure(to);
@@ -58,6 +53,7 @@ status write_backup(archive* from, int fd, const std::string& index, const renam
     const auto name = name_of(*clean);
     if (name.empty()) continue;
     archive_entry_copy_pathname(entry, name.c_str());
+    resolve_acl_names(entry);  // `survey_tarball` has listed what is lost
     if (link) archive_entry_copy_hardlink(entry, name_of(*linked).c_str());
     if (auto copied = copy_entry(from, entry, to.get()); !copied) return copied;
   }
@@ -73,6 +69,12 @@ std::vector<json_object> snapshots_in(const json_object& index) {
 }
 
 }  // namespace
+
+failure archive_failure(archive* of) {
+  const char* why = archive_error_string(of);
+  return fail(errc::bad_request, std::string("the archive is damaged, or cannot be passed on: ") +
+                                     (why ? why : "cut"));
+}
 
 result<archive_ptr> open_archive(const std::string& file, bool is_tar) {
   archive_ptr in(archive_read_new(), archive_read_free);
@@ -161,9 +163,10 @@ status adopt_export(const wishes& with) {
     one.devices.insert(from.devices.begin(), from.devices.end());
   }
   settle_alone(with, one);
+  if (const auto read = survey_tarball(with.what, one.left_out); !read) return read.error();
   print(one);
   for (const auto& then : snapshots_in(*index)) print("    snapshot " + then.text("name"), {});
-  if (auto free = check_free(with, one); !free || !with.does_it) return free;
+  if (auto may = check_import(with, one); !may || !with.does_it) return may;
   return bring_export(with, with.what, *index, one);
 }
 

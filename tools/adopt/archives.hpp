@@ -7,6 +7,8 @@ namespace muster::adopt {
 
 using archive_ptr = std::unique_ptr<archive, int (*)(archive*)>;
 
+/// Returns libarchive's last error.
+failure archive_failure(archive* of);
 /// What it holds, whatever it is compressed with. @param is_tar else it is one entry
 result<archive_ptr> open_archive(const std::string& file, bool is_tar);
 /// As many bytes of its entry as there are, up to `size`. @errors errc::bad_request: it is damaged

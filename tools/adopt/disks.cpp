@@ -1,21 +1,20 @@
+#include "tools/adopt/disks.hpp"
+
 #include "actors/instances/box/process.hpp"
-#include "storage/disk/descriptor.hpp"
-#include "storage/images/image_writer.hpp"
-#include "tools/adopt/newcomer.hpp"
+#include "tools/adopt/archives.hpp"
+#include "tools/adopt/file_types.hpp"
 
+#include <archive.h>
+
+#include <cstring>
 #include <filesystem>
-#include <iostream>
+#include <fstream>
 
-/// Disks in files, which qemu-img reads.
 namespace muster::adopt {
 
 namespace {
 
 using namespace std::chrono_literals;
-
-std::string path_of(int fd) {
-  return "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(fd);
-}
 
 result<std::string> qemu_img(std::vector<std::string> words) {
   words.insert(words.begin(), "qemu-img");
@@ -35,37 +34,13 @@ std::optional<bool> has_efi_partition(const std::string& head) {
   return head.find(in_gpt) != std::string::npos;
 }
 
-/// Of the file's name, what a host name may have.
-std::string name_for(const std::string& file) {
-  constexpr std::size_t name_max = 60;
-  auto name = std::filesystem::path(file).stem().string().substr(0, name_max);
-  std::replace_if(
-      name.begin(), name.end(), [](unsigned char c) { return std::isalnum(c) == 0; }, '-');
-  while (name.ends_with('-')) name.pop_back();
-  return name.empty() || std::isalpha(static_cast<unsigned char>(name[0])) == 0 ? "vm" + name
-                                                                                : name;
-}
-
-}  // namespace
-
-status bring_machine(const wishes& with, const newcomer& one, int disk) {
-  return with.here.upload("/1.0/instances" + in_project(with.project), [&](int to) {
-    auto out = storage::image_writer::begin(to, "lz4");
-    auto written = out ? out->add_file("backup/index.yaml", index_of(one)) : out.error();
-    if (written) written = out->add_disk("backup/virtual-machine.img", disk);
-    return written ? out->finish() : written;
-  });
-}
-
-namespace {
-
 /// The text at the head of a vmdk may name any file of this server as a part of the disk.
 status check_extents(const json_object& about, const std::filesystem::path& file) {
   const auto data = about.object("format-specific").object("data");
   for (const auto& part : data.objects("extents").value_or(std::vector<json_object>{})) {
     const std::filesystem::path at = part.text("filename");
     std::error_code unknown;
-    const bool is_beside = at.parent_path() == file.parent_path() && at.extension() == ".vmdk" &&
+    const bool is_beside = at.parent_path() == file.parent_path() && has_extension(at, ".vmdk") &&
                            !std::filesystem::is_symlink(at, unknown);
     if (at != file && !is_beside)
       return fail(errc::bad_request,
@@ -74,49 +49,127 @@ status check_extents(const json_object& about, const std::filesystem::path& file
   return ok();
 }
 
+/// VMware writes to NAME-000001.vmdk after a snapshot, and NAME.vmdk stays as it was.
+void note_snapshot_files(const std::filesystem::path& file, std::vector<std::string>& left_out) {
+  constexpr std::size_t digits = 6;
+  if (!has_extension(file, ".vmdk")) return;
+  auto stem = file.stem().string();
+  if (stem.ends_with("-flat")) stem.resize(stem.rfind('-'));
+  std::error_code none;
+  for (const auto& entry : std::filesystem::directory_iterator(file.parent_path(), none))
+    if (const auto other = entry.path().stem().string();
+        has_extension(entry.path(), ".vmdk") && other.size() == stem.size() + 1 + digits &&
+        other.starts_with(stem + "-") &&
+        other.find_first_not_of("0123456789", stem.size() + 1) == std::string::npos)
+      left_out.push_back("the newer data in the snapshot file " + entry.path().filename().string() +
+                         ": delete the snapshots in VMware first");
+}
+
+status decompress(const wishes& with, disk_file& disk) {
+  const auto in = open_archive(disk.path, false);
+  if (!in) return in.error();
+  if (archive_filter_code(in->get(), 0) == ARCHIVE_FILTER_NONE) return ok();
+  const auto scratch = scratch_file(with);
+  if (!scratch) return scratch.error();
+  disk.unpacked = std::make_shared<storage::descriptor>(*scratch);
+  disk.path = path_of(*scratch);
+  return write_sparse(in->get(), *scratch, with.work_dir);
+}
+
+/// qemu-img takes a VHD of fixed size for raw, and its footer for data.
+bool has_vhd_footer(const std::string& file) {
+  constexpr std::streamoff footer_bytes = 512;
+  std::string mark(8, '\0');
+  std::ifstream in(file, std::ios::binary);
+  in.seekg(-footer_bytes, std::ios::end)
+      .read(mark.data(), static_cast<std::streamsize>(mark.size()));
+  return mark == "conectix";
+}
+
+result<std::string> first_sectors(const wishes& with, const disk_file& disk) {
+  const auto scratch = scratch_file(with);
+  if (!scratch) return scratch.error();
+  const storage::descriptor raw(*scratch);
+  const auto read = qemu_img({"dd", "-f", disk.format, "-O", "raw", "bs=65536", "count=1",
+                              "if=" + disk.path, "of=" + path_of(raw.fd)});
+  if (!read) return read.error();
+  std::string head(1U << 16, '\0');
+  head.resize(storage::read_at(raw.fd, 0, head.data(), head.size()).value_or(0));
+  return head;
+}
+
 }  // namespace
 
-status adopt_disk(const wishes& with) {
-  const auto file =
-      std::filesystem::absolute(with.what).string();  // so no protocol is read into it
-  const auto said = qemu_img({"info", "--output=json", file});
-  const auto about = said ? json_object::parse(*said) : said.error();
+status write_sparse(archive* from, int to, const std::string& work_dir) {
+  constexpr std::size_t piece = 1U << 16;
+  constexpr off_t bytes_max = off_t{16} << 40;
+  const auto not_written = [&] {
+    return fail(errc::refused, "Cannot write to " + work_dir + ": " + std::strerror(errno) +
+                                   "; choose another --work-dir");
+  };
+  for (off_t at = 0; at <= bytes_max;) {
+    const auto part = read_bytes(from, piece);
+    if (!part) return part.error();
+    if (part->empty()) return ::ftruncate(to, at) == 0 ? ok() : status(not_written());
+    const bool is_zero =
+        part->front() == 0 && std::memcmp(part->data(), part->data() + 1, part->size() - 1) == 0;
+    if (!is_zero &&
+        ::pwrite(to, part->data(), part->size(), at) != static_cast<ssize_t>(part->size()))
+      return not_written();
+    at += static_cast<off_t>(part->size());
+  }
+  return fail(errc::bad_request, "The archive unpacks to a file of more than 16 TiB");
+}
+
+result<disk_file> inspect_disk(const wishes& with, const std::string& file,
+                               std::vector<std::string>& left_out) {
+  constexpr std::uint64_t sector = 512;
+  disk_file disk{std::filesystem::absolute(file), ""};  // so no protocol is read into the name
+  note_snapshot_files(disk.path, left_out);
+  if (auto plain = decompress(with, disk); !plain) return plain.error();
+  auto said = qemu_img({"info", "--output=json", disk.path});
+  auto about = said ? json_object::parse(*said) : said.error();
+  if (about && about->text("format") == "raw" && has_vhd_footer(disk.path)) {
+    said = qemu_img({"info", "-f", "vpc", "--output=json", disk.path});
+    about = said ? json_object::parse(*said) : said.error();
+  }
   if (!about) return about.error();
   if (about->has("backing-filename") ||
       about->object("format-specific").object("data").has("data-file"))
     return fail(errc::bad_request,
                 "the disk needs another file: make it whole with qemu-img convert");
-  if (auto near = check_extents(*about, file); !near) return near;
-  const auto format = about->text("format");
-  const auto scratch = scratch_file(with);
-  if (!scratch) return scratch.error();
-  const storage::descriptor raw(*scratch);
-  const auto read = qemu_img({"dd", "-f", format, "-O", "raw", "bs=65536", "count=1", "if=" + file,
-                              "of=" + path_of(raw.fd)});
-  if (!read) return read.error();
-  std::string head(1U << 16, '\0');
-  head.resize(storage::read_at(raw.fd, 0, head.data(), head.size()).value_or(0));
-  const auto has_efi = has_efi_partition(head);
-  if (!has_efi && with.firmware.empty())
+  if (auto near = check_extents(*about, disk.path); !near) return near.error();
+  for (const auto& one : about->objects("snapshots").value_or(std::vector<json_object>{}))
+    left_out.push_back("the disk's internal snapshot " + one.text("name"));
+  disk.format = about->text("format");
+  disk.bytes = static_cast<std::uint64_t>(about->number("virtual-size"));
+  const auto head = first_sectors(with, disk);
+  if (!head) return head.error();
+  disk.has_efi = has_efi_partition(*head);
+  if (disk.format != "raw") return disk;
+  if (auto plain = check_not_an_archive(file, *head); !plain) return plain.error();
+  std::error_code is_device;
+  if (const auto size = std::filesystem::file_size(disk.path, is_device);
+      !is_device && (size == 0 || size % sector != 0))
+    return fail(errc::bad_request, file +
+                                       " is no disk that boots and no archive of a known type: its "
+                                       "size is no multiple of 512 bytes");
+  return disk;
+}
+
+status adopt_disk(const wishes& with) {
+  const auto name = std::filesystem::path(with.what).stem();
+  newcomer one{"", machine_type};
+  const auto disk = inspect_disk(with, with.what, one.left_out);
+  if (!disk) return disk.error();
+  if (!disk->has_efi && with.firmware.empty())
     return fail(errc::bad_request, with.what +
                                        " is no disk that boots, no archive of Proxmox and no "
                                        "export of Incus; if it is a disk, name its --firmware");
-  newcomer one{name_for(file), machine_type};
-  one.profiles = {"default"};
-  one.config["security.secureboot"] = "false";
-  if (with.firmware.empty() ? !*has_efi : with.firmware == "bios")
-    one.config["security.csm"] = "true";
-  one.devices["root"] = {{"type", "disk"},
-                         {"path", "/"},
-                         {"pool", ""},
-                         {"size", std::to_string(about->number("virtual-size"))}};
+  one.name = instance_name_for(disk->unpacked ? name.stem() : name);
+  set_firmware(with, disk->has_efi == true, one);
   if (!with.network.empty()) one.devices["eth0"] = {{"type", "nic"}};
-  settle_alone(with, one);
-  print(one);
-  if (auto free = check_free(with, one); !free || !with.does_it) return free;
-  std::cout << "reading its disk, of format " << format << std::endl;
-  const auto made = qemu_img({"convert", "-f", format, "-O", "raw", file, path_of(raw.fd)});
-  return made ? bring_machine(with, one, raw.fd) : made.error();
+  return adopt_machine(with, std::move(one), {*disk});
 }
 
 }  // namespace muster::adopt

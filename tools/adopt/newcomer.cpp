@@ -7,7 +7,9 @@
 
 #include <cstring>
 #include <fcntl.h>
+#include <filesystem>
 #include <iostream>
+#include <unistd.h>
 
 namespace muster::adopt {
 
@@ -19,6 +21,12 @@ std::string shown(std::string text) {
   std::replace_if(
       text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
   return text.size() > line_max ? text.substr(0, line_max) + "..." : text;
+}
+
+std::string device_line(const std::string& name, const string_map& device) {
+  auto line = "device " + name + ":";
+  for (const auto& [key, value] : device) line += " " + key + "=" + value;
+  return line;
 }
 
 bool has(const wishes& with, const std::string& what, const std::string& name) {
@@ -76,6 +84,7 @@ newcomer read_newcomer(const json_object& shown, const std::string& type) {
                shown.map("config").value_or(string_map{}),
                shown.devices("devices").value_or(device_map{}),
                shown.list("profiles").value_or(std::vector<std::string>{})};
+  one.architecture = shown.text("architecture");
   for (auto [name, device] : shown.devices("expanded_devices").value_or(one.devices))
     if (const auto made_up = value_in(one.config, "volatile." + name + ".hwaddr");
         !made_up.empty() && value_in(device, "type") == "nic") {
@@ -132,6 +141,9 @@ void sift(const wishes& with, newcomer& one) {
 
 void settle_alone(const wishes& with, newcomer& one) {
   if (!with.name.empty()) one.name = with.name;
+  const auto uuid = value_in(one.config, "volatile.uuid");
+  one.config[origin_key] = "file " + std::filesystem::path(with.what).filename().string() +
+                           (uuid.empty() ? "" : " " + uuid);
   std::erase_if(one.profiles, [&](const std::string& name) {
     return !has(with, "profiles", name) &&
            (one.left_out.push_back("profile " + name + ": it is not here"), true);
@@ -148,13 +160,20 @@ void settle_alone(const wishes& with, newcomer& one) {
     std::string why;
     if (!network.empty() && !has(with, "networks", network))
       why = "its network " + network + " is not here; --network names another";
-    if (!pool.empty() && !source.empty() &&
-        !has(with, "storage-pools/" + text_rules::percent_encode(pool) + "/volumes/custom",
-             source.substr(0, source.find('/'))))
-      why = "its volume " + source + " is not here";
+    if (!pool.empty() && !source.empty())
+      why = has(with, "storage-pools/" + text_rules::percent_encode(pool) + "/volumes/custom",
+                source.substr(0, source.find('/')))
+                ? "the volume " + source + " here may be another one; attach it if it is the same"
+                : "its volume " + source + " is not here";
     if (!why.empty()) one.left_out.push_back("device " + item.first + ": " + why);
     return !why.empty();
   });
+  for (const auto& profile : one.profiles)
+    if (const auto shown = with.here.show("/1.0/profiles/" + text_rules::percent_encode(profile) +
+                                          in_project(with.project)))
+      for (const auto& [name, device] : shown->devices("devices").value_or(device_map{}))
+        if (!one.devices.contains(name) && value_in(device, "path") != "/")
+          one.gained.push_back(device_line(name, device) + ", from the profile " + profile);
 }
 
 void print(const std::string& what, const std::vector<std::string>& left_out) {
@@ -167,11 +186,9 @@ void print(const newcomer& one) {
   std::cout << (one.type.empty() ? "profile" : one.type) << " " << shown(one.name) << "\n";
   for (const auto& [key, value] : one.config)
     if (!key.starts_with("image.")) std::cout << "    " << shown(key + "=" + value) << "\n";
-  for (const auto& [name, device] : one.devices) {
-    auto line = "device " + name + ":";
-    for (const auto& [key, value] : device) line += " " + key + "=" + value;
-    std::cout << "    " << shown(line) << "\n";
-  }
+  for (const auto& [name, device] : one.devices)
+    std::cout << "    " << shown(device_line(name, device)) << "\n";
+  for (const auto& line : one.gained) std::cout << "    gains " << shown(line) << "\n";
   for (const auto& line : one.left_out) std::cout << "    left out: " << shown(line) << "\n";
   std::cout << std::flush;
 }
@@ -180,6 +197,7 @@ void write_fields(json_writer& w, const newcomer& one) {
   w.field("name", one.name).field("description", one.description);
   w.field("config", one.config).field("devices", one.devices);
   if (!one.type.empty()) w.field("type", one.type).field("profiles", one.profiles);
+  if (!one.architecture.empty()) w.field("architecture", one.architecture);
 }
 
 std::string index_of(const newcomer& one, const std::string& snapshots) {
@@ -193,10 +211,49 @@ std::string in_project(const std::string& name) {
   return "?project=" + text_rules::percent_encode(name);
 }
 
-status check_free(const wishes& with, const newcomer& one) {
-  if (!has(with, "instances", one.name)) return ok();
-  return fail(errc::conflict,
-              "there is an instance " + one.name + " already: choose another --name");
+status check_import(const wishes& with, const newcomer& one) {
+  if (has(with, "instances", one.name))
+    return fail(errc::conflict,
+                "there is an instance " + one.name + " already: choose another --name");
+  const auto server = with.here.show("/1.0");
+  if (!server) return server.error();
+  const auto about = server->object("environment");
+  const auto known = about.list("architectures").value_or(std::vector<std::string>{});
+  if (!one.architecture.empty() && std::ranges::count(known, one.architecture) == 0)
+    return fail(errc::bad_request, "Cannot adopt " + one.name + ": its architecture is " +
+                                       one.architecture + ", which this member cannot run");
+  auto target = "/1.0/instances" + in_project(with.project) + "&explain=1";
+  if (about.flag("server_clustered"))
+    target += "&target=" + text_rules::percent_encode(about.text("server_name"));
+  json_writer w;
+  write_fields(w.begin_object(), one);
+  const auto may =
+      with.here.ask("POST", target, w.key("source").raw(R"({"type":"none"})").end_object().take());
+  if (may) return ok();
+  return fail(may.error().code, "Cannot adopt " + one.name + ": " + may.error().detail);
+}
+
+status check_options(const wishes& with) {
+  if (!with.pool.empty() && !has(with, "storage-pools", with.pool))
+    return fail(errc::not_found, "Storage pool " + with.pool +
+                                     " does not exist: create it, or choose another --storage");
+  if (!with.network.empty() && !has(with, "networks", with.network))
+    return fail(errc::not_found, "Network " + with.network +
+                                     " does not exist: create it, or choose another --network");
+  return http::check_instance_config(with.config);
+}
+
+std::string path_of(int fd) {
+  return "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(fd);
+}
+
+bool has_extension(const std::string& file, std::string_view extension) {
+  return text_rules::lower(file).ends_with(extension);
+}
+
+std::string taken_from(string_map& config, const std::string& key, const std::string& otherwise) {
+  auto value = config.extract(key);
+  return value.empty() ? otherwise : value.mapped();
 }
 
 result<int> scratch_file(const wishes& with) {

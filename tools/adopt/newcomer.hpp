@@ -7,6 +7,9 @@
 /// does.
 namespace muster::adopt {
 
+/// On adopted instances and volumes: the server or file that they came from, and their id there.
+constexpr const char* origin_key = "user.adopted.from";
+
 struct wishes {
   std::string what;
   api_server here;
@@ -31,6 +34,8 @@ struct newcomer {
   device_map devices{};
   std::vector<std::string> profiles{};
   std::vector<std::string> left_out{};  ///< each with the reason
+  std::string architecture{};
+  std::vector<std::string> gained{};  ///< devices that a profile of this cluster adds
 };
 
 /// As the API shows it, with the MAC addresses that its server has made up.
@@ -53,8 +58,18 @@ void write_fields(json_writer& w, const newcomer& one);
 std::string index_of(const newcomer& one, const std::string& snapshots = "[]");
 /// "?project=…"
 std::string in_project(const std::string& name);
-/// Whether its name is free. @errors errc::conflict
-status check_free(const wishes& with, const newcomer& one);
+/// Runs the checks of the import without importing: name, pool, keys, devices, architecture, and
+/// the project's limits and restrictions.
+status check_import(const wishes& with, const newcomer& one);
+/// Checks that the pool and the network of the options exist, and that the keys are valid.
+status check_options(const wishes& with);
+/// Returns the path by which a child process opens a descriptor of this one.
+std::string path_of(int fd);
+/// Compares without regard to case.
+bool has_extension(const std::string& file, std::string_view extension);
+/// Removes a key, and returns its value.
+std::string taken_from(string_map& config, const std::string& key,
+                       const std::string& otherwise = {});
 /// A file without a name, for as long as it is open.
 result<int> scratch_file(const wishes& with);
 
@@ -63,13 +78,14 @@ result<int> scratch_file(const wishes& with);
 status adopt_disk(const wishes& with);
 status adopt_proxmox_machine(const wishes& with);
 status adopt_proxmox_container(const wishes& with);
+status adopt_ova(const wishes& with);
+status adopt_ovf(const wishes& with);
+status adopt_vmx(const wishes& with);
 status adopt_export(const wishes& with);
 status adopt_server(const wishes& with);
 
 /// An export becomes that instance. @param index of the file
 status bring_export(const wishes& with, const std::string& file, const json_object& index,
                     const newcomer& one);
-/// A machine with that raw disk.
-status bring_machine(const wishes& with, const newcomer& one, int disk);
 
 }  // namespace muster::adopt

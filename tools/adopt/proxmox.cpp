@@ -1,7 +1,9 @@
+#include "schemas/basic/architectures.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
-#include "storage/disk/descriptor.hpp"
-#include "storage/images/image_writer.hpp"
+#include "schemas/net/address.hpp"
+#include "tools/adopt/attributes.hpp"
+#include "tools/adopt/disks.hpp"
 #include "tools/adopt/vma.hpp"
 
 #include <deque>
@@ -14,17 +16,38 @@ namespace muster::adopt {
 
 namespace {
 
-/// Lines "key: value", up to those of the first snapshot.
-string_map read_guest_config(const std::string& text) {
+/// Reads lines "key: value" up to the first section. Comments are the description. Sections, and
+/// lines whose key comes again, are listed as left out.
+string_map read_guest_config(const std::string& text, newcomer& to) {
   string_map all;
+  bool is_in_section = false;
   std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line) && !line.starts_with('[');)
-    if (const auto colon = line.find(':'); colon != std::string::npos && !line.starts_with('#')) {
-      line.erase(line.find_last_not_of(" \r\t") + 1);
-      all[line.substr(0, colon)] =
-          line.substr(std::min(line.find_first_not_of(' ', colon + 1), line.size()));
+  for (std::string line; std::getline(lines, line);) {
+    line.erase(line.find_last_not_of(" \r\t") + 1);
+    const auto colon = line.find(':');
+    if (line.starts_with('[')) {
+      is_in_section = true;
+      to.left_out.push_back("the snapshot or pending change " + line);
+    } else if (is_in_section || line.empty() || line.starts_with("#qmdump#")) {
+      continue;
+    } else if (line.starts_with('#')) {
+      to.description += (to.description.empty() ? "" : " ") + line.substr(1);
+    } else if (colon == std::string::npos) {
+      to.left_out.push_back(line);
+    } else {
+      const auto key = line.substr(0, colon);
+      if (all.contains(key)) to.left_out.push_back(key + ": " + all[key]);
+      all[key] = line.substr(std::min(line.find_first_not_of(' ', colon + 1), line.size()));
     }
+  }
   return all;
+}
+
+void note_firewall(const std::string& rules, newcomer& to) {
+  std::istringstream lines(rules);
+  for (std::string line; std::getline(lines, line);)
+    if (line.find_first_not_of(" \r\t") != std::string::npos && !line.starts_with('['))
+      to.left_out.push_back("of its firewall: " + line);
 }
 
 /// "a=b,c=d"; a value without a name has the empty one.
@@ -37,10 +60,52 @@ string_map options_in(const std::string& value) {
   return all;
 }
 
-std::string taken_from(string_map& config, const std::string& key,
-                       const std::string& otherwise = {}) {
-  auto value = config.extract(key);
-  return value.empty() ? otherwise : value.mapped();
+/// Lists the options of a setting that have not been taken.
+void note_options(const std::string& key, const string_map& options, newcomer& to) {
+  for (const auto& [name, value] : options)
+    if (!name.empty()) to.left_out.push_back("of " + key + ": " + name + "=" + value);
+}
+
+/// Parses "8G" or "4.5G". None: it is missing or malformed.
+std::optional<std::uint64_t> proxmox_bytes(const std::string& size) {
+  constexpr double bytes_max = 1e18;
+  char* unit = nullptr;
+  const double count = std::strtod(size.c_str(), &unit);
+  const auto power = *unit == 0 ? 0 : std::string_view(" KMGT").find(*unit);
+  if (unit == size.c_str() || power == std::string_view::npos) return std::nullopt;
+  const double bytes = count * static_cast<double>(std::uint64_t{1} << (10 * power));
+  return bytes >= 0 && bytes < bytes_max ? std::optional(static_cast<std::uint64_t>(bytes))
+                                         : std::nullopt;
+}
+
+/// The archive has the mount points' files in its root, so the root disk gets their sizes too.
+/// @param used bytes of the files: the source may have stored them compressed
+void add_container_root(string_map& config, std::uint64_t used, newcomer& to) {
+  constexpr std::uint64_t mebibyte = 1U << 20;
+  std::uint64_t total = 0;
+  bool is_limited = config.contains("rootfs");
+  for (const auto& [key, value] : string_map(config)) {
+    if (key != "rootfs" && !(key.starts_with("mp") && units::number(key.substr(2)))) continue;
+    auto options = options_in(taken_from(config, key));
+    if (key != "rootfs" && (value_in(options, "backup") != "1" || value.starts_with('/'))) {
+      to.left_out.push_back(key + ", whose files are not in the backup: " + value);
+      continue;
+    }
+    const auto size = proxmox_bytes(taken_from(options, "size")).value_or(0);
+    is_limited = is_limited && size != 0;
+    total += size;
+    options.erase("backup");
+    if (key != "rootfs")
+      to.left_out.push_back(key + " as a volume of its own: " + taken_from(options, "mp") +
+                            " is part of the root disk, which gets its size too");
+    note_options(key, options, to);
+  }
+  if (!is_limited) return;
+  total = std::max(total, used + used / 4);
+  to.devices["root"] = {{"type", "disk"},
+                        {"path", "/"},
+                        {"pool", ""},
+                        {"size", std::to_string((total + mebibyte - 1) / mebibyte) + "MiB"}};
 }
 
 /// On the bridge that it was on, if this server has one of that name.
@@ -48,9 +113,14 @@ void add_interface(const wishes& with, newcomer& to, const std::string& key,
                    const std::string& value) {
   auto options = options_in(value);
   string_map nic{{"type", "nic"}};
-  for (const char* model : {"hwaddr", "macaddr", "virtio", "e1000", "e1000e", "rtl8139", "vmxnet3"})
-    if (const auto address = taken_from(options, model); !address.empty())
-      nic["hwaddr"] = text_rules::lower(address);
+  auto model = taken_from(options, "model", taken_from(options, ""));
+  for (const auto& [name, address] : string_map(options))
+    if (net::mac_address::parse(address)) {
+      nic["hwaddr"] = text_rules::lower(taken_from(options, name));
+      if (name != "hwaddr" && name != "macaddr") model = name;
+    }
+  if (!model.empty() && model != "virtio")
+    note_other_hardware("the model " + model + " of " + key, false, to);
   for (const auto& [theirs, ours] : {std::pair{"name", "name"}, {"tag", "vlan"}, {"mtu", "mtu"}})
     if (const auto set = taken_from(options, theirs);
         !set.empty() && (set != "1" || ours != std::string("mtu")))
@@ -72,21 +142,26 @@ void add_interface(const wishes& with, newcomer& to, const std::string& key,
 /// What both kinds have; all else that is in `config` by then has no place.
 void take_common(const wishes& with, string_map config, newcomer& to) {
   to.profiles = {"default"};
-  to.name = to.name.substr(0, to.name.find('.'));
-  to.config["limits.memory"] =
-      value_in(options_in(taken_from(config, "memory", "512")), "") + "MiB";
+  if (const auto dot = to.name.find('.'); dot != std::string::npos) {
+    to.left_out.push_back("the domain of its name " + to.name);
+    to.name.resize(dot);
+  }
+  auto memory = options_in(taken_from(config, "memory", "512"));
+  to.config["limits.memory"] = taken_from(memory, "current", value_in(memory, "")) + "MiB";
+  note_options("memory", memory, to);
   if (taken_from(config, "onboot") == "1") to.config["boot.autostart"] = "true";
   if (taken_from(config, "protection") == "1") to.config["security.protection.delete"] = "true";
-  const std::set<std::string> means_nothing{"arch",   "digest", "meta",    "ostype",
-                                            "parent", "scsihw", "vmgenid", "lock"};
+  if (const auto arch = taken_from(config, "arch"); !arch.empty())
+    to.architecture = architectures::kernel_name(arch);
+  if (const auto os = taken_from(config, "ostype"); os.starts_with('w'))
+    to.left_out.push_back("ostype: " + os +
+                          ": Windows gets no Hyper-V features, and a clock in UTC");
+  const std::set<std::string> about_the_backup{"digest", "meta", "parent", "lock"};
   for (const auto& [key, value] : config)
     if (key.starts_with("net") && units::number(key.substr(3)))
       add_interface(with, to, key, value);
-    else if (!means_nothing.contains(key))
-      to.left_out.push_back(
-          key + ": " + value +
-          (key.starts_with("mp") ? " (what the archive has of it lies in the root disk)" : ""));
-  settle_alone(with, to);
+    else if (!about_the_backup.contains(key))
+      to.left_out.push_back(key + ": " + value);
 }
 
 /// The first of the order of booting that the archive has, else its first disk.
@@ -100,29 +175,25 @@ unsigned boot_disk_of(const vma_header& in, string_map& config) {
   return in.disks.begin()->first;
 }
 
-status bring_volume(const wishes& with, const std::string& pool, const std::string& name,
-                    const vma_disk& disk) {
-  json_writer w;
-  w.begin_object()
-      .field("name", name)
-      .field("type", "custom")
-      .key("config")
-      .begin_object()
-      .key("volume")
-      .begin_object();
-  w.field("name", name)
-      .field("content_type", "block")
-      .field("config", string_map{{"size", std::to_string(disk.bytes)}});
-  const auto index = w.end_object().end_object().end_object().take();
-  return with.here.upload("/1.0/storage-pools/" + text_rules::percent_encode(pool) +
-                              "/volumes/custom" + in_project(with.project),
-                          [&](int to) {
-                            auto out = storage::image_writer::begin(to, "lz4");
-                            auto written =
-                                out ? out->add_file("backup/index.yaml", index) : out.error();
-                            if (written) written = out->add_disk("backup/volume/disk", disk.to);
-                            return written ? out->finish() : written;
-                          });
+/// Describes a disk of the archive, and lists what it loses.
+machine_disk take_drive(const vma_disk& disk, string_map& config, newcomer& to) {
+  const auto key = disk.name.substr(disk.name.find('-') + 1);
+  auto options = options_in(taken_from(config, key));
+  options.erase("size");
+  note_options(key, options, to);
+  const auto controller = config.contains("scsihw") ? config["scsihw"] : "lsi";
+  if (!key.starts_with("virtio") && !key.starts_with("scsi"))
+    note_other_hardware("the bus of " + key, true, to);
+  if (key.starts_with("scsi") && !controller.starts_with("virtio"))
+    note_other_hardware("the controller " + controller + " of " + key, true, to);
+  return {key, disk.bytes, key.starts_with("virtio") ? "virtio-blk" : ""};
+}
+
+/// A value that is no number stays in `config`, and so is listed as left out.
+std::uint64_t take_count(string_map& config, const char* key) {
+  const auto count = units::number(value_in(config, key), 4096);
+  if (count) config.erase(key);
+  return count.value_or(1);
 }
 
 }  // namespace
@@ -130,21 +201,24 @@ status bring_volume(const wishes& with, const std::string& pool, const std::stri
 status adopt_proxmox_container(const wishes& with) {
   const auto text = early_file(with.what, "etc/vzdump/pct.conf");
   if (!text) return text.error();
-  auto config = read_guest_config(*text);
-  newcomer one{taken_from(config, "hostname", "ct"), "container"};
+  newcomer one{"", "container"};
+  auto config = read_guest_config(*text, one);
+  one.name = taken_from(config, "hostname", "ct");
+  if (const auto rules = early_file(with.what, "etc/vzdump/pct.fw")) note_firewall(*rules, one);
   if (const auto cores = taken_from(config, "cores"); !cores.empty())
     one.config["limits.cpu"] = cores;
   if (taken_from(config, "unprivileged") != "1")
     one.left_out.emplace_back("its privileges: -c security.privileged=true gives them");
   auto features = options_in(taken_from(config, "features"));
   if (taken_from(features, "nesting") == "1") one.config["security.nesting"] = "true";
-  for (const auto& [name, value] : features)
-    one.left_out.push_back("of features: " + name + "=" + value);
-  if (const auto size = value_in(options_in(taken_from(config, "rootfs")), "size"); !size.empty())
-    one.devices["root"] = {{"type", "disk"}, {"path", "/"}, {"pool", ""}, {"size", size + "iB"}};
+  note_options("features", features, one);
+  const auto used = survey_tarball(with.what, one.left_out);
+  if (!used) return used.error();
+  add_container_root(config, *used, one);
   take_common(with, config, one);
+  settle_alone(with, one);
   print(one);
-  if (auto free = check_free(with, one); !free || !with.does_it) return free;
+  if (auto may = check_import(with, one); !may || !with.does_it) return may;
   return bring_tarball(with, with.what, index_of(one), [](const std::string& name) {
     return (name + "/").starts_with("etc/vzdump/") ? "" : "backup/container/rootfs/" + name;
   });
@@ -154,8 +228,10 @@ status adopt_proxmox_machine(const wishes& with) {
   const auto from = open_archive(with.what, false);
   auto in = from ? read_vma_header(from->get()) : from.error();
   if (!in) return in.error();
-  auto config = read_guest_config(value_in(in->texts, "qemu-server.conf"));
-  newcomer one{taken_from(config, "name", "vm"), machine_type};
+  newcomer one{"", machine_type};
+  auto config = read_guest_config(value_in(in->texts, "qemu-server.conf"), one);
+  one.name = taken_from(config, "name", "vm");
+  note_firewall(value_in(in->texts, "qemu-server.fw"), one);
   auto disks = *in;
   std::erase_if(disks.disks, [](const auto& d) {
     const std::string& name = d.second.name;
@@ -163,51 +239,28 @@ status adopt_proxmox_machine(const wishes& with) {
            name.starts_with("drive-tpmstate");
   });
   if (disks.disks.empty()) return fail(errc::bad_request, "the archive holds no disk");
-  const auto root = boot_disk_of(disks, config);
-  const auto count = [&](const char* key) {
-    return units::number(taken_from(config, key), 4096).value_or(1);
-  };
-  one.config = {{"limits.cpu", std::to_string(count("cores") * count("sockets"))},
-                {"security.secureboot", "false"}};
-  const auto bios = taken_from(config, "bios");
-  if (with.firmware.empty() ? bios != "ovmf" : with.firmware == "bios")
-    one.config["security.csm"] = "true";
-  const auto& first = disks.disks[root];
-  one.devices["root"] = {
-      {"type", "disk"}, {"path", "/"}, {"pool", ""}, {"size", std::to_string(first.bytes)}};
-  const auto key_of = [](const vma_disk& d) { return d.name.substr(d.name.find('-') + 1); };
-  if (key_of(first).starts_with("virtio")) one.devices["root"]["io.bus"] = "virtio-blk";
-  if (!key_of(first).starts_with("virtio") && !key_of(first).starts_with("scsi"))
-    one.left_out.push_back("the bus of " + key_of(first) +
-                           ": without drivers for virtio it needs --bus nvme");
-  for (const auto& [number, disk] : disks.disks) config.erase(key_of(disk));
-  take_common(with, config, one);
-  const auto pool = one.devices["root"]["pool"];
+  std::vector<unsigned> order{boot_disk_of(disks, config)};
   for (const auto& [number, disk] : disks.disks)
-    if (number != root)
-      one.devices[key_of(disk)] = {
-          {"type", "disk"}, {"pool", pool}, {"source", one.name + "-" + key_of(disk)}};
-  print(one);
-  if (auto free = check_free(with, one); !free || !with.does_it) return free;
-  std::deque<storage::descriptor> files;
-  for (auto& [number, disk] : disks.disks) {
+    if (number != order[0]) order.push_back(number);
+  one.config["limits.cpu"] =
+      std::to_string(take_count(config, "cores") * take_count(config, "sockets"));
+  set_firmware(with, taken_from(config, "bios") == "ovmf", one);
+  std::vector<machine_disk> drives;
+  drives.reserve(order.size());
+  for (const auto number : order) drives.push_back(take_drive(disks.disks[number], config, one));
+  config.erase("scsihw");
+  take_common(with, config, one);
+  if (auto may = plan_machine(with, one, drives); !may || !with.does_it) return may;
+  std::deque<storage::descriptor> held;
+  std::vector<int> files;
+  for (const auto number : order) {
     const auto file = scratch_file(with);
     if (!file) return file.error();
-    in->disks[number].to = disk.to = files.emplace_back(*file).fd;
+    files.push_back(in->disks[number].to = held.emplace_back(*file).fd);
   }
   std::cout << "reading its disks" << std::endl;
-  auto done = read_vma_disks(from->get(), *in);
-  std::string made;
-  for (const auto& [number, disk] : disks.disks)
-    if (const auto name = one.name + "-" + key_of(disk); done && number != root) {
-      done = bring_volume(with, pool, name, disk);
-      if (!done) done = fail(done.error().code, "volume " + name + ": " + done.error().detail);
-      if (done) made += "\n  incus storage volume delete " + pool + " " + name;
-    }
-  if (done) done = bring_machine(with, one, first.to);
-  if (done || made.empty()) return done;
-  return fail(done.error().code,
-              done.error().detail + "; before another try, remove what has come:" + made);
+  const auto read = read_vma_disks(from->get(), *in);
+  return read ? bring_machine(with, one, drives, files) : read;
 }
 
 }  // namespace muster::adopt

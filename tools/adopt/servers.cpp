@@ -4,18 +4,21 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/images/parts/backup_index.hpp"
-#include "tools/adopt/newcomer.hpp"
+#include "tools/adopt/origins.hpp"
 
 #include <filesystem>
 #include <set>
 
-/// All of a running Incus or LXD server. What has its name here already stays as it is, so that a
-/// run that was cut short can be repeated; what fails holds up nothing else.
+/// All of a running Incus or LXD server. A repeated run transfers the changes to what an earlier
+/// run has adopted, unless that has been started here. What fails holds up nothing else.
 namespace muster::adopt {
 
 namespace {
 
 using text_rules::percent_encode;
+
+/// In place of the name of a volume that is left out.
+constexpr const char* stays_there = "/";
 
 string_map config_of(const json_object& shown) {
   return shown.map("config").value_or(string_map{});
@@ -40,6 +43,7 @@ public:
                   "the other server sends its files by HTTPS: set core.https_address here");
     address_ = addresses.front();
     certificate_ = ours->object("environment").text("certificate");
+    server_ = theirs->object("environment").text("certificate_fingerprint");
     is_cluster_ = theirs->object("environment").flag("server_clustered");
     auto projects = listed("/1.0/projects");
     std::stable_partition(projects.begin(), projects.end(),
@@ -121,6 +125,7 @@ private:
         return note(made);
     if (own("networks"))
       for (const auto& one : listed(path("networks"))) take_network(one);
+    volume_home_ = own("storage.volumes") ? with_.project : "default";
     if (own("storage.volumes"))
       for (const auto& pool : listed("/1.0/storage-pools"))
         for (const auto& one :
@@ -150,6 +155,11 @@ private:
               with_.there.list(path("networks/" + percent_encode(shown.text("name")) + "/" + what));
           all && !all->empty())
         left_out.push_back(what + ": " + std::to_string(all->size()));
+    if (const auto ours = with_.here.show(path("networks/" + percent_encode(shown.text("name")))))
+      for (const auto& [key, value] : config)
+        if (value_in(config_of(*ours), key) != value)
+          left_out.push_back(key + "=" + value +
+                             ": its instances join the network of that name here");
     print("network " + shown.text("name") + " of type " + type, left_out);
     if (is_here("networks", shown.text("name")) || !with_.does_it) return;
     note(with_.here.carry_out(
@@ -186,11 +196,33 @@ private:
                                                    "; the other server: " + sent.error().detail);
   }
 
+  /// Returns the name here for a volume: its own, or another if an unrelated volume has that.
+  /// @param existing gets the copy that an earlier run has made
+  result<std::string> name_here(const std::string& collection, const std::string& name,
+                                const std::string& origin, bool& existing) {
+    std::string free;
+    for (const auto& candidate : {name, name + "-adopted"}) {
+      const auto ours = is_new_ && !with_.does_it
+                            ? fail(errc::not_found, "")
+                            : with_.here.show(path(collection + "/" + percent_encode(candidate)));
+      if (!ours && ours.error().code != errc::not_found) return ours.error();
+      existing = ours && has_origin(*ours, origin);
+      if (existing) return candidate;
+      if (!ours && free.empty() && !volumes_.contains(path(collection) + candidate))
+        free = candidate;
+    }
+    if (!free.empty()) return free;
+    return fail(errc::conflict, "unrelated volumes have the names " + name + " and " + name +
+                                    "-adopted here: rename one of them");
+  }
+
   void take_volume(const std::string& pool, const json_object& shown) {
     const auto name = shown.text("name");
     if (name.find('/') != std::string::npos) return;  // snapshots come with their volume
+    const auto place = is_cluster_ ? shown.text("location") : "";
+    auto& becomes = volume_names_[with_.project + "/" + pool + "/" + name][place];
     if (const auto content = shown.text("content_type", "filesystem"); content != "filesystem") {
-      left_volumes_.insert(pool + "/" + name);
+      becomes = stays_there;
       return print("volume " + name, {"all of it: volumes of type " + content +
                                       " do not go from server to server yet"});
     }
@@ -199,32 +231,114 @@ private:
     const auto shift = value_in(config, "volatile.idmap.last");
     sift_keys(http::volume_keys().of, "", config, left_out);
     if (!shift.empty()) config["volatile.idmap.last"] = shift;  // by it, its owners are put right
-    const auto here = "storage-pools/" + percent_encode(pool_for(with_, pool)) + "/volumes/custom";
-    print("volume " + name + " of pool " + pool + ", into pool " + pool_for(with_, pool), left_out);
-    if (!volumes_.insert(with_.project + " " + here + " " + name).second)
-      return note(
-          fail(errc::conflict,
-               "another volume of that name comes into that pool: make a pool " + pool + " here"));
-    if (is_here(here, name) || !with_.does_it) return;
+    config[origin_key] = origin_on_server(server_, with_.project + "/" + pool + "/" + name, shown);
+    const auto pool_here = pool_for(with_, pool);
+    const auto here = "storage-pools/" + percent_encode(pool_here) + "/volumes/custom";
+    print("volume " + name + " of pool " + pool + ", into pool " + pool_here, left_out);
+    bool existing = false;
+    const auto called = name_here(here, name, config[origin_key], existing);
+    const auto user =
+        called && existing ? started_user_of(with_, pool_here, *called) : std::string{};
+    if (!called || !user) return note(called ? user.error() : called.error());
+    volumes_.insert(path(here) + *called);
+    if (*called != name) print("    becomes " + *called + ": an unrelated volume has its name", {});
+    if (existing) print_repetition(user->empty() ? "" : "the instance " + *user);
+    json_writer w;
+    w.begin_object().field("name", *called).field("description", shown.text("description"));
+    w.field("config", config).field("type", "custom");
+    write_push_source(w, existing);
     const auto from =
         path("storage-pools/" + percent_encode(pool) + "/volumes/custom/" + percent_encode(name));
-    note(have_pushed(
-        path(here),
-        body_of(shown, config, R"("type":"custom","source":{"type":"migration","mode":"push"})"),
-        is_cluster_ ? from + "&target=" + percent_encode(shown.text("location")) : from, name));
+    const auto done =
+        !with_.does_it || !user->empty()
+            ? ok()
+            : have_pushed(path(here), w.end_object().take(),
+                          is_cluster_ ? from + "&target=" + percent_encode(place) : from, name);
+    if (done) becomes = *called;
+    note(done);
+  }
+
+  static void write_push_source(json_writer& w, bool is_refresh) {
+    w.key("source").begin_object().field("type", "migration").field("mode", "push");
+    w.field("refresh", is_refresh).end_object();
+  }
+
+  /// @param started what has run here, if anything
+  static void print_repetition(const std::string& started) {
+    print("    it is here already" +
+              (started.empty() ? ", and gets the changes made since"
+                               : ", and gets no changes: " + started + " has been started here"),
+          {});
+  }
+
+  /// Returns the name here of a device's volume: `stays_there`, or empty if it failed. None: the
+  /// project has no such volume on the source. @param place the cluster member of an instance
+  [[nodiscard]] std::optional<std::string> volume_here(const std::string& project,
+                                                       const string_map& device,
+                                                       const std::string& place) const {
+    const auto source = value_in(device, "source");
+    const auto volume = source.substr(0, source.find('/'));
+    const auto known = volume_names_.find(project + "/" + value_in(device, "pool") + "/" + volume);
+    if (known == volume_names_.end()) return std::nullopt;
+    const auto own = known->second.find(place);
+    return own == known->second.end() ? known->second.begin()->second : own->second;
+  }
+
+  /// Points disk devices at the volumes that they had on the source. A device whose volume stays
+  /// there is left out. @errors errc::refused: its volume could not be adopted
+  status follow_volumes(newcomer& one, const std::string& place) const {
+    for (const auto& [name, device] : device_map(one.devices)) {
+      const auto source = value_in(device, "source");
+      const auto volume = source.substr(0, source.find('/'));
+      if (value_in(device, "pool").empty() || source.empty()) continue;
+      // A profile may name a volume that only the projects of its instances have.
+      const auto becomes = volume_here(volume_home_, device, place)
+                               .value_or(one.type.empty() ? volume : stays_there);
+      if (becomes.empty()) return fail(errc::refused, "its volume " + volume + " was not adopted");
+      if (becomes != stays_there) {
+        one.devices[name]["source"] = becomes + source.substr(volume.size());
+        continue;
+      }
+      one.left_out.push_back("device " + name + ": its volume stays there");
+      one.devices[name] = {{"type", "none"}};
+    }
+    return ok();
+  }
+
+  /// Gives an instance its own copy of a profile's disk device, if that would lead to another
+  /// volume here than on the source.
+  void override_profile_volumes(const json_object& shown, newcomer& one,
+                                const std::string& place) const {
+    for (const auto& [name, device] : shown.devices("expanded_devices").value_or(device_map{})) {
+      const auto source = value_in(device, "source");
+      if (value_in(device, "pool").empty() || source.empty()) continue;
+      const auto of_profile =
+          volume_here(home_, device, "").value_or(source.substr(0, source.find('/')));
+      if (volume_here(volume_home_, device, place) != of_profile)
+        one.devices.try_emplace(name, device);
+    }
   }
 
   /// Where another profile has its name here, it gets one of its own.
   void take_profile(const json_object& shown) {
     auto one = read_newcomer(shown, "");
+    const auto theirs = one.name;
+    const auto followed = follow_volumes(one, "");
     sift(with_, one);
-    const auto there = with_.here.show(path("profiles/" + percent_encode(one.name)));
     const bool is_first = is_new_ && one.name == "default";
-    const bool is_same = there && config_of(*there) == one.config &&
-                         there->devices("devices").value_or(device_map{}) == one.devices;
-    if (there && !is_new_ && !is_same)
-      one.name = renamed_[home_ + " " + shown.text("name")] = one.name + "-adopted";
+    for (int n = 1; !is_first && !(is_new_ && !with_.does_it); ++n) {
+      const auto there = with_.here.show(path("profiles/" + percent_encode(one.name)));
+      if (!there || (config_of(*there) == one.config &&
+                     there->devices("devices").value_or(device_map{}) == one.devices))
+        break;
+      one.name = theirs + "-adopted" + (n == 1 ? "" : "-" + std::to_string(n));
+    }
     print(one);
+    if (!followed) {
+      failed_profiles_.insert(home_ + " " + theirs);
+      return note(followed);
+    }
+    renamed_[home_ + " " + theirs] = one.name;
     if ((!is_first && is_here("profiles", one.name)) || !with_.does_it) return;
     json_writer w;
     write_fields(w.begin_object(), one);
@@ -233,8 +347,16 @@ private:
                               w.end_object().take()));
   }
 
-  /// As `incus export` does.
-  status take_by_backup(const newcomer& one) const {
+  /// Deletes the copy that an earlier run has made.
+  status delete_copy(const std::string& name) const {
+    const auto target = path("instances/" + percent_encode(name));
+    const auto unprotected = with_.here.carry_out(
+        "PATCH", target, R"({"config":{"security.protection.delete":"false"}})");
+    return unprotected ? with_.here.carry_out("DELETE", target) : unprotected;
+  }
+
+  /// As `incus export` does. An earlier copy is replaced once the backup is here.
+  status take_by_backup(const newcomer& one, bool replaces) const {
     const auto backups = "instances/" + percent_encode(one.name) + "/backups";
     const auto name = "adopt-" + std::to_string(wall_ms());
     const auto scratch = scratch_file(with_);
@@ -248,37 +370,86 @@ private:
     const auto place = "/proc/self/fd/" + std::to_string(file.fd);
     const auto text = done ? storage::read_backup_index(place) : done.error();
     const auto index = text ? json_object::parse(*text, text->size()) : text.error();
-    return index ? bring_export(with_, place, *index, one) : index.error();
+    if (!index) return index.error();
+    if (replaces) {
+      const auto ours = with_.here.show(path("instances/" + percent_encode(one.name)));
+      if (ours && has_run(*ours))
+        return fail(errc::refused, "it was started here meanwhile, and stays as it is");
+      if (auto gone = delete_copy(one.name); !gone) return gone;
+    }
+    return bring_export(with_, place, *index, one);
   }
 
   void take_instance(const json_object& shown) {
     auto one = read_newcomer(shown, shown.text("type", "container"));
-    for (auto& name : one.profiles)
+    const auto place = is_cluster_ ? shown.text("location") : "";
+    override_profile_volumes(shown, one, place);
+    auto followed = follow_volumes(one, place);
+    for (auto& name : one.profiles) {
+      if (failed_profiles_.contains(home_ + " " + name))
+        followed = fail(errc::refused, "its profile " + name + " was not adopted");
       if (const auto other = value_in(renamed_, home_ + " " + name); !other.empty()) name = other;
-    std::erase_if(one.devices, [&](const auto& device) {
-      const bool stays = one.type == machine_type && value_in(device.second, "path").empty() &&
-                         left_volumes_.contains(value_in(device.second, "pool") + "/" +
-                                                value_in(device.second, "source"));
-      if (stays) one.left_out.push_back("device " + device.first + ": its volume stays there");
-      return stays;
-    });
+    }
     sift(with_, one);
     if (shown.text("status") != "Stopped")
       one.left_out.emplace_back(
-          "what it writes from now on: it runs; stop it there for a copy of one moment");
+          "what it writes from now on: it runs; stop it there, and repeat this command");
     print(one);
     if (one.type == machine_type)
       print(
           "    by a backup that is made there, and deleted again; a restricted project needs "
           "restricted.backups=allow",
           {});
-    if (is_here("instances", one.name) || !with_.does_it) return;
-    if (one.type == machine_type) return note(take_by_backup(one));
+    one.config[origin_key] = origin_on_server(server_, with_.project + "/" + one.name, shown);
+    one.config[settings_key] = settings_digest(one);
+    note(followed ? transfer_instance(one) : followed);
+  }
+
+  status transfer_instance(newcomer one) {
+    const auto target = path("instances/" + percent_encode(one.name));
+    const auto ours =
+        is_new_ && !with_.does_it ? fail(errc::not_found, "") : with_.here.show(target);
+    if (!ours && ours.error().code != errc::not_found) return ours.error();
+    if (ours && !has_origin(*ours, one.config[origin_key]))
+      return fail(errc::conflict, "an unrelated instance has the name " + one.name +
+                                      " here: rename one of the two");
+    const bool has_new_settings =
+        ours && value_in(config_of(*ours), settings_key) != one.config[settings_key];
+    if (ours) print_repetition(has_run(*ours) ? "it" : "");
+    if (ours && has_run(*ours)) return ok();
+    if (has_new_settings) print("    its settings have changed there, and replace those here", {});
+    if (!with_.does_it) return ours ? ok() : check_preview(one);
+    if (ours && !has_new_settings) {  // edits made here stay
+      one = read_newcomer(*ours, one.type);
+      std::erase_if(one.config,
+                    [](const auto& item) { return item.first.starts_with("volatile."); });
+    }
+    if (one.type == machine_type) return take_by_backup(one, ours.ok());
     json_writer w;
-    write_fields(w.begin_object().field("architecture", shown.text("architecture")), one);
-    w.key("source").raw(R"({"type":"migration","mode":"push"})");
-    note(have_pushed(path("instances") + own_target(), w.end_object().take(),
-                     path("instances/" + percent_encode(one.name)), one.name));
+    write_fields(w.begin_object(), one);
+    write_push_source(w, ours.ok());
+    const auto body = w.end_object().take();
+    auto done = have_pushed(path("instances") + own_target(), body, target, one.name);
+    if (!done || !has_new_settings) return done;
+    const auto refreshed = with_.here.show(target);
+    if (!refreshed) return refreshed.error();
+    for (const auto& [key, value] : config_of(*refreshed))
+      if (key.starts_with("volatile.")) one.config[key] = value;
+    json_writer settings;
+    write_fields(settings.begin_object(), one);
+    return with_.here.carry_out("PUT", target, settings.end_object().take());
+  }
+
+  /// Runs the import's checks on what does not depend on objects that are still to be adopted.
+  [[nodiscard]] status check_preview(newcomer one) const {
+    if (is_new_) return ok();
+    const auto exists = [&](const std::string& what) { return with_.here.show(path(what)).ok(); };
+    const bool has_all = std::ranges::all_of(
+        one.profiles, [&](const auto& name) { return exists("profiles/" + percent_encode(name)); });
+    std::erase_if(one.devices, [](const auto& device) {
+      return device.second.contains("source") || value_in(device.second, "type") == "nic";
+    });
+    return has_all ? check_import(with_, one) : ok();
   }
 
   /// The member that is asked has the volumes.
@@ -296,7 +467,12 @@ private:
   std::string home_;     ///< of its profiles
   string_map renamed_;
   std::set<std::string> volumes_;
-  std::set<std::string> left_volumes_;  ///< POOL/NAME
+  std::set<std::string> failed_profiles_;
+  std::string server_;       ///< the fingerprint of the source's certificate
+  std::string volume_home_;  ///< the project that has the volumes
+  /// The name here of each PROJECT/POOL/VOLUME of the source, by its cluster member. Empty: it
+  /// failed.
+  std::map<std::string, string_map> volume_names_;
   int failed_ = 0;
 };
 

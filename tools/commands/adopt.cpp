@@ -1,6 +1,6 @@
 #include "schemas/basic/text_rules.hpp"
 #include "storage/identity.hpp"
-#include "tools/adopt/vma.hpp"
+#include "tools/adopt/file_types.hpp"
 #include "tools/commands/commands.hpp"
 
 #include <csignal>
@@ -20,7 +20,7 @@ struct adopt_options {
 };
 
 /// By what it holds, whatever it is called.
-result<status (*)(const adopt::wishes&)> source_of(const std::string& what) {
+result<adopt::adopter> source_of(const std::string& what) {
   namespace fs = std::filesystem;
   std::error_code none;
   if (what.starts_with("https://") || fs::is_socket(what, none) ||
@@ -29,12 +29,7 @@ result<status (*)(const adopt::wishes&)> source_of(const std::string& what) {
   if (!fs::is_regular_file(what, none) && !fs::is_block_file(what, none))
     return fail(errc::not_found,
                 what + " is no file, no socket of a server, and does not begin with https://");
-  if (adopt::early_file(what, "backup/index.yaml")) return adopt::adopt_export;
-  if (adopt::early_file(what, "etc/vzdump/pct.conf")) return adopt::adopt_proxmox_container;
-  const auto bytes = adopt::open_archive(what, false);
-  const auto first =
-      bytes ? adopt::read_bytes(bytes->get(), adopt::vma_mark.size()) : bytes.error();
-  return first && *first == adopt::vma_mark ? adopt::adopt_proxmox_machine : adopt::adopt_disk;
+  return adopt::adopter_for_file(what);
 }
 
 status adopt_it(const adopt_options& given) {
@@ -58,6 +53,7 @@ status adopt_it(const adopt_options& given) {
   if (auto there = with.here.show("/1.0/projects/" + text_rules::percent_encode(with.project));
       !there)
     return there.error();
+  if (auto valid = adopt::check_options(with); !valid) return valid;
   (void)std::signal(SIGPIPE, SIG_IGN);
   auto done = (*source)(with);
   if (done)
@@ -75,7 +71,7 @@ void add_adopt(CLI::App& app, ended& how) {
   w.work_dir = "/var/tmp";
   auto* to = app.add_subcommand(
       "adopt",
-      "make instances of a disk, a Proxmox backup, an export, or a running Incus or LXD server");
+      "make instances of a disk, an OVA, a Proxmox backup, an export, or an Incus or LXD server");
   to->add_option("WHAT", w.what, "a file; or the socket, folder or https:// address of a server")
       ->required();
   to->add_flag("--yes", w.does_it, "do it; else only show what would come");
@@ -86,7 +82,7 @@ void add_adopt(CLI::App& app, ended& how) {
   to->add_option("--network", w.network, "the network for all interfaces");
   to->add_option("--firmware", w.firmware, "of a virtual machine, if not as it is found")
       ->check(CLI::IsMember({"bios", "uefi"}));
-  to->add_option("--bus", w.bus, "of its root disk: nvme for systems without virtio")
+  to->add_option("--bus", w.bus, "of its disks: nvme for systems without virtio")
       ->check(CLI::IsMember({"virtio-scsi", "virtio-blk", "nvme"}));
   to->add_option("-c,--config", with->config, "KEY=VALUE for each instance")
       ->allow_extra_args(false);

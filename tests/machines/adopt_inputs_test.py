@@ -1,0 +1,196 @@
+"""`muster adopt`: file types, what its preview names and refuses, and repeated runs against a server. No guest boots."""
+import glob
+import gzip
+import io
+import lzma
+import os
+import subprocess
+import tarfile
+import unittest
+import zipfile
+
+from adopt_test import vma
+from incus_test import Incus
+from loopback import upload_image
+from yard import Yard
+
+DISK = bytes(510) + b"\x55\xaa" + os.urandom(1 << 16).ljust((1 << 20) - 512, b"\0")
+OVF = """<?xml version="1.0"?>
+<Envelope xmlns:ovf="http://schemas.dmtf.org/ovf/envelope/1" xmlns:rasd="r" xmlns:vmw="v">
+<References><File ovf:id="f" ovf:href="%s"/></References>
+<DiskSection><Disk ovf:diskId="d" ovf:fileRef="f" ovf:capacity="1048576"/>
+<Disk ovf:diskId="e" ovf:capacity="2" ovf:capacityAllocationUnits="byte * 2^20"/></DiskSection>
+<VirtualSystem ovf:id="My appliance"><VirtualHardwareSection>
+<Item><rasd:ResourceType>3</rasd:ResourceType><rasd:VirtualQuantity>2</rasd:VirtualQuantity></Item>
+<Item><rasd:ResourceType>4</rasd:ResourceType><rasd:AllocationUnits>byte * 2^30</rasd:AllocationUnits><rasd:VirtualQuantity>3</rasd:VirtualQuantity></Item>
+<Item><rasd:ResourceType>10</rasd:ResourceType><rasd:ResourceSubType>VmxNet3</rasd:ResourceSubType><rasd:Address>00:50:56:00:00:01</rasd:Address></Item>
+<Item><rasd:ResourceType>17</rasd:ResourceType><rasd:HostResource>ovf:/disk/d</rasd:HostResource></Item>
+<Item><rasd:ResourceType>23</rasd:ResourceType><rasd:ElementName>USB controller</rasd:ElementName></Item>
+<vmw:Config vmw:key="firmware" vmw:value="efi"/></VirtualHardwareSection></VirtualSystem></Envelope>
+"""
+VMX = """config.version = "8"
+displayName = "of vmx"
+memSize = "256"
+numvcpus = "2"
+scsi0.present = "TRUE"
+scsi0.virtualDev = "pvscsi"
+scsi0:0.present = "TRUE"
+scsi0:0.fileName = "base.VMDK"
+ethernet0.present = "TRUE"
+ethernet0.generatedAddress = "00:0C:29:00:00:02"
+tools.syncTime = "TRUE"
+"""
+
+
+class AdoptInputs(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.yard = Yard(1)
+        cls.addClassCleanup(cls.yard.__exit__, None)
+        cls.incus = cls.yard.incus
+        cls.incus("network", "create", "lan", "--type=ovn", "ipv4.address=10.93.0.1/24", "ipv6.address=none")
+        upload_image(cls.yard[0].unix(60), cls.yard.folder, "box")
+
+    def write(self, name: str, content: bytes) -> str:
+        path = os.path.join(self.yard.folder, name)
+        with open(path, "wb") as f:
+            f.write(content)
+        return path
+
+    def convert(self, name: str, *options: str) -> str:
+        path = os.path.join(self.yard.folder, name)
+        subprocess.run(["qemu-img", "convert", "-f", "raw", *options, self.write("source.raw", DISK), path], check=True)
+        return path
+
+    def adopt(self, *arguments: str, fails: bool = False) -> str:
+        done = self.yard[0].muster("adopt", *arguments, timeout=300)
+        self.assertEqual(done.returncode != 0, fails, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def root_disk(self, name: str) -> bytes:
+        path, = glob.glob(f"{self.yard[0].dir}/containers/i*[0-9]/tree-{self.yard.shown(name)['config']['volatile.uuid']}/root.img")
+        with open(path, "rb") as f:
+            return f.read()
+
+    def container_backup(self, config: str, firewall: str = "", acl: str = "") -> str:
+        path = os.path.join(self.yard.folder, "vzdump-lxc.tar")
+        with tarfile.open(path, "w", format=tarfile.PAX_FORMAT) as tar:
+            for name, text in (("etc/vzdump/pct.conf", config), ("etc/vzdump/pct.fw", firewall), ("srv/shared", "x")):
+                entry = tarfile.TarInfo("./" + name)
+                entry.size = len(text)
+                entry.pax_headers = {"SCHILY.acl.access": acl} if acl and name == "srv/shared" else {}
+                tar.addfile(entry, io.BytesIO(text.encode()))
+        return path
+
+    def test_compressed_disks_and_fixed_vhds_are_unpacked(self) -> None:
+        with open(self.convert("plain.qcow2", "-O", "qcow2"), "rb") as f:
+            qcow2 = f.read()
+        for file in (self.write("xz.raw.xz", lzma.compress(DISK)), self.write("gz.qcow2.gz", gzip.compress(qcow2)),
+                     self.convert("fixed.vhd", "-O", "vpc", "-o", "subformat=fixed,force_size=on")):
+            self.adopt(file, "--yes")
+            self.assertTrue(self.root_disk(os.path.basename(file).split(".")[0]) == DISK, file)
+
+    def test_other_file_types_are_refused_by_name_even_with_a_firmware(self) -> None:
+        packed = io.BytesIO()
+        with zipfile.ZipFile(packed, "w") as archive:
+            archive.writestr("disk.raw", DISK)
+        with tarfile.open(os.path.join(self.yard.folder, "some.tar.gz"), "w:gz") as tar:
+            tar.add(self.write("disk.raw", DISK), "disk.raw")
+        for file, named in ((self.write("a.zip", packed.getvalue()), "ZIP archive"), (tar.name, "tar archive"),
+                            (self.write("a.iso", (bytes(0x8001) + b"CD001").ljust(1 << 17, b"\0")), "ISO image"),
+                            (self.write("a.vma.lzo", b"\x89LZO\0\r\n\x1a\n".ljust(1024, b"\1")), "lzop"),
+                            (self.write("cut.raw.xz", lzma.compress(DISK)[:-40]), "damaged"), (self.write("a.txt", b"text"), "no multiple of 512")):
+            self.assertIn(named, self.adopt(file, "--firmware", "bios", "--yes", fails=True))
+
+    def test_an_ova_brings_its_hardware_and_all_disks(self) -> None:
+        with tarfile.open(os.path.join(self.yard.folder, "app.ova"), "w") as tar:
+            tar.add(self.write("app.ovf", (OVF % "app.vmdk").encode()), "app.ovf")
+            tar.add(self.convert("app.vmdk", "-O", "vmdk", "-o", "subformat=streamOptimized"), "app.vmdk")
+        said = self.adopt(tar.name, "--network", "lan", "--yes")
+        self.assertRegex(said, "(?s)VmxNet3.*USB controller")
+        shown = self.yard.shown("My-appliance")
+        self.assertEqual([shown["config"].get(key) for key in ("limits.cpu", "limits.memory", "security.csm")], ["2", "3072MiB", None])
+        self.assertEqual(shown["devices"]["eth0"]["hwaddr"], "00:50:56:00:00:01")
+        self.assertEqual(self.incus("storage", "volume", "get", "default", shown["devices"]["disk1"]["source"], "size"), f"{2 << 20}\n")
+        self.assertTrue(self.root_disk("My-appliance") == DISK)
+
+    def test_a_descriptor_that_is_malformed_or_names_a_file_elsewhere_is_refused(self) -> None:
+        os.symlink(self.write("elsewhere.raw", DISK), os.path.join(self.yard.folder, "link.vmdk"))
+        for text, why in ((OVF % "../elsewhere.raw", "beside the descriptor"), (OVF % "link.vmdk", "beside the descriptor"),
+                          (OVF[:300], "Cannot read the OVF"), ("<Envelope>" + "<a>" * 10_000, "more than 4096 tags")):
+            self.assertIn(why, self.adopt(self.write("bad.ovf", text.encode()), fails=True))
+
+    def test_a_vmx_file_brings_its_hardware_and_warns_of_snapshot_files(self) -> None:
+        self.convert("base.VMDK", "-O", "vmdk")
+        self.write("base-000001.vmdk", b"")
+        said = self.adopt(self.write("old.vmx", VMX.encode()), "--network", "lan", "--yes")
+        for named in ("base-000001.vmdk", "pvscsi", "tools.synctime"):
+            self.assertIn(named, said)
+        shown = self.yard.shown("of-vmx")
+        self.assertEqual((shown["config"]["limits.memory"], shown["devices"]["eth0"]["hwaddr"]), ("256MiB", "00:0c:29:00:00:02"))
+        self.assertTrue(self.root_disk("of-vmx") == DISK)
+
+    def test_mount_points_enlarge_the_root_disk_and_named_acls_are_kept_or_listed(self) -> None:
+        config = "hostname: files\nrootfs: t:d0,size=16M\nmp0: t:d1,mp=/srv,backup=1,size=0.5G\nmp1: t:d2,mp=/opt,size=9G\n"
+        acl = "user::rw-,user:www-data:rw-,user:alice:r--,group::r--,mask::rw-,other::---"
+        said = self.adopt(self.container_backup(config, acl=acl), "--yes")
+        self.assertIn("ACL entry for user alice", said)
+        self.assertIn("mp1, whose files are not in the backup", said)
+        self.assertEqual(self.yard.shown("files")["devices"]["root"]["size"], "528MiB")
+        self.incus("export", "files", os.path.join(self.yard.folder, "files.tar"), "--compression", "none")
+        with tarfile.open(os.path.join(self.yard.folder, "files.tar")) as tar:
+            self.assertIn("user:33:rw-", tar.getmember("backup/container/rootfs/srv/shared").pax_headers["SCHILY.acl.access"])
+
+    def test_the_preview_names_what_will_differ(self) -> None:
+        config = "name: guest\nostype: win10\nscsihw: pvscsi\nscsi0: t:d0,size=1M,ssd=1\nnet0: vmxnet3=02:00:00:00:00:07,bridge=lan\n"
+        said = self.adopt(self.write("a.vma", vma(config, {"drive-scsi0": DISK})))
+        self.incus("profile", "device", "add", "default", "eth0", "nic", "network=lan")
+        self.addCleanup(self.incus, "profile", "device", "remove", "default", "eth0")
+        said += self.adopt(self.container_backup("lxc.mount.entry: first\nlxc.mount.entry: second\n[older]\n", "[RULES]\nIN DROP -dport 22\n"))
+        for named in ("win10", "pvscsi", "ssd=1", "vmxnet3", "entry: first", "entry: second", "[older]", "IN DROP", "gains device eth0"):
+            self.assertIn(named, said)
+
+    def test_the_preview_refuses_what_the_import_refuses(self) -> None:
+        self.incus("project", "create", "full", "-c", "limits.instances=0", "-c", "features.profiles=false")
+        backup = self.container_backup("hostname: guest\n")
+        for why, *more in (("nosuch", "--storage", "nosuch"), ("nosuch", "--network", "nosuch"), ("limits.cpu", "-c", "limits.cpu=many"),
+                           ("name", "--name", "not a name"), ("instances", "--project", "full")):
+            self.assertIn(why, self.adopt(backup, *more, fails=True))
+        self.assertIn("aarch64", self.adopt(self.write("arm.vma", vma("arch: aarch64\n", {"drive-scsi0": DISK})), fails=True))
+
+    def test_a_server_keeps_its_own_volumes_and_a_second_run_transfers_the_changes(self) -> None:
+        old = self.yard.member("old")
+        self.yard.members.append(old)
+        self.yard.host(old, 9)
+        old.start("--bootstrap").wait_ready()
+        there = Incus(self.yard.folder, old.dir)
+        upload_image(old.unix(60), self.yard.folder, "box")
+        for incus, name in ((self.incus, "mine"), (there, "theirs")):
+            incus("storage", "volume", "create", "default", "data")
+            incus("launch", "box", name, given="")
+            incus("storage", "volume", "attach", "default", "data", name, "data", "/v")
+            incus("exec", name, "--", "sh", "-c", f"echo {name} | tee /v/whose >/root/whose", given="")
+        there("init", "--empty", "--vm", "machine", "-d", "root,size=1MiB", given="")
+        self.assertIn("becomes data-adopted", self.adopt(old.dir, "--yes"))
+        there("exec", "theirs", "--", "sh", "-c", "echo later | tee -a /v/whose >>/root/whose", given="")
+        there("stop", "-f", "theirs")
+        there("config", "set", "theirs", "user.note=new")
+        with open(glob.glob(f"{old.dir}/containers/i*[0-9]/*/root.img")[0], "r+b") as f:
+            f.write(DISK)
+        self.adopt(old.dir, "--yes")
+        self.assertTrue(self.root_disk("machine") == DISK)
+        self.assertEqual(self.incus("config", "get", "theirs", "user.note"), "new\n")
+        self.incus("start", "theirs")
+        self.assertEqual(self.yard.inside("theirs", "cat /v/whose /root/whose; echo here | tee /v/whose >/root/whose").split(), ["theirs", "later"] * 2)
+        self.assertEqual(self.yard.inside("mine", "cat /v/whose"), "mine")
+        self.incus("stop", "-f", "theirs")
+        there("init", "box", "mine", given="")
+        said = self.adopt(old.dir, "--yes", fails=True)
+        self.assertIn("an unrelated instance has the name mine", said)
+        self.assertEqual(said.count("has been started here"), 2)
+        self.incus("start", "theirs")
+        self.assertEqual(self.yard.inside("theirs", "cat /v/whose /root/whose").split(), ["here"] * 2)
+
+
+if __name__ == "__main__":
+    unittest.main()

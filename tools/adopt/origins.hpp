@@ -1,0 +1,23 @@
+#pragma once
+#include "tools/adopt/newcomer.hpp"
+
+/// Decides what an object of another server is to the objects here. A name alone decides nothing.
+namespace muster::adopt {
+
+/// A digest of the settings that an instance had on the source when it was last copied.
+constexpr const char* settings_key = "user.adopted.settings";
+
+/// Returns the value of `origin_key` for an instance or a volume of a server.
+/// @param server its certificate's fingerprint @param path project, pool and name
+std::string origin_on_server(const std::string& server, const std::string& path,
+                             const json_object& shown);
+/// Returns whether the object here was adopted from that origin.
+bool has_origin(const json_object& here, const std::string& origin);
+/// Returns whether an instance here has ever been started.
+bool has_run(const json_object& here);
+/// Returns the name of an instance here that uses the volume and has been started, or nothing.
+result<std::string> started_user_of(const wishes& with, const std::string& pool,
+                                    const std::string& volume);
+std::string settings_digest(const newcomer& one);
+
+}  // namespace muster::adopt

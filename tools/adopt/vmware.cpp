@@ -1,0 +1,118 @@
+#include "tools/adopt/vmware.hpp"
+
+#include "schemas/basic/text_rules.hpp"
+#include "schemas/basic/units.hpp"
+#include "storage/identity.hpp"
+
+#include <sstream>
+
+namespace muster::adopt {
+
+namespace {
+
+/// Reads lines `key = "value"`. Keys are not case-sensitive.
+string_map read_vmx(const std::string& text) {
+  const auto trimmed = [](const std::string& part) {
+    const auto first = part.find_first_not_of(" \t\r\"");
+    return first == std::string::npos
+               ? std::string{}
+               : part.substr(first, part.find_last_not_of(" \t\r\"") - first + 1);
+  };
+  string_map all;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);)
+    if (const auto is = line.find('='); is != std::string::npos && !line.starts_with('#'))
+      all[text_rules::lower(trimmed(line.substr(0, is)))] = trimmed(line.substr(is + 1));
+  return all;
+}
+
+/// Removes the keys of a device, and returns them without its name.
+string_map take_vmx_device(string_map& config, const std::string& device) {
+  string_map own;
+  for (auto at = config.lower_bound(device + ".");
+       at != config.end() && at->first.starts_with(device + "."); at = config.erase(at))
+    own[at->first.substr(device.size() + 1)] = at->second;
+  return own;
+}
+
+/// Returns the names of the devices, with those on SCSI controllers first: they usually boot.
+std::vector<std::string> vmx_devices(const string_map& config) {
+  std::vector<std::string> all;
+  for (const auto& [key, value] : config)
+    if (key.ends_with(".present")) all.push_back(key.substr(0, key.rfind('.')));
+  std::stable_sort(all.begin(), all.end(), [](const std::string& a, const std::string& b) {
+    return std::tuple(!a.starts_with("scsi"), a.size()) <
+           std::tuple(!b.starts_with("scsi"), b.size());
+  });
+  return all;
+}
+
+status add_vmx_device(const wishes& with, const std::string& name, const string_map& device,
+                      newcomer& to, std::vector<disk_file>& disks) {
+  const auto file = value_in(device, "filename");
+  if (name.starts_with("ethernet")) {
+    const auto fixed = value_in(device, "address");
+    const auto model = value_in(device, "virtualdev");
+    add_described_nic(to, value_in(device, "networkname"),
+                      fixed.empty() ? value_in(device, "generatedaddress") : fixed,
+                      model.empty() ? "vlance" : model);
+  } else if (name.find(':') != std::string::npos && has_extension(file, ".vmdk")) {
+    auto disk = disk_beside(with, with.what, file, to);
+    if (!disk) return disk.error();
+    disks.push_back(*std::move(disk));
+    note_other_hardware("the controller of " + name, true, to);
+  } else if (!name.starts_with("pcibridge")) {
+    to.left_out.push_back("device " + name + " " + value_in(device, "virtualdev") + file);
+  }
+  return ok();
+}
+
+}  // namespace
+
+result<disk_file> disk_beside(const wishes& with, const std::filesystem::path& descriptor,
+                              const std::string& name, newcomer& of) {
+  const auto file = descriptor.parent_path() / name;
+  if (std::error_code none; name.find('/') != std::string::npos ||
+                            !is_regular_file(std::filesystem::symlink_status(file, none)))
+    return fail(errc::bad_request, "Cannot adopt " + with.what + ": its disk " + name +
+                                       " is no regular file beside the descriptor; copy it there");
+  return inspect_disk(with, file, of.left_out);
+}
+
+void add_described_nic(newcomer& to, const std::string& network, const std::string& hwaddr,
+                       const std::string& model) {
+  std::size_t n = 0;
+  while (to.devices.contains("eth" + std::to_string(n))) ++n;
+  const auto name = "eth" + std::to_string(n);
+  auto& nic =
+      to.devices[name] = {{"type", "nic"}, {"network", instance_name_for(network).substr(0, 15)}};
+  if (!hwaddr.empty()) nic["hwaddr"] = text_rules::lower(hwaddr);
+  if (text_rules::lower(model).find("virtio") == std::string::npos)
+    note_other_hardware("the model " + model + " of " + name, false, to);
+}
+
+status adopt_vmx(const wishes& with) {
+  const auto text = storage::read_file(with.what, descriptor_bytes_max);
+  if (!text) return text.error();
+  auto config = read_vmx(*text);
+  const auto name = taken_from(config, "displayname", std::filesystem::path(with.what).stem());
+  newcomer one{instance_name_for(name), machine_type, taken_from(config, "annotation")};
+  if (value_in(config, "guestos").starts_with("arm"))
+    return fail(errc::bad_request, "Cannot adopt " + with.what +
+                                       ": its architecture is ARM, and VMs run on x86_64 only");
+  one.config["limits.cpu"] = taken_from(config, "numvcpus", "1");
+  if (config.contains("memsize"))
+    one.config["limits.memory"] = taken_from(config, "memsize") + "MiB";
+  set_firmware(with, text_rules::lower(taken_from(config, "firmware")) == "efi", one);
+  std::vector<disk_file> disks;
+  for (const auto& device : vmx_devices(config))
+    if (const auto own = take_vmx_device(config, device);
+        text_rules::lower(value_in(own, "present")) == "true")
+      if (auto added = add_vmx_device(with, device, own, one, disks); !added) return added;
+  for (const char* about_file : {".encoding", "config.version", "virtualhw.version"})
+    config.erase(about_file);
+  for (const auto& [key, value] : config) one.left_out.push_back(key + ": " + value);
+  return adopt_machine(with, std::move(one), disks);
+}
+
+}  // namespace muster::adopt

@@ -1,4 +1,4 @@
-muster_core(muster_instances_core SOURCES instances_core.cpp limits/limits_core.cpp limits/cpu_choice.cpp limits/lxc_lines.cpp limits/rates.cpp ids/shared_ids.cpp ids/id_ranges.cpp boot/boot_order.cpp devices/proxy_address.cpp devices/nic_filter.cpp replicas/replicas_core.cpp trees/snapshot_names.cpp trees/schedule.cpp templates/template_text.cpp machines/hardware.cpp)
+muster_core(muster_instances_core SOURCES instances_core.cpp limits/limits_core.cpp limits/cpu_choice.cpp limits/lxc_lines.cpp limits/rates.cpp ids/shared_ids.cpp ids/id_ranges.cpp boot/boot_order.cpp devices/proxy_address.cpp devices/nic_filter.cpp replicas/replicas_core.cpp trees/snapshot_names.cpp trees/schedule.cpp templates/template_text.cpp machines/hardware.cpp machines/changes.cpp)
 
 muster_library(muster_process SOURCES box/process.cpp box/fork_server.cpp LINKS muster_records)
 
@@ -17,10 +17,10 @@ muster_library(muster_box_verbs
           applications/application_start.cpp applications/image_volumes.cpp applications/registry_verbs.cpp applications/shared_files.cpp box/outside_program.cpp box/seclusion.cpp replicas/replica_copy.cpp trees/restic_verb.cpp trees/sparse_writes.cpp
           travel/refreshing.cpp replicas/rounds.cpp replicas/round_steps.cpp replicas/mirror_sending.cpp replicas/mirror_taking.cpp replicas/mirror_opening.cpp replicas/pauses.cpp
           machines/machine_files.cpp machines/hardware_file.cpp machines/qmp.cpp machines/qemu.cpp machines/launch.cpp machines/monitor.cpp machines/copying.cpp machines/agent_calls.cpp
-          machines/cdroms.cpp machines/taps.cpp machines/fitting.cpp machines/disk_files.cpp machines/life.cpp machines/machine_verbs.cpp machines/agent/channels.cpp machines/agent/messages.cpp
+          machines/cdroms.cpp machines/taps.cpp machines/fitting.cpp machines/reconfiguration.cpp machines/disk_copies.cpp machines/kvm_trial.cpp machines/disk_files.cpp machines/life.cpp machines/machine_verbs.cpp machines/agent/channels.cpp machines/agent/messages.cpp
   LINKS muster_json muster_differences muster_sftp muster_container_files muster_image_files PkgConfig::LXC)
 
 muster_library(muster_instances
-  SOURCES lxc/container_watch.cpp box/group_moves.cpp lxc/lxc_driver.cpp lxc/driver_pools.cpp exec.cpp instance_kinds.cpp machines/machine_driver.cpp trees/upkeep.cpp trees/shown_names.cpp trees/keeping.cpp travel/carrying.cpp travel/settling.cpp travel/remaking.cpp
+  SOURCES lxc/container_watch.cpp box/group_moves.cpp lxc/lxc_driver.cpp lxc/driver_pools.cpp exec.cpp instance_kinds.cpp machines/machine_driver.cpp machines/outcomes.cpp machines/disk_snapshots.cpp trees/upkeep.cpp trees/shown_names.cpp trees/keeping.cpp travel/carrying.cpp travel/settling.cpp travel/remaking.cpp
           applications/addresses.cpp applications/endings.cpp applications/output_log.cpp applications/probes.cpp turns/turns.cpp worker.cpp instances_actor.cpp boot/boot_intent.cpp boot/priorities.cpp container_of.cpp devices/node_watch.cpp limits/holding.cpp lost/lost.cpp lost/record_files.cpp order_log.cpp volumes/volume_rounds.cpp
   LINKS muster_box_verbs muster_state_core muster_volumes muster_codec CAF::core)

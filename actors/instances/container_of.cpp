@@ -5,6 +5,7 @@
 #include "actors/instances/devices/vlans.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "actors/instances/limits/rates.hpp"
+#include "actors/instances/machines/machine_driver.hpp"
 #include "actors/instances/trees/shown_names.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
@@ -380,6 +381,24 @@ void make_machine(const state_view& state, const instance& row, const device_map
   }
 }
 
+/// A running guest keeps its MAC addresses, so filters, routes and DHCP must keep them too.
+void keep_running_addresses(container& c, device_map& devices) {
+  const auto has = machines::running_hardware(c);
+  if (!has) return;
+  for (const auto& [name, one] : has->parts) {
+    const auto device = devices.find(name);
+    if (one.kind() != "nic" || device == devices.end() || value_in(device->second, "type") != "nic")
+      continue;
+    auto next = value_in(device->second, "hwaddr");
+    if (next.empty()) next = address_for(c.uuid + "/" + name);
+    const auto running = value_in(one.fixed, "hwaddr");
+    if (next == running) continue;
+    device->second["hwaddr"] = running;
+    if (text_rules::lower(next) != text_rules::lower(running))
+      c.config[machines::next_hwaddr_key(name)] = next;
+  }
+}
+
 /// Some of its project that begin with the same layer, the newest first.
 std::vector<std::string> related_to(const state_view& state, const image& it) {
   constexpr std::size_t related_max = 8;
@@ -449,6 +468,7 @@ container container_of(const state_view& state, const instance& row, const std::
   for (const auto& [name, device] : devices)
     if (value_in(device, "type") == "disk" && value_in(device, "path") == "/")
       c.disk_size = units::bytes(value_in(device, "size")).value_or(0);
+  if (is_machine(row)) keep_running_addresses(c, all.devices);
   c.nics = nics_of(state, devices, row.uuid, row.owner, row.head.project);
   const auto leases = state::leases_of(state, row);
   for (auto& n : c.nics) {

@@ -6,6 +6,7 @@
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
 #include "actors/instances/lost/record_files.hpp"
+#include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/order_log.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/carrying.hpp"
@@ -517,6 +518,9 @@ void look(self_pointer self) {
   if (auto run = state.with->driver->shown_since(); std::exchange(state.shown_since, run) != run)
     for (auto& [id, m] : state.known) m.limited = {};  // they may show files of one that has ended
   for (const auto id : state.nodes.look(*me, now.rows)) state.known[id].limited = {};
+  for (const auto& [id, row] : now.rows)  // a guest may release a device at any time
+    if (is_machine(row) && machines::has_unplugged(container_directory(state.with->data_dir, id)))
+      state.known[id].limited = {};
   note_absence(*me, now);
   remember(state.known, now);
   // Fenced instances are to run again, also those that were seen while the guard was killing them.

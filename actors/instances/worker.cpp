@@ -4,8 +4,8 @@
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
-#include "actors/instances/machines/machine_driver.hpp"
 #include "actors/instances/machines/machine_files.hpp"
+#include "actors/instances/machines/outcomes.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/carrying.hpp"
 #include "actors/instances/travel/remaking.hpp"
@@ -207,7 +207,9 @@ public:
       return fail(errc::refused, "its files are not on this member: those in " +
                                      container_directory(with_.data_dir, row_.head.id) +
                                      " are of another instance");
-    return std::visit(*this, what_.what);
+    auto done = std::visit(*this, what_.what);
+    if (box_.is_machine) machines::report_outcomes(with_, row_, box_);
+    return done;
   }
 
 private:
@@ -274,8 +276,7 @@ private:
     if (auto has = take_addresses(); !has) return has;
     if (auto ruled = with_.await_nic_rules(row_); !ruled) return ruled;
     auto started = driver().start(box_);
-    if (started && box_.is_machine)
-      note(with_, *me, "Virtual machines are emulated", {}, machines::check_kvm());
+    if (started && box_.is_machine) machines::report_emulation(with_, *me, box_);
     return started;
   }
   /// One that the DHCP server of a bridge has lent to somebody else is given back for the next.

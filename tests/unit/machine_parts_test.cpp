@@ -1,5 +1,7 @@
 #include "actors/instances/machines/agent/channels.hpp"
-#include "actors/instances/machines/hardware.hpp"
+#include "actors/instances/machines/changes.hpp"
+#include "actors/instances/machines/fitting.hpp"
+#include "actors/instances/machines/kvm_trial.hpp"
 #include "actors/scheduler/scheduler_core.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -96,6 +98,69 @@ BOOST_AUTO_TEST_CASE(the_first_interface_keeps_its_port_and_priorities_order_the
   BOOST_TEST(is_fit(all, c, 0));
   c.drives["root"]["size"] = "11GiB";
   BOOST_TEST(!is_fit(all, c, 0));
+}
+
+BOOST_AUTO_TEST_CASE(an_attribute_that_the_guest_sees_stays_pending_and_others_are_applied) {
+  auto c = a_machine();
+  const auto running = plan_hardware(c, with_kvm, true).value();
+  c.drives["root"]["io.cache"] = "none";
+  c.nics[0].mtu = "1400";
+  BOOST_TEST(is_fit(running, c, 0));
+  BOOST_TEST(
+      (pending_changes(running, c, 0) ==
+       string_map{{"devices.eth0.mtu", at_next_start}, {"devices.root.io.cache", at_next_start}}));
+  BOOST_TEST(live_move_obstacle(running, c).find("migration.stateful") != std::string::npos);
+  c.nics[0].link = "br1";
+  c.nics[0].filter = "a rule";
+  BOOST_TEST(!is_fit(running, c, 0));
+  auto applied = running;
+  applied.parts["eth0"] = with_live_attributes(running.parts.at("eth0"), parts_of(c).at("eth0"));
+  BOOST_TEST(is_fit(applied, c, 0));
+  BOOST_TEST(value_in(applied.parts["eth0"].fixed, "mtu").empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_vm_started_by_an_earlier_release_has_no_pending_changes) {
+  auto c = a_machine();
+  c.boot_priorities["root"] = "3";
+  auto running = plan_hardware(c, with_kvm, true).value();
+  for (auto& [name, one] : running.parts) one.fixed.erase("priority");
+  BOOST_TEST(is_fit(running, c, 0));
+  BOOST_TEST(pending_changes(running, c, 0).empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_live_move_needs_disks_that_can_be_mirrored_or_found_again) {
+  const std::pair<string_map, const char*> all[]{
+      {{{"source", "/x.iso"}}, ""},
+      {{{"source", "/x.img"}, {"readonly", "true"}}, ""},
+      {{{"source", "/x.img"}}, "writable file"},
+      {{{"source", "/x.img"}, {"io.bus", "nvme"}}, "nvme"}};
+  for (const auto& [device, why] : all) {
+    auto c = a_machine({{"migration.stateful", "true"}});
+    c.drives["more"] = device;
+    const auto obstacle = live_move_obstacle(plan_hardware(c, with_kvm, true).value(), c);
+    BOOST_TEST((*why == 0 ? obstacle.empty() : obstacle.find(why) != std::string::npos), obstacle);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_mtu_of_a_nic_is_a_json_number_as_qemu_10_requires) {
+  auto c = a_machine();
+  c.nics[0].mtu = "1442";
+  const auto json = argument::object("", nic_device(parts_of(c).at("eth0"))).json;
+  BOOST_TEST(json.find(R"("host_mtu":1442)") != std::string::npos, json);
+}
+
+BOOST_AUTO_TEST_CASE(the_kvm_trial_has_the_machine_type_and_processor_of_the_real_vm) {
+  const auto value_of = [](const std::vector<std::string>& words, const char* option) {
+    return *std::next(std::find(words.begin(), words.end(), option));
+  };
+  for (const auto& config : {string_map{}, string_map{{"migration.stateful", "true"},
+                                                      {"security.secureboot", "false"}}}) {
+    const auto c = a_machine(config);
+    const auto real = plan_hardware(c, with_kvm, true).value().base;
+    for (const char* option : {"-machine", "-cpu", "-accel", "-sandbox"})
+      BOOST_TEST(value_of(trial_arguments(real), option) ==
+                 value_of(arguments_for(real, c), option));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(machines_go_to_members_with_kvm) {

@@ -1,6 +1,8 @@
 #include "actors/instances/machines/agent_calls.hpp"
 
 #include "actors/instances/machines/machine_files.hpp"
+#include "actors/instances/machines/qmp.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
 
@@ -17,6 +19,7 @@ namespace {
 
 constexpr int not_run = 126;
 constexpr int end_unknown = 255;
+constexpr int silence_before_ping_ms = 30'000;
 
 /// @param seconds 0: as long as it takes
 void set_patience(int line, int seconds) {
@@ -34,6 +37,21 @@ result<int> reach_agent(const container& c) {
     return fail(errc::unavailable, "VM agent isn't currently running");
   set_patience(line.fd, 0);
   return std::exchange(line.fd, -1);
+}
+
+/// A silent command is normal, so the agent is asked whether it still works. A VM that is paused,
+/// or waits for space in its pool, cannot answer.
+status check_not_hung(const container& c) {
+  constexpr int answer_within_s = 60;
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto runs = [&] {
+    if (is_halted(directory)) return false;
+    const auto state = qmp(directory + run_name, "screen").status_in("query-status");
+    return state && *state == "running";
+  };
+  if (!runs()) return ok();
+  const auto answers = check_agent(c, answer_within_s);
+  return !answers && answers.error().code == errc::timed_out && runs() ? answers : ok();
 }
 
 int tell_client(const std::string& text, int code) {
@@ -81,10 +99,14 @@ result<int> call_agent(const container& c, said what, std::string_view content) 
   return line;
 }
 
-status check_agent(const container& c) {
-  const auto line = reach_agent(c);
-  if (line) ::close(*line);
-  return line ? ok() : status(line.error());
+status check_agent(const container& c, int within_s) {
+  const auto called = call_agent(c, said::ping);
+  if (!called) return called.error();
+  const storage::descriptor line(*called);
+  if (pollfd answered{line.fd, POLLIN, 0}; ::poll(&answered, 1, within_s * 1000) != 0) return ok();
+  return fail(errc::timed_out, "The VM agent of " + in_quotes(c.host_name) +
+                                   " did not answer within " + std::to_string(within_s) +
+                                   " s: restart the agent from the console, or restart the VM");
 }
 
 std::string ask_agent(const container& c, said what, int within_s) {
@@ -103,14 +125,20 @@ std::string ask_agent(const container& c, said what, int within_s) {
   return all;
 }
 
-int freeze_guest(const container& c) {
+result<int> freeze_guest(const container& c) {
   constexpr int frozen_within_s = 20;
   const auto called = call_agent(c, said::freeze);
-  if (!called) return -1;
-  set_patience(*called, frozen_within_s);
-  char frozen = 0;
-  (void)!::read(*called, &frozen, 1);  // else the copy is as after a power cut
-  return *called;
+  if (!called) return called;
+  storage::descriptor line(*called);
+  set_patience(line.fd, frozen_within_s);
+  if (char frozen = 0; ::read(line.fd, &frozen, 1) == 1) return std::exchange(line.fd, -1);
+  return fail(errc::timed_out, "the VM agent did not freeze the file systems within " +
+                                   std::to_string(frozen_within_s) + " s");
+}
+
+status check_still_frozen(int line) {
+  if (pollfd ended{line, POLLIN, 0}; ::poll(&ended, 1, 0) == 0) return ok();
+  return fail(errc::timed_out, "the VM agent ended the freeze before the copy was complete");
 }
 
 int run_in_machine(const helper_wish& w) {
@@ -128,7 +156,9 @@ int run_in_machine(const helper_wish& w) {
     pollfd all[]{{*line, POLLIN, 0},
                  {signals, POLLIN, 0},
                  {has_input && untaken < pieces_ahead ? STDIN_FILENO : -1, POLLIN, 0}};
-    ::poll(all, std::size(all), -1);
+    if (::poll(all, std::size(all), silence_before_ping_ms) == 0)
+      if (const auto hung = check_not_hung(w.what); !hung)
+        return tell_client(hung.error().detail, end_unknown);
     if (all[1].revents != 0) pass_signal_on(signals, *line);
     if (all[2].revents != 0) {
       char part[32 << 10];

@@ -9,7 +9,8 @@ namespace {
 using namespace std::chrono_literals;
 constexpr const char* mirror_job = "mirror";
 constexpr auto copy_time_max = 24h;
-constexpr auto memory_time_max = 30min;
+/// How often the whole memory may be sent before the move is given up.
+constexpr std::int64_t memory_passes_max = 50;
 constexpr auto copy_silence_max = 60s;
 
 /// Tells when a number has stayed the same for too long.
@@ -27,12 +28,21 @@ private:
   std::chrono::steady_clock::time_point since_;
 };
 
+std::string job_of(const std::string& node) {
+  return node == root_node ? mirror_job : mirror_job + ("-" + node);
+}
+
+std::vector<json_object> list_of(const result<json_object>& answer) {
+  return answer ? answer->objects("return").value_or(std::vector<json_object>{})
+                : std::vector<json_object>{};
+}
+
 /// @errors errc::not_found: there is none
-result<json_object> look_at_mirror(qmp& of) {
+result<json_object> look_at_mirror(qmp& of, const std::string& node) {
   const auto all = of.ask("query-jobs");
   if (!all) return all;
-  for (const auto& job : all->objects("return").value_or(std::vector<json_object>{}))
-    if (job.text("id") == mirror_job) return job;
+  for (const auto& job : list_of(all))
+    if (job.text("id") == job_of(node)) return job;
   return fail(errc::not_found, "the copy of its disk has gone");
 }
 
@@ -63,46 +73,68 @@ status wait_for_memory(qmp& of, const char* wanted, const progress& goes_on) {
         if (now.text("status") == "failed" || now.text("status") == "cancelled")
           return fail(errc::refused,
                       "its memory was not copied: " + now.text("error-desc", "cancelled"));
-        auto may = sent.check(now.object("ram").number("transferred"));
+        const auto ram = now.object("ram");
+        if (ram.number("transferred") > ram.number("total") * memory_passes_max)
+          return fail(errc::timed_out, "it changes its memory faster than that is copied");
+        auto may = sent.check(ram.number("transferred"));
         if (may) may = goes_on();
         return may ? result<bool>(false) : may.error();
       },
-      memory_time_max, "it changes its memory faster than that is copied");
+      copy_time_max, "its memory was not copied in a day");
 }
 
 }  // namespace
 
-status begin_mirror(qmp& to, const progress& goes_on) {
-  auto begun = to.tell("blockdev-mirror", {{"job-id", mirror_job},
-                                           {"device", root_node},
-                                           {"target", copy_node},
-                                           {"sync", "full"},
-                                           {"copy-mode", "write-blocking"},
-                                           {"auto-dismiss", false}});
-  if (!begun) return begun;
-  stall copied;
-  return wait_until(
-      [&]() -> result<bool> {
-        const auto job = look_at_mirror(to);
-        auto is_ready = is_mirror(job, "ready");
-        if (!is_ready || *is_ready) return is_ready;
-        auto may = copied.check(job->number("current-progress"));
-        if (may) may = goes_on();
-        return may ? result<bool>(false) : may.error();
-      },
-      copy_time_max, "its disk was not copied in a day");
+std::string copy_node_of(const std::string& node) {
+  return node == root_node ? "copy" : "copy-" + node;
 }
 
-status end_mirror(qmp& to) {
-  const auto is_ready = is_mirror(look_at_mirror(to), "ready");
-  if (!is_ready) return is_ready.error();
-  auto ended =
-      to.tell("block-job-cancel", {{"device", mirror_job}});  // of one that is ready: its end
-  if (ended)
-    ended = wait_until([&] { return is_mirror(look_at_mirror(to), "concluded"); }, copy_silence_max,
-                       "the copy of its disk does not end");
-  if (ended) ended = to.tell("job-dismiss", {{"id", mirror_job}});
-  return ended ? to.tell("blockdev-del", {{"node-name", copy_node}}) : ended;
+result<std::uint64_t> node_bytes(qmp& of, const std::string& node) {
+  const auto all = of.ask("query-named-block-nodes", {{"flat", true}});
+  if (!all) return all.error();
+  for (const auto& one : list_of(all))
+    if (one.text("node-name") == node)
+      return static_cast<std::uint64_t>(one.object("image").number("virtual-size"));
+  return fail(errc::not_found, "QEMU has no block node " + node);
+}
+
+status begin_mirrors(qmp& to, const std::vector<std::string>& nodes, const progress& goes_on) {
+  for (const auto& node : nodes) {
+    auto done = to.tell("blockdev-mirror", {{"job-id", job_of(node)},
+                                            {"device", node},
+                                            {"target", copy_node_of(node)},
+                                            {"sync", "full"},
+                                            {"copy-mode", "write-blocking"},
+                                            {"auto-dismiss", false}});
+    stall copied;
+    const auto is_in_sync = [&]() -> result<bool> {
+      const auto job = look_at_mirror(to, node);
+      auto is_ready = is_mirror(job, "ready");
+      if (!is_ready || *is_ready) return is_ready;
+      auto may = copied.check(job->number("current-progress"));
+      if (may) may = goes_on();
+      return may ? result<bool>(false) : may.error();
+    };
+    if (done) done = wait_until(is_in_sync, copy_time_max, "its disk was not copied in a day");
+    if (!done) return done;
+  }
+  return ok();
+}
+
+status end_mirrors(qmp& to, const std::vector<std::string>& nodes) {
+  for (const auto& node : nodes) {
+    const auto is_ready = is_mirror(look_at_mirror(to, node), "ready");
+    if (!is_ready) return is_ready.error();
+    // Cancelling a job that is ready completes it.
+    auto ended = to.tell("block-job-cancel", {{"device", job_of(node)}});
+    if (ended)
+      ended = wait_until([&] { return is_mirror(look_at_mirror(to, node), "concluded"); },
+                         copy_silence_max, "the copy of its disk does not end");
+    if (ended) ended = to.tell("job-dismiss", {{"id", job_of(node)}});
+    if (ended) ended = to.tell("blockdev-del", {{"node-name", copy_node_of(node)}});
+    if (!ended) return ended;
+  }
+  return ok();
 }
 
 status agree_on_moves(qmp& with) {
@@ -113,7 +145,8 @@ status agree_on_moves(qmp& with) {
   return with.tell("migrate-set-capabilities", {argument::raw("capabilities", all + "]")});
 }
 
-status send_memory(qmp& to, int socket, const progress& goes_on) {
+status send_memory(qmp& to, int socket, const std::vector<std::string>& nodes,
+                   const progress& goes_on) {
   constexpr std::uint64_t still_ms = 100;
   constexpr std::uint64_t no_bound = 1ULL << 36;
   auto done = agree_on_moves(to);
@@ -124,7 +157,7 @@ status send_memory(qmp& to, int socket, const progress& goes_on) {
   if (done) done = stop_if_writes_are_missed(to);
   if (done) done = to.tell("migrate", {{"uri", "fd:memory"}});
   if (done) done = wait_for_memory(to, "pre-switchover", goes_on);
-  if (done) done = end_mirror(to);
+  if (done) done = end_mirrors(to, nodes);
   if (done) done = to.tell("migrate-continue", {{"state", "pre-switchover"}});
   return done ? wait_for_memory(to, "completed", goes_on) : done;
 }
@@ -132,17 +165,21 @@ status send_memory(qmp& to, int socket, const progress& goes_on) {
 void drop_copies(qmp& of) {
   const auto is_over = [&]() -> result<bool> {
     const auto now = of.status_in("query-migrate");
-    const auto job = look_at_mirror(of);
     if (!now) return now.error();
-    return (now->empty() || *now == "completed" || *now == "failed" || *now == "cancelled") &&
-           (!job || job->text("status") == "concluded");
+    for (const auto& job : list_of(of.ask("query-jobs")))
+      if (job.text("status") != "concluded") return false;
+    return now->empty() || *now == "completed" || *now == "failed" || *now == "cancelled";
   };
-  // Each fails where there is no such thing.
-  (void)of.tell("block-job-cancel", {{"device", mirror_job}, {"force", true}}).ok();
+  // Each command fails where there is nothing to end.
+  const auto jobs = list_of(of.ask("query-jobs"));
+  for (const auto& job : jobs)
+    (void)of.tell("block-job-cancel", {{"device", job.text("id")}, {"force", true}}).ok();
   (void)of.tell("migrate_cancel").ok();
   (void)wait_until(is_over, 20s, "").ok();
-  (void)of.tell("job-dismiss", {{"id", mirror_job}}).ok();
-  (void)of.tell("blockdev-del", {{"node-name", copy_node}}).ok();
+  for (const auto& job : jobs) (void)of.tell("job-dismiss", {{"id", job.text("id")}}).ok();
+  for (const auto& node : list_of(of.ask("query-named-block-nodes", {{"flat", true}})))
+    if (const auto name = node.text("node-name"); name.starts_with(copy_node_of(root_node)))
+      (void)of.tell("blockdev-del", {{"node-name", name}}).ok();
 }
 
 status go_on(const std::string& directory) {

@@ -5,20 +5,24 @@
 /// instance's lock.
 namespace muster::instances::machines {
 
-/// Names that QEMU knows: the root disk, and what it is copied to.
+/// The block node of the root disk.
 constexpr const char* root_node = "root";
-constexpr const char* copy_node = "copy";
+/// Returns the name of the block node that a disk's node is copied to.
+std::string copy_node_of(const std::string& node);
+/// Returns the size of a block node.
+result<std::uint64_t> node_bytes(qmp& of, const std::string& node);
 
 /// Asked while it gets on; a failure ends it.
 using progress = std::function<status()>;
 
-/// From the return on, the node `copy_node` has all that the root disk has.
-status begin_mirror(qmp& to, const progress& goes_on);
-/// The copy stays as it is at this moment, and is let go.
-status end_mirror(qmp& to);
-/// Sends its memory to a socket, and ends the mirror when the guest has stopped. It does not go on
-/// by itself once this has succeeded.
-status send_memory(qmp& to, int socket, const progress& goes_on);
+/// Mirrors each node to its `copy_node_of`. From the return on, the copies follow every write.
+status begin_mirrors(qmp& to, const std::vector<std::string>& nodes, const progress& goes_on);
+/// Ends the mirrors and closes the copies, which stay as they are.
+status end_mirrors(qmp& to, const std::vector<std::string>& nodes);
+/// Sends the memory to a socket, and ends the mirrors when the guest has stopped. The guest does
+/// not resume by itself once this has succeeded.
+status send_memory(qmp& to, int socket, const std::vector<std::string>& nodes,
+                   const progress& goes_on);
 /// Both ends need the same.
 status agree_on_moves(qmp& with);
 /// Whatever was being copied is given up.

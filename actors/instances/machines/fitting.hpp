@@ -2,6 +2,8 @@
 #include "actors/instances/machines/hardware.hpp"
 #include "actors/instances/machines/qmp.hpp"
 
+#include <algorithm>
+
 /// Processors, memory, disks and interfaces go into a machine the same way before it begins, where
 /// it moves to, and while it runs. For the helper, which holds the instance's lock.
 namespace muster::instances::machines {
@@ -16,11 +18,45 @@ struct workshop {
 /// One that waits gets all of it; its interfaces lead nowhere yet. Devices that are not required
 /// and not there are noted as such. @errors errc::refused names the device
 status assemble(const workshop& w, hardware& all);
-/// Its interfaces become part of their networks, and connections are forwarded to it.
+/// Connects the NICs to their networks, and applies the forwards.
 status connect_all(const container& c);
-/// One that runs becomes what `w.c` says; `has` says what was done, also after a failure.
-status refit(const workshop& w, hardware& has);
-/// Whether that would change anything.
-bool fits(const container& c);
+
+template <class Device>
+const Device* device_called(const std::vector<Device>& all, const std::string& name) {
+  const auto at = std::ranges::find(all, name, &Device::device);
+  return at == all.end() ? nullptr : &*at;
+}
+/// Returns the QEMU id of the block node or tap. The device's id adds the prefix "dev-".
+std::string node_of_part(const std::string& name, const part& one);
+/// Opens the file or block device of a disk. @errors errc::not_found, errc::refused
+/// @param own_file the path of the root disk or of a generated CD-ROM
+result<int> open_disk(const container& c, const std::string& name, const part& one,
+                      const std::string& own_file);
+/// Returns the arguments of `device_add` for a NIC, except for its id and its tap.
+arguments nic_device(const part& one);
+/// Returns the NIC with the MTU that a bridge port needs for the running guest.
+nic with_running_mtu(nic n, const part& running);
+
+/// Adds a device. A disk that is not required and does not exist gets `absent_slot`.
+status plug_part(const workshop& w, const std::string& name, part& one);
+/// Asks QEMU whether the device exists.
+result<bool> is_plugged(qmp& to, const std::string& name, const part& one);
+/// Removes a device, which may need the guest's consent. After a timeout `one.is_leaving` is set.
+status unplug_part(const workshop& w, const std::string& name, part& one,
+                   std::chrono::seconds timeout);
+/// Closes the file or tap of a device that has gone.
+status release_backing(const workshop& w, const std::string& name, const part& one);
+/// Applies the size and the rate limits of a disk.
+status tune_disk(const workshop& w, const std::string& name, const part& one);
+/// Reports a lost and restored carrier to the guest, so that it asks for a new address.
+status toggle_link(qmp& to, const std::string& name, const part& one);
+/// Adds or removes processors. @param has follows each step
+status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::seconds timeout);
+/// Adds memory as a module, or takes it back with the balloon.
+status set_memory(qmp& to, board& has, std::uint64_t mib);
+/// Applies each proxy device on its own, and returns the failures by device.
+std::map<std::string, failure> apply_forwards(const container& c);
+/// Returns whether the configured forwards are applied.
+bool has_forwards(const container& c);
 
 }  // namespace muster::instances::machines

@@ -173,6 +173,7 @@ part_map parts_of(const container& c) {
     if (!value_in(device, "pool").empty() || value_in(device, "source").starts_with('/'))
       all[name] = disk_part(c, name, device);
   for (const auto& n : c.nics) all[n.device] = nic_part(n);
+  for (auto& [name, one] : all) one.fixed["priority"] = value_in(c.boot_priorities, name);
   return all;
 }
 
@@ -182,10 +183,7 @@ status find_slot(const hardware& there, part& one) {
   // Interfaces count up and disks down, so that a new disk gives no interface another name.
   for (std::uint64_t n = 0; n <= (is_port ? there.base.ports - first_free_port : scsi_max); ++n) {
     one.slot = !is_port ? n : one.kind() == "nic" ? first_free_port + n : there.base.ports - n;
-    const bool is_taken = std::any_of(there.parts.begin(), there.parts.end(), [&](const auto& p) {
-      return takes_port(p.second) == is_port && p.second.slot == one.slot;
-    });
-    if (!is_taken && (is_port || (n == 0) == (one.kind() == "root"))) return ok();
+    if (is_slot_free(there, one) && (is_port || (n == 0) == (one.kind() == "root"))) return ok();
   }
   return fail(errc::refused, "the machine has no free slot: it gets more at its next start");
 }
@@ -208,17 +206,14 @@ result<hardware> plan_hardware(const container& c, const host_facts& on, bool ha
   return all;
 }
 
-bool is_fit(const hardware& has, const container& c, std::uint64_t server_bytes) {
-  auto wanted = parts_of(c);
-  for (const auto& [name, one] : has.parts) {
-    const auto at = wanted.find(name);
-    if (name.starts_with('/')) continue;
-    if (at == wanted.end() || at->second.fixed != one.fixed || at->second.loose != one.loose)
-      return false;
-    wanted.erase(at);
-  }
-  return wanted.empty() && has.base.cpus == cpus_of(c.config) &&
-         has.base.mib == mib_of(c.config, server_bytes);
+bool is_slot_free(const hardware& there, const part& one) {
+  return std::none_of(there.parts.begin(), there.parts.end(), [&](const auto& p) {
+    return takes_port(p.second) == takes_port(one) && p.second.slot == one.slot;
+  });
+}
+
+std::string next_hwaddr_key(const std::string& device) {
+  return "volatile." + device + ".hwaddr.next";
 }
 
 std::vector<std::string> arguments_for(const board& of, const container& c) {

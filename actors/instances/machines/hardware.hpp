@@ -22,17 +22,22 @@ struct board {
 
 /// A disk or an interface.
 struct part {
-  string_map fixed;        ///< if this changes, it is taken out and put in again
-  string_map loose;        ///< this changes while it stays
-  std::uint64_t slot = 0;  ///< its port, or its number on the SCSI bus
-  std::uint64_t boot = 0;  ///< its place in the order of booting, from 1; 0: none
+  string_map fixed;          ///< what it is and where it is connected: see `class_of_attribute`
+  string_map loose;          ///< filters, rates and sizes
+  std::uint64_t slot = 0;    ///< its port, or its number on the SCSI bus
+  std::uint64_t boot = 0;    ///< its place in the order of booting, from 1; 0: none
+  bool is_leaving = false;   ///< the guest was asked to release it, and may still do so
+  bool is_connected = true;  ///< false: the host side of a NIC has to be set up again
   [[nodiscard]] std::string kind() const { return value_in(fixed, "kind"); }
+  [[nodiscard]] bool is_read_only() const { return fixed.contains("readonly"); }
+  bool operator==(const part&) const = default;
 };
 using part_map = std::map<std::string, part>;
 
 struct hardware {
   board base;
-  part_map parts;  ///< by device; those of the server begin with a slash, which no device does
+  part_map parts;       ///< by device; those of the server begin with a slash, which no device does
+  string_map failed{};  ///< why the last attempt to apply a change failed, by its subject
 };
 
 /// What a server can do.
@@ -44,6 +49,8 @@ struct host_facts {
 };
 
 constexpr std::uint64_t memory_slots = 16;
+/// The slot of a disk that is not required and does not exist.
+constexpr std::uint64_t absent_slot = 999;
 constexpr const char* agent_part = "/agent";
 constexpr const char* cloud_init_part = "/cloud-init";
 
@@ -60,8 +67,11 @@ part_map parts_of(const container& c);
 status find_slot(const hardware& there, part& one);
 /// For a start. @errors errc::bad_request names the key
 result<hardware> plan_hardware(const container& c, const host_facts& on, bool has_agent);
-/// Whether nothing has to change for `c`.
-bool is_fit(const hardware& has, const container& c, std::uint64_t server_bytes);
+/// Returns whether no device of `there` has the slot of `one`.
+bool is_slot_free(const hardware& there, const part& one);
+/// While a VM runs, its `container` has the MAC addresses that the guest uses. Returns the key in
+/// `container::config` that holds a NIC's address for the next start, if that differs.
+std::string next_hwaddr_key(const std::string& device);
 
 /// Arguments for QEMU but for descriptors. It begins with one processor and no parts, and waits.
 std::vector<std::string> arguments_for(const board& of, const container& c);

@@ -1,5 +1,6 @@
 #include "actors/instances/machines/hardware_file.hpp"
 
+#include "actors/instances/machines/machine_files.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -22,12 +23,13 @@ status store_hardware(const std::string& folder, const hardware& of) {
   w.begin_object().field("kvm", b.has_kvm).field("screen", b.has_screen).field("raw", b.raw);
   w.field("processor", b.processor).field("firmware", b.firmware);
   for (const auto& [name, number] : board_numbers) w.field(name, b.*number);
-  w.key("added_mib").begin_array();
+  w.field("failed", of.failed).key("added_mib").begin_array();
   for (const auto mib : b.added_mib) w.value(std::to_string(mib));
   w.end_array().key("parts").begin_array();
   for (const auto& [name, one] : of.parts) {
     w.begin_object().field("name", name).field("fixed", one.fixed).field("loose", one.loose);
-    w.field("slot", one.slot).field("boot", one.boot).end_object();
+    w.field("slot", one.slot).field("boot", one.boot).field("leaving", one.is_leaving);
+    w.field("disconnected", !one.is_connected).end_object();
   }
   return storage::write_passing_file(folder + hardware_name, w.end_array().end_object().take());
 }
@@ -51,8 +53,25 @@ result<hardware> load_hardware(const std::string& folder) {
     all.parts[one.text("name")] = {one.map("fixed").value_or(string_map{}),
                                    one.map("loose").value_or(string_map{}),
                                    static_cast<std::uint64_t>(one.number("slot")),
-                                   static_cast<std::uint64_t>(one.number("boot"))};
+                                   static_cast<std::uint64_t>(one.number("boot")),
+                                   one.flag("leaving"),
+                                   !one.flag("disconnected")};
+  all.failed = json->map("failed").value_or(string_map{});
   return all;
+}
+
+status store_copy_outcome(const std::string& directory, const copy_outcome& of) {
+  json_writer w;
+  w.begin_object().field("frozen", of.is_frozen).field("fault", of.is_fault);
+  return storage::write_passing_file(directory + run_name + last_copy_name,
+                                     w.field("reason", of.reason).end_object().take());
+}
+
+std::optional<copy_outcome> load_copy_outcome(const std::string& directory) {
+  const auto text = storage::read_file(directory + run_name + last_copy_name);
+  const auto json = text ? json_object::parse(*text) : text.error();
+  if (!json) return std::nullopt;
+  return copy_outcome{json->flag("frozen"), json->flag("fault"), json->text("reason")};
 }
 
 }  // namespace muster::instances::machines

@@ -3,14 +3,19 @@
 #include "actors/instances/devices/device_rules.hpp"
 #include "actors/instances/limits/cgroups.hpp"
 #include "actors/instances/machines/cdroms.hpp"
+#include "actors/instances/machines/changes.hpp"
 #include "actors/instances/machines/copying.hpp"
 #include "actors/instances/machines/disk_files.hpp"
-#include "actors/instances/machines/fitting.hpp"
 #include "actors/instances/machines/hardware_file.hpp"
+#include "actors/instances/machines/kvm_trial.hpp"
 #include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/machines/monitor.hpp"
 #include "actors/instances/machines/qemu.hpp"
+#include "actors/instances/machines/reconfiguration.hpp"
 #include "actors/instances/machines/taps.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/basic/text_rules.hpp"
+#include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
@@ -81,7 +86,12 @@ status boot(const container& c) {
   const auto folder = directory + run_name;
   const auto tree = files_of(c);
   if (auto there = check_qemu(); !there) return there;
-  auto all = plan_hardware(c, look_at_host(), !agent_program().empty());
+  auto host = look_at_host();
+  const auto with_kvm = plan_hardware(c, host, false);
+  const auto has_kvm = with_kvm ? choose_kvm(with_kvm->base, c.data_dir) : with_kvm.error();
+  if (!has_kvm) return has_kvm.error();
+  host.has_kvm = *has_kvm;
+  auto all = plan_hardware(c, host, !agent_program().empty());
   if (!all) return all.error();
   if (auto fits = check_root_size(c); !fits) return fits;
   if (auto grown = grow_root(tree, root_bytes_of(c.drives)); !grown) return grown;
@@ -145,9 +155,59 @@ status take_over(const container& c, const process_mark& qemu) {
   remove_folder(folder);
   if (::rename((directory + incoming_name).c_str(), folder.c_str()) != 0)
     return cannot("make " + folder);
-  qmp to(folder);
-  done = to.tell("cont");
-  return done ? connect_all(c) : done;
+  if (auto runs = qmp(folder).tell("cont"); !runs) return runs;
+  // The guest has no other home any more, so nothing below may end it.
+  if (auto has = load_hardware(folder)) {
+    connect_after_move(c, *has);
+    (void)store_hardware(folder, *has).ok();  // then a failure is found at the next change
+  }
+  return ok();
+}
+
+/// Identifies the contents of a disk by its size and its first MiB, where an ISO image has its
+/// label and its time of creation.
+result<std::string> content_mark(const container& c, const std::string& name, const part& one) {
+  auto cached = one;
+  cached.fixed.erase("cache");
+  const auto opened = open_disk(c, name, cached, "");
+  if (!opened)
+    return fail(errc::refused, "device " + in_quotes(name) + ": " + opened.error().detail);
+  const storage::descriptor file(*opened);
+  std::string head(1U << 20, '\0');
+  head.resize(storage::read_at(file.fd, 0, head.data(), head.size()).value_or(0));
+  return std::to_string(::lseek(file.fd, 0, SEEK_END)) + " " + sha256_hex(head);
+}
+
+/// Points a device at what this member has for it. The attributes that the guest sees stay.
+status localize(const container& c, const std::string& name, part& one, const part& here,
+                const string_map& moved) {
+  const auto mark = value_in(one.loose, "content");
+  const auto old = std::filesystem::path(value_in(one.fixed, "volume")).filename().string();
+  one = with_live_attributes(one, here);
+  if (here.fixed.contains("volume")) one.fixed["volume"] = here.fixed.at("volume");
+  if (one.slot == absent_slot) return ok();
+  if (moved.contains(old)) {
+    one.fixed["volume"] = c.data_dir + "/storage-pools/" + value_in(c.drives.at(name), "pool") +
+                          "/custom/" + moved.at(old);
+    return ok();
+  }
+  if (one.kind() == "disk" && !one.is_read_only())
+    return fail(errc::refused, "the disk of the device " + in_quotes(name) + " was not sent");
+  if (mark.empty()) return ok();
+  const auto own = content_mark(c, name, one);
+  if (!own || *own == mark) return own ? ok() : status(own.error());
+  return fail(errc::refused, "the source of the device " + in_quotes(name) +
+                                 " has other contents on this member: rename or detach it");
+}
+
+/// Connects the NICs and forwards once, so that a failure refuses the move while the source still
+/// runs. They would attract the guest's traffic, so they do not stay.
+status try_connections(const container& c) {
+  auto done = connect_all(c);
+  remove_all_device_rules(directory_of(c), device_rules::kind::forward);
+  for (const auto& n : c.nics)
+    if (auto undone = disconnect_tap(c, n); done && !undone) done = undone;
+  return done;
 }
 
 /// What was sent ahead, with the parts that this member has in the same places.
@@ -159,21 +219,22 @@ result<hardware> take_ahead(const container& c, const std::string& tree,
   remove_folder(tree + ahead_name);
   auto all = load_hardware(folder);
   if (!all) return all;
-  if (const auto kvm = all->base.has_kvm ? try_kvm() : ok(); !kvm)
+  if (const auto kvm = all->base.has_kvm ? try_kvm(all->base, c.data_dir) : ok(); !kvm)
     return fail(errc::refused, "it runs with KVM, and here " + kvm.error().detail);
   const auto here = parts_of(c);
+  const auto moved = moved_volumes_in(folder);
+  all->failed.clear();
   for (auto& [name, one] : all->parts) {
     const auto at = here.find(name);
     if (name.starts_with('/')) continue;
     if (at == here.end())
       return fail(errc::refused, "device \"" + name + "\" is not to be had here");
-    one.fixed = at->second.fixed;
-    one.loose = at->second.loose;
+    if (auto found = localize(c, name, one, at->second, moved); !found) return found.error();
   }
   return all;
 }
 
-status open_doors(qmp& to, const std::string& folder) {
+status open_doors(qmp& to, const std::string& folder, const hardware& all) {
   const auto listens = listen_in(folder, "disk");
   if (!listens) return listens.error();
   const storage::descriptor door(*listens);
@@ -181,9 +242,10 @@ status open_doors(qmp& to, const std::string& folder) {
   auto open = to.tell(
       "nbd-server-start",
       {argument::object("addr", {{"type", "fd"}, argument::object("data", {{"str", "disk"}})})});
-  if (open)
-    open = to.tell("block-export-add",
-                   {{"type", "nbd"}, {"id", "disk"}, {"node-name", root_node}, {"writable", true}});
+  for (const auto& node : writable_nodes(all))
+    if (open)
+      open = to.tell("block-export-add",
+                     {{"type", "nbd"}, {"id", node}, {"node-name", node}, {"writable", true}});
   return open ? agree_on_moves(to) : open;
 }
 
@@ -260,6 +322,35 @@ status fit_machine(const helper_wish& w) {
   return fitted ? noted : fitted;
 }
 
+std::vector<std::string> writable_nodes(const hardware& of) {
+  std::vector<std::string> all;
+  for (const auto& [name, one] : of.parts)
+    if (one.kind() == "root" ||
+        (one.kind() == "disk" && !one.is_read_only() && one.slot != absent_slot))
+      all.push_back(node_of_part(name, one));
+  return all;
+}
+
+status mark_read_only_disks(const container& c, hardware& all) {
+  for (auto& [name, one] : all.parts) {
+    if (name.starts_with('/') || !one.is_read_only() || one.slot == absent_slot ||
+        one.kind() == "root")
+      continue;
+    const auto mark = content_mark(c, name, one);
+    if (!mark) return mark.error();
+    one.loose["content"] = *mark;
+  }
+  return ok();
+}
+
+string_map moved_volumes_in(const std::string& folder) {
+  string_map all;
+  std::ifstream lines(folder + moved_volumes_name);
+  for (std::string from, to; lines >> from >> to;)
+    if (text_rules::check_path_name("volume", to)) all[from] = to;
+  return all;
+}
+
 status begin_incoming(const helper_wish& w) {
   const auto& c = w.what;
   const auto directory = directory_of(c);
@@ -279,7 +370,8 @@ status begin_incoming(const helper_wish& w) {
     qmp to(folder);
     done = assemble({c, folder, tree, to}, *all);
     if (done) done = store_hardware(folder, *all);
-    if (done) done = open_doors(to, folder);
+    if (done) done = try_connections(c);
+    if (done) done = open_doors(to, folder, *all);
   }
   if (!done) end_incoming(directory);
   return done;

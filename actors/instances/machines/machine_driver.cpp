@@ -3,9 +3,12 @@
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/instances/limits/cgroups.hpp"
 #include "actors/instances/machines/agent_calls.hpp"
-#include "actors/instances/machines/fitting.hpp"
+#include "actors/instances/machines/changes.hpp"
+#include "actors/instances/machines/hardware_file.hpp"
+#include "actors/instances/machines/life.hpp"
 #include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/machines/qemu.hpp"
+#include "actors/instances/machines/reconfiguration.hpp"
 #include "schemas/basic/units.hpp"
 
 namespace muster::instances::machines {
@@ -68,6 +71,7 @@ result<int> machine_driver::files(const container& c) {
                 "Instance is not running: files of a virtual machine are shown by its agent");
   if (is_halted(container_directory(c.data_dir, c.id)))
     return fail(errc::busy, "the instance is paused, or being moved; try again");
+  if (auto answers = check_agent(c); !answers) return answers.error();
   return call_agent(c, said::files);
 }
 
@@ -79,6 +83,35 @@ void machine_driver::spread_over_cpus(const std::map<object_id, string_map>& con
   lxc_driver::spread_over_cpus(of_containers);
 }
 
-status check_kvm() { return ended_well(run_box({"try-kvm"}, std::chrono::seconds(30))); }
+status check_kvm(const std::string& data_dir) {
+  return ended_well(run_box({"try-kvm", "data_dir=" + data_dir}, std::chrono::seconds(30)));
+}
+
+status copy_disks(const container& c, const std::string& to, const std::string& into,
+                  const volume_copies& volumes) {
+  helper_wish w{c, {{"to", to}, {"into", into}}, {}, {}};
+  for (const auto& [from, files] : volumes) w.command.insert(w.command.end(), {from, files});
+  return ended_well(run_box_into({"keep", helper_message_word, container_name(c.id)},
+                                 std::chrono::minutes(2), encode(w),
+                                 [](std::string_view) { return ok(); }));
+}
+
+bool writes_to(const container& c, const std::string& volume) {
+  const auto has = running_hardware(c);
+  return has && std::ranges::any_of(has->parts, [&](const auto& one) {
+           return !one.second.is_read_only() && value_in(one.second.fixed, "volume") == volume;
+         });
+}
+
+std::optional<hardware> running_hardware(const container& c) {
+  if (!qemu_of(c)) return std::nullopt;
+  auto has = load_hardware(container_directory(c.data_dir, c.id) + run_name);
+  return has ? std::optional(*std::move(has)) : std::nullopt;
+}
+
+string_map pending_changes_of(const container& c) {
+  const auto has = running_hardware(c);
+  return has ? pending_changes(*has, c, memory_total_bytes()) : string_map{};
+}
 
 }  // namespace muster::instances::machines

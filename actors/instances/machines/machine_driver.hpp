@@ -1,5 +1,7 @@
 #pragma once
 #include "actors/instances/lxc/lxc_driver.hpp"
+#include "actors/instances/machines/disk_copies.hpp"
+#include "actors/instances/machines/hardware.hpp"
 
 namespace muster::instances::machines {
 
@@ -22,6 +24,19 @@ public:
 
 /// Whether machines that start here have KVM. Blocks for some seconds the first time.
 /// @errors errc::refused says why not
-status check_kvm();
+/// @param data_dir records that KVM has worked; empty: nothing is recorded
+status check_kvm(const std::string& data_dir = {});
+
+/// Copies a VM's tree, as `instance_driver::keep` does, and volumes at the same point in time. The
+/// caller has the instance's turn and holds the volumes' locks.
+/// @param to empty: only the volumes are copied
+status copy_disks(const container& c, const std::string& to, const std::string& into,
+                  const volume_copies& volumes);
+/// Returns whether the VM runs and has the volume in that directory open for writing.
+bool writes_to(const container& c, const std::string& volume);
+/// Returns the hardware of a VM that runs on this member.
+std::optional<hardware> running_hardware(const container& c);
+/// Returns `pending_changes` of a VM that runs on this member.
+string_map pending_changes_of(const container& c);
 
 }  // namespace muster::instances::machines

@@ -21,6 +21,12 @@ constexpr const char* ahead_name = "/ahead";
 
 /// In the folder of its run: QEMU copies its disk for whoever holds the lock.
 constexpr const char* mirrored_name = "/mirrored";
+/// In the folder of its run: a device has gone since the devices were last compared with QEMU's.
+constexpr const char* unplugged_name = "/unplugged";
+/// In the folder of its run: a `copy_outcome` that musterd has not reported yet.
+constexpr const char* last_copy_name = "/last-copy";
+/// In the folder of an incoming VM: lines "OLD NEW" with the UUIDs of the volumes that come along.
+constexpr const char* moved_volumes_name = "/volumes";
 
 /// In the directory: it stands still, or may. The file holds one of the words below.
 constexpr const char* halted_name = "/halted";
@@ -34,6 +40,9 @@ inline bool is_there(const std::string& path) { return ::access(path.c_str(), F_
 inline bool has_run_here(const std::string& directory) { return is_there(directory + run_name); }
 inline bool has_incoming(const std::string& directory) {
   return is_there(directory + incoming_name);
+}
+inline bool has_unplugged(const std::string& directory) {
+  return is_there(directory + run_name + unplugged_name);
 }
 inline bool is_halted(const std::string& directory) { return is_there(directory + halted_name); }
 

@@ -3,23 +3,19 @@
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/machines/agent_calls.hpp"
 #include "actors/instances/machines/cdroms.hpp"
-#include "actors/instances/machines/copying.hpp"
+#include "actors/instances/machines/disk_copies.hpp"
 #include "actors/instances/machines/disk_files.hpp"
 #include "actors/instances/machines/hardware_file.hpp"
+#include "actors/instances/machines/kvm_trial.hpp"
 #include "actors/instances/machines/life.hpp"
 #include "actors/instances/machines/machine_files.hpp"
-#include "actors/instances/machines/qemu.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
-#include "storage/disk/disk_room.hpp"
 #include "storage/disk/write_all.hpp"
 #include "storage/identity.hpp"
 #include "storage/sizes/counted_folder.hpp"
 
 #include <csignal>
-#include <fcntl.h>
 #include <filesystem>
-#include <linux/fs.h>
-#include <sys/ioctl.h>
 #include <sys/stat.h>
 
 namespace muster::instances::machines {
@@ -30,19 +26,6 @@ namespace {
 void tell_progress() {
   (void)::signal(SIGPIPE, SIG_IGN);
   (void)storage::write_all(STDOUT_FILENO, ".");
-}
-
-/// An empty disk of that size in a new tree. Gives where its files lie.
-result<std::string> begin_machine_tree(const std::string& tree, const std::string& like) {
-  auto files = begin_files(tree);
-  if (!files) return files;
-  std::error_code failed;
-  const auto size = std::filesystem::file_size(like + root_name, failed);
-  if (failed || ::mkdir(files->c_str(), 0700) != 0) return cannot("copy " + like);
-  auto made = storage::write_file_durably(*files + root_name, "");
-  if (made) made = grow_root(*files, size);
-  if (made) made = copy_beside_disk(like, *files);
-  return made ? files : made.error();
 }
 
 /// A tree of its image; one without an image has an empty disk.
@@ -64,59 +47,22 @@ status make_first_tree(const helper_wish& w) {
   return made ? grow_root(files_of(c), bytes) : made;
 }
 
-/// Where the file system shares no blocks, QEMU copies the disk while the guest goes on.
-status mirror_disk(const container& c, int copy, const std::string& folder) {
-  const auto run = container_directory(c.data_dir, c.id) + run_name;
-  qmp to(run);
-  drop_copies(to);
-  auto done = storage::write_passing_file(run + mirrored_name, "");
-  if (done) done = to.add_file(copy_node, copy);
-  if (done)
-    done = begin_mirror(to, [&] {
-      tell_progress();
-      return storage::check_room(folder, 0);
-    });
-  if (done) {
-    const storage::descriptor frozen(
-        is_halted(container_directory(c.data_dir, c.id)) ? -1 : freeze_guest(c));
-    done = end_mirror(to);
-  }
-  if (!done) drop_copies(to);
-  ::unlink((run + mirrored_name).c_str());
-  return done;
-}
-
-status keep_running(const container& c, const std::string& to) {
-  const auto directory = container_directory(c.data_dir, c.id);
-  const auto own = directory + "/" + tree_name(c, layout::copy);
-  const auto freeze = [&] {
-    return storage::descriptor(is_halted(directory) ? -1 : freeze_guest(c));
-  };
-  if (storage::is_counted(own))
-    if (const auto frozen = freeze(); storage::make_like(own, to)) return ok();
-  const auto files = begin_machine_tree(to, files_of(c));
-  if (!files) return files.error();
-  const storage::descriptor from(::open((files_of(c) + root_name).c_str(), O_RDONLY | O_CLOEXEC));
-  const storage::descriptor copy(::open((*files + root_name).c_str(), O_RDWR | O_CLOEXEC));
-  const auto shares = [&] {
-    const file_clone_range first{from.fd, 0, 4096, 0};
-    if (::ioctl(copy.fd, FICLONERANGE, &first) != 0) return false;
-    const auto frozen = freeze();
-    return ::ioctl(copy.fd, FICLONE, from.fd) == 0;
-  };
-  if (auto copied = shares() ? ok() : mirror_disk(c, copy.fd, *files); !copied) return copied;
-  if (::fsync(copy.fd) != 0) return cannot("write " + *files + root_name);
-  return storage::sync_directory(std::filesystem::path(to).parent_path());
-}
-
+/// Copies the tree `from`, or its own, to `to` unless that is empty. The command lists volumes to
+/// copy at the same point in time: pairs of a volume's directory and the copy's `files` directory.
 status keep_tree(const helper_wish& w) {
   auto c = w.what;
   const auto directory = container_directory(c.data_dir, c.id);
-  const auto to = (w.option("into").empty() ? directory : w.option("into")) + "/" + w.option("to");
+  const auto above = w.option("into").empty() ? directory : w.option("into");
+  const auto to = w.option("to").empty() ? "" : above + "/" + w.option("to");
   if (is_there(to)) return fail(errc::refused, to + " is there already");
   std::error_code failed;
   std::filesystem::create_directory(std::filesystem::path(to).parent_path(), failed);
-  if (w.option("from").empty() && qemu_of(c)) return keep_running(c, to);
+  volume_copies volumes;
+  for (std::size_t i = 0; i + 1 < w.command.size(); i += 2)
+    volumes.emplace_back(w.command[i], w.command[i + 1]);
+  if (w.option("from").empty() && qemu_of(c))
+    return copy_running_disks(c, to, volumes, tell_progress);
+  if (auto copied = copy_idle_volumes(volumes, tell_progress); !copied || to.empty()) return copied;
   if (!w.option("from").empty()) c.tree = w.option("from");
   if (storage::make_like(directory + "/" + tree_name(c, layout::copy), to)) return ok();
   const auto files = begin_files(to);
@@ -126,7 +72,7 @@ status keep_tree(const helper_wish& w) {
 /// What goes ahead of a live move: its tree with an empty disk, its hardware and its CD-ROMs.
 status keep_ahead(const helper_wish& w) {
   const auto directory = container_directory(w.what.data_dir, w.what.id);
-  const auto has = load_hardware(directory + run_name);
+  auto has = load_hardware(directory + run_name);
   const auto files =
       has ? begin_machine_tree(directory + "/" + w.option("to"), files_of(w.what)) : has.error();
   if (!files) return files.error();
@@ -137,8 +83,10 @@ status keep_ahead(const helper_wish& w) {
     if (name.starts_with('/') && !failed)
       std::filesystem::copy_file(cdrom_in(directory + run_name, name), cdrom_in(ahead, name),
                                  failed);
-  return failed ? fail(errc::refused, "cannot fill " + ahead + ": " + failed.message())
-                : store_hardware(ahead, *has);
+  if (failed) return fail(errc::refused, "cannot fill " + ahead + ": " + failed.message());
+  auto done = mark_read_only_disks(w.what, *has);
+  if (done) done = storage::write_passing_file(ahead + moved_volumes_name, w.option("volumes"));
+  return done ? store_hardware(ahead, *has) : done;
 }
 
 status publish_machine(const helper_wish& w) {
@@ -163,8 +111,8 @@ status end_before_removal(const helper_wish& w) {
   return tidy_machine(w);
 }
 
-int tell_of_kvm() {
-  const auto works = try_kvm();
+int tell_of_kvm(const std::string& data_dir) {
+  const auto works = try_kvm(default_board(), data_dir);
   if (!works) (void)storage::write_all(STDERR_FILENO, works.error().detail);
   return works ? 0 : 1;
 }
@@ -172,7 +120,7 @@ int tell_of_kvm() {
 }  // namespace
 
 std::optional<int> run_verb(const std::string& verb, const helper_wish& w, locker locked) {
-  if (verb == "try-kvm") return tell_of_kvm();
+  if (verb == "try-kvm") return tell_of_kvm(w.what.data_dir);
   const auto directory = container_directory(w.what.data_dir, w.what.id);
   // What has no record any more is known by its files.
   if (w.what.uuid.empty() ? !has_run_here(directory) : !w.what.is_machine) return std::nullopt;

@@ -5,6 +5,7 @@
 #include "actors/instances/machines/agent/channels.hpp"
 #include "actors/instances/machines/agent/messages.hpp"
 #include "actors/instances/machines/copying.hpp"
+#include "actors/instances/machines/hardware_file.hpp"
 #include "actors/instances/machines/machine_files.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -62,7 +63,10 @@ public:
           {typed_.empty() ? client_ : -1, POLLIN, 0},
           {signals, POLLIN, 0}};
       for (const auto& word : agent_.turn(all, 1000))
-        if (word.what == channels::kind::greeting) agent_.reset(word.channel);
+        if (word.what == channels::kind::greeting) {
+          agent_.reset(word.channel);
+          greeted_ms_ = steady_ms();
+        }
       if (all[1].revents != 0 || all[5].revents != 0) carry_console();
       if (all[0].revents != 0) return wait_for_end(qemu_);
       if (all[2].revents != 0) hear_events();
@@ -75,8 +79,8 @@ public:
   }
 
 private:
-  static void order(const std::string& command) {
-    const auto text = R"({"execute":")" + command + "\"}\n";
+  static void order(const std::string& command, const std::string& with = "{}") {
+    const auto text = R"({"execute":")" + command + R"(","arguments":)" + with + "}\n";
     ::send(events_line, text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
   }
 
@@ -105,6 +109,10 @@ private:
         agent_.reset(0);
         if (has_come || event != "RESET") agent_.say(channels::kind::hello);
       }
+      if (event == "RESET" && said->object("data").flag("guest")) deflate_for_boot();
+      if (has_come) is_balloon_due_ = true;  // it may have been moved during a boot
+      if (event == "DEVICE_DELETED" && said->object("data").has("device"))
+        (void)storage::write_passing_file(directory_ + run_name + unplugged_name, "").ok();
       if (event == "BLOCK_IO_ERROR" && said->object("data").text("action") == "stop" &&
           !std::exchange(waits_for_room_, true))
         (void)storage::write_all(STDERR_FILENO, "it stands still until its pool has room again\n");
@@ -113,6 +121,29 @@ private:
                                  event + " " + said->object("data").text("reason") + "\n");
     }
     if (events_.size() > line_bytes_max) events_.clear();
+  }
+
+  /// A booting guest has not brought its added memory modules online yet. The balloon would take
+  /// their share from the rest, so it is emptied until the agent has done that.
+  void deflate_for_boot() {
+    const auto has = load_hardware(directory_ + run_name);
+    if (!has || has->base.added_mib.empty()) return;
+    set_balloon(has->base.most_mib);
+    is_balloon_due_ = true;
+  }
+
+  void inflate_after_boot() {
+    constexpr std::uint64_t online_within_ms = 5'000;
+    if (!agent_.has_session() || looked_ms_ - greeted_ms_ < online_within_ms) return;
+    const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
+    if (!alone) return;
+    is_balloon_due_ = false;
+    if (const auto has = load_hardware(directory_ + run_name); has && !has->base.added_mib.empty())
+      set_balloon(has->base.mib);
+  }
+
+  static void set_balloon(std::uint64_t mib) {
+    order("balloon", R"({"value":)" + std::to_string(mib << 20) + "}");
   }
 
   void note_on_console(const std::string& text) {
@@ -191,6 +222,7 @@ private:
       return;
     }
     drop_left_mirror();
+    if (is_balloon_due_) inflate_after_boot();
     if (waits_for_room_) write_again();
     if (why_halted() != halted_to_send) return;
     const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
@@ -204,6 +236,8 @@ private:
   std::uint64_t looked_ms_ = began_ms_;
   bool has_begun_ = false;
   bool waits_for_room_ = false;
+  bool is_balloon_due_ = false;
+  std::uint64_t greeted_ms_ = 0;
   channels agent_{agent_line};
   std::uint32_t channel_ = 0;
   int client_ = -1;

@@ -11,10 +11,7 @@ constexpr const char* firmware_folder = "/usr/share/OVMF/";
 status check_qemu();
 /// "7.2.15"; empty: there is none.
 std::string qemu_version();
-/// Whether KVM works. To open it proves nothing, so firmware is booted with it: some seconds at
-/// most, once for each boot of the server. For the helper. @errors errc::refused says why not
-status try_kvm();
-/// For the helper.
+/// Describes this server. `has_kvm` is set: `choose_kvm` decides that for each VM.
 host_facts look_at_host();
 
 /// A user that nothing else on this server has: it owns no file.

@@ -78,6 +78,32 @@ status connect_tap(const container& c, const nic& n) {
   return connected && !(n.ingress + n.egress + n.queue).empty() ? tune_tap(c, n) : connected;
 }
 
+status disconnect_tap(const container& c, const nic& n) {
+  const auto where = host_side_of(c, n);
+  // The kernel removes the routes and neighbours of an interface that goes down.
+  auto done = set_interface(where, n.host_name, {"down", "nomaster"});
+  if (done) done = host_net::run(where, {"ip", "addr", "flush", "dev", n.host_name});
+  if (done) forget_taps(container_directory(c.data_dir, c.id), n.device);
+  return done;
+}
+
+status move_tap(const container& c, const nic& was, const nic& n) {
+  const auto router = [&](const nic& of) {
+    return of.type == wire_type ? router_of(c.data_dir, of.link) : std::string{};
+  };
+  const bool is_moved = router(was) != router(n);
+  const bool is_renamed = was.host_name != n.host_name;
+  if (auto valid = is_routed_nic(n) ? check_routed_nic(c, n) : ok(); !valid) return valid;
+  if (auto free = is_renamed ? check_name_is_free(c.uuid, n) : ok(); !free) return free;
+  if (auto done = disconnect_tap(c, was); !done || (!is_moved && !is_renamed)) return done;
+  const storage::descriptor host(::open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
+  const auto host_path = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(host.fd);
+  host_net::arguments settings{"name", n.host_name};
+  if (is_moved)
+    settings.insert(settings.end(), {"netns", router(n).empty() ? host_path : router(n)});
+  return set_interface(host_side_of(c, was), was.host_name, settings);
+}
+
 status tune_tap(const container& c, const nic& n) {
   const bool is_port = n.type == "veth";
   const link_sizes sizes{{}, is_port ? mtu_of_port(n) : "", n.queue.empty() ? "1000" : n.queue};

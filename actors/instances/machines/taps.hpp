@@ -9,6 +9,10 @@ namespace muster::instances::machines {
 result<int> open_tap(const container& c, const nic& n);
 /// It is part of its network from now on.
 status connect_tap(const container& c, const nic& n);
+/// Takes the tap out of its network. The guest keeps its NIC.
+status disconnect_tap(const container& c, const nic& n);
+/// Disconnects the tap of `was`, and gives it the namespace and the name of `n`.
+status move_tap(const container& c, const nic& was, const nic& n);
 /// Filter, rates, queue and MTU.
 status tune_tap(const container& c, const nic& n);
 /// What the server had for interfaces that have gone. @param device empty: for all

@@ -1,5 +1,6 @@
 #include "actors/instances/trees/keeping.hpp"
 
+#include "actors/instances/machines/disk_snapshots.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/parcel.hpp"
 #include "actors/instances/travel/settling.hpp"
@@ -98,6 +99,7 @@ result<instance> source_now(const subject& of, const instance& asked, bool takes
 status take_snapshot(const subject& of, instance_snapshot made) {
   made.was = of.row;
   made.was.head = {};
+  if (of.box.is_machine) return machines::snapshot_disks(of, std::move(made));
   const auto tree = snapshot_tree(made);
   if (auto copied = of.with.driver->keep(of.box, tree); !copied) {
     (void)of.with.driver->drop(of.box, {tree}).ok();
@@ -211,8 +213,10 @@ status take_copy(const subject& of, const orders::create& how) {
 }
 
 status drop_kept(const subject& of, const object& gone) {
-  if (const auto* s = std::get_if<instance_snapshot>(&gone))
-    return of.with.driver->drop(of.box, {snapshot_tree(*s)});
+  if (const auto* s = std::get_if<instance_snapshot>(&gone)) {
+    auto dropped = of.with.driver->drop(of.box, {snapshot_tree(*s)});
+    return dropped && of.box.is_machine ? machines::drop_volume_snapshots(of, *s) : dropped;
+  }
   if (std::get<backup>(gone).stored_on) return ok();  // the member that has the file removes it
   const auto path = backup_path(of.with.data_dir, of.row, std::get<backup>(gone));
   return move_backup_to_trash(of.with.data_dir, path);

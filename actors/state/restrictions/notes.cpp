@@ -24,6 +24,7 @@ constexpr std::pair<std::string_view, note> noted[]{
     {"last_state.power", note::of_itself},
     {"placement", note::of_itself},
     {"rebalance.", note::of_itself},
+    {"snapshot.frozen", note::of_itself},
     {"uuid", note::of_itself},
     {"uuid.generation", note::of_itself},
     {"apply_quota", note::none},

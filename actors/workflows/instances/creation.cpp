@@ -2,6 +2,8 @@
 
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
+#include "actors/instances/machines/changes.hpp"
+#include "actors/instances/machines/machine_driver.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/networks/in_force.hpp"
@@ -122,6 +124,27 @@ status fit_devices(const context& ctx, const caller& by, const row_key& key) {
   return fits ? ok() : ctx.order(by, key, orders::fit{});
 }
 
+/// Returns whether all that a VM could not apply stems from earlier changes, such as of a profile.
+/// Those stay pending, and do not take this edit back.
+bool only_others_failed(const context& ctx, const instance& before, const instance& written) {
+  namespace machines = instances::machines;
+  const auto s = ctx.server().local_view();
+  const auto has =
+      machines::running_hardware(instances::container_of(*s, written, ctx.server().data_dir()));
+  if (!has || has->failed.empty()) return false;
+  const auto was = expand(*s, before);
+  const auto is = expand(*s, written);
+  for (const auto& [subject, why] : has->failed)
+    if (value_in(was.config, subject) != value_in(is.config, subject)) return false;
+  const auto has_failed = [&](const device_map& from, const device_map& to) {
+    return std::ranges::any_of(from, [&](const auto& device) {
+      return has->failed.contains(machines::device_subject(device.first)) &&
+             (!to.contains(device.first) || to.at(device.first) != device.second);
+    });
+  };
+  return !has_failed(was.devices, is.devices) && !has_failed(is.devices, was.devices);
+}
+
 /// Nobody has changed it since.
 bool is_as_written(const instance& now, const instance& written) {
   return now.config == written.config && now.devices == written.devices &&
@@ -167,7 +190,8 @@ status reach_running(const context& ctx, const caller& by, const instance& befor
       !held)
     return fail(held.error().code, "The change is kept, and its limits hold from the next start: " +
                                        held.error().detail);
-  const auto fitted = fit_devices(ctx, by, key);
+  auto fitted = fit_devices(ctx, by, key);
+  if (!fitted && is_machine(written) && only_others_failed(ctx, before, written)) fitted = ok();
   const auto of_interfaces = [](const instance& i) {
     auto config = i.config;
     std::erase_if(config, [](const auto& item) { return !item.first.starts_with("volatile."); });

@@ -2,6 +2,7 @@
 
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
+#include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/applications/log_handover.hpp"
 #include "actors/workflows/instances/creation.hpp"
@@ -36,11 +37,12 @@ std::string arrival_path(const instance& i) {
 status check_volumes_on(const state_view& s, const instance& i, const member& to, bool go_along) {
   const auto devices = expand(s, i).devices;
   const auto root_pool = root_pool_of(devices);
+  const bool is_live = go_along && i.wanted == power::running && wants_live_move(s, i);
   const auto own = volumes_of(s, i);
   auto there = i;
   there.owner = to.id();
   const auto others = volumes_of(s, there);  // of the same names; is_shared: somebody has them
-  go_along = go_along && what_bars_rounds(s, root_pool).empty() &&
+  go_along = go_along && (is_live || what_bars_rounds(s, root_pool).empty()) &&
              s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
   for (const auto& [name, device] : devices) {
     const auto source = value_in(device, "source");
@@ -58,7 +60,8 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
       return fail(errc::bad_request, "Storage volume \"" + source + "\" on \"" + to.name +
                                          "\" is another instance's: rename one of the two");
     }
-    const auto why = at == own.end() ? std::string{} : what_ties(*at, root_pool);
+    const auto why =
+        at == own.end() ? std::string{} : what_ties(*at, is_live ? at->pool : root_pool);
     if (go_along && at != own.end() && why.empty()) continue;
     return fail(errc::bad_request, "Storage volume \"" + source + "\" of the device \"" + name +
                                        "\" is not on \"" + to.name + "\": detach it first" +
@@ -284,9 +287,53 @@ status take_down(const context& ctx, const caller& by, const instance& i, bool f
 
 namespace {
 
+constexpr const char* restarted_by_move = "Virtual machine was restarted by a move";
+
+/// Returns the instance's current record, if nothing keeps it from going to `to`.
+result<instance> movable_record(const context& ctx, const instance& asked, const member& to,
+                                bool is_live) {
+  const auto s = ctx.server().local_view();
+  const auto now = s->row<instance>(asked.head.project, asked.head.id);
+  if (!now) return fail(errc::not_found, "Instance not found");
+  if (now->owner != ctx.server().self())
+    return fail(errc::changed, "The instance has moved meanwhile");
+  auto on_its_way = *now;
+  if (!is_live) on_its_way.wanted = power::stopped;
+  auto may = check_move(*s, on_its_way, to, true);
+  if (may && !is_live) may = check_volumes_go(ctx, *now, to);
+  return may ? result<instance>(*now) : may.error();
+}
+
+/// Records on the new owner whether the VM was restarted although it was to move live.
+void record_restart(const context& ctx, const caller& by, const instance& i, const member& to,
+                    const std::string& reason) {
+  for (const auto& m : ctx.server().local_view()->all<member>())
+    if (state::is_raised(*ctx.server().local_view(), restarted_by_move, m.id(), key_of(i)))
+      (void)ctx.submit(by, settle_warning{restarted_by_move, m.id(), key_of(i)}).ok();
+  if (reason.empty()) return;
+  const auto text = i.name + " was restarted on " + to.name + " and not moved live: " + reason;
+  ctx.log("warning", text);
+  (void)ctx.submit(by, raise_warning{restarted_by_move, to.id(), key_of(i), text, severity::low})
+      .ok();  // the log has it
+}
+
+status move_running_vm(const context& ctx, const caller& by, const instance& i, const member& to,
+                       const string_map& before, const string_map& after) {
+  const bool has_volumes = !volumes_of(*ctx.server().local_view(), i).empty();
+  auto moved = edit_config(ctx, by, key_of(i), before);
+  if (moved) moved = move_live(ctx, by, i, to);
+  if (!moved) return moved;
+  clear_up(ctx, by, i);
+  if (const auto handed = has_volumes ? hand_over_volume_backups(ctx) : ok(); !handed)
+    ctx.log("warning", handed.error().detail);
+  record_restart(ctx, by, i, to, "");
+  return edit_config(ctx, by, key_of(i), after);
+}
+
 /// @param ran what `was_running_key` says while it is stopped
 status stop_and_move(const context& ctx, const caller& by, const instance& asked, const member& to,
-                     const string_map& notes, const char* ran, start_after_move start) {
+                     const string_map& notes, const char* ran, start_after_move start,
+                     const move_policy& policy) {
   string_map before;
   string_map after;
   if (start == start_after_move::at_once) after[was_running_key] = "";
@@ -294,27 +341,20 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
     auto& when = value.empty() ? after : before;
     when[key] = value;
   }
-  // Before it is stopped for nothing.
-  const auto as_it_may_go = [&]() -> result<instance> {
-    const auto s = ctx.server().local_view();
-    const auto now = s->row<instance>(asked.head.project, asked.head.id);
-    if (!now) return fail(errc::not_found, "Instance not found");
-    if (now->owner != ctx.server().self())
-      return fail(errc::changed, "The instance has moved meanwhile");
-    auto may = check_move(*s, *now, to, true);
-    if (may) may = check_volumes_go(ctx, *now, to);
-    return may ? result<instance>(*now) : may.error();
-  };
-  auto i = as_it_may_go();
-  if (i && wants_live_move(*ctx.server().local_view(), *i) && check_live_move(ctx, *i)) {
-    auto moved = edit_config(ctx, by, key_of(*i), before);
-    if (moved) moved = move_live(ctx, by, *i, to);
-    if (moved) clear_up(ctx, by, *i);
-    return moved ? edit_config(ctx, by, key_of(*i), after) : moved;
+  auto i = movable_record(ctx, asked, to, true);
+  auto reason = policy.restart_reason;
+  if (i && reason.empty() && wants_live_move(*ctx.server().local_view(), *i) &&
+      ctx.driver().pid_of(i->head.id) != 0) {
+    const auto may = check_live_move(ctx, *i);
+    if (may) return move_running_vm(ctx, by, *i, to, before, after);
+    reason = may.error().detail;
+    if (policy.is_live_only)
+      return fail(errc::bad_request, "It cannot be moved while it runs, as " + reason);
   }
+  if (i) i = movable_record(ctx, asked, to, false);  // before it is stopped for nothing
   if (i && ctx.driver().pid_of(i->head.id) != 0) {
     send_ahead(ctx, by, *i, to);
-    i = as_it_may_go();
+    i = movable_record(ctx, asked, to, false);
   }
   if (!i) return i.error();
   const bool is_wanted = i->wanted != power::stopped;
@@ -325,18 +365,19 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   const bool starts = start == start_after_move::at_once &&
                       (is_wanted || !value_in(i->config, was_running_key).empty());
   if (auto moved = move_here_to(ctx, by, *i, to, starts); !moved) return moved;
+  if (!reason.empty()) record_restart(ctx, by, *i, to, reason);
   return edit_config(ctx, by, key_of(*i), after);
 }
 
 }  // namespace
 
 status relocate_or_stay(const context& ctx, const caller& by, const instance& i, const member& to,
-                        start_after_move start) {
+                        start_after_move start, const move_policy& policy) {
   const auto alone = ctx.replicas().begin_move(i.head.id);
   if (!alone) return fail(errc::busy, "The instance is being moved already: wait for that");
-  auto moved =
-      stop_and_move(ctx, by, i, to, {{origin_key, ""}, {"volatile.placement", ""}},
-                    start == start_after_move::at_once ? stopped_to_move : stopped_from(i), start);
+  auto moved = stop_and_move(ctx, by, i, to, {{origin_key, ""}, {"volatile.placement", ""}},
+                             start == start_after_move::at_once ? stopped_to_move : stopped_from(i),
+                             start, policy);
   if (moved) return moved;
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (now && now->owner == ctx.server().self() && !value_in(now->config, was_running_key).empty())
@@ -360,8 +401,8 @@ status send_off(const context& ctx, const caller& by, const instance& i, const m
 }
 
 status relocate(const context& ctx, const caller& by, const instance& i, const member& to,
-                const string_map& notes, start_after_move start) {
-  return stop_and_move(ctx, by, i, to, notes, stopped_from(i), start);
+                const string_map& notes, start_after_move start, const move_policy& policy) {
+  return stop_and_move(ctx, by, i, to, notes, stopped_from(i), start, policy);
 }
 
 status start_there(const context& ctx, const caller& by, const instance& i) {

@@ -10,6 +10,12 @@ namespace muster::workflows {
 /// When an instance that ran starts on its new member. `later`: the caller starts it, in order.
 enum class start_after_move : unsigned char { at_once, later };
 
+/// What a move does with a running virtual machine.
+struct move_policy {
+  bool is_live_only = false;     ///< refuse the move rather than restart the VM
+  std::string restart_reason{};  ///< not empty: restart the VM, and record this as the reason
+};
+
 /// Whether anything holds it where it is. @errors errc::bad_request, errc::unavailable
 /// @param with_volumes its custom volumes may go along; else it finds others there
 status check_move(const state_view& s, const instance& i, const member& to,
@@ -21,10 +27,12 @@ status move_here_to(const context& ctx, const caller& by, const instance& i, con
 /// It goes to `to`, and runs there if it ran. Can be repeated. @param notes keys of its config:
 /// with a value, they are there before it goes; without, they are gone when it has come
 status relocate(const context& ctx, const caller& by, const instance& i, const member& to,
-                const string_map& notes, start_after_move start = start_after_move::at_once);
+                const string_map& notes, start_after_move start = start_after_move::at_once,
+                const move_policy& policy = {});
 /// The same; what cannot go runs on where it is.
 status relocate_or_stay(const context& ctx, const caller& by, const instance& i, const member& to,
-                        start_after_move start = start_after_move::at_once);
+                        start_after_move start = start_after_move::at_once,
+                        const move_policy& policy = {});
 /// As `relocate_or_stay`, asked of its owner `from`, which may be this member. Blocks.
 status send_off(const context& ctx, const caller& by, const instance& i, const member& from,
                 const std::string& to, start_after_move start = start_after_move::at_once);

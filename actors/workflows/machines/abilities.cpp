@@ -27,9 +27,9 @@ status check_machines_known(const state_view& s) {
               "virtual machines need a newer version on all members: finish the upgrade");
 }
 
-std::string own_ability() {
+std::string own_ability(const context& ctx) {
   const auto runs = instances::machines::check_qemu();
-  const auto kvm = runs ? instances::machines::check_kvm() : runs;
+  const auto kvm = runs ? instances::machines::check_kvm(ctx.server().data_dir()) : runs;
   json_writer w;
   w.begin_object().field("machines", runs.ok()).field("kvm", kvm.ok());
   const auto supported = host::supported_architectures();
@@ -46,7 +46,7 @@ abilities abilities_of(const context& ctx, const state_view& s) {
   const auto said = ctx.ask_each(
       others, [](const member&) { return "/internal/machines"; }, clock::now() + tried_within);
   for (std::size_t i = 0; i < others.size(); ++i) all[others[i].id()] = ability_in(said[i]);
-  all[ctx.server().self()] = ability_in(own_ability());
+  all[ctx.server().self()] = ability_in(own_ability(ctx));
   return all;
 }
 

@@ -17,7 +17,7 @@ using abilities = std::map<member_id, ability>;
 status check_machines_known(const state_view& s);
 
 /// As JSON. Blocks.
-std::string own_ability();
+std::string own_ability(const context& ctx);
 /// Of all members; who does not answer runs none. Blocks.
 abilities abilities_of(const context& ctx, const state_view& s);
 /// Those with KVM come first.

@@ -1,22 +1,31 @@
 #include "actors/workflows/machines/live_moves.hpp"
 
+#include "actors/instances/machines/changes.hpp"
 #include "actors/instances/machines/copying.hpp"
+#include "actors/instances/machines/fitting.hpp"
 #include "actors/instances/machines/hardware_file.hpp"
 #include "actors/instances/machines/life.hpp"
 #include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/link/pump.hpp"
+#include "actors/node/secrets.hpp"
+#include "actors/workflows/failover/host_checks.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/machines/live_volumes.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/peers/parcel_post.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/limits.hpp"
+#include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/identity.hpp"
 
 #include <fcntl.h>
+#include <filesystem>
 #include <sys/socket.h>
 #include <sys/stat.h>
 
@@ -47,12 +56,18 @@ public:
   status run() {
     if (auto may = check_live_move(ctx_, now().value_or(row_)); !may)
       return fail(errc::bad_request, "It cannot be moved while it runs, as " + may.error().detail);
-    auto done = send_ahead();
+    const auto has = machines::load_hardware(directory_ + machines::run_name);
+    if (!has) return has.error();
+    nodes_ = machines::writable_nodes(*has);
+    auto done = volumes_.plan(row_, *has);
+    if (done) done = volumes_.send();
+    if (done) done = send_ahead();
     fault_point("live.after_files");
     if (done) done = ask("begin");
     if (done) done = copy_and_hand_over();
     if (!done && !has_gone_ && done.error().code != errc::unknown_outcome && is_online())
-      (void)ask("end").ok();                                      // else it ends there by itself
+      (void)ask("end").ok();  // else it ends there by itself
+    if (!done && !has_gone_ && done.error().code != errc::unknown_outcome) volumes_.abandon();
     if (has_gone_) (void)ctx_.driver().stop(box_, true, 0).ok();  // else the next look does
     return done;
   }
@@ -72,7 +87,14 @@ private:
     return ctx_.server().local_view()->row<instance>(row_.head.project, row_.head.id);
   }
 
-  [[nodiscard]] status send_ahead() const {
+  /// The target removes volumes that have waited too long for their record.
+  status keep_volumes() {
+    if (clock::now() < next_keep_) return ok();
+    next_keep_ = clock::now() + std::chrono::minutes(1);
+    return volumes_.keep_waiting();
+  }
+
+  status send_ahead() {
     const auto ahead = "tree-" + std::to_string(wall_ms());
     std::vector<std::pair<std::string, std::string>> trees{
         {ahead, tree_name(box_, instances::layout::copy)}};
@@ -82,10 +104,13 @@ private:
     const auto post =
         parcel_post::begin(ctx_, by_, to_, path("/internal/arrivals/") + "&layout=copy",
                            instances::pool_of(box_.data_dir, box_.id));
-    auto sent = run_machine_verb("keep-ahead", box_, {{"to", ahead}});
-    if (sent)
-      sent =
-          ctx_.driver().send(box_, trees, [&](std::string_view part) { return post->take(part); });
+    auto sent =
+        run_machine_verb("keep-ahead", box_, {{"to", ahead}, {"volumes", volumes_.uuid_lines()}});
+    const auto take = [&](std::string_view part) {
+      const auto kept = keep_volumes();
+      return kept ? post->take(part) : kept;
+    };
+    if (sent) sent = ctx_.driver().send(box_, trees, take);
     if (sent) sent = post->take({});
     (void)ctx_.driver().drop(box_, {ahead}).ok();
     return sent;
@@ -119,30 +144,37 @@ private:
     if (!is_online()) return fail(errc::unavailable, "\"" + to_.name + "\" has gone offline");
     if (clock::now() < next_word_) return ok();
     next_word_ = clock::now() + word_every;
-    return ask("wait");
+    const auto kept = keep_volumes();
+    return kept ? ask("wait") : kept;
   }
 
-  status copy(link::pump& carrier) {
+  /// Gives QEMU a block node that writes to the same disk of the target.
+  status connect_disk(machines::qmp& to, const std::string& node, link::pump& carrier) const {
     using machines::argument;
     const auto disk = line_for("disk", carrier);
     if (!disk) return disk.error();
+    if (auto handed = to.hand("disk", storage::descriptor(*disk).fd); !handed) return handed;
+    return to.tell("blockdev-add", {{"driver", "nbd"},
+                                    {"node-name", machines::copy_node_of(node)},
+                                    {"export", node},
+                                    {"discard", "unmap"},
+                                    argument::object("server", {{"type", "fd"}, {"str", "disk"}})});
+  }
+
+  status copy(link::pump& carrier) {
     machines::qmp to(directory_ + machines::run_name);
     machines::drop_copies(to);
-    auto done = to.hand("disk", storage::descriptor(*disk).fd);
-    if (done)
-      done =
-          to.tell("blockdev-add", {{"driver", "nbd"},
-                                   {"node-name", machines::copy_node},
-                                   {"export", machines::root_node},
-                                   {"discard", "unmap"},
-                                   argument::object("server", {{"type", "fd"}, {"str", "disk"}})});
-    if (done) done = machines::begin_mirror(to, [this] { return goes_on(); });
+    auto done = ok();
+    for (const auto& node : nodes_)
+      if (done) done = connect_disk(to, node, carrier);
+    if (done) done = machines::begin_mirrors(to, nodes_, [this] { return goes_on(); });
+    if (done) volumes_.mark_moved();
     fault_point("live.after_disk");
     const auto memory = done ? line_for("memory", carrier) : done.error();
     if (!memory) return memory.error();
     const storage::descriptor line(*memory);
     next_word_ = clock::now() + word_every;
-    return machines::send_memory(to, line.fd, [this] { return goes_on(); });
+    return machines::send_memory(to, line.fd, nodes_, [this] { return goes_on(); });
   }
 
   status copy_and_hand_over() {
@@ -154,7 +186,8 @@ private:
     if (done) done = copy(*carrier);
     fault_point("live.after_memory");
     const auto last = now().value_or(instance{});
-    if (done && (last.devices != row_.devices || last.wanted != power::running))
+    if (done && (expand(*ctx_.server().local_view(), last).devices != devices_ ||
+                 last.wanted != power::running))
       done = fail(errc::refused, "the instance was changed while it was on its way: try again");
     if (done) done = storage::write_passing_file(halted, machines::halted_to_hand_over);
     if (done) {
@@ -198,6 +231,10 @@ private:
   const instances::container box_;
   const std::string directory_;
   clock::time_point next_word_ = clock::now() + word_every;
+  clock::time_point next_keep_ = clock::now();
+  const device_map devices_ = expand(*ctx_.server().local_view(), row_).devices;
+  live_volumes volumes_{ctx_, by_, to_};
+  std::vector<std::string> nodes_;  ///< the disks that are mirrored
   bool has_gone_ = false;
 };
 
@@ -205,8 +242,15 @@ status wake_machine(const context& ctx, const caller& by, const instance& i, log
   const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
   if (auto there = check_arrived_files(ctx, i); !there) return there;
   if (auto whole = machines::confirm_incoming(directory); !whole) return whole;
+  const auto moved = machines::moved_volumes_in(directory + machines::incoming_name);
+  const auto s = ctx.server().local_view();
+  for (const auto& v : volumes_of(*s, i))
+    if (moved.contains(v.row.uuid))
+      if (auto there = volumes::check_there(places_of(ctx, v.pool, {moved.at(v.row.uuid)})); !there)
+        return there;
   fault_point("live.before_record");
-  const auto taken = ctx.submit(by, carry_instance{key_of(i), ctx.server().self(), expected, {}});
+  const auto taken =
+      ctx.submit(by, carry_instance{key_of(i), ctx.server().self(), expected, moved});
   fault_point("live.after_record");
   if (!taken) return taken.error();
   const auto made = ctx.order(by, key_of(i), instances::orders::create{});
@@ -226,21 +270,18 @@ status check_live_move(const context& ctx, const instance& i) {
   if (i.wanted != power::running || ctx.driver().pid_of(i.head.id) == 0)
     return no("it is paused, or not running");
   const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
-  for (const auto& [name, drive] : box.drives) {
-    const auto source = value_in(drive, "source");
-    if (!source.empty() && !source.ends_with(":config"))
-      return no("its device \"" + name + "\" would stay behind");
-    if (value_in(drive, "io.bus") == "nvme") return no("QEMU moves no disks of type nvme");
-  }
   const auto directory = instances::container_directory(box.data_dir, box.id);
   if (machines::is_halted(directory)) return no("its last move is not settled yet");
-  if (const auto has = machines::load_hardware(directory + machines::run_name);
-      has && has->base.processor == "host" &&
-      std::count(has->base.raw.begin(), has->base.raw.end(), "-cpu") == 0)
-    return no(
-        "it has booted without migration.stateful, with all that this processor has: restart it");
-  return ctx.driver().fits(box) ? ok()
-                                : no("a change of its devices or limits waits for its next start");
+  const auto s = ctx.server().local_view();
+  if (s->only<cluster>().value_or(cluster{}).level < levels::sixth)
+    for (const auto& [name, drive] : box.drives)
+      if (const auto source = value_in(drive, "source");
+          !source.empty() && !source.ends_with(":config"))
+        return no("its device \"" + name + "\" would stay behind until all members are upgraded");
+  const auto has = machines::load_hardware(directory + machines::run_name);
+  if (!has) return no("its hardware is not known: " + has.error().detail);
+  const auto why = machines::live_move_obstacle(*has, box);
+  return why.empty() ? ok() : no(why);
 }
 
 status move_live(const context& ctx, const caller& by, const instance& i, const member& to) {
@@ -269,10 +310,123 @@ status take_machine(const context& ctx, const caller& by, const instance& i,
     machines::end_incoming(directory);
     return ok();
   }
+  if (const auto why = failover::host_obstacle(ctx, *ctx.server().local_view(), i); !why.empty())
+    return fail(errc::refused,
+                "The instance cannot run on \"" + ctx.server().name() + "\": " + why);
   fault_point("live.before_begin");
   const auto begun = run_machine_verb("incoming", box);
   fault_point("live.after_begin");
   return begun;
+}
+
+}  // namespace muster::workflows
+
+namespace muster::workflows {
+
+namespace {
+
+/// Returns the size that the guest sees of a volume that it writes to; otherwise 0.
+result<std::uint64_t> written_bytes(const std::string& run, const volumes::place& files,
+                                    const instances::machines::hardware& has) {
+  namespace machines = instances::machines;
+  for (const auto& [name, one] : has.parts)
+    if (value_in(one.fixed, "volume") == files.directory() && !one.is_read_only() &&
+        one.slot != machines::absent_slot) {
+      machines::qmp qemu(run, "screen");
+      return machines::node_bytes(qemu, machines::node_of_part(name, one));
+    }
+  return std::uint64_t{0};
+}
+
+}  // namespace
+
+status live_volumes::plan(const instance& i, const instances::machines::hardware& has) {
+  const auto s = ctx_.server().local_view();
+  const auto run = instances::container_directory(ctx_.server().data_dir(), i.head.id) +
+                   instances::machines::run_name;
+  for (const auto& v : volumes_of(*s, i)) {
+    const auto files = place_of(ctx_, *s, v.row);
+    const auto bytes = written_bytes(run, files, has);
+    if (!bytes) return bytes.error();
+    if (has_namesake(*s, v.row, to_.id())) {
+      if (*bytes == 0) continue;  // the target compares the contents
+      return fail(errc::bad_request, "Cluster member " + in_quotes(to_.name) +
+                                         " has another storage volume " + in_quotes(v.row.name) +
+                                         ": rename one of the two");
+    }
+    if (std::error_code none;
+        *bytes != 0 && *bytes != std::filesystem::file_size(volumes::disk_in(files), none))
+      return fail(errc::bad_request, "The new size of storage volume " + in_quotes(v.row.name) +
+                                         " waits for the instance's next start: restart it first");
+    auto held = volumes::volume_lock::take(files.directory());
+    if (!held) return held.error();
+    locks_.push_back(*std::move(held));
+    moving_volume one{key_of(v.row), {files}, {to_, v.pool, {}}, *bytes};
+    for (const auto& kept : s->all<volume_snapshot>(within(v.row)))
+      one.from.push_back({files.data_dir, files.pool, kept.uuid});
+    while (one.there.uuids.size() < one.from.size())
+      one.there.uuids.push_back(node::make_uuid({0}));
+    volumes_.push_back(std::move(one));
+  }
+  return ok();
+}
+
+std::string live_volumes::uuid_lines() const {
+  std::string all;
+  for (const auto& v : volumes_)
+    for (std::size_t n = 0; n < v.from.size(); ++n)
+      all += v.from[n].uuid + " " + v.there.uuids[n] + "\n";
+  return all;
+}
+
+status live_volumes::send_one(const moving_volume& v) const {
+  auto from = v.from;
+  auto sent = ok();
+  std::optional<volumes::volume_lock> held;  // it is not left over while it is sent
+  if (v.mirrored_bytes != 0) {
+    from[0].uuid = node::make_uuid({0});
+    sent = volumes::make(from[0], cluster_of(*ctx_.server().local_view()));
+    if (auto lock = volumes::volume_lock::take(from[0].directory())) held.emplace(*std::move(lock));
+    if (sent) sent = volumes::grow_disk(from[0], v.mirrored_bytes);
+  }
+  if (sent) {
+    const auto post = parcel_post::begin(ctx_, by_, to_, target_of(v.there), v.there.pool);
+    sent = volumes::send(from, [&](std::string_view part) { return post->take(part); });
+    if (sent) sent = post->take({});
+  }
+  held.reset();
+  if (v.mirrored_bytes != 0) remove({from[0]});
+  return sent;
+}
+
+status live_volumes::send() const {
+  for (const auto& v : volumes_) {
+    auto sent = send_one(v);
+    if (sent) sent = ask_for_files(ctx_, by_, v.there, "POST");
+    if (!sent) return sent;
+  }
+  return ok();
+}
+
+status live_volumes::keep_waiting() const {
+  for (const auto& v : volumes_)
+    if (auto kept = ask_for_files(ctx_, by_, v.there, "POST"); !kept) return kept;
+  return ok();
+}
+
+void live_volumes::mark_moved() const {
+  for (const auto& v : volumes_) {
+    note_volume(ctx_, v.key);
+    for (std::size_t n = 0; n < v.from.size(); ++n) volumes::note_move(v.from[n], v.there.uuids[n]);
+  }
+}
+
+void live_volumes::abandon() const {
+  for (const auto& v : volumes_) {
+    for (const auto& one : v.from) volumes::note_move(one, "");
+    if (ctx_.online().contains(to_.id()))  // otherwise the target removes them by itself
+      (void)ask_about(ctx_, by_, v.there, "DELETE", "&unrecorded=1").ok();
+  }
 }
 
 }  // namespace muster::workflows

@@ -3,6 +3,7 @@
 #include "actors/instances/boot/priorities.hpp"
 #include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/machines/live_moves.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/replica_wish.hpp"
@@ -44,6 +45,15 @@ std::string local_device(const state_view& s, const instance& i) {
   return {};
 }
 
+/// A VM with `migration.stateful` takes its volumes along, but no writable file of this server.
+bool has_movable_disks(const state_view& s, const instance& i) {
+  const auto devices = expand(s, i).devices;
+  return wants_live_move(s, i) && std::ranges::none_of(devices, [](const auto& device) {
+           const auto source = value_in(device.second, "source");
+           return source.starts_with('/') && !source.ends_with(".iso");
+         });
+}
+
 std::string move_obstacle(const state_view& s, const instance& i, const member& to) {
   if (const auto may = check_move(s, i, to, true); !may) return may.error().detail;
   if (replica_wish_of(s, i).count != 0 || holds_application_data(s, i))
@@ -55,21 +65,18 @@ std::string move_obstacle(const state_view& s, const instance& i, const member& 
 
 evacuation_step plan_step(const state_view& s, const instance& i, const std::string& requested,
                           failover::start_planner& planner) {
-  auto mode = requested.empty() || requested == "auto"
-                  ? value_in(expand(s, i).config, "cluster.evacuate")
-                  : requested;
-  if (!is_evacuation_mode(mode)) mode = "auto";
+  const auto mode = evacuation_mode_of(s, i, requested);
   evacuation_step step;
   step.instance = key_of(i);
   step.force = mode == "force-stop";
   step.was_running = intent_of(i) != power::stopped || i.config.contains(was_running_key);
   if (awaits_promotion(i) || std::ranges::count(stopping_modes, mode) != 0) return step;
-  if (const auto device = mode == "auto" ? local_device(s, i) : ""; !device.empty()) {
-    step.reason = "its device \"" + device + "\" is on this server";
-    return step;
-  }
-  step.must_move = true;
+  const auto device = mode == "auto" ? local_device(s, i) : "";
+  if (!device.empty()) step.reason = "its device \"" + device + "\" is on this server";
+  if (!device.empty() && !has_movable_disks(s, i)) return step;
   const auto to = planner.choose(i, [&](const member& m) { return move_obstacle(s, i, m); });
+  if (!to && !device.empty()) return step;
+  step.must_move = true;
   step.target = to ? to->target.id() : member_id{};
   step.reason = to ? to->reason : to.error().detail;
   return step;
@@ -79,6 +86,14 @@ evacuation_step plan_step(const state_view& s, const instance& i, const std::str
 
 bool is_evacuation_mode(std::string_view mode) {
   return std::ranges::count(moving_modes, mode) + std::ranges::count(stopping_modes, mode) != 0;
+}
+
+std::string evacuation_mode_of(const state_view& s, const instance& i,
+                               const std::string& requested) {
+  auto mode = requested.empty() || requested == "auto"
+                  ? value_in(expand(s, i).config, "cluster.evacuate")
+                  : requested;
+  return is_evacuation_mode(mode) ? mode : "auto";
 }
 
 result<evacuation_plan> plan_for_member(const context& ctx, const state_view& s, const member& from,

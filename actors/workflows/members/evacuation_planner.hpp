@@ -6,6 +6,9 @@ namespace muster::workflows {
 
 /// Returns whether an evacuation can be requested with this mode.
 bool is_evacuation_mode(std::string_view mode);
+/// Returns the mode for one instance: the requested one, or else its `cluster.evacuate`.
+std::string evacuation_mode_of(const state_view& s, const instance& i,
+                               const std::string& requested);
 /// Plans the evacuation of a member, in the order of `boot.stop.priority`. Blocks.
 /// @param mode empty or "auto": each instance's `cluster.evacuate`
 result<evacuation_plan> plan_for_member(const context& ctx, const state_view& s, const member& from,

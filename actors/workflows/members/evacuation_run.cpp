@@ -2,6 +2,7 @@
 
 #include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/instances/moves.hpp"
+#include "actors/workflows/machines/live_moves.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/placement/placement.hpp"
@@ -16,7 +17,7 @@ class evacuation_run {
 public:
   evacuation_run(const context& ctx, const caller& by, const evacuation_plan& plan,
                  node::operations::handle& h)
-      : ctx_(ctx), by_(by), operation_(h), self_(ctx.server().self()) {
+      : ctx_(ctx), by_(by), operation_(h), self_(ctx.server().self()), mode_(plan.mode) {
     for (const auto& step : plan.steps) steps_[step.instance.id] = step;
   }
 
@@ -82,19 +83,42 @@ private:
     return replaced.ok();
   }
 
+  [[nodiscard]] bool is_live_candidate(const instance& i) const {
+    return wants_live_move(*ctx_.server().local_view(), i) && ctx_.driver().pid_of(i.head.id) != 0;
+  }
+
+  /// With the mode "live-migrate", a VM that has `migration.stateful` moves live or keeps running
+  /// here. Every other restart of a VM that was to move live is recorded.
+  [[nodiscard]] move_policy policy_for(const instance& i) const {
+    if (!is_machine(i) || ctx_.driver().pid_of(i.head.id) == 0) return {};
+    const bool asks_live =
+        evacuation_mode_of(*ctx_.server().local_view(), i, mode_) == "live-migrate";
+    if (!is_live_candidate(i)) return {false, asks_live ? "migration.stateful is not set" : ""};
+    if (asks_live) return {true};
+    const auto may = check_live_move(ctx_, i);
+    return {false, may ? "" : may.error().detail};
+  }
+
   void clear_out(const instance& listed) {
     const auto step = step_of(listed);
     if (is_replaced(listed, step)) return;
-    if (step.target) move_out(step);
-    const auto i = current(step.instance);
-    if (!i || i->owner != self_) return;
+    auto policy = policy_for(listed);
+    if (step.target) move_out(step, policy);
+    auto i = current(step.instance);
+    if (step.target && i && i->owner == self_ && is_live_candidate(*i) && !policy.is_live_only &&
+        policy.restart_reason.empty()) {
+      policy.restart_reason = error_of(*i);  // a restart elsewhere is better than a stop here
+      move_out(step, policy);
+      i = current(step.instance);
+    }
+    if (!i || i->owner != self_ || policy.is_live_only) return;
     report_progress(operation_, "Stopping \"" + i->name + "\"");
     if (const auto down = take_down(ctx_, by_, *i, step.force); !down)
       set_error(*i, down.error().detail);
   }
 
   /// Tries the planned target first, and others if the move fails.
-  void move_out(const evacuation_step& step) {
+  void move_out(const evacuation_step& step, const move_policy& policy) {
     std::map<member_id, std::string> failed;
     for (auto i = current(step.instance);
          i && i->owner == self_ && failed.size() < targets_tried_max; i = current(step.instance)) {
@@ -108,8 +132,13 @@ private:
           origin_on_leaving(*s, *i, s->row<member>({}, {self_.value}).value_or(member{}));
       const auto moved = relocate(
           ctx_, by_, *i, to->target, {{origin_key, origin}, {choice_key, to->reason}},
-          ordered_.contains(i->head.id) ? start_after_move::later : start_after_move::at_once);
+          ordered_.contains(i->head.id) ? start_after_move::later : start_after_move::at_once,
+          policy);
       set_error(*i, moved ? "" : moved.error().detail);
+      if (moved && !policy.restart_reason.empty()) {
+        const std::lock_guard guard(lock_);
+        restarted_ += (restarted_.empty() ? "" : ", ") + i->name;
+      }
       if (moved) return;
       failed[to->target.id()] = moved.error().detail;
       if (const auto now = current(step.instance); now && now->owner != self_)
@@ -192,6 +221,7 @@ private:
     report_progress(
         operation_,
         std::to_string(moved) + " moved" +
+            (restarted_.empty() ? "" : " (restarted, not live: " + restarted_ + ")") +
             (replaced_ == 0 ? "" : ", " + std::to_string(replaced_) + " replaced") +
             (here.empty() ? "" : ", " + std::to_string(here.size()) + " stopped" + stayed));
     const auto name = ctx_.server().name();
@@ -212,11 +242,13 @@ private:
   const caller& by_;
   node::operations::handle& operation_;
   member_id self_;
+  std::string mode_;
   std::map<object_id, evacuation_step> steps_;
   std::set<object_id> ordered_;
   mutable std::mutex lock_;
   std::map<object_id, std::string> errors_;
   std::size_t replaced_ = 0;
+  std::string restarted_;  ///< names of the VMs that were to move live, and did not
 };
 
 }  // namespace

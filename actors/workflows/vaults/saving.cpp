@@ -1,10 +1,12 @@
 #include "actors/workflows/vaults/saving.hpp"
 
+#include "actors/instances/machines/machine_driver.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
 #include "actors/node/recovery/restore.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/stage.hpp"
 #include "actors/workflows/vaults/saved_record.hpp"
+#include "actors/workflows/volumes/volume_moments.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -23,7 +25,7 @@ class kept_files {
 public:
   kept_files(const context& ctx, saved_record of) : record(std::move(of)), ctx_(ctx) {}
 
-  /// Volumes that others use, too, stand still with them.
+  /// Containers that use the volumes are paused for the copy. VMs are not: QEMU copies their disks.
   status take_own(const caller& by, const row_key& what) {
     std::vector<row_key> still;
     if (record.it) still.push_back(what);
@@ -36,7 +38,9 @@ public:
         by, still.front(),
         instances::orders::stand_still{[self, what, still] { return self->copy_own(what, still); },
                                        {still.begin() + 1, still.end()},
-                                       !record.volumes.empty()});
+                                       std::ranges::any_of(record.volumes, [](const auto& v) {
+                                         return v.row.content.empty();
+                                       })});
     if (!done) return done;
     record = self->record;
     shown = self->shown;
@@ -100,9 +104,15 @@ private:
           instances::unpacked_directory(c.data_dir, c.pool, c.image) + "/rootfs";
   }
 
-  status copy_volume(const saved_volume& v, const std::vector<row_key>& still) {
+  /// Volumes that the saved VM writes to. They are copied together with its root disk.
+  struct vm_volumes {
+    instances::machines::volume_copies copies;
+    std::vector<volumes::volume_lock> locks;
+  };
+
+  status copy_volume(const saved_volume& v, const std::vector<row_key>& still, vm_volumes& later) {
     const auto from = place_of(ctx_, *ctx_.server().local_view(), v.row);
-    const auto held = volumes::volume_lock::take(from.directory());
+    auto held = volumes::volume_lock::take(from.directory());
     if (!held) return held.error();
     for (const auto& user : users_now())
       if (std::find(still.begin(), still.end(), user) == still.end())
@@ -111,9 +121,16 @@ private:
     if (!to) return to.error();
     const auto copy = *to + "/volume";
     shown.options["show:" + v.folder()] = copy + "/files";
-    if (storage::make_like(from.directory(), copy)) return ok();
+    const auto writer = vm_writing_to(ctx_, from, still);
+    if (!writer && storage::make_like(from.directory(), copy)) return ok();
     ::mkdir(copy.c_str(), 0711);
-    return volumes::copy_folder(from.files(), copy + "/files");
+    if (!writer) return volumes::copy_folder(from.files(), copy + "/files");
+    if (!record.it || record.it->head.id != writer->id)
+      return instances::machines::copy_disks(*writer, {}, {},
+                                             {{from.directory(), copy + "/files"}});
+    later.copies.emplace_back(from.directory(), copy + "/files");
+    later.locks.push_back(*std::move(held));
+    return ok();
   }
 
   /// Its turn has come: it is what the records say now.
@@ -123,8 +140,9 @@ private:
     if (!now || now->volumes.size() != record.volumes.size())
       return fail(errc::changed, "it was changed while it waited for its turn");
     record = *std::move(now);
+    vm_volumes later;
     for (const auto& v : record.volumes)
-      if (auto copied = copy_volume(v, still); !copied) return copied;
+      if (auto copied = copy_volume(v, still, later); !copied) return copied;
     if (!record.it) return ok();
     auto c = instances::container_of(*s, *record.it, ctx_.server().data_dir());
     c.pool = instances::pool_of(c.data_dir, c.id);
@@ -136,7 +154,9 @@ private:
       if (auto there = ctx_.driver().bring_unpacked(c, c.id); !there) return there;
     const auto to = stage_in(c.pool);
     if (!to) return to.error();
-    if (auto kept = ctx_.driver().keep(c, "own", {}, *to); !kept) return kept;
+    auto kept = later.copies.empty() ? ctx_.driver().keep(c, "own", {}, *to)
+                                     : instances::machines::copy_disks(c, "own", *to, later.copies);
+    if (!kept) return kept;
     show_root(c, instances::files_in(*to + "/own"), is_over_image);
     return ok();
   }

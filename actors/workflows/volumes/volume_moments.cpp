@@ -1,5 +1,6 @@
 #include "actors/workflows/volumes/volume_moments.hpp"
 
+#include "actors/instances/machines/machine_driver.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/volumes.hpp"
 
@@ -34,10 +35,26 @@ status copy_beside(const context& ctx, const volume& v, const volumes::place& to
   for (const auto& user : who_runs(ctx, v))
     if (std::find(still.begin(), still.end(), user) == still.end())
       return fail(errc::changed, "another instance began to use the storage volume");
-  return volumes::copy(from, to, cluster_of(*now));
+  const auto writer = vm_writing_to(ctx, from, still);
+  if (!writer) return volumes::copy(from, to, cluster_of(*now));
+  if (auto made = volumes::make(to, cluster_of(*now)); !made) return made;
+  const auto unfinished = volumes::volume_lock::take(to.directory());
+  if (!unfinished) return unfinished.error();
+  return instances::machines::copy_disks(*writer, {}, {}, {{from.directory(), to.files()}});
 }
 
 }  // namespace
+
+std::optional<instances::container> vm_writing_to(const context& ctx, const volumes::place& files,
+                                                  const std::vector<row_key>& users) {
+  const auto s = ctx.server().local_view();
+  for (const auto& key : users)
+    if (const auto i = s->row<instance>(key.project, key.id); i && is_machine(*i))
+      if (auto c = instances::container_of(*s, *i, ctx.server().data_dir());
+          instances::machines::writes_to(c, files.directory()))
+        return c;
+  return std::nullopt;
+}
 
 status copy_now(const context& ctx, const caller& by, const volume& v, const volumes::place& to) {
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
@@ -53,7 +70,8 @@ status copy_now(const context& ctx, const caller& by, const volume& v, const vol
     const auto done = ctx.order(by, users.front(),
                                 instances::orders::stand_still{
                                     [&ctx, v, to, users] { return copy_beside(ctx, v, to, users); },
-                                    {users.begin() + 1, users.end()}});
+                                    {users.begin() + 1, users.end()},
+                                    v.content.empty()});
     if (done || done.error().code != errc::changed) return done;
   }
   return always_changed();

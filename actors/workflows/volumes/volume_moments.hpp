@@ -25,4 +25,9 @@ private:
   bool is_copy_;
 };
 
+/// Returns the VM among `users` that has a block volume open for writing. Its QEMU can copy the
+/// volume without a pause: see `machines::copy_disks`.
+std::optional<instances::container> vm_writing_to(const context& ctx, const volumes::place& files,
+                                                  const std::vector<row_key>& users);
+
 }  // namespace muster::workflows

@@ -18,6 +18,7 @@
 #include "http/resources/instances/snapshots.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
 #include "http/resources/instances/sources.hpp"
+#include "http/resources/machines/guest_state.hpp"
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/wishes/instance_wishes.hpp"
@@ -448,8 +449,12 @@ result<instance> merged(const state_view& s, const request& r, const instance& n
 }
 
 /// What of a change a running instance gets at its next start.
-std::string what_waits(const state_view& s, const instance& before, const instance& after) {
-  const auto keys = keys_that_wait(expand(s, before).config, expand(s, after).config);
+std::string what_waits(api& a, const state_view& s, const instance& before, const instance& after) {
+  auto keys = keys_that_wait(expand(s, before).config, expand(s, after).config);
+  if (is_machine(after))
+    for (auto& key :
+         device_keys_that_wait(instances::container_of(s, after, a.server().data_dir())))
+      keys.push_back(std::move(key));
   if (keys.empty()) return {};
   json_writer w;
   return w.begin_object().field("waits_for_restart", keys).end_object().take();
@@ -464,7 +469,7 @@ response change_running(api& a, const request& r, const json_object& body) {
     if (!there) return no_instance();
     auto next = merged(*state->state, r, *there, body);
     if (!next) return error(next.error());
-    const auto waits = what_waits(*state->state, *there, *next);
+    const auto waits = what_waits(a, *state->state, *there, *next);
     auto done = a.submit(r, replace_object{*next, there->head.modified});
     if (!done && done.error().code == errc::changed && attempt < attempts_max) continue;
     if (!done) return error(done.error());
@@ -498,7 +503,7 @@ response update_instance(api& a, const request& r, const state_view& s, const in
   const auto expected = r.header("if-match").empty() ? log_index{} : i.head.modified;
   auto o = a.new_operation("Updating instance", project_name(s, i.head.project));
   o.resources["instances"] = {instance_json::url(s, i)};
-  const auto waits = is_running ? what_waits(s, i, *next) : std::string{};
+  const auto waits = is_running ? what_waits(a, s, i, *next) : std::string{};
   return a.start_operation(
       std::move(o),
       [&a, r, i = *next, before = i, expected, waits](node::operations::handle& h) -> status {

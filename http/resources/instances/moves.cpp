@@ -110,7 +110,9 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   }
   return begin_about(a, s, i, "Migrating instance", "", "",
                      [&a, by, i, wish, to, runs, notes = choice_in(chosen)] {
-                       if (runs) return workflows::relocate_or_stay(a.work(), by, i, *to);
+                       if (runs)
+                         return workflows::relocate_or_stay(
+                             a.work(), by, i, *to, workflows::start_after_move::at_once, {true});
                        return workflows::remake_and_move(a.work(), by, i, wish, to, notes);
                      });
 }

@@ -3,8 +3,10 @@
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/instances/limits/cgroups.hpp"
 #include "actors/instances/machines/agent_calls.hpp"
+#include "actors/instances/machines/changes.hpp"
 #include "actors/instances/machines/disk_files.hpp"
 #include "actors/instances/machines/hardware.hpp"
+#include "actors/instances/machines/machine_driver.hpp"
 #include "actors/instances/machines/machine_files.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -78,6 +80,14 @@ void write_guest_network(json_writer& w, const instances::container& c, const gu
 
 }  // namespace
 
+std::vector<std::string> device_keys_that_wait(const instances::container& c) {
+  std::vector<std::string> all;
+  for (const auto& [subject, why] : instances::machines::pending_changes_of(c))
+    if (subject.starts_with("devices.") && why == instances::machines::at_next_start)
+      all.push_back(subject);
+  return all;
+}
+
 void write_machine_state(json_writer& w, const instances::container& c,
                          const std::optional<instances::usage>& use) {
   namespace machines = instances::machines;
@@ -111,6 +121,7 @@ void write_machine_state(json_writer& w, const instances::container& c,
   w.field("pid", std::int64_t{u.pid}).field("processes", use ? guest.processes : 0);
   w.key("cpu").begin_object().field("usage", u.cpu_ns);
   w.field("allocated_time", use ? machines::cpus_of(c.config) * second_ns : 0).end_object();
+  w.field("pending_changes", machines::pending_changes_of(c));
   w.field("started_at", render::time_or_zero(u.started_ms)).key("os_info");
   if (guest.system.empty())
     w.null();

@@ -8,5 +8,7 @@ namespace muster::http {
 /// outside. Blocks for a moment. @param use none: it does not run
 void write_machine_state(json_writer& w, const instances::container& c,
                          const std::optional<instances::usage>& use);
+/// Returns the device keys that a running VM gets at its next start, as "devices.NAME.KEY".
+std::vector<std::string> device_keys_that_wait(const instances::container& c);
 
 }  // namespace muster::http

@@ -26,9 +26,9 @@ upgrade_answer api::open_machine(const request& r) {
 }
 
 void add_machine_routes(router& routes, api& a) {
-  routes.add("GET", "/internal/machines", [](const request&, const captures&) {
+  routes.add("GET", "/internal/machines", [&a](const request&, const captures&) {
     response out;
-    out.body = workflows::own_ability();
+    out.body = workflows::own_ability(a.work());
     return out;
   });
   routes.add("POST", "/internal/machines/{id}", [&a](const request& r, const captures&) {

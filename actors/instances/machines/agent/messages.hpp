@@ -13,6 +13,7 @@ enum class said : char {
   state = 's',    ///< answered with lines
   freeze = 'z',   ///< answered when file systems are frozen; they thaw with the connection's end
   wake = 'w',     ///< processors and memory that have come are to be used
+  ping = 'p',     ///< answered by the connection's end, as every kind that an agent does not know
   command = 'c',  ///< user, group, folder, terminal, number of variables, these, the command
   input = '0',    ///< empty: that was all
   output = '1',

@@ -1,0 +1,235 @@
+"""Changes, copies and faults of a running virtual machine that writes to its disks and pings. Emulated."""
+import glob
+import json
+import os
+import subprocess
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, Optional
+
+from loopback import wait_for
+from yard import BIOS, Yard, ask_qemu
+
+GATEWAY = "10.91.0.1"
+DATA_WRITER = "while :; do date >>/mnt/log && sync /mnt/log || echo failed >>/run/errors; usleep 100000; done"
+PINGER = f"while :; do ping -c 1 -W 1 {GATEWAY} >/dev/null 2>&1 && echo >>/run/pongs; usleep 200000; done"
+APPLIED, PENDING, REFUSED = "applied", "pending", "refused"
+# For each key: a new value, and what becomes of it. A refused value is invalid for this device of any VM.
+DISK_KEYS = {
+    "boot.priority": ("5", PENDING), "initial.gid": ("1", APPLIED), "initial.mode": ("0700", APPLIED), "initial.uid": ("1", APPLIED),
+    "initial.user.note": ("x", APPLIED), "initial.zfs.block_mode": ("true", APPLIED), "io.bus": ("virtio-blk", PENDING), "io.cache": ("unsafe", PENDING),
+    "limits.max": ("200MB", APPLIED), "limits.read": ("300MB", APPLIED), "limits.write": ("400MB", APPLIED), "path": ("/x", REFUSED),
+    "pool": ("second", PENDING), "propagation": ("rslave", APPLIED), "raw.mount.options": ("noatime", REFUSED), "readonly": ("true", PENDING),
+    "recursive": ("true", APPLIED), "required": ("false", APPLIED), "shift": ("true", APPLIED), "size": ("1GiB", REFUSED),
+    "size.state": ("1GiB", APPLIED), "source": ("spare", PENDING)}
+NIC_KEYS = {
+    "boot.priority": ("3", PENDING), "host_name": ("renamed0", APPLIED), "hwaddr": ("02:00:00:00:00:42", PENDING),
+    "ipv4.address": ("10.91.0.77", APPLIED), "ipv4.routes": ("198.51.100.0/24", APPLIED), "ipv4.routes.external": ("203.0.113.0/24", APPLIED),
+    "ipv6.address": ("fd42:91::77", APPLIED), "ipv6.routes": ("2001:db8:1::/64", APPLIED), "ipv6.routes.external": ("2001:db8:2::/64", APPLIED),
+    "limits.egress": ("90Mbit", APPLIED), "limits.ingress": ("80Mbit", APPLIED), "limits.max": ("70Mbit", APPLIED), "limits.priority": ("1", APPLIED),
+    "mtu": ("1400", PENDING), "name": ("other0", APPLIED), "network": ("br1", APPLIED), "nictype": ("p2p", APPLIED), "parent": ("br1", APPLIED),
+    "queue.tx.length": ("500", APPLIED), "security.acls": ("open", APPLIED), "security.acls.default.egress.action": ("allow", APPLIED),
+    "security.acls.default.ingress.action": ("allow", APPLIED), "security.ipv4_filtering": ("true", APPLIED),
+    "security.ipv6_filtering": ("true", APPLIED), "security.mac_filtering": ("true", APPLIED), "vlan": ("7", APPLIED)}
+
+
+def kernel_has(*commands: str) -> bool:
+    """Tries commands in a network namespace of their own."""
+    return subprocess.run(["unshare", "-n", "sh", "-ec", "; ".join(commands)], capture_output=True).returncode == 0
+
+
+class Devices(unittest.TestCase):
+    """The cases share one guest and run in the order of their names."""
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.yard = Yard(1)
+        cls.addClassCleanup(cls.yard.__exit__, None)
+        incus = cls.incus = cls.yard.incus
+        incus("network", "create", "br0", f"ipv4.address={GATEWAY}/24", "ipv6.address=fd42:91::1/64", "ipv6.dhcp.stateful=true")
+        incus("network", "create", "br1", "ipv4.address=10.95.0.1/24", "ipv6.address=none")
+        incus("network", "create", "lan", "--type=ovn", "ipv4.address=10.92.0.1/24", "ipv6.address=none")
+        incus("network", "acl", "create", "open")
+        incus("storage", "create", "second", "dir")
+        for pool, name, size in (("default", "data", 32), ("default", "spare", 8), ("second", "data", 8)):
+            incus("storage", "volume", "create", pool, name, "--type=block", f"size={size}MiB")
+        incus("profile", "device", "set", "default", "root", "size=128MiB")
+        cls.yard.launch("v1", *BIOS, "-n", "br0")
+        incus("config", "device", "add", "v1", "data", "disk", "pool=default", "source=data")
+        wait_for(lambda: cls.yard.inside("v1", "ls /dev/sdb; true"), 30, 0.3)
+        cls.yard.inside("v1", "mke2fs /dev/sdb >/dev/null 2>&1; mount -t ext4 /dev/sdb /mnt; touch /run/errors /run/pongs")
+        cls.yard.begin_writer("v1")
+        for script in (DATA_WRITER, PINGER):
+            cls.yard.inside("v1", 'script=$(cat); setsid sh -c "$script" </dev/null >/dev/null 2>&1 &', script)
+        cls.run_directory = os.path.dirname(os.readlink(f"/proc/{cls.yard.shown('v1', '/state')['pid']}/fd/2"))
+
+    def inside(self, script: str) -> str:
+        return self.yard.inside("v1", script)
+
+    def pending(self) -> dict[str, str]:
+        return self.yard.shown("v1", "/state")["pending_changes"]
+
+    def hardware(self) -> str:
+        return self.inside("cat /sys/class/net/eth*/ifindex /sys/class/net/eth*/address; ls /sys/block | grep '^[sv]d'")
+
+    def assert_guest_works(self, hardware: str) -> None:
+        def counts() -> list[int]:
+            return [int(n) for n in self.inside("for f in /lines /mnt/log /run/pongs; do wc -l <$f; done").split()]
+        before = counts()
+        wait_for(lambda: all(now > then for now, then in zip(counts(), before)), 60, 0.2)
+        self.assertEqual(self.inside("cat /run/errors; dmesg | grep -i 'I/O error'; true"), "")
+        self.assertEqual(self.hardware(), hardware)
+
+    def patch(self, name: str, device: dict[str, str]) -> Any:
+        return self.yard[0].unix(90).ask("PATCH", "/1.0/instances/v1", {"devices": {name: device}})
+
+    def change_and_change_back(self, name: str, changes: dict[str, Optional[str]], key: str, outcome: str) -> None:
+        hardware, device = self.hardware(), self.yard.shown("v1")["expanded_devices"][name]
+        answer = self.patch(name, {k: v for k, v in {**device, **changes}.items() if v is not None})
+        try:
+            self.assertEqual(answer.status == 200, outcome != REFUSED, answer.body)
+            wanted = [f"devices.{name}.{'source' if key == 'pool' else key}"] if outcome == PENDING else []
+            self.assertEqual(list(self.pending()), wanted)
+            if outcome == PENDING:
+                self.assertEqual(answer.metadata["waits_for_restart"], wanted)
+                self.assert_guest_works(hardware)
+        finally:
+            self.assertEqual(self.patch(name, device).status, 200)
+        self.assertEqual(self.pending(), {})
+        self.assert_guest_works(hardware)
+
+    def test_1_every_device_key_is_applied_or_pending_and_the_guest_keeps_its_devices(self) -> None:
+        documented = self.yard[0].unix().get("/1.0/metadata/configuration").metadata["configs"]["devices"]
+        for kind, table in (("disk", DISK_KEYS), ("nic", NIC_KEYS)):
+            keys = {next(iter(row)) for row in documented[kind]["keys"]}
+            self.assertEqual({key for key in keys if not key.endswith("*")} - set(table), set())
+        bridge = "ip link add b type bridge"
+        unsupported = set() if kernel_has(bridge + " vlan_filtering 1") else {"vlan"}
+        if not kernel_has(bridge, "tc qdisc add dev b ingress", "tc filter add dev b parent ffff: matchall action police rate 1mbit burst 64k"):
+            unsupported |= {"limits.egress", "limits.max"}
+        for key, (value, outcome) in DISK_KEYS.items():
+            with self.subTest(disk=key):
+                self.change_and_change_back("data", {key: value}, key, outcome)
+        for key, (value, outcome) in NIC_KEYS.items():
+            more = {"nictype": {"network": None}, "parent": {"network": None, "nictype": "bridged"}}.get(key, {})
+            with self.subTest(nic=key):
+                self.change_and_change_back("eth0", {key: value, **more}, key, REFUSED if key in unsupported else outcome)
+        with self.subTest(nic="to an ovn network"):
+            self.change_and_change_back("eth0", {"network": "lan"}, "mtu", PENDING if self.incus("network", "get", "lan", "bridge.mtu").strip() else APPLIED)
+        with self.subTest(nic="routed"):
+            self.change_and_change_back("eth0", {"network": None, "nictype": "routed", "ipv4.address": "192.0.2.9"}, "nictype", APPLIED)
+
+    def test_2_a_pending_or_failed_change_blocks_neither_a_filter_nor_a_later_edit(self) -> None:
+        def forges() -> bool:
+            return self.inside(f"ping -c 1 -W 3 -I 10.91.0.250 {GATEWAY} >/dev/null && echo passes; true") == "passes"
+        self.inside("ip addr add 10.91.0.250/24 dev eth0")
+        wait_for(forges, 30)
+        self.incus("profile", "device", "set", "default", "root", "io.cache=unsafe")
+        self.incus("profile", "set", "default", "limits.cpu=200")
+        wait_for(lambda: "room for" in self.incus("warning", "list", "-f", "json"), 30, 0.3)
+        self.incus("config", "device", "set", "v1", "eth0", "security.ipv4_filtering=true")
+        self.assertFalse(forges())
+        self.assertEqual(sorted(self.pending()), ["devices.root.io.cache", "limits.cpu"])
+        self.incus("config", "device", "unset", "v1", "eth0", "security.ipv4_filtering")
+        self.incus("profile", "unset", "default", "limits.cpu")
+        self.incus("profile", "device", "unset", "default", "root", "io.cache")
+        wait_for(lambda: self.pending() == {}, 30, 0.3)
+
+    def test_3_a_nic_that_the_guest_releases_after_a_refused_removal_is_plugged_in_again(self) -> None:
+        def nics() -> list[str]:
+            return self.inside("cat /sys/class/net/eth*/ifindex").split()
+        self.incus("config", "device", "add", "v1", "second", "nic", "nictype=p2p")
+        before = wait_for(lambda: len(nics()) == 2 and nics(), 30, 0.3)
+        self.incus("pause", "v1")
+        self.assertIn("resume the instance first", self.incus.run("config", "device", "remove", "v1", "second").stderr)
+        self.incus("start", "v1")
+        ask_qemu(self.run_directory, "stop")  # a guest that is too slow
+        self.assertIn("does not let go", self.incus.run("config", "device", "remove", "v1", "second").stderr)
+        ask_qemu(self.run_directory, "cont")
+        wait_for(lambda: len(nics()) == 2 and nics() != before, 60, 0.3)
+        self.incus("config", "device", "remove", "v1", "second")
+
+    def read_from_disk(self, disk: str, offset_mib: int, path: str) -> str:
+        part = os.path.join(self.yard.folder, "part")
+        subprocess.run(["dd", f"if={disk}", f"of={part}", "bs=1M", f"skip={offset_mib}", "status=none"], check=True)
+        subprocess.run(["e2fsck", "-fy", part], capture_output=True)
+        return subprocess.run(["debugfs", "-R", f"cat {path}", part], capture_output=True, text=True).stdout.strip()
+
+    def disks(self, pattern: str) -> set[str]:
+        return set(glob.glob(f"{self.yard[0].dir}/{pattern}"))
+
+    def assert_copies_have_unsynced_files(self, mark: str, *copy: Any) -> None:
+        patterns = ("containers/i*[0-9]/**/root.img", "containers/i*[0-9]/snapshots/*/root.img", "storage-pools/default/custom/*/files/disk")
+        before = set().union(*map(self.disks, patterns))
+        self.inside(f"echo {mark} >/root/{mark}; echo {mark} >/mnt/{mark}")
+        for step in copy:
+            step()
+        new = set().union(*map(self.disks, patterns)) - before
+        root, = (path for path in new if path.endswith("root.img"))
+        volume, = (path for path in new if os.path.getsize(path) == 32 << 20)
+        self.assertEqual([self.read_from_disk(root, 32, f"/root/{mark}"), self.read_from_disk(volume, 0, f"/{mark}")], [mark, mark])
+
+    def test_4_a_snapshot_covers_all_disks_under_one_freeze(self) -> None:
+        self.assert_copies_have_unsynced_files("snapped", lambda: self.incus("snapshot", "create", "v1", "all"))
+        self.assertEqual(self.yard.shown("v1", "/snapshots/all")["config"]["volatile.snapshot.frozen"], "true")
+        self.assertIn("v1-all", self.incus("storage", "volume", "snapshot", "list", "default", "data"))
+        self.incus("copy", "v1/all", "of-snapshot", "-d", "data,source=spare")
+        self.incus("delete", "of-snapshot")
+        self.incus("snapshot", "delete", "v1", "all")
+        self.assertNotIn("v1-all", self.incus("storage", "volume", "snapshot", "list", "default", "data"))
+
+    def test_5_a_volume_snapshot_is_frozen_and_does_not_pause_the_guest(self) -> None:
+        before = self.disks("storage-pools/default/custom/*/files/disk")
+        self.inside("echo alone >/mnt/alone")
+        self.incus("storage", "volume", "snapshot", "create", "default", "data", "alone")
+        copy, = self.disks("storage-pools/default/custom/*/files/disk") - before
+        self.assertEqual(self.read_from_disk(copy, 0, "/alone"), "alone")
+        self.incus("storage", "volume", "snapshot", "delete", "default", "data", "alone")
+
+    def test_6_a_vault_backup_with_a_volume_and_an_iso_is_frozen(self) -> None:
+        def muster(*arguments: str) -> None:
+            done = self.yard[0].muster("vault", *arguments, timeout=300)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        iso = os.path.join(self.yard.folder, "cd.iso")
+        with open(iso, "wb") as f:
+            f.write(bytes(1 << 16))
+        self.incus("storage", "volume", "import", "default", iso, "cd", "--type", "iso")
+        self.incus("config", "device", "add", "v1", "cd", "disk", "pool=default", "source=cd")
+        os.mkdir(os.path.join(self.yard.folder, "vault"))
+        muster("create", "nas", "--to", os.path.join(self.yard.folder, "vault"), "--every", "never", "--check", "never")
+        self.assert_copies_have_unsynced_files("saved", lambda: muster("run", "nas"), lambda: muster("restore", "nas", "v1", "--as", "restored"))
+
+    def test_7_a_guest_survives_a_reboot_after_its_memory_was_raised_and_lowered(self) -> None:
+        def memory_mib() -> int:
+            return int(self.inside("grep MemTotal /proc/meminfo").split()[1]) >> 10
+        first, boot = memory_mib(), self.yard.boot_id("v1")
+        for mib in (448, 320):
+            self.incus("config", "set", "v1", f"limits.memory={mib}MiB")
+            wait_for(lambda: memory_mib() == first + mib - 192, 60, 0.3)
+        self.incus.run("exec", "v1", "reboot", given="")
+        wait_for(lambda: self.incus.run("exec", "v1", "cat", "/proc/sys/kernel/random/boot_id", given="").stdout.strip() not in ("", boot), 180, 0.5)
+        wait_for(lambda: abs(memory_mib() - first - 128) < 16, 60, 0.3)
+
+    def test_8_with_a_hung_agent_exec_fails_and_a_snapshot_records_that_it_is_not_frozen(self) -> None:
+        self.inside("setsid sh -c 'sleep 1; killall -STOP incus-agent' >/dev/null 2>&1 </dev/null &")
+        time.sleep(5)
+        with ThreadPoolExecutor() as beside:
+            command = beside.submit(self.incus.run, "exec", "v1", "true", given="")
+            self.incus("snapshot", "create", "v1", "hung")
+            self.assertIn("did not answer within 20 s", command.result().stderr)
+        self.assertEqual(self.yard.shown("v1", "/snapshots/hung")["config"]["volatile.snapshot.frozen"], "false")
+        self.assertIn("Virtual machine was copied without a freeze", [w["type"] for w in json.loads(self.incus("warning", "list", "-f", "json"))])
+
+    def test_9_a_member_whose_kvm_has_worked_does_not_emulate(self) -> None:
+        marker = f"{self.yard[0].dir}/kvm-has-worked"
+        has_kvm = self.yard[0].unix(60).get("/internal/machines").json["kvm"]
+        self.assertEqual(os.path.exists(marker), has_kvm)
+        with open(marker, "w"):
+            self.addCleanup(os.unlink, marker)
+        started = self.incus.run("launch", "--empty", "--vm", "v2", *BIOS, given="")
+        self.assertEqual("KVM has worked on this member before" in started.stderr, not has_kvm, started.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()

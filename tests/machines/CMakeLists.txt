@@ -7,6 +7,7 @@ muster_server_test(machines_test machines_test)
 muster_server_test(adopt_test adopt_test CORE_CASES Adopt.test_a_disk_of_each_format Adopt.test_a_container_of_proxmox)
 muster_server_test(moves_test moves_test TIER extended PROPERTIES RUN_SERIAL TRUE)  # its lease is short
 muster_server_test(adopt_inputs_test adopt_inputs_test TIER extended)
+muster_server_test(kvm_trial_test kvm_trial_test TIER long PROPERTIES RUN_SERIAL TRUE)  # the trial has a deadline
 muster_server_test(machine_devices_test machine_devices_test TIER long)
 muster_server_test(live_moves_test live_moves_test TIER long PROPERTIES RUN_SERIAL TRUE)
 set_tests_properties(machine_devices_test live_moves_test PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 1800)

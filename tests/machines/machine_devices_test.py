@@ -14,6 +14,7 @@ from yard import BIOS, Yard, ask_qemu
 GATEWAY = "10.91.0.1"
 DATA_WRITER = "while :; do date >>/mnt/log && sync /mnt/log || echo failed >>/run/errors; usleep 100000; done"
 PINGER = f"while :; do ping -c 1 -W 1 {GATEWAY} >/dev/null 2>&1 && echo >>/run/pongs; usleep 200000; done"
+ASKS_FOR_AN_ADDRESS = "udhcpc -n -q -t 20 -T 1 -s /bin/true 2>&1 | grep 'lease of 10.92.0'"
 APPLIED, PENDING, REFUSED = "applied", "pending", "refused"
 # For each key: a new value, and what becomes of it. A refused value is invalid for this device of any VM.
 DISK_KEYS = {
@@ -84,7 +85,8 @@ class Devices(unittest.TestCase):
     def patch(self, name: str, device: dict[str, str]) -> Any:
         return self.yard[0].unix(90).ask("PATCH", "/1.0/instances/v1", {"devices": {name: device}})
 
-    def change_and_change_back(self, name: str, changes: dict[str, Optional[str]], key: str, outcome: str) -> None:
+    def change_and_change_back(self, name: str, changes: dict[str, Optional[str]], key: str, outcome: str, script: str = "") -> None:
+        """The script must succeed in the guest in between. Without one, a pending change must not disturb the guest."""
         hardware, device = self.hardware(), self.yard.shown("v1")["expanded_devices"][name]
         answer = self.patch(name, {k: v for k, v in {**device, **changes}.items() if v is not None})
         try:
@@ -93,6 +95,9 @@ class Devices(unittest.TestCase):
             self.assertEqual(list(self.pending()), wanted)
             if outcome == PENDING:
                 self.assertEqual(answer.metadata["waits_for_restart"], wanted)
+            if script:
+                self.inside(script)
+            elif outcome == PENDING:
                 self.assert_guest_works(hardware)
         finally:
             self.assertEqual(self.patch(name, device).status, 200)
@@ -116,7 +121,7 @@ class Devices(unittest.TestCase):
             with self.subTest(nic=key):
                 self.change_and_change_back("eth0", {key: value, **more}, key, REFUSED if key in unsupported else outcome)
         with self.subTest(nic="to an ovn network"):
-            self.change_and_change_back("eth0", {"network": "lan"}, "mtu", PENDING if self.incus("network", "get", "lan", "bridge.mtu").strip() else APPLIED)
+            self.change_and_change_back("eth0", {"network": "lan"}, "mtu", PENDING, ASKS_FOR_AN_ADDRESS)
         with self.subTest(nic="routed"):
             self.change_and_change_back("eth0", {"network": None, "nictype": "routed", "ipv4.address": "192.0.2.9"}, "nictype", APPLIED)
 

@@ -69,7 +69,7 @@ private:
     places_.push_back(to);
     if (auto begun = volumes::make(to, of_.box.cluster); !begun) return begun;
     for (const auto& one : {from, to}) {
-      auto held = volumes::volume_lock::take(one.directory());
+      auto held = lock_volume(one.directory(), v.row.name);
       if (!held) return held.error();
       locks_.push_back(*std::move(held));
     }

@@ -96,6 +96,21 @@ status copy_disks(const container& c, const std::string& to, const std::string& 
                                  [](std::string_view) { return ok(); }));
 }
 
+result<container_lock> lock_volume(const std::string& directory, const std::string& name) {
+  std::optional<container_lock> held;
+  const auto is_taken = [&]() -> result<bool> {
+    auto lock = container_lock::take(directory, container_lock::when_held::refuse);
+    if (!lock) return lock.error().code == errc::busy ? result<bool>(false) : lock.error();
+    held.emplace(*std::move(lock));
+    return true;
+  };
+  const auto taken =
+      wait_until(is_taken, std::chrono::seconds(30),
+                 "Storage volume \"" + name + "\" is busy with another operation: try again");
+  if (!held) return taken.error();
+  return *std::move(held);
+}
+
 bool writes_to(const container& c, const std::string& volume) {
   const auto has = running_hardware(c);
   return has && std::ranges::any_of(has->parts, [&](const auto& one) {

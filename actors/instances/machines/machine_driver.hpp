@@ -32,6 +32,9 @@ status check_kvm(const std::string& data_dir = {});
 /// @param to empty: only the volumes are copied
 status copy_disks(const container& c, const std::string& to, const std::string& into,
                   const volume_copies& volumes);
+/// Locks a volume during an instance's turn. Whoever holds the lock may be waiting for that turn,
+/// so the wait ends after 30 s. @errors errc::timed_out
+result<container_lock> lock_volume(const std::string& directory, const std::string& name);
 /// Returns whether the VM runs and has the volume in that directory open for writing.
 bool writes_to(const container& c, const std::string& volume);
 /// Returns the hardware of a VM that runs on this member.

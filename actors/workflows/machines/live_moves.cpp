@@ -5,6 +5,7 @@
 #include "actors/instances/machines/fitting.hpp"
 #include "actors/instances/machines/hardware_file.hpp"
 #include "actors/instances/machines/life.hpp"
+#include "actors/instances/machines/machine_driver.hpp"
 #include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/link/pump.hpp"
@@ -358,7 +359,7 @@ status live_volumes::plan(const instance& i, const instances::machines::hardware
         *bytes != 0 && *bytes != std::filesystem::file_size(volumes::disk_in(files), none))
       return fail(errc::bad_request, "The new size of storage volume " + in_quotes(v.row.name) +
                                          " waits for the instance's next start: restart it first");
-    auto held = volumes::volume_lock::take(files.directory());
+    auto held = instances::machines::lock_volume(files.directory(), v.row.name);
     if (!held) return held.error();
     locks_.push_back(*std::move(held));
     moving_volume one{key_of(v.row), {files}, {to_, v.pool, {}}, *bytes};

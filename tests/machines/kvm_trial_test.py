@@ -1,0 +1,44 @@
+"""The trial of KVM, with a stand-in for /dev/kvm and a QEMU that emulates when it is asked for KVM. Needs root."""
+import os
+import subprocess
+import tempfile
+import unittest
+
+from loopback import BIN
+
+QEMU = "/usr/bin/qemu-system-x86_64"
+STAND_IN = """#!/bin/bash
+echo "$*" >>/run/trials
+[ ! -e /run/broken ] || { echo "KVM internal error"; exit 1; }
+set -- "${@/#kvm/tcg}"
+exec -a qemu /run/qemu -L /usr/share/qemu -L /usr/share/seabios "${@/#host/Nehalem}"
+"""
+# In a mount namespace of its own. $1 is the data directory, and $2 is muster-box.
+SCRIPT = f"""
+mount -t tmpfs none /run; cp {QEMU} /run/qemu; touch /run/trials /run/broken; chmod 666 /run/trials
+mount --bind "$1/qemu" {QEMU}
+mount -t tmpfs none /dev; mknod -m 666 /dev/null c 1 3; mknod -m 666 /dev/urandom c 1 9; touch /dev/kvm; chmod 666 /dev/kvm
+try() {{ "$2" try-kvm "data_dir=$1" 2>>"$1/said" && echo -n works || echo -n fails; echo " $(wc -l </run/trials)"; }}
+try "$@"; try "$@"
+rm /run/broken; touch -d '2 minutes ago' /run/muster-kvm.*
+try "$@"; try "$@"
+rm /run/muster-kvm.*; touch /run/broken
+try "$@"; try "$@"
+"""
+
+
+class KvmTrial(unittest.TestCase):
+    def test_a_failure_is_retried_after_a_minute_and_at_once_where_kvm_has_worked(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            with open(f"{folder}/qemu", "w") as f:
+                f.write(STAND_IN)
+            os.chmod(f"{folder}/qemu", 0o755)
+            done = subprocess.run(["unshare", "-m", "--propagation", "private", "bash", "-ec", SCRIPT, "-", folder, f"{BIN}/muster-box"],
+                                  capture_output=True, text=True, timeout=120)
+            with open(f"{folder}/said") as f:
+                self.assertEqual(done.stdout.splitlines(), ["fails 1", "fails 1", "works 2", "works 2", "fails 3", "fails 4"], done.stderr + f.read())
+            self.assertTrue(os.path.exists(f"{folder}/kvm-has-worked"))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -36,7 +36,8 @@ result<tarball> tarball::open(const file_part& file, const unpack_budget& budget
       return fail(errc::bad_request, "a compression is not built into libarchive");
   t.budget_.bytes = std::min(budget.bytes, (std::uint64_t{1} << 30) + file.bytes * budget.times);
   if (archive_read_open(t.a_.get(), t.bytes_.get(), nullptr, give, nullptr) != ARCHIVE_OK)
-    return fail(errc::bad_request, "Unsupported compression");
+    return archive_errno(t.a_.get()) == EIO ? t.damaged()
+                                            : fail(errc::bad_request, "Unsupported compression");
   return t;
 }
 
@@ -78,10 +79,25 @@ result<archive_entry*> tarball::next() {
   }
 }
 
+/// The tar format ends before the gzip stream does.
+status tarball::read_to_checksum() {
+  for (std::uint64_t read = 0; bytes_->is_gzip();) {
+    const auto part = bytes_->next();
+    if (!part) return fail(part.error().code, "the image cannot be read: " + part.error().detail);
+    if (part->empty()) break;
+    read += part->size();
+    if (read > budget_.bytes) return too_large();
+  }
+  return ok();
+}
+
 result<archive_entry*> tarball::next_of_all() {
   archive_entry* e = nullptr;
   const int code = archive_read_next_header(a_.get(), &e);
-  if (code == ARCHIVE_EOF) return static_cast<archive_entry*>(nullptr);
+  if (code == ARCHIVE_EOF) {
+    const auto whole = read_to_checksum();
+    return whole ? result<archive_entry*>(nullptr) : whole.error();
+  }
   if (code != ARCHIVE_OK && code != ARCHIVE_WARN) return damaged();
   if (auto within = spend(); !within) return within.error();
   if (++entries_ > budget_.entries) return too_large().error();

@@ -47,6 +47,7 @@ private:
   explicit tarball(const unpack_budget& budget) : budget_(budget) {}
   [[nodiscard]] failure damaged() const;
   result<archive_entry*> next_of_all();
+  status read_to_checksum();
   bool is_below(archive_entry* e) const;
   /// What was decompressed so far must lie within the budget.
   status spend();

@@ -369,6 +369,22 @@ BOOST_AUTO_TEST_CASE(damage_behind_the_metadata_is_seen_at_the_import) {
   BOOST_TEST(!storage::inspect_image(at.path / "cut").ok());
 }
 
+BOOST_AUTO_TEST_CASE(a_wrong_gzip_checksum_is_refused) {
+  const folder at;
+  {
+    tar_file t(at.path / "image");
+    archive_write_set_bytes_in_last_block(t.a, 1);
+    t.file("metadata.yaml", metadata);
+    t.file("rootfs/x", "x");
+  }
+  BOOST_TEST(storage::inspect_image(at.path / "image").ok());
+  constexpr std::streamoff checksum_from_end = -8;
+  std::fstream(at.path / "image").seekp(checksum_from_end, std::ios::end) << "none";
+  const auto refused = storage::inspect_image(at.path / "image");
+  BOOST_REQUIRE(!refused.ok());
+  BOOST_TEST(refused.error().detail.find("incorrect data check") != std::string::npos);
+}
+
 BOOST_AUTO_TEST_CASE(metadata_is_checked) {
   for (const char* bad : {"architecture: z80\n", "creation_date: 1\n", "[", "architecture: [a]\n",
                           "architecture: x86_64\ncreation_date: -5\n"}) {

@@ -81,7 +81,10 @@ result<std::unique_ptr<tar_bytes>> tar_bytes::open(const file_part& of) {
   (void)read_at(file.fd, of.from, magic, sizeof magic);
   if (std::string_view(magic, sizeof magic) == "hsqs") return open_squashfs(of, file.fd);
   if (::lseek(file.fd, static_cast<off_t>(of.from), SEEK_SET) < 0) return not_done(of.path);
-  return std::unique_ptr<tar_bytes>(new tar_bytes(std::exchange(file.fd, -1), of.bytes, 0));
+  std::unique_ptr<tar_bytes> opened(new tar_bytes(std::exchange(file.fd, -1), of.bytes, 0));
+  if (std::string_view(magic, sizeof magic).starts_with(gzip_reader::magic))
+    opened->gzip_ = std::make_unique<gzip_reader>([of = opened.get()] { return of->read_block(); });
+  return opened;
 }
 
 result<std::unique_ptr<tar_bytes>> tar_bytes::open_squashfs(const file_part& of, int file) {
@@ -116,7 +119,9 @@ int tar_bytes::wait_for_teller() {
   return state;
 }
 
-result<std::string_view> tar_bytes::next() {
+result<std::string_view> tar_bytes::next() { return gzip_ ? gzip_->next() : read_block(); }
+
+result<std::string_view> tar_bytes::read_block() {
   const auto most = static_cast<std::size_t>(std::min<std::uint64_t>(left_, block_.size()));
   ssize_t n = 0;
   do n = ::read(from_.fd, block_.data(), most);

@@ -1,6 +1,7 @@
 #pragma once
 #include "schemas/basic/result.hpp"
 #include "storage/disk/descriptor.hpp"
+#include "storage/images/parts/gzip_reader.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -31,10 +32,13 @@ public:
   /// Good until the next call; empty at the end. @errors errc::unavailable, errc::bad_request if
   /// the squashfs is damaged
   result<std::string_view> next();
+  /// Whether `next` decompresses, and verifies a checksum when it reaches the end.
+  [[nodiscard]] bool is_gzip() const { return gzip_ != nullptr; }
 
 private:
   tar_bytes(int fd, std::uint64_t left, pid_t teller) : from_(fd), left_(left), teller_(teller) {}
   static result<std::unique_ptr<tar_bytes>> open_squashfs(const file_part& of, int file);
+  result<std::string_view> read_block();
   /// Its exit code.
   int wait_for_teller();
 
@@ -42,6 +46,7 @@ private:
   std::uint64_t left_;
   pid_t teller_;  ///< sqfs2tar; 0: none
   std::vector<char> block_ = std::vector<char>(1u << 18);
+  std::unique_ptr<gzip_reader> gzip_;
 };
 
 }  // namespace muster::storage

@@ -1,0 +1,35 @@
+#pragma once
+#include "schemas/basic/result.hpp"
+
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+struct z_stream_s;
+
+namespace muster::storage {
+
+/// Decompresses gzip and verifies its checksums, which libarchive ignores.
+class gzip_reader {
+public:
+  static constexpr std::string_view magic = "\x1f\x8b\x08";
+  /// Returns the next compressed bytes, which stay valid until the next call. Empty at the end.
+  using source = std::function<result<std::string_view>()>;
+
+  explicit gzip_reader(source from);
+  ~gzip_reader();
+  gzip_reader(const gzip_reader&) = delete;
+  gzip_reader& operator=(const gzip_reader&) = delete;
+
+  /// Valid until the next call; empty at the end. @errors errc::bad_request: it is damaged or cut
+  result<std::string_view> next();
+
+private:
+  source from_;
+  std::unique_ptr<z_stream_s> stream_;
+  bool is_between_members_ = false;  ///< a gzip file may have several
+  std::vector<char> block_ = std::vector<char>(1U << 18);
+};
+
+}  // namespace muster::storage

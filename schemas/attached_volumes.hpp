@@ -3,6 +3,10 @@
 
 namespace muster {
 
+/// `muster adopt` sets this key on the instances and volumes that it creates, and overwrites only
+/// those that still have it. The first use removes it.
+constexpr const char* adopted_unused_key = "user.adopted.unused";
+
 /// A custom volume that an instance has on its member.
 struct attached_volume {
   volume row;

@@ -27,7 +27,7 @@ if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
 endif()
 muster_library(muster_adopt
   SOURCES adopt/api_server.cpp adopt/newcomer.cpp adopt/disks.cpp adopt/archives.cpp adopt/vma.cpp adopt/proxmox.cpp adopt/servers.cpp
-          adopt/attributes.cpp adopt/file_types.cpp adopt/machines.cpp adopt/origins.cpp adopt/ovf.cpp adopt/vmware.cpp
+          adopt/attributes.cpp adopt/disk_checks.cpp adopt/file_types.cpp adopt/machines.cpp adopt/origins.cpp adopt/ovf.cpp adopt/vmware.cpp
   LINKS muster_http)
 add_subdirectory(doctor)
 file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see commands.hpp

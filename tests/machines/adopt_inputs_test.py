@@ -4,6 +4,7 @@ import gzip
 import io
 import lzma
 import os
+import struct
 import subprocess
 import tarfile
 import unittest
@@ -102,6 +103,44 @@ class AdoptInputs(unittest.TestCase):
                             (self.write("cut.raw.xz", lzma.compress(DISK)[:-40]), "damaged"), (self.write("a.txt", b"text"), "no multiple of 512")):
             self.assertIn(named, self.adopt(file, "--firmware", "bios", "--yes", fails=True))
 
+    def test_truncated_disks_and_wrong_checksums_are_refused(self) -> None:
+        full = self.write("full.raw", DISK[:512] + os.urandom((4 << 20) - 512))
+        for name, cut, *options in (("t.qcow2", "", "qcow2"), ("c.qcow2", "", "qcow2", "-c"), ("t.vdi", "", "vdi"), ("s.vmdk", "", "vmdk"),
+                                    ("f.vmdk", "f-flat.vmdk", "vmdk", "-o", "subformat=monolithicFlat")):
+            with self.subTest(name):
+                path, cut = (os.path.join(self.yard.folder, one) for one in (name, cut or name))
+                subprocess.run(["qemu-img", "convert", "-f", "raw", "-O", *options, full, path], check=True)
+                self.adopt(path)
+                os.truncate(cut, os.path.getsize(cut) - (1 << 20))
+                self.assertIn("truncated or damaged", self.adopt(path, fails=True))
+        partition = struct.pack("<B3xB3xII", 0x80, 0x83, 2048, 1)
+        self.assertIn("a partition ends beyond", self.adopt(self.write("short.raw", bytes(446) + partition + DISK[462:]), fails=True))
+        with open(self.container_backup("hostname: crc\n"), "rb") as f:
+            for name, content in (("crc.raw.gz", DISK), ("crc.tar.gz", f.read())):
+                packed = bytearray(gzip.compress(content))
+                packed[-8] ^= 1
+                self.assertIn("incorrect data check", self.adopt(self.write(name, bytes(packed)), "--yes", fails=True))
+
+    def test_the_boot_disk_becomes_the_root_and_descriptors_are_read_as_saved(self) -> None:
+        self.convert("sys disk.vmdk", "-O", "vmdk")
+        subprocess.run(["qemu-img", "create", "-qf", "vmdk", os.path.join(self.yard.folder, "blank.vmdk"), "1M"], check=True)
+        vmx = VMX.replace("base.VMDK", "blank.vmdk").replace("of vmx", "two").replace("00:00:02", "00:00:04")
+        vmx += 'nvme0:0.present = "TRUE"\nnvme0:0.fileName = "sys disk.vmdk"\nscsi0:0.sharing = "multi-writer"\n'
+        said = self.adopt(self.write("two.vmx", vmx.encode("utf-16")), "--network", "lan")
+        self.assertIn("root comes from sys disk.vmdk", said)
+        self.assertIn("scsi0:0.sharing: multi-writer", said)
+        said = self.adopt(self.write("two.vmx", (vmx + 'bios.hddOrder = "scsi0:0"\n').encode("utf-8-sig")), "--network", "lan")
+        self.assertIn("root comes from blank.vmdk", said)
+        cpus = "<Item %s><rasd:ResourceType>3</rasd:ResourceType><rasd:VirtualQuantity>16</rasd:VirtualQuantity></Item>"
+        options = '<Configuration ovf:id="large"/><Configuration ovf:id="small" ovf:default="true"/><VirtualSystem ovf:id="sized"><EulaSection/>'
+        ovf = (OVF % "sys%20disk.vmdk").replace('<VirtualSystem ovf:id="My appliance">', options).replace("00:00:01", "00:00:03")
+        ovf = ovf.replace("<vmw:Config", cpus % 'ovf:configuration="large"' + cpus % 'ovf:bound="max"' + "<vmw:Config")
+        path = self.write("sized.ovf", ovf.encode("utf-16"))
+        self.incus("project", "create", "small", "-c", "limits.disk=2MiB")
+        self.assertIn("limits.disk", self.adopt(path, "--network", "lan", "--project", "small", "--storage", "default", fails=True))
+        self.assertRegex(self.adopt(path, "--network", "lan", "--yes"), "(?s)deployment option large.*EulaSection")
+        self.assertEqual(self.yard.shown("sized")["config"]["limits.cpu"], "2")
+
     def test_an_ova_brings_its_hardware_and_all_disks(self) -> None:
         with tarfile.open(os.path.join(self.yard.folder, "app.ova"), "w") as tar:
             tar.add(self.write("app.ovf", (OVF % "app.vmdk").encode()), "app.ovf")
@@ -188,8 +227,16 @@ class AdoptInputs(unittest.TestCase):
         said = self.adopt(old.dir, "--yes", fails=True)
         self.assertIn("an unrelated instance has the name mine", said)
         self.assertEqual(said.count("has been started here"), 2)
-        self.incus("start", "theirs")
-        self.assertEqual(self.yard.inside("theirs", "cat /v/whose /root/whose").split(), ["here"] * 2)
+        # Neither an export and import, nor a rename, nor a detached volume makes the copies count as unused.
+        export = os.path.join(self.yard.folder, "theirs.tar")
+        for step in (("config", "device", "remove", "theirs", "data"), ("export", "theirs", export), ("delete", "theirs"), ("import", export)):
+            self.incus(*step)
+        self.assertEqual(self.adopt(old.dir, "--yes", fails=True).count("has been started here"), 2)
+        self.incus("rename", "theirs", "ours")
+        self.assertIn("it is here already as ours", self.adopt(old.dir, "--yes", fails=True))
+        self.incus("storage", "volume", "attach", "default", "data-adopted", "ours", "data", "/v")
+        self.incus("start", "ours")
+        self.assertEqual(self.yard.inside("ours", "cat /v/whose /root/whose").split(), ["here"] * 2)
 
 
 if __name__ == "__main__":

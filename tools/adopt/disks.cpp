@@ -2,6 +2,7 @@
 
 #include "actors/instances/box/process.hpp"
 #include "tools/adopt/archives.hpp"
+#include "tools/adopt/disk_checks.hpp"
 #include "tools/adopt/file_types.hpp"
 
 #include <archive.h>
@@ -18,7 +19,10 @@ using namespace std::chrono_literals;
 
 result<std::string> qemu_img(std::vector<std::string> words) {
   words.insert(words.begin(), "qemu-img");
-  return instances::run_program(words, 24h, "qemu-utils");
+  auto said = instances::run_program(words, 24h, "qemu-utils");
+  constexpr std::string_view prefix = "qemu-img: ";  // which the program prints, too
+  if (said || said.error().detail.find(prefix, 1) != prefix.size()) return said;
+  return fail(said.error().code, said.error().detail.substr(prefix.size()));
 }
 
 /// Whether its first bytes name a partition for UEFI. None: they are those of no disk that boots.
@@ -69,6 +73,7 @@ status decompress(const wishes& with, disk_file& disk) {
   const auto in = open_archive(disk.path, false);
   if (!in) return in.error();
   if (archive_filter_code(in->get(), 0) == ARCHIVE_FILTER_NONE) return ok();
+  if (auto whole = check_gzip_checksum(disk.path); !whole) return whole;
   const auto scratch = scratch_file(with);
   if (!scratch) return scratch.error();
   disk.unpacked = std::make_shared<storage::descriptor>(*scratch);
@@ -146,11 +151,13 @@ result<disk_file> inspect_disk(const wishes& with, const std::string& file,
   const auto head = first_sectors(with, disk);
   if (!head) return head.error();
   disk.has_efi = has_efi_partition(*head);
-  if (disk.format != "raw") return disk;
-  if (auto plain = check_not_an_archive(file, *head); !plain) return plain.error();
+  disk.name = std::filesystem::path(file).filename();
+  const bool is_raw = disk.format == "raw";
+  if (auto plain = is_raw ? check_not_an_archive(file, *head) : ok(); !plain) return plain.error();
+  if (auto whole = check_not_truncated(file, disk, *about, *head); !whole) return whole.error();
   std::error_code is_device;
   if (const auto size = std::filesystem::file_size(disk.path, is_device);
-      !is_device && (size == 0 || size % sector != 0))
+      is_raw && !is_device && (size == 0 || size % sector != 0))
     return fail(errc::bad_request, file +
                                        " is no disk that boots and no archive of a known type: its "
                                        "size is no multiple of 512 bytes");

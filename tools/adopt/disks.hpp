@@ -15,6 +15,7 @@ struct disk_file {
   std::uint64_t bytes = 0;
   std::optional<bool> has_efi{};                    ///< none: it has no boot sector
   std::shared_ptr<storage::descriptor> unpacked{};  ///< keeps a decompressed copy
+  std::string name{};                               ///< of the file that the user has
 };
 
 /// Decompresses a disk if needed, and checks it. @param left_out gets what will not be adopted
@@ -43,6 +44,8 @@ status plan_machine(const wishes& with, newcomer& one, const std::vector<machine
 /// that this call has created are deleted again.
 status bring_machine(const wishes& with, const newcomer& one,
                      const std::vector<machine_disk>& disks, const std::vector<int>& files);
+/// Moves the first disk that has a boot sector to the front.
+void put_boot_disk_first(std::vector<disk_file>& files);
 /// Plans a VM whose disks are files, and creates it if that is wished.
 status adopt_machine(const wishes& with, newcomer one, const std::vector<disk_file>& files);
 

@@ -1,5 +1,6 @@
 #include "tools/adopt/file_types.hpp"
 
+#include "schemas/texts/saved_text.hpp"
 #include "tools/adopt/vma.hpp"
 
 #include <archive.h>
@@ -74,12 +75,14 @@ result<adopter> adopter_for_file(const std::string& file) {
   if (!head) return head.error();
   if (head->starts_with(vma_mark)) return adopt_proxmox_machine;
   if (auto disk = check_not_an_archive(file, *head); !disk) return disk.error();
-  if (head->find('\0') != std::string::npos) return adopt_disk;
-  const auto has = [&](const char* text) { return head->find(text) != std::string::npos; };
-  const auto first = head->find_first_not_of("\xef\xbb\xbf \t\r\n");
-  if (first != std::string::npos && (*head)[first] == '<' && has("Envelope")) return adopt_ovf;
-  const bool is_vmx = has("\nconfig.version") || head->starts_with("config.version") ||
-                      has("\nvirtualHW.version") || has_extension(file, ".vmx");
+  const bool is_utf16 = head->starts_with("\xff\xfe") || head->starts_with("\xfe\xff");
+  if (!is_utf16 && head->find('\0') != std::string::npos) return adopt_disk;
+  const auto text = "\n" + texts::as_saved(*head);
+  const auto has = [&](const char* part) { return text.find(part) != std::string::npos; };
+  const auto first = text.find_first_not_of(" \t\r\n");
+  if (first != std::string::npos && text[first] == '<' && has("Envelope")) return adopt_ovf;
+  const bool is_vmx =
+      has("\nconfig.version") || has("\nvirtualHW.version") || has_extension(file, ".vmx");
   return is_vmx ? adopt_vmx : adopt_disk;
 }
 

@@ -73,7 +73,10 @@ status plan_machine(const wishes& with, newcomer& one, const std::vector<machine
   if (!disks[0].bus.empty()) root["io.bus"] = disks[0].bus;
   one.profiles = {"default"};
   settle_alone(with, one);
-  auto checked = one;  // its volumes do not exist yet
+  auto checked = one;  // its volumes do not exist yet, so the root disk stands for their space
+  std::uint64_t bytes = 0;
+  for (const auto& disk : disks) bytes += disk.bytes;
+  checked.devices["root"]["size"] = std::to_string(bytes);
   const auto pool = value_in(one.devices["root"], "pool");
   auto free = ok();
   for (std::size_t n = 1; n < disks.size(); ++n) {
@@ -107,13 +110,23 @@ status bring_machine(const wishes& with, const newcomer& one,
   return done;
 }
 
+void put_boot_disk_first(std::vector<disk_file>& files) {
+  const auto boots = std::ranges::find_if(files, [](auto& f) { return f.has_efi.has_value(); });
+  if (boots != files.end()) std::rotate(files.begin(), boots, boots + 1);
+}
+
 status adopt_machine(const wishes& with, newcomer one, const std::vector<disk_file>& files) {
   if (files.empty()) return fail(errc::bad_request, with.what + " describes no disk");
   std::vector<machine_disk> disks;
   disks.reserve(files.size());
   for (const auto& file : files)
     disks.push_back({"disk" + std::to_string(disks.size()), file.bytes});
-  if (auto may = plan_machine(with, one, disks); !may || !with.does_it) return may;
+  auto may = plan_machine(with, one, disks);
+  for (std::size_t n = 0; files.size() > 1 && n < files.size(); ++n)
+    print("    " + (n == 0 ? "root" : disks[n].device) +
+              (files[n].path.empty() ? " is a new, empty disk" : " comes from " + files[n].name),
+          {});
+  if (!may || !with.does_it) return may;
   std::deque<storage::descriptor> held;
   std::vector<int> raw;
   for (const auto& file : files) {

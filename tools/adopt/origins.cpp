@@ -1,5 +1,6 @@
 #include "tools/adopt/origins.hpp"
 
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/sha256.hpp"
@@ -18,8 +19,20 @@ bool has_origin(const json_object& here, const std::string& origin) {
   return value_in(here.map("config").value_or(string_map{}), origin_key) == origin;
 }
 
+bool is_unused(const json_object& here) {
+  return here.map("config").value_or(string_map{}).contains(adopted_unused_key);
+}
+
 bool has_run(const json_object& here) {
   return here.text("status") != "Stopped" || !here.text("last_used_at").starts_with("1970-");
+}
+
+result<std::string> renamed_copy_of(const wishes& with, const std::string& origin) {
+  const auto all = with.here.list("/1.0/instances" + in_project(with.project));
+  if (!all) return all.error();
+  for (const auto& i : *all)
+    if (has_origin(i, origin)) return i.text("name");
+  return std::string{};
 }
 
 result<std::string> started_user_of(const wishes& with, const std::string& pool,

@@ -13,8 +13,12 @@ std::string origin_on_server(const std::string& server, const std::string& path,
                              const json_object& shown);
 /// Returns whether the object here was adopted from that origin.
 bool has_origin(const json_object& here, const std::string& origin);
-/// Returns whether an instance here has ever been started.
+/// Returns whether an adopted instance or volume still has the key that its first use removes.
+bool is_unused(const json_object& here);
+/// Returns whether an instance here has been started since it was created or restored.
 bool has_run(const json_object& here);
+/// Returns the name of any instance in the project that has this origin, or an empty text.
+result<std::string> renamed_copy_of(const wishes& with, const std::string& origin);
 /// Returns the name of an instance here that uses the volume and has been started, or nothing.
 result<std::string> started_user_of(const wishes& with, const std::string& pool,
                                     const std::string& volume);

@@ -1,5 +1,6 @@
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/texts/saved_text.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/tarball.hpp"
 #include "tools/adopt/archives.hpp"
@@ -11,6 +12,7 @@
 #include <boost/property_tree/xml_parser.hpp>
 
 #include <fcntl.h>
+#include <set>
 #include <sstream>
 
 /// Appliances in the Open Virtualization Format: a descriptor with its disks, or a tar file of
@@ -56,7 +58,7 @@ result<xml_node> read_xml(const std::string& file) {
     return invalid("it has more than " + std::to_string(tags_max) + " tags");
   try {
     namespace xml = boost::property_tree::xml_parser;
-    std::istringstream in(*text);
+    std::istringstream in(texts::as_saved(*text));
     xml_node all;
     xml::read_xml(in, all, xml::trim_whitespace | xml::no_comments);
     return all;
@@ -97,18 +99,14 @@ public:
     const auto name = xml_value(system, "Name");
     one_ = {instance_name_for(name.empty() ? xml_value(system, "id") : name), machine_type};
     one_.left_out = std::move(left_out);
-    for (const char* kind : {"Item", "StorageItem", "EthernetPortItem"})
-      for (const auto* item : elements_named(system, kind))
-        if (auto added = add_item(*item); !added) return added;
-    for (const auto* disk : elements_named(envelope_, "Disk"))
-      if (std::ranges::count(disk_ids_, xml_value(*disk, "diskId")) == 0)
-        disk_ids_.push_back(xml_value(*disk, "diskId"));
+    if (auto added = add_items(system); !added) return added;
     std::vector<disk_file> disks;
     for (const auto& id : disk_ids_) {
       auto disk = disk_called(id);
       if (!disk) return disk.error();
       disks.push_back(*std::move(disk));
     }
+    put_boot_disk_first(disks);
     const auto firmware = read_settings(system);
     set_firmware(
         with_,
@@ -118,6 +116,51 @@ public:
   }
 
 private:
+  /// Returns the id of the default deployment option, and lists the others.
+  std::string default_configuration() {
+    const auto all = elements_named(envelope_, "Configuration");
+    std::string chosen;
+    for (const auto* option : all)
+      if (chosen.empty() || units::is_true(xml_value(*option, "default")))
+        chosen = xml_value(*option, "id");
+    for (const auto* option : all)
+      if (const auto id = xml_value(*option, "id"); id != chosen)
+        one_.left_out.push_back("the deployment option " + id + ": " + chosen + " is used");
+    return chosen;
+  }
+
+  status add_items(const xml_node& system) {
+    for (const auto* os : elements_named(system, "OperatingSystemSection"))
+      if (text_rules::lower(xml_value(*os, "osType")).starts_with("arm"))
+        return fail(errc::bad_request, "Cannot adopt " + with_.what +
+                                           ": its architecture is ARM, and VMs run on x86_64 only");
+    const auto configuration = default_configuration();
+    std::set<std::string> of_other_options;
+    for (const char* kind : {"Item", "StorageItem", "EthernetPortItem"})
+      for (const auto* item : elements_named(system, kind)) {
+        const auto options = xml_value(*item, "configuration");
+        const auto bound = xml_value(*item, "bound");
+        if (bound == "min" || bound == "max") continue;
+        if (!options.empty() &&
+            (" " + options + " ").find(" " + configuration + " ") == std::string::npos)
+          of_other_options.insert(disk_id_of(*item));
+        else if (auto added = add_item(*item); !added)
+          return added;
+      }
+    for (const auto* disk : elements_named(envelope_, "Disk"))
+      if (const auto id = xml_value(*disk, "diskId"); !of_other_options.contains(id)) add_disk(id);
+    return ok();
+  }
+
+  static std::string disk_id_of(const xml_node& item) {
+    const auto resource = xml_value(item, "HostResource");
+    return resource.substr(resource.rfind('/') + 1);
+  }
+
+  void add_disk(const std::string& id) {
+    if (std::ranges::count(disk_ids_, id) == 0) disk_ids_.push_back(id);
+  }
+
   /// Lists the settings outside of the hardware items, and returns the firmware if one is named.
   std::string read_settings(const xml_node& system) {
     std::string firmware;
@@ -131,6 +174,9 @@ private:
       firmware = xml_value(*setting, "type");
     for (const auto* setting : elements_named(system, "AnnotationSection"))
       one_.description = xml_value(*setting, "Annotation");
+    for (const std::string section : {"EulaSection", "BootOrderSection", "OperatingSystemSection",
+                                      "InstallSection", "StartupSection"})
+      if (!elements_named(system, section).empty()) one_.left_out.push_back("its " + section);
     if (!elements_named(system, "Machine").empty())
       one_.left_out.emplace_back("the settings of VirtualBox, but for the firmware");
     return text_rules::lower(firmware);
@@ -150,15 +196,24 @@ private:
       one_.config["limits.memory"] = std::to_string(*bytes >> 20) + "MiB";
     } else if (type == "10") {
       add_described_nic(one_, xml_value(item, "Connection"), xml_value(item, "Address"), model);
+      if (xml_value(item, "AutomaticAllocation") == "false")
+        one_.left_out.push_back("that the NIC " + title + " is disconnected: it will be connected");
     } else if (type == "17" || type == "31") {
-      const auto resource = xml_value(item, "HostResource");
-      disk_ids_.push_back(resource.substr(resource.rfind('/') + 1));
+      add_disk(disk_id_of(item));
     } else if (type == "5" || type == "6" || type == "20") {
       note_other_hardware("the controller " + title + " " + model, true, one_);
     } else {
       one_.left_out.push_back("device " + title + " of resource type " + type);
     }
     return ok();
+  }
+
+  /// The reference is a URI, but some exporters do not encode it.
+  [[nodiscard]] std::string file_name_of(const xml_node& file) const {
+    auto href = xml_value(file, "href");
+    std::error_code none;
+    if (exists(std::filesystem::path(file_).parent_path() / href, none)) return href;
+    return text_rules::percent_decode(href, false).value_or(href);
   }
 
   result<disk_file> disk_called(const std::string& id) {
@@ -170,16 +225,19 @@ private:
       if (!xml_value(*disk, "parentRef").empty())
         return refused("is a delta of another one; export it without snapshots");
       const auto reference = xml_value(*disk, "fileRef");
-      if (reference.empty()) {
-        const auto bytes =
-            ovf_bytes(xml_value(*disk, "capacity"), xml_value(*disk, "capacityAllocationUnits"));
+      const auto bytes =
+          ovf_bytes(xml_value(*disk, "capacity"), xml_value(*disk, "capacityAllocationUnits"));
+      if (reference.empty())
         return bytes ? result<disk_file>(disk_file{"", "raw", *bytes}) : bytes.error();
-      }
       for (const auto* file : elements_named(envelope_, "File")) {
         if (xml_value(*file, "id") != reference) continue;
         if (!xml_value(*file, "chunkSize").empty())
           return refused("is split into chunks; export it as one file");
-        return disk_beside(with_, file_, xml_value(*file, "href"), one_);
+        auto found = disk_beside(with_, file_, file_name_of(*file), one_);
+        if (found && bytes && *bytes > found->bytes)
+          one_.left_out.push_back("the capacity of disk " + id + ", " + std::to_string(*bytes) +
+                                  " bytes: it keeps the size of its file");
+        return found;
       }
     }
     return refused("has no file in the descriptor");

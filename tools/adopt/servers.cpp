@@ -1,4 +1,5 @@
 #include "http/config/volume_keys.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -199,14 +200,14 @@ private:
   /// Returns the name here for a volume: its own, or another if an unrelated volume has that.
   /// @param existing gets the copy that an earlier run has made
   result<std::string> name_here(const std::string& collection, const std::string& name,
-                                const std::string& origin, bool& existing) {
+                                const std::string& origin, std::optional<json_object>& existing) {
     std::string free;
     for (const auto& candidate : {name, name + "-adopted"}) {
       const auto ours = is_new_ && !with_.does_it
                             ? fail(errc::not_found, "")
                             : with_.here.show(path(collection + "/" + percent_encode(candidate)));
       if (!ours && ours.error().code != errc::not_found) return ours.error();
-      existing = ours && has_origin(*ours, origin);
+      if (ours && has_origin(*ours, origin)) existing = *ours;
       if (existing) return candidate;
       if (!ours && free.empty() && !volumes_.contains(path(collection) + candidate))
         free = candidate;
@@ -235,18 +236,20 @@ private:
     const auto pool_here = pool_for(with_, pool);
     const auto here = "storage-pools/" + percent_encode(pool_here) + "/volumes/custom";
     print("volume " + name + " of pool " + pool + ", into pool " + pool_here, left_out);
-    bool existing = false;
+    config[adopted_unused_key] = "true";
+    std::optional<json_object> existing;
     const auto called = name_here(here, name, config[origin_key], existing);
-    const auto user =
-        called && existing ? started_user_of(with_, pool_here, *called) : std::string{};
+    auto user = called && existing ? started_user_of(with_, pool_here, *called) : std::string{};
     if (!called || !user) return note(called ? user.error() : called.error());
     volumes_.insert(path(here) + *called);
     if (*called != name) print("    becomes " + *called + ": an unrelated volume has its name", {});
-    if (existing) print_repetition(user->empty() ? "" : "the instance " + *user);
+    if (!user->empty()) user->insert(0, "the instance ");
+    if (user->empty() && existing && !is_unused(*existing)) *user = "an instance with this volume";
+    if (existing) print_repetition(*user);
     json_writer w;
     w.begin_object().field("name", *called).field("description", shown.text("description"));
     w.field("config", config).field("type", "custom");
-    write_push_source(w, existing);
+    write_push_source(w, existing.has_value());
     const auto from =
         path("storage-pools/" + percent_encode(pool) + "/volumes/custom/" + percent_encode(name));
     const auto done =
@@ -373,7 +376,7 @@ private:
     if (!index) return index.error();
     if (replaces) {
       const auto ours = with_.here.show(path("instances/" + percent_encode(one.name)));
-      if (ours && has_run(*ours))
+      if (ours && (has_run(*ours) || !is_unused(*ours)))
         return fail(errc::refused, "it was started here meanwhile, and stays as it is");
       if (auto gone = delete_copy(one.name); !gone) return gone;
     }
@@ -401,6 +404,7 @@ private:
           "restricted.backups=allow",
           {});
     one.config[origin_key] = origin_on_server(server_, with_.project + "/" + one.name, shown);
+    one.config[adopted_unused_key] = "true";
     one.config[settings_key] = settings_digest(one);
     note(followed ? transfer_instance(one) : followed);
   }
@@ -415,8 +419,17 @@ private:
                                       " here: rename one of the two");
     const bool has_new_settings =
         ours && value_in(config_of(*ours), settings_key) != one.config[settings_key];
-    if (ours) print_repetition(has_run(*ours) ? "it" : "");
-    if (ours && has_run(*ours)) return ok();
+    const bool is_used = ours && (has_run(*ours) || !is_unused(*ours));
+    if (ours) print_repetition(is_used ? "it" : "");
+    if (is_used) return ok();
+    const auto renamed = ours || (is_new_ && !with_.does_it)
+                             ? std::string{}
+                             : renamed_copy_of(with_, one.config[origin_key]);
+    if (!renamed) return renamed.error();
+    if (!renamed->empty()) {
+      print("    it is here already as " + *renamed + ", and gets no changes", {});
+      return ok();
+    }
     if (has_new_settings) print("    its settings have changed there, and replace those here", {});
     if (!with_.does_it) return ours ? ok() : check_preview(one);
     if (ours && !has_new_settings) {  // edits made here stay

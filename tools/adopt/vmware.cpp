@@ -2,6 +2,7 @@
 
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
+#include "schemas/texts/saved_text.hpp"
 #include "storage/identity.hpp"
 
 #include <sstream>
@@ -35,35 +36,43 @@ string_map take_vmx_device(string_map& config, const std::string& device) {
   return own;
 }
 
-/// Returns the names of the devices, with those on SCSI controllers first: they usually boot.
-std::vector<std::string> vmx_devices(const string_map& config) {
+/// Returns the names of the devices: the boot disk, if one is named, then those on SCSI
+/// controllers, which usually boot, then the others.
+std::vector<std::string> vmx_devices(const string_map& config, const std::string& boot_disk) {
   std::vector<std::string> all;
   for (const auto& [key, value] : config)
     if (key.ends_with(".present")) all.push_back(key.substr(0, key.rfind('.')));
-  std::stable_sort(all.begin(), all.end(), [](const std::string& a, const std::string& b) {
-    return std::tuple(!a.starts_with("scsi"), a.size()) <
-           std::tuple(!b.starts_with("scsi"), b.size());
+  std::stable_sort(all.begin(), all.end(), [&](const std::string& a, const std::string& b) {
+    return std::tuple(a != boot_disk, !a.starts_with("scsi"), a.size()) <
+           std::tuple(b != boot_disk, !b.starts_with("scsi"), b.size());
   });
   return all;
 }
 
-status add_vmx_device(const wishes& with, const std::string& name, const string_map& device,
-                      newcomer& to, std::vector<disk_file>& disks) {
-  const auto file = value_in(device, "filename");
+status add_vmx_device(const wishes& with, const std::string& name, string_map device, newcomer& to,
+                      std::vector<disk_file>& disks) {
+  const auto file = taken_from(device, "filename");
+  const auto model = taken_from(device, "virtualdev");
   if (name.starts_with("ethernet")) {
-    const auto fixed = value_in(device, "address");
-    const auto model = value_in(device, "virtualdev");
-    add_described_nic(to, value_in(device, "networkname"),
-                      fixed.empty() ? value_in(device, "generatedaddress") : fixed,
+    const auto fixed = taken_from(device, "address");
+    const auto generated = taken_from(device, "generatedaddress");
+    const bool is_static =
+        text_rules::lower(taken_from(device, "addresstype", "static")) == "static";
+    add_described_nic(to, taken_from(device, "networkname"),
+                      generated.empty() || (is_static && !fixed.empty()) ? fixed : generated,
                       model.empty() ? "vlance" : model);
   } else if (name.find(':') != std::string::npos && has_extension(file, ".vmdk")) {
     auto disk = disk_beside(with, with.what, file, to);
     if (!disk) return disk.error();
     disks.push_back(*std::move(disk));
     note_other_hardware("the controller of " + name, true, to);
-  } else if (!name.starts_with("pcibridge")) {
-    to.left_out.push_back("device " + name + " " + value_in(device, "virtualdev") + file);
+  } else {
+    if (!name.starts_with("pcibridge"))
+      to.left_out.push_back("device " + name + " " + model + file);
+    return ok();
   }
+  device.erase("present");
+  for (const auto& [key, value] : device) to.left_out.push_back(name + "." + key + ": " + value);
   return ok();
 }
 
@@ -88,13 +97,14 @@ void add_described_nic(newcomer& to, const std::string& network, const std::stri
       to.devices[name] = {{"type", "nic"}, {"network", instance_name_for(network).substr(0, 15)}};
   if (!hwaddr.empty()) nic["hwaddr"] = text_rules::lower(hwaddr);
   if (text_rules::lower(model).find("virtio") == std::string::npos)
-    note_other_hardware("the model " + model + " of " + name, false, to);
+    note_other_hardware("the model " + (model.empty() ? "" : model + " ") + "of " + name, false,
+                        to);
 }
 
 status adopt_vmx(const wishes& with) {
   const auto text = storage::read_file(with.what, descriptor_bytes_max);
   if (!text) return text.error();
-  auto config = read_vmx(*text);
+  auto config = read_vmx(texts::as_saved(*text));
   const auto name = taken_from(config, "displayname", std::filesystem::path(with.what).stem());
   newcomer one{instance_name_for(name), machine_type, taken_from(config, "annotation")};
   if (value_in(config, "guestos").starts_with("arm"))
@@ -105,10 +115,12 @@ status adopt_vmx(const wishes& with) {
     one.config["limits.memory"] = taken_from(config, "memsize") + "MiB";
   set_firmware(with, text_rules::lower(taken_from(config, "firmware")) == "efi", one);
   std::vector<disk_file> disks;
-  for (const auto& device : vmx_devices(config))
+  const auto boot_order = text_rules::lower(taken_from(config, "bios.hddorder"));
+  for (const auto& device : vmx_devices(config, boot_order.substr(0, boot_order.find(','))))
     if (const auto own = take_vmx_device(config, device);
         text_rules::lower(value_in(own, "present")) == "true")
       if (auto added = add_vmx_device(with, device, own, one, disks); !added) return added;
+  if (boot_order.empty()) put_boot_disk_first(disks);
   for (const char* about_file : {".encoding", "config.version", "virtualhw.version"})
     config.erase(about_file);
   for (const auto& [key, value] : config) one.left_out.push_back(key + ": " + value);

@@ -1,5 +1,6 @@
 #include "schemas/basic/text_rules.hpp"
 #include "storage/identity.hpp"
+#include "tools/adopt/disk_checks.hpp"
 #include "tools/adopt/file_types.hpp"
 #include "tools/commands/commands.hpp"
 
@@ -54,6 +55,8 @@ status adopt_it(const adopt_options& given) {
       !there)
     return there.error();
   if (auto valid = adopt::check_options(with); !valid) return valid;
+  if (with.does_it && *source != adopt::adopt_server && *source != adopt::adopt_disk)
+    if (auto whole = adopt::check_gzip_checksum(with.what); !whole) return whole;
   (void)std::signal(SIGPIPE, SIG_IGN);
   auto done = (*source)(with);
   if (done)

@@ -1,4 +1,5 @@
 #include "actors/state/commands/carried_volumes.hpp"
+#include "actors/state/commands/first_use.hpp"
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/commands/ownership.hpp"
@@ -104,6 +105,7 @@ outcome handle(transaction& tx, const requestor&, const want_instance& b) {
   if (!row) return no_instance();
   if (tx.level() >= levels::sixth)
     row->resume = b.wanted == power::stopped ? b.resume : power::stopped;
+  if (b.wanted != power::stopped || row->wanted != power::stopped) note_first_use(tx, *row);
   row->wanted = b.wanted;
   if (b.wanted == power::running) row->last_used_ms = tx.stamp_ms();
   tx.put(*row);

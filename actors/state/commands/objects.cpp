@@ -1,3 +1,4 @@
+#include "actors/state/commands/first_use.hpp"
 #include "actors/state/commands/groups.hpp"
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
@@ -181,7 +182,10 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
   if (auto may = check_brought(tx, who, old.get(), next); !may) return refuse(may.error());
   if (auto numbered = number_row(tx, old.get(), next); !numbered) return refuse(numbered.error());
   settle_spread(tx, old.get(), next);
-  if (auto* i = std::get_if<instance>(&next)) resolve_origin(tx, &std::get<instance>(*old), *i);
+  if (auto* i = std::get_if<instance>(&next)) {
+    resolve_origin(tx, &std::get<instance>(*old), *i);
+    if (i->wanted != power::stopped) note_first_use(tx, *i);
+  }
   if (std::holds_alternative<project>(next)) settle_default_profile(tx, old.get(), next);
   tx.put(next);
   follow_network_change(tx, old.get(), next);

@@ -21,6 +21,6 @@ muster_library(muster_box_verbs
   LINKS muster_json muster_differences muster_sftp muster_container_files muster_image_files PkgConfig::LXC)
 
 muster_library(muster_instances
-  SOURCES lxc/container_watch.cpp box/group_moves.cpp lxc/lxc_driver.cpp lxc/driver_pools.cpp exec.cpp instance_kinds.cpp machines/machine_driver.cpp machines/outcomes.cpp machines/disk_snapshots.cpp trees/upkeep.cpp trees/shown_names.cpp trees/keeping.cpp travel/carrying.cpp travel/settling.cpp travel/remaking.cpp
+  SOURCES lxc/container_watch.cpp box/group_moves.cpp lxc/lxc_driver.cpp lxc/driver_pools.cpp exec.cpp instance_kinds.cpp machines/machine_driver.cpp machines/open_volumes.cpp machines/outcomes.cpp machines/disk_snapshots.cpp trees/upkeep.cpp trees/shown_names.cpp trees/keeping.cpp travel/carrying.cpp travel/settling.cpp travel/remaking.cpp
           applications/addresses.cpp applications/endings.cpp applications/output_log.cpp applications/probes.cpp turns/turns.cpp worker.cpp instances_actor.cpp boot/boot_intent.cpp boot/priorities.cpp container_of.cpp devices/node_watch.cpp limits/holding.cpp lost/lost.cpp lost/record_files.cpp order_log.cpp volumes/volume_rounds.cpp
   LINKS muster_box_verbs muster_state_core muster_volumes muster_codec CAF::core)

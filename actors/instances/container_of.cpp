@@ -206,7 +206,9 @@ void add_way(const state_view& state, const instance& row, const string_map& dev
   if (n.type != wire_type || !on) return;
   n.ipv4 = value_in(leases, n.device);
   n.gate = value_in(on->config, "bridge.hwaddr");
-  n.mtu = decimal_in(on->config, "bridge.mtu");
+  const auto most = decimal_in(on->config, "bridge.mtu");
+  if (n.mtu.empty() || units::number(most).value_or(0) < units::number(n.mtu).value_or(0))
+    n.mtu = most;
 }
 
 disk node_of(const std::string& name, const string_map& device) {

@@ -7,8 +7,16 @@ muster_server_test(machines_test machines_test)
 muster_server_test(adopt_test adopt_test CORE_CASES Adopt.test_a_disk_of_each_format Adopt.test_a_container_of_proxmox)
 muster_server_test(moves_test moves_test TIER extended PROPERTIES RUN_SERIAL TRUE)  # its lease is short
 muster_server_test(adopt_inputs_test adopt_inputs_test TIER extended)
-muster_server_test(kvm_trial_test kvm_trial_test TIER long PROPERTIES RUN_SERIAL TRUE)  # the trial has a deadline
-muster_server_test(machine_devices_test machine_devices_test TIER long)
-muster_server_test(live_moves_test live_moves_test TIER long PROPERTIES RUN_SERIAL TRUE)
-set_tests_properties(machine_devices_test live_moves_test PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 1800)
+muster_server_test(kvm_trial_test kvm_trial_test TIER extended PROPERTIES RUN_SERIAL TRUE)  # the trial has a deadline
+
+# CI runs one case of each of these modules. The long tier runs them whole, as their cases build on each other.
+set(run_cases python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py)
+muster_add_test(machine_devices_test TIER extended NEEDS test_programs
+  COMMAND ${run_cases} machine_devices_test --only Devices.test_4_a_snapshot_covers_all_disks_under_one_freeze)
+muster_add_test(live_moves_test TIER extended NEEDS test_programs
+  COMMAND ${run_cases} live_moves_test --only LiveMoves.test_1_a_target_without_the_bridge_is_refused_while_the_guest_runs_on)
+muster_server_test(machine_devices_test_all machine_devices_test TIER long)
+muster_server_test(live_moves_test_all live_moves_test TIER long PROPERTIES RUN_SERIAL TRUE)
+set_tests_properties(machine_devices_test live_moves_test machine_devices_test_all live_moves_test_all
+  PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 1800)
 set_tests_properties(machines_test adopt_inputs_test adopt_test adopt_test_rest moves_test PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 900 COST 100)

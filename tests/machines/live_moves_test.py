@@ -106,6 +106,16 @@ class LiveMoves(unittest.TestCase):
         self.incus("cluster", "restore", here, "--force")
         self.assert_runs_on(here)
 
+    def test_5_with_another_volume_of_the_same_name_it_is_not_evacuated(self) -> None:
+        here, there = self.yard.owner("v1").name, self.other()
+        self.incus("storage", "volume", "create", "default", "data", "--type=block", "size=32MiB", "--target", there)
+        self.addCleanup(self.incus, "storage", "volume", "delete", "default", "data", "--target", there)
+        said = self.incus.run("cluster", "evacuate", here, "--force", timeout=300)
+        self.assertIn("has another storage volume", said.stdout + said.stderr)
+        self.assertEqual(self.yard.owner("v1").name, here)
+        self.incus.run("cluster", "restore", here, "--force", timeout=300)
+        self.assert_runs_on(here)
+
     def test_6_an_iso_of_the_same_name_with_other_contents_is_refused(self) -> None:
         self.import_iso("cd", b"another one", self.other())
         self.assert_move_refused("other contents")

@@ -192,6 +192,14 @@ class Devices(unittest.TestCase):
         self.assertEqual(self.read_from_disk(copy, 0, "/alone"), "alone")
         self.incus("storage", "volume", "snapshot", "delete", "default", "data", "alone")
 
+    def test_5_a_volume_stays_in_use_while_a_new_source_is_pending(self) -> None:
+        self.incus("config", "device", "set", "v1", "data", "source=spare")
+        self.addCleanup(self.incus, "config", "device", "set", "v1", "data", "source=data")
+        self.assertIn("still in use by a running virtual machine", self.incus.run("storage", "volume", "delete", "default", "data").stderr)
+        self.incus("snapshot", "create", "v1", "pending")
+        self.assertIn("v1-pending", self.incus("storage", "volume", "snapshot", "list", "default", "data"))
+        self.incus("snapshot", "delete", "v1", "pending")
+
     def test_6_a_vault_backup_with_a_volume_and_an_iso_is_frozen(self) -> None:
         def muster(*arguments: str) -> None:
             done = self.yard[0].muster("vault", *arguments, timeout=300)

@@ -3,6 +3,7 @@
 #include "actors/instances/instances_actor.hpp"
 #include "actors/instances/machines/hardware_file.hpp"
 #include "actors/instances/machines/machine_driver.hpp"
+#include "actors/instances/machines/open_volumes.hpp"
 #include "actors/instances/machines/outcomes.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/state/volumes.hpp"
@@ -23,9 +24,17 @@ std::string description_for(const instance_snapshot& of) {
   return "Taken with instance snapshot " + of.uuid;
 }
 
+/// A running guest may still write to a disk that is read-only from its next start on.
 bool is_written_by(const container& c, const volumes::place& files) {
-  return std::ranges::any_of(
-      c.disks, [&](const disk& d) { return d.directory == files.directory() && !d.is_read_only; });
+  return writes_to(c, files.directory()) || std::ranges::any_of(c.disks, [&](const disk& d) {
+           return d.directory == files.directory() && !d.is_read_only;
+         });
+}
+
+std::vector<attached_volume> volumes_in_use(const state_view& s, const subject& of) {
+  auto all = volumes_of(s, of.row);
+  for (auto& v : lingering_volumes(s, of.row, of.box.data_dir)) all.push_back(std::move(v));
+  return all;
 }
 
 class vm_snapshot {
@@ -36,7 +45,7 @@ public:
     const auto me = of_.with.acting();
     if (!me) return fail(errc::unavailable, "this server does not act as a member now");
     auto done = of_.with.driver->check_pool(of_.box.pool);
-    for (const auto& v : volumes_of(*me->view, of_.row))
+    for (const auto& v : volumes_in_use(*me->view, of_))
       if (done && v.row.content == "block" && !v.is_shared) done = add_volume(*me->view, v);
     if (done) done = copy_disks(of_.box, snapshot_tree(made_), {}, copies_);
     const auto copy = load_copy_outcome(container_directory(of_.box.data_dir, of_.box.id));
@@ -109,7 +118,7 @@ status snapshot_disks(const subject& of, instance_snapshot made) {
 status drop_volume_snapshots(const subject& of, const instance_snapshot& gone) {
   const auto me = of.with.acting();
   if (!me) return fail(errc::unavailable, "this server does not act as a member now");
-  for (const auto& v : volumes_of(*me->view, of.row))
+  for (const auto& v : volumes_in_use(*me->view, of))
     for (const auto& one : me->view->all<volume_snapshot>(project_id{v.row.head.id.value})) {
       if (gone.uuid.empty() || one.description != description_for(gone)) continue;
       const auto erased =

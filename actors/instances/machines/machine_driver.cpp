@@ -118,6 +118,13 @@ bool writes_to(const container& c, const std::string& volume) {
          });
 }
 
+bool has_open(const container& c, const std::string& volume) {
+  const auto has = running_hardware(c);
+  return has && std::ranges::any_of(has->parts, [&](const auto& one) {
+           return value_in(one.second.fixed, "volume") == volume;
+         });
+}
+
 std::optional<hardware> running_hardware(const container& c) {
   if (!qemu_of(c)) return std::nullopt;
   auto has = load_hardware(container_directory(c.data_dir, c.id) + run_name);

@@ -37,6 +37,8 @@ status copy_disks(const container& c, const std::string& to, const std::string& 
 result<container_lock> lock_volume(const std::string& directory, const std::string& name);
 /// Returns whether the VM runs and has the volume in that directory open for writing.
 bool writes_to(const container& c, const std::string& volume);
+/// Returns whether the VM runs and has the volume in that directory open.
+bool has_open(const container& c, const std::string& volume);
 /// Returns the hardware of a VM that runs on this member.
 std::optional<hardware> running_hardware(const container& c);
 /// Returns `pending_changes` of a VM that runs on this member.

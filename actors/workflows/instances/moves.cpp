@@ -160,6 +160,23 @@ status check_move(const state_view& s, const instance& i, const member& to, bool
   return check_volumes_on(s, i, to, with_volumes);
 }
 
+status check_keeps_disks(const state_view& s, const instance& i, const member& to) {
+  if (!is_machine(i)) return ok();
+  const auto devices = expand(s, i).devices;
+  for (const auto& v : volumes_of(s, i)) {
+    const bool is_written = std::ranges::any_of(devices, [&](const auto& device) {
+      return value_in(device.second, "pool") == v.pool &&
+             value_in(device.second, "source") == v.row.name &&
+             !units::is_true(value_in(device.second, "readonly"));
+    });
+    if (is_written && v.row.content == "block" && has_namesake(s, v.row, to.id()))
+      return fail(errc::bad_request, "Cluster member \"" + to.name +
+                                         "\" has another storage volume \"" + v.row.name +
+                                         "\": rename or delete that one");
+  }
+  return ok();
+}
+
 status bring_image(const context& ctx, const caller& by, const instance& i, const member& to,
                    const instances::container& box, const transfer_kind_now& kind) {
   if (ask_member(ctx, by, to, "GET", arrival_path(i))) return ok();
@@ -342,6 +359,8 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
     when[key] = value;
   }
   auto i = movable_record(ctx, asked, to, true);
+  if (i && !policy.is_aimed_by_user)
+    if (auto keeps = check_keeps_disks(*ctx.server().local_view(), *i, to); !keeps) return keeps;
   auto reason = policy.restart_reason;
   if (i && reason.empty() && wants_live_move(*ctx.server().local_view(), *i) &&
       ctx.driver().pid_of(i->head.id) != 0) {

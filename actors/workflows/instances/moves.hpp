@@ -12,14 +12,18 @@ enum class start_after_move : unsigned char { at_once, later };
 
 /// What a move does with a running virtual machine.
 struct move_policy {
-  bool is_live_only = false;     ///< refuse the move rather than restart the VM
-  std::string restart_reason{};  ///< not empty: restart the VM, and record this as the reason
+  bool is_live_only = false;      ///< refuse the move rather than restart the VM
+  std::string restart_reason{};   ///< not empty: restart the VM, and record this as the reason
+  bool is_aimed_by_user = false;  ///< see `check_keeps_disks`
 };
 
 /// Whether anything holds it where it is. @errors errc::bad_request, errc::unavailable
 /// @param with_volumes its custom volumes may go along; else it finds others there
 status check_move(const state_view& s, const instance& i, const member& to,
                   bool with_volumes = false);
+/// Refuses a member that has another volume with the name of one that this VM writes to. A user
+/// may aim a VM at such a copy, but no automatic move does. @errors errc::bad_request
+status check_keeps_disks(const state_view& s, const instance& i, const member& to);
 /// One of this member, which does not run. Blocks. @param start it there. @errors errc::bad_request
 /// with what holds it
 status move_here_to(const context& ctx, const caller& by, const instance& i, const member& to,

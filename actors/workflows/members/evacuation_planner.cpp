@@ -56,6 +56,7 @@ bool has_movable_disks(const state_view& s, const instance& i) {
 
 std::string move_obstacle(const state_view& s, const instance& i, const member& to) {
   if (const auto may = check_move(s, i, to, true); !may) return may.error().detail;
+  if (const auto keeps = check_keeps_disks(s, i, to); !keeps) return keeps.error().detail;
   if (replica_wish_of(s, i).count != 0 || holds_application_data(s, i))
     for (const auto& v : volumes_of(s, i))
       if (has_namesake(s, v.row, to.id()))

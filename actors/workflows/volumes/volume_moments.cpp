@@ -1,6 +1,7 @@
 #include "actors/workflows/volumes/volume_moments.hpp"
 
 #include "actors/instances/machines/machine_driver.hpp"
+#include "actors/instances/machines/open_volumes.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/volumes.hpp"
 
@@ -11,11 +12,6 @@ namespace muster::workflows {
 namespace {
 
 constexpr int attempts_max = 5;
-
-std::vector<row_key> who_runs(const context& ctx, const volume& v) {
-  return state::users_that_run(*ctx.server().local_view(), v,
-                               [&ctx](object_id id) { return ctx.driver().pid_of(id) != 0; });
-}
 
 failure always_changed() {
   return fail(errc::busy,
@@ -32,7 +28,7 @@ status copy_beside(const context& ctx, const volume& v, const volumes::place& to
   const auto row = ctx.server().local_view()->row<volume>(v.head.project, v.head.id);
   if (!row || row->uuid != v.uuid)
     return fail(errc::conflict, "The storage volume was changed meanwhile; try again");
-  for (const auto& user : who_runs(ctx, v))
+  for (const auto& user : running_users(ctx, v))
     if (std::find(still.begin(), still.end(), user) == still.end())
       return fail(errc::changed, "another instance began to use the storage volume");
   const auto writer = vm_writing_to(ctx, from, still);
@@ -44,6 +40,15 @@ status copy_beside(const context& ctx, const volume& v, const volumes::place& to
 }
 
 }  // namespace
+
+std::vector<row_key> running_users(const context& ctx, const volume& v) {
+  const auto s = ctx.server().local_view();
+  auto all =
+      state::users_that_run(*s, v, [&ctx](object_id id) { return ctx.driver().pid_of(id) != 0; });
+  for (const auto& vm : instances::machines::vms_with_open(*s, v, ctx.server().data_dir()))
+    if (std::ranges::count(all, key_of(vm)) == 0) all.push_back(key_of(vm));
+  return all;
+}
 
 std::optional<instances::container> vm_writing_to(const context& ctx, const volumes::place& files,
                                                   const std::vector<row_key>& users) {
@@ -58,13 +63,13 @@ std::optional<instances::container> vm_writing_to(const context& ctx, const volu
 
 status copy_now(const context& ctx, const caller& by, const volume& v, const volumes::place& to) {
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
-    const auto users = who_runs(ctx, v);
+    const auto users = running_users(ctx, v);
     if (users.empty()) {
       const auto rests = take_at_rest(ctx, v);
       if (rests)
         return volumes::copy(place_of(ctx, *ctx.server().local_view(), v), to,
                              cluster_of(*ctx.server().local_view()));
-      if (who_runs(ctx, v).empty()) return rests.error();
+      if (running_users(ctx, v).empty()) return rests.error();
       continue;
     }
     const auto done = ctx.order(by, users.front(),
@@ -80,10 +85,10 @@ status copy_now(const context& ctx, const caller& by, const volume& v, const vol
 result<std::unique_ptr<moment>> moment::take(const context& ctx, const caller& by,
                                              const volume& v) {
   const auto own = place_of(ctx, *ctx.server().local_view(), v);
-  if (who_runs(ctx, v).empty()) {
+  if (running_users(ctx, v).empty()) {
     auto rests = take_at_rest(ctx, v);
     if (rests) return std::make_unique<moment>(own, *std::move(rests), false);
-    if (who_runs(ctx, v).empty()) return rests.error();
+    if (running_users(ctx, v).empty()) return rests.error();
   }
   const volumes::place copy{own.data_dir, own.pool, node::make_uuid({0})};
   if (auto copied = copy_now(ctx, by, v, copy); !copied) {

@@ -25,6 +25,8 @@ private:
   bool is_copy_;
 };
 
+/// Returns the instances of this member that use the volume, and run or are to run.
+std::vector<row_key> running_users(const context& ctx, const volume& v);
 /// Returns the VM among `users` that has a block volume open for writing. Its QEMU can copy the
 /// volume without a pause: see `machines::copy_disks`.
 std::optional<instances::container> vm_writing_to(const context& ctx, const volumes::place& files,

@@ -2,6 +2,7 @@
 
 #include "actors/instances/files/file_server.hpp"
 #include "actors/instances/lost/lost.hpp"
+#include "actors/instances/machines/open_volumes.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/volumes.hpp"
@@ -35,10 +36,25 @@ void note_volume(const context& ctx, const row_key& v) {
   if (row) instances::note_record(*now, *row, place_of(ctx, *now, *row).directory(), noted);
 }
 
+namespace {
+
+/// Covers the VMs whose configuration no longer names the volume.
+status check_closed(const context& ctx, const volume& v) {
+  const auto s = ctx.server().local_view();
+  if (instances::machines::vms_with_open(*s, v, ctx.server().data_dir()).empty()) return ok();
+  return fail(errc::bad_request,
+              "The storage volume is still in use by a running virtual machine, which changes to "
+              "its new disk source at its next start: restart it first");
+}
+
+}  // namespace
+
 result<volumes::volume_lock> take_at_rest(const context& ctx, const volume& v) {
-  return volumes::take_at_rest([&ctx] { return ctx.server().local_view(); },
-                               [&ctx](object_id id) { return ctx.driver().pid_of(id) != 0; },
-                               ctx.server().data_dir(), v);
+  auto held = volumes::take_at_rest([&ctx] { return ctx.server().local_view(); },
+                                    [&ctx](object_id id) { return ctx.driver().pid_of(id) != 0; },
+                                    ctx.server().data_dir(), v);
+  if (auto closed = held ? check_closed(ctx, v) : ok(); !closed) return closed.error();
+  return held;
 }
 
 result<volumes::volume_lock> take_to_replace(const context& ctx, const volume& v) {
@@ -211,6 +227,9 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
 status delete_volume(const context& ctx, const caller& by, const volume& v) {
   const auto s = ctx.server().local_view();
   const auto files = files_of(ctx, *s, v);
+  // For a volume that a device names, the state machine gives the usual refusal.
+  if (auto closed = state::users_of_volume(*s, v).empty() ? check_closed(ctx, v) : ok(); !closed)
+    return closed;
   note_volume(ctx, key_of(v));
   const auto done = ctx.submit(by, erase_object{key_of(v), {}});
   if (!done) return done.error();

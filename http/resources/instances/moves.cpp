@@ -112,7 +112,8 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
                      [&a, by, i, wish, to, runs, notes = choice_in(chosen)] {
                        if (runs)
                          return workflows::relocate_or_stay(
-                             a.work(), by, i, *to, workflows::start_after_move::at_once, {true});
+                             a.work(), by, i, *to, workflows::start_after_move::at_once,
+                             {.is_live_only = true, .is_aimed_by_user = true});
                        return workflows::remake_and_move(a.work(), by, i, wish, to, notes);
                      });
 }

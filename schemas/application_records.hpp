@@ -22,7 +22,7 @@ struct application_revision {
   bool has_served = false;  ///< all replicas have served with it
   std::string failure;      ///< why its rollout has failed
   /// The volumes that replicas have written to, and the members whose directories they have written
-  /// to. A successor goes where that data is.
+  /// to, the most recent last. A successor goes where that data is.
   std::vector<std::uint64_t> data_volumes;
   std::vector<member_id> data_members;
 

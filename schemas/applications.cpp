@@ -6,6 +6,7 @@
 #include "schemas/expanded.hpp"
 
 #include <algorithm>
+#include <filesystem>
 
 namespace muster {
 
@@ -63,9 +64,11 @@ status set_file_attribute(configured_file& file, std::string_view attribute,
     file.content = value;
   } else if (attribute == "path") {
     if (!value.starts_with('/') || value.ends_with('/') || value.size() > path_max ||
-        (value + "/").find("/../") != std::string::npos || value.find('\t') != std::string::npos)
+        (value + "/").find("/../") != std::string::npos || value.ends_with("/.") ||
+        value.find('\t') != std::string::npos)
       return fail(errc::bad_request, "use the absolute path of a file, without \"..\"");
-    file.path = value;
+    file.path =
+        std::filesystem::path(value.substr(value.find_first_not_of('/') - 1)).lexically_normal();
   } else if (attribute == "mode") {
     const auto digits = value.size() == 4 && value.front() == '0' ? value.substr(1) : value;
     if (digits.size() != 3 || digits.find_first_not_of("01234567") != std::string::npos)
@@ -191,6 +194,14 @@ std::optional<health_check> readiness_check_of(const string_map& config) {
        {"oci.healthcheck.timeout", value_in(config, "oci.healthcheck.timeout")}});
 }
 
+std::vector<std::string> image_volumes_of(const string_map& config) {
+  std::vector<std::string> all;
+  for (const char* key : {"image.oci.volumes", carried_volumes_key})
+    for (auto& path : split_command(value_in(config, key)).value_or(std::vector<std::string>{}))
+      if (std::ranges::count(all, path) == 0) all.push_back(std::move(path));
+  return all;
+}
+
 result<std::vector<configured_file>> configured_files_of(const string_map& config) {
   constexpr std::size_t files_max = 64;
   constexpr unsigned readable_by_all = 0444;
@@ -218,7 +229,14 @@ result<std::vector<configured_file>> configured_files_of(const string_map& confi
   }
   std::vector<configured_file> all;
   all.reserve(files.size());
-  for (auto& [name, file] : files) all.push_back(std::move(file));
+  for (auto& [name, file] : files) {
+    for (const auto& other : all)
+      if ((file.path + "/").starts_with(other.path + "/") ||
+          other.path.starts_with(file.path + "/"))
+        return fail(errc::bad_request, "Invalid key \"oci.files." + name + ".path\": " + file.path +
+                                           " collides with the path of oci.files." + other.name);
+    all.push_back(std::move(file));
+  }
   return all;
 }
 

@@ -18,6 +18,11 @@ std::optional<std::vector<std::string>> split_command(std::string_view line);
 /// One line, whatever they hold.
 std::string join_command(const std::vector<std::string>& words);
 
+/// The volumes of earlier images, which rebuilds have carried over.
+inline constexpr const char* carried_volumes_key = "volatile.image.volumes";
+/// Returns the paths that a rebuild carries over: the volumes of the image and of earlier images.
+std::vector<std::string> image_volumes_of(const string_map& config);
+
 /// Returns the keys that the image of an application container sets: program, user, working
 /// directory, environment and health check. They lie beneath those of profiles.
 string_map image_layer_of(const string_map& config);

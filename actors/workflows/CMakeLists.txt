@@ -19,7 +19,7 @@ muster_library(muster_workflows
           vaults/restic.cpp vaults/saved_record.cpp stage.cpp vaults/saving.cpp vaults/vault_runs.cpp vaults/restoring.cpp vaults/way_back.cpp
           vaults/backup_origins.cpp vaults/disaster_recovery.cpp vaults/restore_checks.cpp vaults/restore_plan.cpp vaults/restore_request.cpp
           vaults/vault_expiry.cpp vaults/vault_jobs.cpp vaults/vault_setup.cpp
-          applications/application_keeper.cpp applications/exclusive_resources.cpp applications/health_keeper.cpp applications/log_handover.cpp applications/readiness.cpp applications/replica_steps.cpp applications/revisions.cpp applications/rollout.cpp
+          applications/application_keeper.cpp applications/data_placement.cpp applications/exclusive_resources.cpp applications/health_keeper.cpp applications/log_handover.cpp applications/readiness.cpp applications/replica_steps.cpp applications/revisions.cpp applications/rollout.cpp
           images/remote/registry.cpp images/remote/registry_logins.cpp images/remote/runtime_config.cpp periodic.cpp
           projects/emptying.cpp recovery/take_up.cpp networks/in_force.cpp
   LINKS muster_events_core muster_failover_core muster_renewal_core muster_json muster_websocket muster_codec muster_node muster_images muster_instances muster_volumes muster_keeper muster_networks muster_scheduler muster_fence muster_host)

@@ -25,13 +25,13 @@ foreach(name abroad applications console incus incusd journeys projects refresh 
     ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/${client}/incus)
 endforeach()
 
-# Applications. The cases that lose a member wait for the offline threshold.
+# Applications. The cases of the long tier wait for the offline threshold or for retries.
 set(with_client_7 FIXTURES_REQUIRED incus_client ENVIRONMENT_MODIFICATION MUSTER_INCUS=set:${CMAKE_SOURCE_DIR}/build/incus-client-7/incus)
 set(run_rollouts python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py rollouts_test)
 muster_server_test(clients_oci_images_test oci_images_test TIER extended PROPERTIES ${with_client_7})
-muster_add_test(clients_rollouts_test TIER extended NEEDS test_programs COMMAND ${run_rollouts} --except LostMember
+muster_add_test(clients_rollouts_test TIER extended NEEDS test_programs COMMAND ${run_rollouts} --except LostMember RemovedMember Data
   PROPERTIES COST 100 ${with_client_7})
-muster_add_test(clients_rollouts_lost_member_test TIER long NEEDS test_programs COMMAND ${run_rollouts} --only LostMember
+muster_add_test(clients_rollouts_lost_member_test TIER long NEEDS test_programs COMMAND ${run_rollouts} --only LostMember RemovedMember Data
   PROPERTIES ${with_client_7})
 muster_add_test(trial_database TIER long NEEDS test_programs COMMAND ../chaos/database PROPERTIES RUN_SERIAL TRUE ${with_client_7})
 

@@ -93,6 +93,8 @@ class OciImages(unittest.TestCase):
         self.launch("db:1", "db")
         self.inside("db", "cd /srv/data; echo rows >table; chown 33:34 table; rm removed; touch /other")
         self.incus("stop", "db")
+        self.registry.make("db:none", [[folder("srv"), link("way", "/srv")]], *command("true" + STAYS))
+        self.incus("rebuild", "ours:db:none", "db")  # it declares no volume, and the next rebuild must still keep the data
         self.incus("rebuild", "ours:db:2", "db")
         self.incus("start", "db")
         self.assertEqual(self.inside("db", "cd /srv/data; echo $(ls . /other 2>/dev/null) $(cat seed table /version) $(stat -c %u:%g . table)"),
@@ -117,6 +119,10 @@ class OciImages(unittest.TestCase):
                          "33 400\ntwo\nlinesa=b")
         self.incus("stop", "files")
         self.assertEqual(self.incus("file", "pull", "files/run/secrets/key.pem", "-"), "")
+        self.assertIn("collides", self.incus.run("config", "set", "files", "oci.files.b.content=x", "oci.files.b.path=/etc//my app/conf/b").stderr)
+        self.incus("config", "set", "files", "oci.files.conf.content=", "oci.files.conf.path=")
+        self.incus("start", "files")
+        self.assertEqual(self.inside("files", "ls '/etc/my app' /run/secrets").split("\n"), ["/etc/my app:", "", "/run/secrets:", "key.pem"])
         for key in ("oci.files.a.path=relative", "oci.files.a.path=/a/../../b", "oci.files.a.mode=4755", "oci.files.a=b", "oci.files.a.owner=1"):
             self.assertIn(key.split("=")[0], self.incus.run("config", "set", "files", key).stderr)
 

@@ -45,6 +45,15 @@ class WithApplications(unittest.TestCase):
     def serving(self, name: str) -> list[dict[str, Any]]:
         return [i for i in self.status(name)["instances"] if i["serving"]]
 
+    def database(self, name: str, *members: str, replicas: int = 1) -> None:
+        for member in members:
+            self.incus("storage", "volume", "create", "default", name, "--target", member)
+        self.create(name, f"data disk pool=default source={name} path=/data", image="writer", replicas=replicas)
+
+    def await_problem(self, name: str, text: str) -> None:
+        wait_for(lambda: text in self.app("status", name), 90, 0.3)
+        self.assertEqual(self.status(name)["state"], "degraded")
+
     def balance(self, name: str) -> None:
         self.incus("network", "load-balancer", "create", "lan", DOOR)
         self.addCleanup(self.incus, "network", "load-balancer", "delete", "lan", DOOR)
@@ -169,6 +178,56 @@ class Rollouts(WithApplications):
         self.app("status", "default", "--project", "gone", "--wait")
         self.incus("project", "delete", "gone", "--force", given="yes\n")
         self.assertNotIn("gone", self.incus("project", "list"))
+
+
+class Data(WithApplications):
+    """Which volume a new replica gets, and when none is started."""
+
+    def test_successors_stay_on_the_volume_that_was_used_last(self) -> None:
+        self.database("recent", "n1", "n2", replicas=2)
+        self.rolled_out("recent")
+        self.incus("profile", "set", "recent", "application.replicas=1")
+        kept, = self.rolled_out("recent")
+        for value in "123":
+            self.incus("profile", "set", "recent", f"environment.A={value}")
+            self.assertEqual([i["location"] for i in self.rolled_out("recent")], [kept["location"]])
+
+    def test_copied_profile_and_detached_replica_get_no_second_writer(self) -> None:
+        self.database("single", "n2")
+        replica, = self.rolled_out("single")
+        self.incus("profile", "copy", "single", "staging")
+        self.await_problem("staging", "also uses")
+        self.assertEqual(self.status("staging")["instances"], [])
+        self.incus("profile", "delete", "staging")
+        self.incus("profile", "remove", replica["name"], "single")
+        self.await_problem("single", f'the instance "{replica["name"]}" also uses')
+        self.incus("delete", "-f", replica["name"])
+        self.assertEqual([i["location"] for i in self.rolled_out("single")], ["n2"])
+
+
+class RemovedMember(WithApplications):
+    def test_data_awaits_promotion_and_lost_data_is_not_replaced_by_an_empty_volume(self) -> None:
+        self.incus("config", "set", "cluster.offline_threshold=10")
+        for name in ("kept", "lost"):
+            self.database(name, "n3")
+        self.incus("profile", "set", "kept", "cluster.replicas=1")
+        (replica,), _ = self.rolled_out("kept"), self.rolled_out("lost")
+        self.incus("storage", "volume", "create", "default", "lost", "--target", "n1")
+        self.c.inside(replica["name"], "echo row >/data/row")
+        wait_for(lambda: self.c[0].muster("replica", "sync", replica["name"]).returncode == 0, 60, 0.5)
+        end_of(self.c[2])
+        wait_for(lambda: "OFFLINE" in self.incus("cluster", "list"), 90, 0.5)
+        self.incus("cluster", "remove", "--force", "--yes", "n3")
+        self.await_problem("lost", "was deleted or lost with its member")
+        self.await_problem("kept", "its files are lost")
+        self.incus("profile", "set", "lost", "environment.A=1")
+        wait_for(lambda: self.status("lost")["revision"] == 2)
+        self.await_problem("lost", "was deleted or lost with its member")
+        promoted = self.c[0].muster("replica", "promote", replica["name"], "--yes", timeout=120)
+        self.assertEqual(promoted.returncode, 0, promoted.stderr)
+        self.assertEqual([i["name"] for i in wait_for(lambda: self.serving("kept"), 60, 0.3)], [replica["name"]])
+        self.assertEqual(self.c.inside(replica["name"], "cat /data/row"), "row")
+        self.app("restart", "lost", "--wait")
 
 
 class LostMember(WithApplications):

@@ -144,9 +144,14 @@ status request_action(const app_options& with, const char* action) {
   if (!done) return done.error();
   const auto image = json_at(*done, "image").value_or("");
   const auto revisions = rows_in(before->object("metadata"), "revisions");
-  if (!revisions.empty() && revisions.back().text("image_name") != image)
+  if (std::string_view(action) == "undo" && !revisions.empty() &&
+      revisions.back().text("image_name") != image)
     std::cerr << "application.image is now " << image << "\n";
   if (with.waits) return show_status(with);
+  if (json_at(*done, "paused") == "true")
+    std::cerr << "The application is paused. No replica is replaced until you run: incus profile "
+                 "unset "
+              << with.name << " application.paused --project " << with.project << "\n";
   std::cout << "Follow the rollout with: muster app status " << with.name << " --wait\n";
   return ok();
 }
@@ -185,7 +190,7 @@ void add_app(CLI::App& app, ended& how) {
   add_action("history", "List the revisions of an application", show_history);
   add_action("undo", "Return to the last revision that has served", undo_rollout)
       ->add_option("--to", with->revision, "Return to this revision instead")
-      ->check(CLI::PositiveNumber);
+      ->check(CLI::Range(1, 1'000'000'000));
   add_action("restart", "Replace all replicas, one at a time", restart_replicas);
 }
 

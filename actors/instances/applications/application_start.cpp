@@ -88,6 +88,26 @@ void replace_inside(const char* path, const std::string& text) {
   (void)storage::write_all(file.fd, text);
 }
 
+/// A mounted file leaves an empty mount point on the root disk, which would hide from the program
+/// that the file was unset. So the paths are listed there, and such leftovers are deleted.
+void remove_unused_mount_points(const std::vector<configured_file>& files) {
+  constexpr const char* list = "/etc/.oci-files";
+  constexpr std::size_t list_bytes_max = 1U << 17;
+  std::vector<std::string> paths;
+  paths.reserve(files.size());
+  for (const auto& file : files) paths.push_back(file.path);
+  std::string listed(list_bytes_max, '\0');
+  const storage::descriptor in(::open(list, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC));
+  listed.resize(storage::read_at(in.fd, 0, listed.data(), listed.size()).value_or(0));
+  for (const auto& path : split_command(listed).value_or(std::vector<std::string>{}))
+    if (struct stat about{}; std::ranges::count(paths, path) == 0 &&
+                             ::lstat(path.c_str(), &about) == 0 && about.st_mode == S_IFREG &&
+                             about.st_size == 0)
+      ::unlink(path.c_str());
+  if (in.fd >= 0) ::unlink(list);
+  replace_inside(list, join_command(paths));
+}
+
 bool is_variable_name(const std::string& name) {
   return name.find_first_not_of(
              "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") ==
@@ -152,6 +172,7 @@ status write_names(const container& c, layout how) {
     replace_inside("/etc/hosts", "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n" +
                                      own + " " + c.host_name + "\n");
     replace_inside("/etc/resolv.conf", resolver_text(c.config));
+    if (const auto files = configured_files_of(c.config)) remove_unused_mount_points(*files);
   };
   if (how == layout::copy || ::geteuid() != 0)
     return work_inside(c, how, [&] {

@@ -328,7 +328,7 @@ status lxc_driver::renew(const container& c, const container& before) {
   if (auto unpacked = unpack(pool, c); !unpacked) return unpacked;
   helper_wish w{c, {{"old_image", before.image}, {"old_tree", before.tree}}, {}, {}};
   if (is_application(c.config) && is_application(before.config))
-    w.command = split_command(value_in(before.config, "image.oci.volumes")).value_or(w.command);
+    w.command = image_volumes_of(before.config);
   return run_long("renew", w, {});
 }
 

@@ -2,16 +2,21 @@
 #include "actors/workflows/applications/renewal_core.hpp"
 #include "actors/workflows/applications/revisions.hpp"
 
-/// What two replicas of an application cannot use at the same time, and where replicas can
-/// therefore run. Pure.
+#include <set>
+
+/// What two replicas of an application cannot use at the same time. Pure.
 namespace muster::workflows {
 
-/// Each field names a device or key, and is empty if there is no such resource.
+/// Returns "POOL/VOLUME" or "/PATH" for a writable disk, and an empty text for any other device.
+std::string written_source(const string_map& device);
+
+/// The first four fields name a device or key, and are empty if there is no such resource.
 struct exclusive_resources {
   std::string volume;     ///< a writable storage volume: one replica on each member that has it
   std::string directory;  ///< a writable path of the host: one replica on each member
   std::string port;       ///< a port or interface of the host: one replica on each member
   std::string address;    ///< a fixed address: one replica in the cluster
+  std::set<std::string> sources;  ///< of all those volumes and paths: see `written_source`
 
   [[nodiscard]] bool holds_data() const { return !volume.empty() || !directory.empty(); }
   [[nodiscard]] bool is_tied() const { return holds_data() || !address.empty(); }
@@ -24,15 +29,5 @@ exclusive_resources exclusive_resources_of(const state_view& s, const profile& a
                                            const instance& replica);
 /// Returns the parts of the policy that follow from the settings and the resources.
 renewal_policy policy_for(const application_settings& settings, const exclusive_resources& uses);
-
-/// Adds the volumes and members that hold the replicas' data to the revision.
-void note_data_of(const state_view& s, const profile& application,
-                  const std::vector<instance>& replicas, application_revision& latest);
-/// Returns the members on which the new replica must not run beside the others.
-/// @errors errc::unavailable: no member is left
-result<std::vector<member_id>> unsuitable_members(const state_view& s, const profile& application,
-                                                  const application_revision& latest,
-                                                  const std::vector<instance>& others,
-                                                  const instance& next);
 
 }  // namespace muster::workflows

@@ -2,6 +2,7 @@
 
 #include "actors/node/secrets.hpp"
 #include "actors/state/rules/rules.hpp"
+#include "actors/workflows/applications/data_placement.hpp"
 #include "actors/workflows/applications/rollout.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/moves.hpp"

@@ -1,6 +1,7 @@
 #include "actors/workflows/applications/rollout.hpp"
 
 #include "actors/instances/applications/endings.hpp"
+#include "actors/workflows/applications/data_placement.hpp"
 #include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "schemas/applications.hpp"
@@ -69,14 +70,25 @@ bool is_update_step(const renewal_step& step, std::size_t wanted,
          });
 }
 
+/// Its record may be all that leads to the data's last copy, in a failover replica or a vault.
+bool has_lost_its_data(const state_view& s, const profile& application, const instance& i) {
+  return i.status == instance_status::error &&
+         exclusive_resources_of(s, application, i).holds_data();
+}
+
 /// Describes a replica that does not run, and is not replaced because it holds data or an address.
-std::string stranded_replica(const state_view& s, const std::vector<instance>& replicas) {
+std::string stranded_replica(const state_view& s, const profile& application,
+                             const std::vector<instance>& replicas) {
   for (const auto& i : replicas) {
     const bool is_left_behind =
         s.row<member>({}, {i.owner.value}).value_or(member{}).state == member_state::evacuated;
-    if (is_on_offline_member(s, i) || was_stopped(s, i) || is_left_behind)
+    const bool is_lost = is_on_offline_member(s, i) || has_lost_its_data(s, application, i);
+    if (is_lost || was_stopped(s, i) || is_left_behind)
       return i.name + " does not serve (" + why_not_serving(s, i) +
-             "). It is not replaced, as it holds the application's data or address";
+             "). It is not replaced, as it holds the application's data or address" +
+             (is_lost ? R"(. If its files do not return, use "muster replica promote" or )"
+                        R"("muster vault restore")"
+                      : "");
   }
   return {};
 }
@@ -166,10 +178,7 @@ std::optional<application_revision> rollout::target_revision(const state_view& s
   }
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return *described;
   described->head.id = {stored.empty() ? 1 : stored.back().number() + 1};
-  if (!stored.empty()) {
-    described->data_volumes = stored.back().data_volumes;
-    described->data_members = stored.back().data_members;
-  }
+  if (!stored.empty()) inherit_data(s, stored.back(), *described);
   report(p, "");  // it was about the revision before
   if (const auto done = ctx_.submit(the_cluster("application"), record_revision{*described}); !done)
     report(p, "Failed to store a new revision: " + done.error().detail);
@@ -192,9 +201,10 @@ void rollout::observe_replicas(observation& seen) {
     r.is_current = has_version(i, seen.target);
     r.is_last_good = !r.is_current && seen.last_good && has_version(i, *seen.last_good);
     r.is_away = is_on_offline_member(seen.s, i) ||
-                (seen.policy.is_tied && is_evacuated && seen.settings.replicas != 0);
+                (seen.policy.is_tied && seen.settings.replicas != 0 &&
+                 (is_evacuated || has_lost_its_data(seen.s, seen.application, i)));
     r.is_displaced = is_evacuated || was_stopped(seen.s, i);
-    r.is_broken = i.status == instance_status::error;
+    r.is_broken = i.status == instance_status::error && !r.is_away;
     r.leaves = i.config.contains(replica_leaves_key);
     if (is_serving(seen.s, i)) {
       // A new leader takes the time of the last change for the start of the service.
@@ -243,6 +253,7 @@ bool rollout::store_progress(const observation& seen, const std::string& stall) 
   if (seen.target.number() == 0) return true;
   auto next = seen.target;
   note_data_of(seen.s, seen.application, seen.rows, next);
+  if (seen.serving.size() >= seen.settings.replicas) forget_lost_data(seen.s, next);
   const auto proven = static_cast<std::size_t>(std::ranges::count_if(
       seen.replicas, [](const application_replica& r) { return r.is_current && r.serves; }));
   const bool is_undone = seen.policy.stops_first && seen.policy.rolls_back && seen.last_good;
@@ -337,7 +348,7 @@ void rollout::reconcile(const profile& p, const application_settings& settings) 
   auto work = work_for(seen, step);
   if (!work) step_failure_.clear();
   const auto failed = seen.policy.has_failed ? failure_text(p, seen.target) : "";
-  const auto stranded = seen.policy.is_tied ? stranded_replica(*s, seen.rows) : "";
+  const auto stranded = seen.policy.is_tied ? stranded_replica(*s, p, seen.rows) : "";
   for (const auto& text : {step_failure_, failed, stall, stranded})
     if (problem.empty() && settings.replicas != 0) problem = text;
   report(p, problem.empty() ? step_failure_ : problem);

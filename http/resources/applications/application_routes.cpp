@@ -65,7 +65,8 @@ response change_application(api& a, const request& r) {
     if (action == "restart") next->config[restarted_key] = render::time(wall_ms());
     if (auto good = check_profile(s, &*p, *next); !good) return error(good.error());
     json_writer w;
-    w.begin_object().field("image", value_in(next->config, application_image_key)).end_object();
+    w.begin_object().field("image", value_in(next->config, application_image_key));
+    w.field("paused", workflows::settings_of(*p)->is_paused).end_object();
     return {replace_object{*std::move(next), p->head.modified}, sync(w.take())};
   };
   return a.changing(r, how, false);

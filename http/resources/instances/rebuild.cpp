@@ -19,6 +19,16 @@ namespace muster::http {
 
 namespace {
 
+/// Remembers the volumes that the new image does not declare, so that the next rebuild keeps them.
+void note_carried_volumes(const instance& before, instance& next) {
+  next.config.erase(carried_volumes_key);
+  if (!is_application(before.config) || !is_application(next.config)) return;
+  const auto declared = image_volumes_of(next.config);
+  auto carried = image_volumes_of(before.config);
+  std::erase_if(carried, [&](const auto& path) { return std::ranges::count(declared, path) != 0; });
+  if (!carried.empty()) next.config[carried_volumes_key] = join_command(carried);
+}
+
 response rebuild_instance(api& a, const request& r) {
   const auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
@@ -27,7 +37,8 @@ response rebuild_instance(api& a, const request& r) {
     if (workflows::application_keeping(s, i))
       return error(400, "Cannot rebuild \"" + i.name +
                             "\": it is a replica of an application. Set "
-                            "application.image in the application's profile instead");
+                            "application.image in the application's profile instead, and start "
+                            "this replica again");
     if (!s.all<instance_snapshot>(workflows::within(i)).empty())
       return error(
           400, "Instances with snapshots cannot be rebuilt: a restore would need the old image");
@@ -48,6 +59,7 @@ response rebuild_instance(api& a, const request& r) {
     if (auto runs = scheduler::check_architecture_of_owner(s, next); !runs)
       return error(runs.error());
     take_from_image(s, next);
+    note_carried_volumes(i, next);
     workflows::note_due_templates(s, next, "create");
     const auto bring_image = bringer_of(a, r, source, next);
     if (!bring_image) return error(bring_image.error());

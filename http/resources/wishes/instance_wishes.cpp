@@ -8,6 +8,7 @@
 #include "actors/workflows/machines/abilities.hpp"
 #include "http/config/device_keys.hpp"
 #include "http/config/instance_keys.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
@@ -121,6 +122,7 @@ status check_instance(const state_view& s, const instance* before, const instanc
     if (auto good = check_name(i.name); !good) return good;
   auto config = brought(before ? &before->config : nullptr, i.config);
   if (auto good = check_instance_config(config); !good) return good;
+  if (const auto files = configured_files_of(i.config); !files) return files.error();
   if (auto good = check_keys_of_kind(config, is_machine(i)); !good) return good;
   if (is_machine(i))
     if (auto known = workflows::check_machines_known(s); !known) return known;
@@ -137,6 +139,7 @@ status check_profile(const state_view& s, const profile* before, const profile& 
     if (key.starts_with("volatile."))
       return fail(errc::bad_request, "Volatile keys can only be set on instances: " + key);
   if (auto good = check_instance_config(config); !good) return good;
+  if (const auto files = configured_files_of(p.config); !files) return files.error();
   const auto devices = brought(before ? &before->devices : nullptr, p.devices);
   if (auto good = check_devices(devices); !good) return good;
   if (auto good = check_disk_paths(p.devices); !good) return good;

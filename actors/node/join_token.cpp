@@ -96,7 +96,9 @@ std::optional<std::uint64_t> ms_of_rfc3339(const std::string& text) {
   std::tm zone{};
   const char* end = ::strptime(at, "%z", &zone);
   if (!end || *end != '\0') return std::nullopt;
+  const auto day = parts.tm_mday;
   const auto seconds = ::timegm(&parts) - zone.tm_gmtoff;
+  if (parts.tm_mday != day) return std::nullopt;  // as February 30th
   return seconds < 0 ? 0 : static_cast<std::uint64_t>(seconds) * 1000 + ms;
 }
 

@@ -239,6 +239,50 @@ class Restores(OnVaultedCluster):
         self.assertEqual(self.incus("profile", "get", "app", "application.replicas"), "0\n")
         self.assertEqual(self.incus.rows("list", "look", "-c", "s"), [["STOPPED"]])
 
+    def test_copy_gets_the_saved_volume_although_its_profile_has_changed(self) -> None:
+        c = self.c
+        for name in ("then", "now", "added"):
+            self.incus("storage", "volume", "create", "default", name, "--target", "n1")
+        self.incus("profile", "create", "disks")
+        self.incus("profile", "device", "add", "disks", "v", "disk", "pool=default", "source=then", "path=/v")
+        self.incus("launch", "tiny", "user", "-p", "default", "-p", "disks", "--target", "n1", given="")
+        c.put("user/v/state", "saved")
+        self.create("changed", "user")
+        c.vault("run", "changed")
+        self.incus("profile", "device", "set", "disks", "v", "source=now")
+        self.incus("profile", "device", "add", "disks", "w", "disk", "pool=default", "source=added", "path=/w")
+        self.assertIn("with volume added since the backup; it is left out", c.vault("restore", "changed", "user", "--as", "user2"))
+        self.incus("start", "user2")
+        self.assertEqual(c.inside("user2", "cat /v/state; grep -c ' /w ' /proc/mounts; true"), "saved0\n")
+        self.assertIn("is no time", c.vault("restore", "changed", "user", "--as", "user3", "--at", "2026-02-30", fails=True))
+
+    def test_replaced_replica_does_not_get_the_volume_of_its_successor(self) -> None:
+        c = self.c
+        self.incus("storage", "volume", "create", "default", "rows", "--target", "n2")
+        self.incus("profile", "create", "base")
+        self.incus("profile", "device", "add", "base", "v", "disk", "pool=default", "source=rows", "path=/v")
+        self.incus("profile", "set", "base", "application.image=tiny", "application.replicas=1", "application.drain=0", "boot.host_shutdown_timeout=1")
+        self.addCleanup(self.incus, "profile", "set", "base", "application.replicas=0")
+        old, = wait_for(lambda: c.names("base-", "status=running"), 60, 0.2)
+        self.create("replaced", "--profile", "base")
+        c.vault("run", "replaced")
+        self.incus("profile", "set", "base", "environment.A=1")
+        wait_for(lambda: c.names("base-", "status=running") not in ([], [old]), 90, 0.2)
+        self.assertIn("has replaced this replica", c.vault("restore", "replaced", old, fails=True))
+        self.assertIn("application base has replaced it", c.vault("restore", "replaced", "--project", "default"))
+        self.assertNotIn(old, c.names())
+
+    def test_copy_in_another_project_is_not_taken_for_a_deleted_volume(self) -> None:
+        c, live = self.c, ("--project", "live")
+        self.incus("project", "create", "live", *SHARED_PROJECT)
+        self.incus("storage", "volume", "create", "default", "d", "--target", "n1", *live)
+        self.create("staged", *live)
+        c.vault("run", "staged")
+        c.vault("restore", "staged", *live, "--target-project", "staging")
+        self.incus("storage", "volume", "delete", "default", "d", *live)
+        c.vault("restore", "staged", *live)
+        self.assertEqual((c.volumes("default", *live), c.volumes("default", "--project", "staging")), (["d"], ["d"]))
+
     def test_path_keeps_acls_links_and_private_parents_and_reports_its_losses(self) -> None:
         c = self.c
         self.incus("launch", "tiny", "meta", "--target", "n2", given="")
@@ -444,6 +488,22 @@ class Interruptions(unittest.TestCase):
                 c.incus.run("start", name)
             self.assertEqual({name: c.inside(name, "cat /root/state /v/state").split() for name in layouts},
                              {"both": ["tuesday", "tuesday"], "root": ["tuesday", "monday"], "volume": ["monday", "tuesday"]})
+
+    def test_recovered_application_runs_once_on_its_own_data(self) -> None:
+        with Vaulted() as c:
+            c.incus("storage", "volume", "create", "default", "rows", "--target", "n3")
+            c.incus("profile", "create", "db")
+            c.incus("profile", "device", "add", "db", "v", "disk", "pool=default", "source=rows", "path=/v")
+            c.incus("profile", "set", "db", "application.image=tiny", "application.replicas=1")
+            replica, = wait_for(lambda: c.names("status=running"), 60, 0.2)
+            c.put(f"{replica}/v/state", "saved")
+            c.incus("storage", "volume", "create", "default", "rows", "--target", "n1")
+            place = c.create("nas")
+            c.vault("run", "nas")
+            c.lose()
+            c.bring_back("nas", place)
+            self.assertEqual(wait_for(lambda: c.names("status=running"), 60, 0.2), [replica])
+            self.assertEqual((c.names(), c.get(f"{replica}/v/state")), ([replica], "saved"))
 
     def test_replacement_servers_inherit_their_keys_unless_overridden(self) -> None:
         with Vaulted() as c:

@@ -94,27 +94,6 @@ class Vaults(unittest.TestCase):
                 lost.wait()
         self.assertEqual((c.files("read-only"), c.files("despite")), (files, files))
 
-    def test_a_project_comes_back_by_sftp(self) -> None:
-        c = self.c
-        place, login = self.enterContext(sftp_server(c.folder))
-        shop = ("--project", "shop")
-        self.incus("project", "create", "shop", "-c", "features.images=false", "-c", "limits.instances=3")
-        self.incus("profile", "device", "add", "default", "root", "disk", "path=/", "pool=default", *shop)
-        self.incus("storage", "volume", "create", "default", "alone", "size=1GiB", "--target", "n1", *shop)
-        files = c.fill("db", "n3", *shop)
-        self.create("far", *shop, *login, to=place)
-        self.incus("init", "tiny", "gone", *shop, given="")
-        c.vault("run", "far")
-        self.incus("delete", "gone", *shop)
-        c.vault("run", "far")
-        self.incus("project", "delete", "shop", "--force", given="yes\n")
-        self.assertIn("there is no project shop", c.vault("run", "far", fails=True))
-        self.assertIn("shop/gone had gone before", c.vault("restore", "far", *shop))
-        self.assertEqual(c.files("db", *shop), files)
-        self.assertEqual(self.incus("project", "get", "shop", "limits.instances"), "3\n")
-        self.assertEqual(self.incus("storage", "volume", "get", "default", "alone", "size", *shop), "1GiB\n")
-        self.assertEqual(c.vault("restore", "far", *shop).count("is there, and stays"), 2)
-
     def test_nothing_is_lost_when_the_target_fails_and_somebody_is_told(self) -> None:
         c, disk = self.c, os.path.join(self.c.folder, "disk")
         os.mkdir(disk)
@@ -198,6 +177,32 @@ class Vaults(unittest.TestCase):
             self.assertIn(why, self.c.vault("create", "odd", *words, fails=True))
         self.assertIn("letters, digits", self.c.vault("create", "a,b", "--to", "/x", fails=True))
         self.assertIn("is no time", self.c.vault("restore", "odd", "web", "--at", "noon", fails=True))
+
+
+class Sftp(unittest.TestCase):
+    """Several members save at once. restic 0.14 retries for about a minute if the lock of another member vanishes
+    before it is read, so this cluster keeps the default timeout."""
+
+    def test_a_project_comes_back_by_sftp(self) -> None:
+        c = self.enterContext(Vaulted())
+        place, login = self.enterContext(sftp_server(c.folder))
+        shop = ("--project", "shop")
+        c.incus("project", "create", "shop", "-c", "features.images=false", "-c", "limits.instances=3")
+        c.incus("profile", "device", "add", "default", "root", "disk", "path=/", "pool=default", *shop)
+        c.incus("storage", "volume", "create", "default", "alone", "size=1GiB", "--target", "n1", *shop)
+        files = c.fill("db", "n3", *shop)
+        c.create("far", *shop, *login, to=place)
+        c.incus("init", "tiny", "gone", *shop, given="")
+        c.vault("run", "far")
+        c.incus("delete", "gone", *shop)
+        c.vault("run", "far")
+        c.incus("project", "delete", "shop", "--force", given="yes\n")
+        self.assertIn("there is no project shop", c.vault("run", "far", fails=True))
+        self.assertIn("shop/gone had gone before", c.vault("restore", "far", *shop))
+        self.assertEqual(c.files("db", *shop), files)
+        self.assertEqual(c.incus("project", "get", "shop", "limits.instances"), "3\n")
+        self.assertEqual(c.incus("storage", "volume", "get", "default", "alone", "size", *shop), "1GiB\n")
+        self.assertEqual(c.vault("restore", "far", *shop).count("is there, and stays"), 2)
 
 
 class Losses(unittest.TestCase):

@@ -105,7 +105,9 @@ result<std::string> time_meant(const std::string& text) {
     at.tm_min = at.tm_sec = 59;
     at.tm_isdst = -1;
     const char* rest = ::strptime(text.c_str(), form, &at);
-    if (const auto seconds = rest && *rest == '\0' ? std::mktime(&at) : -1; seconds > 0)
+    const auto day = at.tm_mday;  // mktime turns February 30th into a day of March
+    if (const auto seconds = rest && *rest == '\0' ? std::mktime(&at) : -1;
+        seconds > 0 && at.tm_mday == day)
       return node::rfc3339(static_cast<std::uint64_t>(seconds) * 1000 + 999);
   }
   return fail(errc::bad_request,

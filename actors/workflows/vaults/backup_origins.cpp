@@ -207,16 +207,20 @@ result<found_backup> resolve_backup(const state_view& s, const std::vector<saved
 }
 
 std::vector<volume> volumes_of_origin(const state_view& s, const std::string& origin,
-                                      const std::string& name) {
-  auto all = s.all<volume>();
-  std::erase_if(all,
-                [&](const volume& v) { return v.head.created_ms != creation_of_origin(origin); });
-  for (const auto& v : all)
-    if (volume_origin(v) == origin) return {v};
-  std::erase_if(all, [&](const volume& v) {
-    return v.name != name && !v.name.starts_with(name + "-restored");
-  });
-  return all;
+                                      const std::string& in, const std::string& name) {
+  const auto home =
+      home_of(s, {s.find(table::project, {}, in).value_or(object_id{}).value}, "storage.volumes");
+  std::vector<volume> found;
+  for (auto& v : s.all<volume>()) {
+    if (v.head.created_ms != creation_of_origin(origin)) continue;
+    const bool is_itself = volume_origin(v) == origin;
+    if (is_itself && v.head.project == home) return {v};
+    if (is_itself)
+      found.insert(found.begin(), std::move(v));
+    else if (v.head.project == home && (v.name == name || v.name.starts_with(name + "-restored")))
+      found.push_back(std::move(v));
+  }
+  return found;
 }
 
 std::string current_name(const state_view& s, const std::string& origin, const std::string& shown) {
@@ -224,7 +228,8 @@ std::string current_name(const state_view& s, const std::string& origin, const s
     const auto all = s.referring<instance>(by_uuid(origin));
     return all.empty() ? "" : project_name(s, all[0].head.project) + "/" + all[0].name;
   }
-  const auto all = volumes_of_origin(s, origin, last_part_of(shown));
+  const auto all =
+      volumes_of_origin(s, origin, shown.substr(0, shown.find('/')), last_part_of(shown));
   return all.empty() ? ""
                      : project_name(s, all[0].head.project) + "/" + state::pool_name(s, all[0]) +
                            "/" + all[0].name;

@@ -36,9 +36,9 @@ result<std::vector<saved_backup>> of_one_cluster(std::vector<saved_backup> all,
 result<found_backup> resolve_backup(const state_view& s, const std::vector<saved_backup>& all,
                                     const backup_query& query);
 /// Returns the volumes of an origin. One that was restored or recovered has a new id, and is
-/// recognized by its creation time and its name.
+/// recognized by its creation time and its name in the project `in`.
 std::vector<volume> volumes_of_origin(const state_view& s, const std::string& origin,
-                                      const std::string& name);
+                                      const std::string& in, const std::string& name);
 /// Returns the name that an origin has now, as backups show names; empty if it does not exist.
 std::string current_name(const state_view& s, const std::string& origin, const std::string& shown);
 

@@ -179,7 +179,13 @@ saving_outcome repository::save(instances::helper_wish shown, const saved_backup
   if (what.time_ms != 0)
     words.push_back("--time=" + node::rfc3339(what.time_ms).substr(0, 19).replace(10, 1, " "));
   std::string said;
-  const auto done = run(std::move(words), std::move(shown), &said);
+  auto done = run(words, shown, &said);
+  // Members save at the same time, and restic fails if it lists a lock that is gone when it reads
+  // it.
+  for (int retries = 2; retries > 0 && !done && done.error().code == errc::busy &&
+                        done.error().detail.find("already locked") == std::string::npos;
+       --retries)
+    done = run(words, shown, &said);
   const auto summary =
       said.substr(std::min(said.rfind("{\"message_type\":\"summary\""), said.size()));
   if (const auto told = json_object::parse(summary)) {

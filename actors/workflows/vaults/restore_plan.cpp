@@ -7,6 +7,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "actors/state/volumes.hpp"
+#include "actors/workflows/applications/exclusive_resources.hpp"
 #include "actors/workflows/vaults/backup_origins.hpp"
 #include "actors/workflows/vaults/restore_checks.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -59,7 +60,9 @@ public:
   result<restore_plan> plan() {
     auto done = plan_project();
     if (done && saved_.it) done = plan_identity();
-    if (done && plan_.is_complete) return std::move(plan_);
+    if (done && request_.is_one_of_many && !plan_.is_complete)
+      plan_.replaced_by = active_application().value_or(profile{}).name;
+    if (done && (plan_.is_complete || !plan_.replaced_by.empty())) return std::move(plan_);
     if (done && saved_.it) done = plan_profiles();
     if (done && saved_.it) plan_devices();
     if (done) done = check_mappings_apply();
@@ -81,7 +84,22 @@ private:
   status try_out(const std::string& what, const object& row) {
     const auto made = state::handle(trial_, by_.who, create_object{row});
     if (made.done) return ok();
-    return fail(made.why.code, "Cannot create " + what + ": " + made.why.detail);
+    const bool is_name_on_network = made.why.detail.find("DNS name") != std::string::npos;
+    return fail(made.why.code,
+                "Cannot create " + what + ": " + made.why.detail +
+                    (is_name_on_network ? ". Restore it with --as NAME or --network NAME" : ""));
+  }
+
+  /// Returns the application of which the saved instance was a replica, if it has replicas now.
+  [[nodiscard]] std::optional<profile> active_application() const {
+    if (!saved_.it || plan_.has_record || !saved_.it->config.contains(replica_of_key))
+      return std::nullopt;
+    for (const auto& saved : saved_.profiles)
+      if (auto now = state_->by_name<profile>(home_, saved.name);
+          now && settings_of(saved) &&
+          settings_of(*now).value_or(application_settings{}).replicas != 0)
+        return now;
+    return std::nullopt;
   }
 
   status plan_project() {
@@ -179,6 +197,9 @@ private:
       plan_.remarks.push_back("application " + p.name +
                               " is inactive; to launch it: incus profile set " + p.name +
                               " application.replicas=" + replicas + " --project " + plan_.in.name);
+      if (!saved_.volumes.empty())
+        plan_.remarks.push_back("new replicas use the volumes of " + plan_.next->name +
+                                ": leave that instance stopped, and delete it after the launch");
     }
     plan_.actions.push_back("create profile " + p.name);
     if (there) p.head = there->head;
@@ -196,14 +217,39 @@ private:
     for (const auto& p : saved_.profiles)
       if (auto done = plan_profile(p); !done) return done;
     for (const auto& [name, device] : plan_.next->devices) devices_[name] = device;
-    // The profiles may have lost the root disk or a volume since. Its data would be unreachable.
-    for (const auto& [name, device] : saved_.devices()) {
-      const bool is_root = value_in(device, "path") == "/";
-      if (!value_in(device, "pool").empty() && !devices_.contains(name) &&
-          (!is_root || root_pool_of(devices_).empty()))
+    keep_saved_disks();
+    return ok();
+  }
+
+  /// The profiles may have lost, changed or gained disks since the backup. The instance gets the
+  /// volumes that it had, and a copy gets no other writable one.
+  void keep_saved_disks() {
+    const auto saved = saved_.devices();
+    const auto has_same = [](const string_map& a, const string_map& b, const char* key) {
+      return value_in(a, key) == value_in(b, key);
+    };
+    for (const auto& [name, device] : saved) {
+      if (value_in(device, "pool").empty()) continue;
+      const auto now = devices_.contains(name) ? devices_.at(name) : string_map{};
+      if (value_in(device, "path") == "/"
+              ? now.empty() && root_pool_of(devices_).empty()
+              : !has_same(now, device, "pool") || !has_same(now, device, "source"))
         devices_[name] = device;
     }
-    return ok();
+    for (auto& [name, device] : devices_) {
+      const auto source = value_in(device, "source");
+      if (value_in(device, "pool").empty() || source.empty() ||
+          (saved.contains(name) && has_same(saved.at(name), device, "source")))
+        continue;
+      const bool hides_saved = std::ranges::any_of(saved, [&, &now = device](const auto& one) {
+        return now.contains("path") && has_same(one.second, now, "path");
+      });
+      const bool is_left_out = hides_saved || (is_copy_ && !written_source(device).empty());
+      plan_.remarks.push_back("a profile has got the device " + name + " with volume " + source +
+                              " since the backup; it is " +
+                              (is_left_out ? "left out" : "attached"));
+      if (is_left_out) device = {{"type", "none"}};
+    }
   }
 
   /// Gives the instance its own device wherever the profile's would not do.
@@ -295,7 +341,7 @@ private:
       return may_be_it ? there : std::nullopt;
     }
     std::optional<volume> found;
-    for (const auto& one : volumes_of_origin(*state_, v.origin, v.row.name))
+    for (const auto& one : volumes_of_origin(*state_, v.origin, plan_.in.name, v.row.name))
       if (one.head.project == row.head.project &&
           (one.owner == row.owner || volume_origin(one) == v.origin))
         found = one;
@@ -329,6 +375,15 @@ private:
                         trial_.row<member>({}, {kept->owner.value}).value_or(member{}).name +
                         ". Restore the instance there with --target, or take the volume from the "
                         "backup with --copy-volumes");
+      if (const auto of = active_application();
+          of && !exclusive_resources_of(*state_, *of, *plan_.next).volume.empty())
+        return fail(errc::conflict, "Volume " + in_quotes(kept->name) +
+                                        " belongs to the application " + in_quotes(of->name) +
+                                        ", which has replaced this replica. Restore a copy "
+                                        "with --as NAME, or only the volume as " +
+                                        v.pool + "/" + v.row.name);
+      if (!state::users_that_run(*state_, *kept, {}).empty())
+        plan_.remarks.push_back("volume " + kept->name + " is in use by a running instance");
       plan_.remarks.push_back(
           "volume " + kept->name +
           " is there, and stays as it is (--copy-volumes takes it from the backup)");

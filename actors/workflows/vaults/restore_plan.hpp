@@ -21,6 +21,7 @@ struct restore_plan {
   bool has_record = false;      ///< `next` exists, and has lost its files
   bool is_complete = false;     ///< an interrupted attempt has restored it
   bool starts = false;
+  std::string replaced_by{};  ///< not empty: a replica that this application no longer needs
   std::vector<std::string> actions{};  ///< for the user: what will be created, and its space
   std::vector<std::string> remarks{};  ///< for the user: what survives, and side effects
 };

@@ -254,6 +254,11 @@ result<std::string> restore_here(const context& ctx, const vault_job& job, const
   auto plan = saved ? plan_restore(ctx, job.by(), v, request, *std::move(saved)) : saved.error();
   if (!plan) return plan.error();
   const auto as_of = request.step.empty() ? "" : " (as of " + minute_of(request.time_ms) + ")";
+  if (!plan->replaced_by.empty()) {
+    const auto erased = request.is_dry_run ? ok() : erase_restore_step(ctx, job.by(), v, request);
+    if (!erased) return erased.error();
+    return request.step + " is left out: application " + plan->replaced_by + " has replaced it";
+  }
   if (request.is_dry_run)
     return request.step +
            (plan->is_complete ? " is already restored on " : " would be restored on ") +
@@ -266,9 +271,8 @@ result<std::string> restore_here(const context& ctx, const vault_job& job, const
     if (done) done = job.check();
     if (done) done = work.commit();
     if (!done) {
-      (void)store_restore_step(ctx, job.by().for_rollback(), v, request, ctx.server().name(),
-                               done.error().detail)
-          .ok();
+      note_restore_failure(ctx, job.by().for_rollback(), v, request, ctx.server().name(),
+                           done.error().detail);
       return done.error();
     }
   }

@@ -1,5 +1,6 @@
 #include "actors/workflows/vaults/saved_record.hpp"
 
+#include "actors/instances/machines/open_volumes.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -72,7 +73,8 @@ std::vector<std::string> saved_record::excluded_in_backup() const {
   return all;
 }
 
-std::optional<saved_record> record_to_save(const state_view& s, const row_key& of) {
+std::optional<saved_record> record_to_save(const state_view& s, const row_key& of,
+                                           const std::string& data_dir) {
   const auto row = s.get(of);
   const auto in = s.row<project>({}, {of.project.value});
   if (!row || !in) return std::nullopt;
@@ -85,6 +87,8 @@ std::optional<saved_record> record_to_save(const state_view& s, const row_key& o
     if (auto p = s.by_name<profile>(home_of(s, of.project, "profiles"), name))
       r.profiles.push_back(*std::move(p));
   for (const auto& v : volumes_of(s, *i))
+    r.volumes.push_back({v.pool, v.row, volume_origin(v.row)});
+  for (const auto& v : instances::machines::lingering_volumes(s, *i, data_dir))
     r.volumes.push_back({v.pool, v.row, volume_origin(v.row)});
   return r;
 }

@@ -34,7 +34,8 @@ struct saved_record {
 };
 
 /// @param of an instance or a volume. None: it has gone.
-std::optional<saved_record> record_to_save(const state_view& s, const row_key& of);
+std::optional<saved_record> record_to_save(const state_view& s, const row_key& of,
+                                           const std::string& data_dir);
 std::string text_of(const saved_record& r);
 /// Rows have no heads. @errors errc::corrupt
 result<saved_record> read_saved_record(const std::string& text);

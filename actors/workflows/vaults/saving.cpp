@@ -83,10 +83,7 @@ private:
   [[nodiscard]] std::vector<row_key> users_now() const {
     std::vector<row_key> all;
     for (const auto& v : record.volumes)
-      for (const auto& user :
-           state::users_that_run(*ctx_.server().local_view(), v.row,
-                                 [this](object_id id) { return ctx_.driver().pid_of(id) != 0; }))
-        all.push_back(user);
+      for (const auto& user : running_users(ctx_, v.row)) all.push_back(user);
     return all;
   }
 
@@ -136,7 +133,7 @@ private:
   /// Its turn has come: it is what the records say now.
   status copy_own(const row_key& what, const std::vector<row_key>& still) {
     const auto s = ctx_.server().local_view();
-    auto now = record_to_save(*s, what);
+    auto now = record_to_save(*s, what, ctx_.server().data_dir());
     if (!now || now->volumes.size() != record.volumes.size())
       return fail(errc::changed, "it was changed while it waited for its turn");
     record = *std::move(now);
@@ -202,7 +199,7 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   const auto plan = plan_of(v);
   const auto all = plan ? subjects_of(s, *plan) : std::vector<vault_subject>{};
   const auto it = std::find_if(all.begin(), all.end(), [&](auto& one) { return one.key == what; });
-  auto record = record_to_save(s, what);
+  auto record = record_to_save(s, what, ctx.server().data_dir());
   if (it == all.end() || !record) return fail(errc::not_found, "it has gone meanwhile");
   const auto i = record->it;
   if (i && i->status == instance_status::error)

@@ -26,7 +26,7 @@ result<member> member_for(const context& ctx, const found_backup& found, const w
   }
   auto m = s->by_name<member>({}, found.backup.owner);
   for (const auto& v : found.backup.volumes)
-    for (const auto& kept : volumes_of_origin(*s, v.origin, name_in(v.shown)))
+    for (const auto& kept : volumes_of_origin(*s, v.origin, project_in(v.shown), name_in(v.shown)))
       if (volume_origin(kept) == v.origin) m = s->row<member>({}, {kept.owner.value});
   for (const auto& i : s->referring<instance>(by_uuid(found.origin)))
     m = s->row<member>({}, {i.owner.value});
@@ -115,7 +115,7 @@ std::optional<existing_object> existing_for(const state_view& s, const saved_bac
   const bool is_elsewhere = request.project != project_in(b.shown);
   const project_id home{s.find(table::project, {}, request.project).value_or(object_id{}).value};
   if (is_of_volume(b.of)) {
-    for (const auto& v : volumes_of_origin(s, b.of, name_in(b.shown)))
+    for (const auto& v : volumes_of_origin(s, b.of, request.project, name_in(b.shown)))
       if (!is_elsewhere || v.head.project == home_of(s, home, "storage.volumes"))
         return existing_object{v.owner, v.name};
     return std::nullopt;
@@ -166,7 +166,8 @@ status restore_project(const context& ctx, const vault_job& job, const vault& v,
       ++failures;
       job.tell(b.shown + " is not back: " + online.error().detail);
     } else if (there && there->has_files && !is_wanted) {
-      job.tell(b.shown + " is there, and stays as it is");
+      job.tell((wish.options.project.empty() ? b.shown : step->request.step) +
+               " is there, and stays as it is");
       if (auto added = add_deleted_volumes(ctx, s, b, wish, steps); !added) return added;
     } else if (std::any_of(steps.begin(), steps.end(),
                            [&](auto& one) { return one.request.origin == b.of; })) {
@@ -246,8 +247,7 @@ status run_restore_steps(const context& ctx, const vault_job& job, const vault& 
     job.tell(step.request.step + (is_dry_run ? " cannot be restored: " : " is not back: ") +
              done.error().detail);
     if (!is_dry_run)
-      (void)store_restore_step(ctx, job.by(), v, step.request, step.on.name, done.error().detail)
-          .ok();
+      note_restore_failure(ctx, job.by(), v, step.request, step.on.name, done.error().detail);
   }
   if (failures == 0) return ok();
   return fail(errc::refused,

@@ -22,8 +22,7 @@ INSTANCE = {
 DISK = {"limits.max": "2MB", "limits.read": "1MB", "limits.write": "50iops", "path": "/srv", "propagation": "rslave", "readonly": "true", "recursive": "true",
         "required": "false", "shift": "true", "source": "/usr"}
 NIC = {"host_name": "", "hwaddr": "00:16:3e:00:00:08", "limits.ingress": "1Mbit", "mtu": "1300", "name": "lan", "queue.tx.length": "7"}
-NOT_HERE = {"disk": ("initial.gid", "initial.mode", "initial.uid", "initial.user.*", "io.bus", "io.cache",
-                     "pool", "raw.mount.options", "size"), "nic": (  # tried elsewhere
+NOT_HERE = {"disk": ("initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size"), "nic": (  # tried elsewhere
     "ipv4.address", "ipv6.address", "network", "nictype", "parent", "limits.egress", "limits.max", "security.mac_filtering",
     "security.ipv4_filtering", "security.ipv6_filtering", "security.acls", "security.acls.default.egress.action",
     "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external", "vlan")}

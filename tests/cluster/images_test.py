@@ -53,12 +53,14 @@ class Copies(unittest.TestCase):
             self.assertIn("n1", there)
             self.assertEqual(holders(c, fingerprint), there)
             unix.done("PATCH", "/1.0", {"config": {"cluster.images_minimal_replica": "-1"}})
-            wait_for(lambda: len(files(c, fingerprint)) == 4)
+
+            def await_copies(count):  # a member has or lacks the file before the records say so
+                wait_for(lambda: len(found := files(c, fingerprint)) == count and holders(c, fingerprint) == found)
+            await_copies(4)
             unix.done("PATCH", "/1.0", {"config": {"cluster.images_minimal_replica": "1"}})
-            wait_for(lambda: len(files(c, fingerprint)) == 1)
-            self.assertEqual(len(holders(c, fingerprint)), 1)
+            await_copies(1)
             unix.done("PATCH", "/1.0", {"config": {"cluster.images_minimal_replica": ""}})
-            wait_for(lambda: len(files(c, fingerprint)) == 3)
+            await_copies(3)
             self.assertIn(f"{fingerprint[:12]}  3 of 3", c[1].muster("status", "images").stdout)
             deleted = unix.ask("DELETE", f"/1.0/images/{fingerprint}").json["operation"]
             self.assertEqual(unix.get(deleted + "/wait?timeout=20").metadata["status"], "Success")

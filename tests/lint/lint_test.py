@@ -69,7 +69,7 @@ def units_of(groups: list[list[str]], flags: dict[str, set[str]], folder: str) -
 def tidy(folder: str, unit: str, names: list[str]) -> list[str]:
     only = json.dumps([{"name": name} for name in names])
     said = run(CLANG_TIDY, "--quiet", "-p", folder, f"--config-file={ROOT}/.clang-tidy", f"--line-filter={only}", f"--header-filter=^{re.escape(ROOT)}/",
-               "--extra-arg=-ferror-limit=0", unit)[1]
+               "--extra-arg=-ferror-limit=0", unit, env={**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})[1]  # huge pages save time
     return [line for line in said.split("\n") if re.search(rf"^{re.escape(ROOT)}/.*error: |fatal error: ", line)]
 
 

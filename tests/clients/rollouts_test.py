@@ -80,6 +80,16 @@ class Rollouts(WithApplications):
         self.assertEqual([history[0]["outcome"], history[-2]["outcome"], history[-1]["outcome"]], ["served", "failed", "served"])
         self.assertEqual(history[-1]["changes"], ["device t", "environment.BROKEN", "limits.processes"])
 
+    def test_first_revision_is_the_last_good_one_although_an_update_overtook_it(self) -> None:
+        self.create("early", replicas=0)
+        self.incus("profile", "set", "early", "application.min_healthy=60", "application.replicas=1")
+        first, = wait_for(lambda: self.serving("early"), 60, 0.2)
+        self.incus("profile", "set", "early", "environment.BROKEN=1")
+        wait_for(lambda: len(self.status("early")["instances"]) == 2, 60, 0.2)
+        self.app("undo", "early")
+        self.incus("profile", "set", "early", "application.min_healthy=0")
+        wait_for(lambda: [i["name"] for i in self.status("early")["instances"]] == [first["name"]], 60, 0.2)
+
     def test_restart_replaces_replicas_and_pause_holds_changes_back(self) -> None:
         self.create("again")
         first, = self.rolled_out("again")

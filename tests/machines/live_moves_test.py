@@ -110,11 +110,12 @@ class LiveMoves(unittest.TestCase):
         here, there = self.yard.owner("v1").name, self.other()
         self.incus("storage", "volume", "create", "default", "data", "--type=block", "size=32MiB", "--target", there)
         self.addCleanup(self.incus, "storage", "volume", "delete", "default", "data", "--target", there)
-        said = self.incus.run("cluster", "evacuate", here, "--force", timeout=300)
-        self.assertIn("has another storage volume", said.stdout + said.stderr)
-        self.assertEqual(self.yard.owner("v1").name, here)
-        self.incus.run("cluster", "restore", here, "--force", timeout=300)
-        self.assert_runs_on(here)
+        self.assertIn("has another storage volume", self.yard[0].muster("what-if", "--evacuate", here).stdout)
+        self.incus("cluster", "evacuate", here, "--force")
+        self.assertEqual((self.yard.owner("v1").name, self.yard.running_on()), (here, []))
+        self.incus("cluster", "restore", here, "--force")
+        self.yard.wait_agent("v1")
+        type(self).boot = self.yard.boot_id("v1")
 
     def test_6_an_iso_of_the_same_name_with_other_contents_is_refused(self) -> None:
         self.import_iso("cd", b"another one", self.other())

@@ -111,6 +111,7 @@ BOOST_AUTO_TEST_CASE(failed_rollout_fills_up_from_the_last_good_version) {
   all.push_back({{5}, {3}, true});  // a second replica of the failed version is back
   const auto retired = next_renewal_step(3, all, failed).retires;
   BOOST_CHECK(retired == object_id{4} || retired == object_id{5});
+  BOOST_CHECK(next_renewal_step(3, all).retires == retired);  // also without a last good version
 }
 
 BOOST_AUTO_TEST_CASE(stop_first_never_has_more_replicas_than_wanted_and_rolls_back) {

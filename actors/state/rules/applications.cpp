@@ -27,8 +27,9 @@ outcome handle(transaction& tx, const requestor&, const record_revision& b) {
   if (!application) return refuse(errc::not_found, "Profile not found");
   const auto all = revisions_of(tx, *application);
   const auto latest = all.empty() ? 0 : all.back().number();
-  if (latest != 0 && given->number() == latest && given->version == all.back().version) {
-    auto row = all.back();
+  if (const auto at = std::ranges::find(all, given->number(), &application_revision::number);
+      at != all.end() && at->version == given->version) {
+    auto row = *at;
     row.has_served = row.has_served || given->has_served;
     row.failure = given->failure;
     row.data_volumes = given->data_volumes;

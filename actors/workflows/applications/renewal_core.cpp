@@ -58,14 +58,17 @@ renewal_step start_first(std::size_t wanted, const replica_list& all,
   if (n.whole < wanted) return {.adds = true};
   std::size_t largest = 0;
   for (const auto& [on, count] : n.by_member) largest = std::max(largest, count);
+  const bool has_surplus = n.whole > wanted + 1;
+  const bool has_several_unproven = n.current - n.proven > 1;
   const auto retired = least_needed(all, n, [&](const application_replica& r) {
     if (r.is_broken || r.is_displaced) return n.serving >= wanted;
     if (r.serves) return n.serving > wanted;
-    if (r.is_current && falls_back && n.current - n.proven > 1) return true;
+    if (r.is_current && has_several_unproven && (falls_back || (is_in_doubt && has_surplus)))
+      return true;
     // A replica whose member is back is waited for: then one of a member with more can go.
     if (r.is_current) return n.current > wanted && (r.is_overdue || n.on(r.on) == largest);
     if (r.is_last_good && falls_back) return n.serving >= wanted;
-    return n.serving >= wanted || n.proven != 0 || n.whole > wanted + 1;
+    return n.serving >= wanted || n.proven != 0 || (has_surplus && !has_several_unproven);
   });
   if (retired) return {.retires = retired};
   return {.adds = n.current < wanted && n.proven == n.current};

@@ -70,6 +70,24 @@ bool is_update_step(const renewal_step& step, std::size_t wanted,
          });
 }
 
+/// An update may arrive before the first replicas have served for `application.min_healthy`.
+/// Returns their revision as served, as there is no other one to fall back to.
+std::optional<application_revision> overtaken_revision(const state_view& s,
+                                                       std::vector<application_revision> stored,
+                                                       const std::vector<instance>& replicas) {
+  if (stored.empty() || std::ranges::any_of(stored, &application_revision::has_served))
+    return std::nullopt;
+  const auto target = stored.back().version;
+  for (auto at = stored.rbegin(); at != stored.rend(); ++at) {
+    at->has_served = at->version != target && at->failure.empty() &&
+                     std::ranges::any_of(replicas, [&](const instance& i) {
+                       return has_version(i, *at) && is_serving(s, i);
+                     });
+    if (at->has_served) return *at;
+  }
+  return std::nullopt;
+}
+
 /// Its record may be all that leads to the data's last copy, in a failover replica or a vault.
 bool has_lost_its_data(const state_view& s, const profile& application, const instance& i) {
   return i.status == instance_status::error &&
@@ -332,6 +350,10 @@ void rollout::reconcile(const profile& p, const application_settings& settings) 
   if (const auto pinned = pin_earlier_replica(ctx_, seen.rows, seen.target); !pinned || *pinned)
     return pinned ? void() : report(p, pinned.error().detail);
   const auto stored = revisions_of(*s, p);
+  if (const auto overtaken = overtaken_revision(*s, stored, seen.rows)) {
+    const auto done = ctx_.submit(the_cluster("application"), record_revision{*overtaken});
+    return done ? void() : report(p, "Failed to store a revision: " + done.error().detail);
+  }
   if (const auto* good = last_good_revision(stored, seen.target.version);
       good && !seen.target.has_served && !lacks_last_good_ && replica_from(*s, p, *good))
     seen.last_good = *good;

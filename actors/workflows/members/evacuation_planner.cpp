@@ -76,8 +76,7 @@ evacuation_step plan_step(const state_view& s, const instance& i, const std::str
   if (!device.empty()) step.reason = "its device \"" + device + "\" is on this server";
   if (!device.empty() && !has_movable_disks(s, i)) return step;
   const auto to = planner.choose(i, [&](const member& m) { return move_obstacle(s, i, m); });
-  if (!to && !device.empty()) return step;
-  step.must_move = true;
+  step.must_move = to || device.empty();
   step.target = to ? to->target.id() : member_id{};
   step.reason = to ? to->reason : to.error().detail;
   return step;

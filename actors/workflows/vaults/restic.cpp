@@ -160,7 +160,7 @@ status repository::open() const {
   return done ? ok() : status(done.error());
 }
 
-saving_outcome repository::save(instances::helper_wish shown, const saved_backup& what,
+saving_outcome repository::save(const instances::helper_wish& shown, const saved_backup& what,
                                 const restic_words& excluded) const {
   restic_words words{"backup",
                      ".",

@@ -47,7 +47,7 @@ public:
   [[nodiscard]] status open() const;
   /// @param shown see trees/restic_verb.hpp. @param what without id; time 0: now
   /// @param excluded patterns of paths in the backup
-  [[nodiscard]] saving_outcome save(instances::helper_wish shown, const saved_backup& what,
+  [[nodiscard]] saving_outcome save(const instances::helper_wish& shown, const saved_backup& what,
                                     const std::vector<std::string>& excluded = {}) const;
   /// The newest first.
   [[nodiscard]] result<std::vector<saved_backup>> list() const;

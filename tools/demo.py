@@ -110,7 +110,7 @@ def hints(cluster, client):
   {incus} launch tiny another
   {b}/muster status
   {b}/muster probe {cluster[1].address}
-On real servers: docs/install.md. Ctrl-C ends everything and removes {FOLDER}.""")
+On real servers: docs/start/install.md. Ctrl-C ends everything and removes {FOLDER}.""")
 
 
 def main():

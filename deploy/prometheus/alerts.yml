@@ -1,4 +1,4 @@
-# What to do about each: docs/troubleshooting.md, "Alerts".
+# What to do about each: docs/how-to/troubleshooting.md, "Alerts".
 groups:
   - name: muster
     rules:

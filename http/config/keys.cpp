@@ -81,7 +81,7 @@ std::string shown_name(const config_key& k) {
   return std::string(k.name) + (k.name.ends_with('.') ? "*" : "");
 }
 
-/// What docs/configuration.md calls each effect.
+/// What docs/reference/configuration.md calls each effect.
 constexpr std::string_view effect_names[] = {"at once", "next start", "**no effect yet**",
                                              "**refused**"};
 

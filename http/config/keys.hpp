@@ -36,9 +36,9 @@ struct key_table {
   std::string_view kind;
   std::vector<config_key> keys;
 };
-/// All there are: what docs/configuration.md and /1.0/metadata/configuration are made of.
+/// All there are: what docs/reference/configuration.md and /1.0/metadata/configuration are made of.
 const std::vector<key_table>& all_key_tables();
-/// The rows of a table as docs/configuration.md has them.
+/// The rows of a table as docs/reference/configuration.md has them.
 std::string rows_of_page(const key_table& of);
 /// The tables in the shape of Incus's /1.0/metadata/configuration.
 std::string configuration_json();

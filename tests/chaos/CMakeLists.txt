@@ -7,7 +7,7 @@ target_link_options(chaos_clock PRIVATE -fno-sanitize=all)
 set_target_properties(chaos_clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 muster_add_test(chaos_test NEEDS test_programs COMMAND python3 -W ignore -m unittest -v chaos_test PROPERTIES RUN_SERIAL TRUE)
 
-# The long trials, with their default sizes. docs/testing.md says what each does.
+# The long trials, with their default sizes. docs/development/testing.md says what each does.
 function(muster_trial name)
   muster_add_test(trial_${name} TIER long NEEDS test_programs COMMAND ${ARGN} PROPERTIES TIMEOUT 7200 RUN_SERIAL TRUE)
   set_tests_properties(trial_${name} PROPERTIES FIXTURES_REQUIRED incus_client)

@@ -16,7 +16,7 @@ def now_us():
 
 
 def outcome_of(op, status, text, is_stale):
-    """What an answer means (docs/guarantees.md). `status` None: no answer came to a request that may have left."""
+    """What an answer means (docs/concepts/guarantees.md). `status` None: no answer came to a request that may have left."""
     changes = op != "read"
     if status is None:
         return "unknown" if changes else "fail"

@@ -1,4 +1,4 @@
-"""Writes docs/compatibility.md from what was run: compatibility.py RESULTS NEXT CLIENT...
+"""Writes docs/reference/compatibility.md from what was run: compatibility.py RESULTS NEXT CLIENT...
 
 RESULTS has a line `PASS|FAIL|TIMEOUT test seconds …` for each test of Incus's own suite, NEXT the same for the
 clustering tests of its next release; each CLIENT is a stock `incus`, with which the tests beside this file are run."""
@@ -79,7 +79,7 @@ def row(what, ran, failed):
 
 def main():
     results, of_next, *clients = sys.argv[1:]
-    with open(os.path.join(ROOT, "docs/differences.md")) as f:
+    with open(os.path.join(ROOT, "docs/reference/differences.md")) as f:
         differences = len(re.findall(r"^\| (?!what \|)", f.read(), re.M))
     suites = {"Incus's own tests of a server and a cluster (6.0), unchanged": ends_of_suite(results),
               "Incus's own tests of a cluster (7.0), unchanged, with that client": ends_of_suite(of_next)}
@@ -90,7 +90,7 @@ def main():
     unexplained.difference_update(*WHY.values())
     assert not unexplained, f"WHY has no reason for {unexplained}"
     rows = "\n".join([*map(of_client, clients), *(row(what, len(ended), failed[what]) for what, ended in suites.items())])
-    with open(os.path.join(ROOT, "docs/compatibility.md"), "w") as f:
+    with open(os.path.join(ROOT, "docs/reference/compatibility.md"), "w") as f:
         f.write(f"""# What works with muster
 
 Written by `tests/clients/compatibility.py` from what has run. A test of Incus counts as not passed whatever the reason; `clustering_network` needs dummy links, and is left out on kernels without them.

@@ -155,7 +155,7 @@ class Vaults(unittest.TestCase):
         wait_for(lambda: not c.shown("auto")["restorable_at"].startswith("0001"), 120, 0.2)
         self.assertRegex(c[2].muster("status").stdout, r"vault    auto: saved 2\S+ \S+, restorable 2")
         self.assertRegex(c[2].unix().get("/1.0/metrics").body.decode(), r'muster_vault_restorable_timestamp_seconds\{vault="auto"\} \d{10}')
-        with open(os.path.join(ROOT, "docs/api.md")) as f:
+        with open(os.path.join(ROOT, "docs/reference/api.md")) as f:
             listed = set(re.findall(r"^\| `vaults\.(\w+)` \|", f.read(), re.M))
         self.assertEqual(set(json.loads(c[2].muster("status", "--json").stdout)["vaults"][0]), listed)
         self.assertNotIn(c.vault("show", "auto", "--key").strip(), json.dumps(c.shown("auto")) + c.vault("show", "auto"))

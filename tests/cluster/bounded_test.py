@@ -15,8 +15,8 @@ GOLDEN = os.path.join(os.path.dirname(__file__), "golden", "rights.txt")
 
 
 def endpoints():
-    """(method, path) of each row of docs/api.md."""
-    with open(os.path.join(ROOT, "docs/api.md")) as f:
+    """(method, path) of each row of docs/reference/api.md."""
+    with open(os.path.join(ROOT, "docs/reference/api.md")) as f:
         return re.findall(r"^\| ([A-Z]+) \| `([^`]+)` \|", f.read(), re.M)
 
 

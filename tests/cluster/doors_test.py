@@ -18,7 +18,7 @@ ROOT_DISK = {"root": {"type": "disk", "path": "/", "pool": "default"}}
 
 def readable() -> Iterator[str]:
     """Paths of /1.0 that can be read, from the product's own list."""
-    with open(os.path.join(ROOT, "docs/api.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "docs/reference/api.md"), encoding="utf-8") as f:
         for path in re.findall(r"^\| GET \| `(/1\.0[^`]*)` \|", f.read(), re.M):
             if not path.endswith(("/events", "/websocket", "/wait", "/sftp")):
                 yield path

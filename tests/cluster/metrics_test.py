@@ -45,7 +45,7 @@ class Metrics(OnThree):
                         {"name": "c1", "start": True, "source": {"type": "image", "fingerprint": fingerprint}})
         self.assertEqual(unix.get(made.json["operation"] + "/wait?timeout=60").metadata["status"], "Success")
         page = self.page(self.cluster[0])
-        with open(os.path.join(ROOT, "docs/metrics.md")) as f:
+        with open(os.path.join(ROOT, "docs/reference/metrics.md")) as f:
             listed = dict(re.findall(r"^\| `(\w+)` \| (\w+) \|", f.read(), re.M))
         self.assertEqual(families(page), listed)
         read = subprocess.run(["/usr/bin/python3", "-c", PARSE], input=page, capture_output=True, text=True)  # Debian's has the package

@@ -24,7 +24,7 @@ class Model:
     """The configuration, in the API's own form, and what follows from it."""
 
     def __init__(self):
-        # The model requires both ends to allow a connection, which holds only while this key is set: see docs/networks.md.
+        # The model requires both ends to allow a connection, which holds only while this key is set: see docs/how-to/networks.md.
         self.networks = {name: {DEFAULT_KEYS["egress"]: "reject"} for name in SUBNETS}
         self.nics = {name: {} for name in CONTAINERS}
         self.acls = {name: {"ingress": [], "egress": []} for name in ACLS}

@@ -56,7 +56,7 @@ class Protection(ProtectedCluster):
         of_project = self.member("n3").unix().get("/1.0/metrics?project=p").body.decode()
         self.assertIn('muster_failover_possible{name="grouped",project="p"}', of_project)
         self.assertNotIn('project="default"', of_project)
-        with open(os.path.join(ROOT, "docs/api.md")) as page:
+        with open(os.path.join(ROOT, "docs/reference/api.md")) as page:
             listed = set(re.findall(r"^\| `failover\.([a-z_.]+)` \|", page.read(), re.M))
         web = next(one for one in self.api.get("/1.0/cluster/overview").metadata["failover"] if one["name"] == "web")
         self.assertEqual({*web, *(f"replicas.{name}" for name in web["replicas"][0])} - {"replicas"}, listed)

@@ -56,7 +56,7 @@ N5 = refused(503, 'Cluster member "n5" is offline')
 NO_PEM = {"error": "Certificate must be base64 encoded PEM certificate"}
 NO_GROUP = {"error": "Cluster group not found"}
 
-# What is answered otherwise on purpose: the row of docs/differences.md, and what is answered.
+# What is answered otherwise on purpose: the row of docs/reference/differences.md, and what is answered.
 DIFFERS = {
     "021": (PARTS, DONE),
     "022": (PARTS, refused(400, 'Invalid cluster configuration key "bogus"')),
@@ -132,10 +132,10 @@ ADDS = {
     "cluster/groups config.user.x": "clustering_groups_config",
     "cluster/groups used_by": "cluster_group_usedby",
 }
-# Keys that only muster has, and the row of docs/differences.md.
+# Keys that only muster has, and the row of docs/reference/differences.md.
 OWN = {f"instances {c}.volatile.placement": WHY for c in ("config", "expanded_config")}
 OWN["operations metadata.placement"] = WHY
-# Keys that only 6.0.4 has, and the row of docs/differences.md.
+# Keys that only 6.0.4 has, and the row of docs/reference/differences.md.
 LACKS = {f"instances {c}.volatile.{k}": VOLATILE for c in ("config", "expanded_config")
          for k in ("apply_template", "cloud-init.instance-id", "idmap.base", "idmap.current", "idmap.next", "last_state.idmap",
                    "last_state.power", "last_state.ready")}
@@ -452,7 +452,7 @@ class Replay(unittest.TestCase):
         asked, left = set(self.golden["recordings"]), set(self.golden["left_out"])
         self.assertEqual((len(asked) + len(left), asked & left), (self.golden["count"], set()))
         self.assertEqual(set(DIFFERS) - asked, set())
-        with open(os.path.join(ROOT, "docs/differences.md")) as f:
+        with open(os.path.join(ROOT, "docs/reference/differences.md")) as f:
             rows = [line.split("|")[1] for line in f if line.startswith("| ")]
         named = [row for row, _ in DIFFERS.values()] + list(LACKS.values()) + list(OWN.values())
         self.assertEqual([n for n in named if not any(n in row for row in rows)], [])

@@ -80,7 +80,7 @@ class Status(unittest.TestCase):
             counts = {m["name"]: (m["instances"], m["instances_running"], m["warnings"]) for m in seen["members"]}
             self.assertEqual(counts, {"n1": (0, 0, 0), "n2": (1, 1, 1)})
             self.assertEqual([w["type"] for w in seen["warnings"]], ["Storage pool unavailable"])
-            with open(os.path.join(ROOT, "docs/api.md")) as f:
+            with open(os.path.join(ROOT, "docs/reference/api.md")) as f:
                 listed = set(re.findall(r"^\| `([a-z_.]+)` \|", f.read(), re.M))
             found = {"warnings" if name.startswith("warnings.") else name for name in fields(seen)}
             elsewhere = ("failover", "failures", "image_copies", "replicas", "vaults")  # there are none here

@@ -17,7 +17,7 @@ def text_of(*path):
 
 
 def unknown_series(queries):
-    known = set(re.findall(r"^\| `(\w+)` \|", text_of("docs/metrics.md"), re.M))
+    known = set(re.findall(r"^\| `(\w+)` \|", text_of("docs/reference/metrics.md"), re.M))
     asked = {re.sub("_(bucket|sum|count)$", "", name) for name in re.findall(r"\b(?:incus|muster)_\w+", queries)}
     assert asked, queries
     return asked - known
@@ -47,7 +47,7 @@ class Compose(unittest.TestCase):
 
     def test_each_alert_has_its_row(self):
         alerts = re.findall(r"alert: (\w+)", text_of(RULES))
-        self.assertEqual(re.findall(r"^\| `(Muster\w+)` \|", text_of("docs/troubleshooting.md"), re.M), alerts)
+        self.assertEqual(re.findall(r"^\| `(Muster\w+)` \|", text_of("docs/how-to/troubleshooting.md"), re.M), alerts)
 
     def test_scripts_are_clean(self):
         done = subprocess.run(["shellcheck", *glob.glob(os.path.join(DEPLOY, "*.sh"))], capture_output=True, text=True)

@@ -164,10 +164,10 @@ BOOST_AUTO_TEST_CASE(keys_of_bridges_fit_each_other) {
   BOOST_TEST(with({{"ipv6.address", "none"}, {"bridge.mtu", "1000"}}));
 }
 
-/// docs/configuration.md has each table of keys as it is; those it lacks lie beside the test's
-/// program.
+/// docs/reference/configuration.md has each table of keys as it is; those it lacks lie beside the
+/// test's program.
 BOOST_AUTO_TEST_CASE(keys_are_the_ones_that_are_listed) {
-  const auto listed = storage::read_file(MUSTER_DOCS "/configuration.md").value();
+  const auto listed = storage::read_file(MUSTER_DOCS "/reference/configuration.md").value();
   std::string missing;
   for (const auto& t : all_key_tables())
     if (const auto rows = rows_of_page(t); listed.find(rows) == std::string::npos)
@@ -193,11 +193,11 @@ BOOST_AUTO_TEST_CASE(keys_are_described_in_the_shape_of_incus) {
     }
 }
 
-/// docs/api.md has the table of endpoints as it is; the one that is wanted lies beside the test's
-/// program.
+/// docs/reference/api.md has the table of endpoints as it is; the one that is wanted lies beside
+/// the test's program.
 BOOST_AUTO_TEST_CASE(endpoints_are_the_ones_that_are_listed) {
   const auto wanted = endpoints_as_text();
-  const auto listed = storage::read_file(MUSTER_DOCS "/api.md").value();
+  const auto listed = storage::read_file(MUSTER_DOCS "/reference/api.md").value();
   const bool is_there = listed.find(wanted) != std::string::npos;
   if (!is_there) std::ofstream("api.md") << wanted;
   BOOST_TEST(is_there);

@@ -1,4 +1,4 @@
-"""The pages say what is there: links lead somewhere, and docs/events.md names the events of the code."""
+"""The pages say what is there: links lead somewhere, and docs/reference/events.md names the events of the code."""
 import glob
 import os
 import re
@@ -63,12 +63,12 @@ class Pages(unittest.TestCase):
         self.assertEqual({p for p in found if not os.path.exists(os.path.join(ROOT, p))}, set())
 
     def test_events_are_the_ones_that_are_listed(self):
-        listed = set(re.findall(r"^\| `([a-z-]+)` \|", text_of("docs/events.md"), re.M))
+        listed = set(re.findall(r"^\| `([a-z-]+)` \|", text_of("docs/reference/events.md"), re.M))
         whole, nouns, verbs = events_of_code()
         parts = [(n, e[len(n) + 1:]) for e in listed - whole for n in nouns if e.startswith(n + "-") and e[len(n) + 1:] in verbs]
         self.assertEqual({f"{n}-{v}" for n, v in parts}, listed - whole, "the code has no such events")
         self.assertEqual((whole - listed, nouns - {n for n, _ in parts}, verbs - {v for _, v in parts}), (set(), set(), set()),
-                         "docs/events.md lacks them")
+                         "docs/reference/events.md lacks them")
 
 
 if __name__ == "__main__":

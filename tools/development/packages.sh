@@ -23,7 +23,7 @@ check_system() (
   [ ! -r "$1" ] || . "$1"
   refuse() {
     echo "Cannot build muster on $1. It needs Debian 12 or later, or Ubuntu 24.04 or later, on x86_64 or arm64." >&2
-    echo "Nothing was installed. Use a virtual machine with such a system, or see docs/install.md for Docker." >&2
+    echo "Nothing was installed. Use a virtual machine with such a system, or see docs/start/install.md for Docker." >&2
     exit 1
   }
   case $2 in x86_64 | aarch64) ;; *) refuse "the architecture $2" ;; esac
@@ -34,7 +34,7 @@ check_system() (
   esac
   case $ID-$VERSION_ID in
     debian-12 | debian-13) ;;
-    *) echo "Note: muster's tests have not been run on $PRETTY_NAME. See \"Supported systems\" in docs/install.md." >&2 ;;
+    *) echo "Note: muster's tests have not been run on $PRETTY_NAME. See \"Supported systems\" in docs/start/install.md." >&2 ;;
   esac
 )
 

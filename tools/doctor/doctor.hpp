@@ -12,7 +12,8 @@ struct options {
   bool shows_all = false;
 };
 
-/// Runs all checks and prints the findings. Returns the exit code that docs/doctor.md describes.
+/// Runs all checks and prints the findings. Returns the exit code that docs/how-to/doctor.md
+/// describes.
 int run(const options& with);
 
 }  // namespace muster::doctor

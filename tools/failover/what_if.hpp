@@ -2,7 +2,7 @@
 #include <string>
 #include <vector>
 
-/// `muster what-if`. Both functions return the exit code; docs/cluster.md lists them.
+/// `muster what-if`. Both functions return the exit code; docs/concepts/cluster.md lists them.
 namespace muster::tools {
 
 /// Prints what the loss of members would do to the quorum, the roles and the instances.

@@ -11,7 +11,7 @@ namespace muster::tools {
 
 namespace {
 
-/// For scripts; docs/troubleshooting.md says what to do at each.
+/// For scripts; docs/how-to/troubleshooting.md says what to do at each.
 enum exit_code : int { well = 0, degraded = 1, no_quorum = 2, not_asked = 3 };
 
 struct status_options {

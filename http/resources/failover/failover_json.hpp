@@ -4,7 +4,8 @@
 
 namespace muster::http {
 
-/// Writes an array with the verdict and the replicas of each instance. docs/api.md has the fields.
+/// Writes an array with the verdict and the replicas of each instance. docs/reference/api.md has
+/// the fields.
 void write_verdicts(json_writer& w, const state_view& s,
                     const std::vector<failover::assessed>& all);
 

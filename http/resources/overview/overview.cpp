@@ -16,7 +16,8 @@
 #include <algorithm>
 #include <filesystem>
 
-/// One look at the whole cluster: `muster status` on any member. docs/api.md has its fields.
+/// One look at the whole cluster: `muster status` on any member. docs/reference/api.md has its
+/// fields.
 namespace muster::http {
 
 namespace {

@@ -4,7 +4,7 @@
 #include "schemas/json/json_writer.hpp"
 #include "schemas/state_view.hpp"
 
-/// How vaults stand, for people and programs. docs/api.md has the fields.
+/// How vaults stand, for people and programs. docs/reference/api.md has the fields.
 namespace muster::http {
 
 /// Without its secrets; the object stays open.

@@ -32,7 +32,9 @@ status context::order(const caller& by, const row_key& of, instances::orders::an
   auto answer = o->answer.get_future();
   caf::anon_send(with_.instances, instances::begin_order{o});
   if (answer.wait_until(by.end_of(limits::order_time_max)) != std::future_status::ready)
-    return fail(errc::unknown_outcome, "the work on the instance goes on; look again later");
+    return fail(errc::unknown_outcome,
+                "Timed out waiting for the operation on the instance, which is still running: "
+                "check the instance's state later");
   return answer.get();
 }
 

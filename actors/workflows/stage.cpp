@@ -41,7 +41,8 @@ result<std::shared_ptr<stage>> stage::begin(const std::string& data_dir, const s
   const auto folder = stages + "/" + node::random_hex(8);
   ::mkdir(stages.c_str(), 0700);
   if (::mkdir(folder.c_str(), 0700) != 0)
-    return fail(errc::unavailable, "cannot make " + folder + ": " + std::strerror(errno));
+    return fail(errc::unavailable,
+                "cannot create the directory " + folder + ": " + std::strerror(errno));
   auto held = instances::container_lock::take(folder);
   if (!held) return held.error();
   return std::make_shared<stage>(data_dir, folder, *std::move(held));

@@ -17,7 +17,7 @@ public:
 
 private:
   const std::function<void(status)> then_;
-  status how_ = fail(errc::refused, "the work was cut short");
+  status how_ = fail(errc::refused, "the operation was interrupted");
 };
 
 }  // namespace muster::workflows

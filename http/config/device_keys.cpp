@@ -103,10 +103,11 @@ status check_forward(const string_map& device) {
   if (!bind.empty() && bind != "host")
     return fail(errc::bad_request, "Only host-bound proxies can use NAT");
   if (!from || !to || from->how == unix || from->how != to->how || from->is_v6() || to->is_v6())
-    return fail(errc::bad_request, "With \"nat\" both ends are IPv4, and of the same protocol");
+    return fail(errc::bad_request,
+                "With \"nat\" both addresses must be IPv4, and use the same protocol");
   if (from->address == net::address{} || net::range::parse("127.0.0.0/8")->contains(*from->address))
     return fail(errc::bad_request, "Cannot listen on address \"" + from->host +
-                                       "\" in nat mode: name one of the server");
+                                       "\" in nat mode: use a specific address of the server");
   if (units::is_true(value_in(device, "proxy_protocol")))
     return fail(errc::bad_request, "The PROXY header can't be sent when the NAT mode is enabled");
   return ok();
@@ -120,9 +121,10 @@ status check_addresses_of(const string_map& device, const std::string& kind) {
     const auto value = value_in(device, key);
     has_any = has_any || (!value.empty() && value != "none");
     if (!is_routed && value.find(',') != std::string::npos)
-      return fail(errc::bad_request, "Only a NIC of type routed has several in \"" + key + "\"");
+      return fail(errc::bad_request,
+                  "Only a NIC of type routed can have several addresses in \"" + key + "\"");
     if (is_routed && value == "none")
-      return fail(errc::bad_request, "Leave out \"" + key + "\" if there is none");
+      return fail(errc::bad_request, "Leave out \"" + key + "\" if the NIC has no such address");
   }
   return has_any || !is_routed
              ? ok()
@@ -142,7 +144,7 @@ status check_device(const std::string& name, const string_map& device) {
       std::find_if(all.begin(), all.end(), [&](const key_table& k) { return k.kind == type; });
   if (of == all.end())
     return bad("Unsupported device type \"" + type +
-               "\": disk, nic, proxy, unix-char, unix-block and none are known");
+               "\": use disk, nic, proxy, unix-char, unix-block or none");
   for (const auto& [key, value] : device) {
     if (key == "type" || key.starts_with("user.") || value.empty()) continue;
     const auto* known = find_key(of->keys, key);
@@ -172,15 +174,15 @@ status check_device(const std::string& name, const string_map& device) {
       ((path + source).empty() || (value_in(device, "pool").empty() && !is_of_host && !is_made)))
     return bad("Root disk entry must have a \"pool\" and \"path\" set to \"/\"");
   if (type == "disk" && place_of(path) == "/dev")
-    return bad("the instance's own devices are at /dev");
+    return bad("a disk cannot be mounted at /dev, which holds the instance's own devices");
   if (type == "disk" && path != "/" && !is_memory && !value_in(device, "size").empty())
     return bad("Only the root disk may have a size quota");
   if (type == "disk" && (path == "/") != source.empty())
     return bad(
-        "a disk is the root disk, with \"path\" set to \"/\", or has a \"source\": the name of a "
-        "custom volume of its pool, or without a pool a path on the server");
+        "a disk must either be the root disk, with \"path\" set to \"/\", or have a \"source\": "
+        "the name of a custom volume of its pool, or without a pool a path on the server");
   if (type == "nic" && network.empty() == kind.empty())
-    return bad("one of \"network\" and \"nictype\" is needed");
+    return bad("exactly one of \"network\" and \"nictype\" is needed");
   if (type == "nic")
     if (auto good = check_addresses_of(device, kind); !good) return bad(good.error().detail);
   if (type == "nic" && !kind.empty() && kind != "p2p" && kind != "routed" &&
@@ -198,99 +200,119 @@ constexpr config_key nic_table[] = {
      acts,
      harmless,
      guarded,
-     "Name of its end on the server"},
+     "Name of the host-side interface"},
     {"hwaddr", values::mac, acts, harmless, allowed, "MAC address"},
     {"ipv4.address",
      {"string", is_address4},
      acts,
      harmless,
      allowed,
-     "Fixed address in its network, which it gets by DHCP; none: it gets none"},
+     "Static address in the network, assigned by DHCP; none: no address"},
     {"ipv4.routes",
      {"string", is_ranges4},
      acts,
      harmless,
      guarded,
-     "Further ranges that lead to it, with commas: 198.51.100.0/24"},
+     "Additional subnets routed to the NIC, comma-separated: 198.51.100.0/24"},
     {"ipv4.routes.external",
      {"string", is_ranges4},
      acts,
      harmless,
      guarded,
-     "The same: nobody tells routers outside"},
+     "Additional IPv4 subnets routed to the NIC; they are not announced to external routers"},
     {"ipv6.address",
      {"string", is_address6},
      acts,
      harmless,
      allowed,
-     "Fixed address, on a network of type ovn or a bridge with stateful DHCPv6"},
+     "Static address, on a network of type ovn or a bridge with stateful DHCPv6"},
     {"ipv6.routes",
      {"string", is_ranges6},
      acts,
      harmless,
      guarded,
-     "Further ranges that lead to it, with commas"},
+     "Additional subnets routed to the NIC, comma-separated"},
     {"ipv6.routes.external",
      {"string", is_ranges6},
      acts,
      harmless,
      guarded,
-     "The same: nobody tells routers outside"},
+     "Additional IPv6 subnets routed to the NIC; they are not announced to external routers"},
     {"limits.egress",
      {"string", is_bit_rate},
      acts,
      harmless,
      allowed,
-     "Rate limit of what it sends: 100Mbit"},
+     "Rate limit for outgoing traffic: 100Mbit"},
     {"limits.ingress",
      {"string", is_bit_rate},
      acts,
      harmless,
      allowed,
-     "Rate limit of what it receives"},
-    {"limits.max", {"string", is_bit_rate}, acts, harmless, allowed, "Rate limit of both"},
-    {"limits.priority", values::count, none, harmless, allowed, "Priority of what it sends"},
+     "Rate limit for incoming traffic"},
+    {"limits.max",
+     {"string", is_bit_rate},
+     acts,
+     harmless,
+     allowed,
+     "Rate limit for both incoming and outgoing traffic"},
+    {"limits.priority", values::count, none, harmless, allowed, "Priority of outgoing traffic"},
     {"mtu", values::mtu, acts, harmless, allowed, "MTU"},
-    {"name", {"string", is_new_interface}, acts, harmless, allowed, "Name in the instance"},
-    {"network", {"string", is_interface_name}, acts, harmless, allowed, "Network it is part of"},
+    {"name",
+     {"string", is_new_interface},
+     acts,
+     harmless,
+     allowed,
+     "Name of the interface inside the instance"},
+    {"network",
+     {"string", is_interface_name},
+     acts,
+     harmless,
+     allowed,
+     "Managed network that the NIC is connected to"},
     {"nictype",
      {"string", is_nic_type},
      acts,
      harmless,
      guarded,
      "bridged, macvlan, physical, p2p or routed, if no network is named"},
-    {"parent", {"string", is_interface_name}, acts, harmless, guarded, "Interface of the server"},
+    {"parent",
+     {"string", is_interface_name},
+     acts,
+     harmless,
+     guarded,
+     "Parent interface on the host"},
     {"queue.tx.length", values::count, acts, harmless, allowed, "Length of the transmit queue"},
     {"security.acls", values::any, acts, harmless, allowed,
-     "ACLs with rules for it; on a bridge they turn on MAC and IP filtering"},
+     "ACLs that apply to the NIC; on a bridge they turn on MAC and IP filtering"},
     {"security.acls.default.egress.action", networks::network_values::verdict, acts, harmless,
      allowed, "Action for egress traffic that no rule matches"},
     {"security.acls.default.ingress.action", networks::network_values::verdict, acts, harmless,
      allowed, "Action for ingress traffic that no rule matches"},
     {"security.ipv4_filtering", values::flag, acts, harmless, allowed,
-     "Whether it may send under its own IPv4 addresses only, on a bridge", "false"},
-    {"security.ipv6_filtering", values::flag, acts, harmless, allowed, "The same for IPv6",
-     "false"},
+     "Whether to prevent the instance from spoofing IPv4 addresses, on a bridge", "false"},
+    {"security.ipv6_filtering", values::flag, acts, harmless, allowed,
+     "Whether to prevent the instance from spoofing IPv6 addresses, on a bridge", "false"},
     {"security.mac_filtering", values::flag, acts, harmless, allowed,
-     "Whether it may send under its own MAC address only, on a bridge", "false"},
+     "Whether to prevent the instance from spoofing MAC addresses, on a bridge", "false"},
     {"vlan", networks::network_values::vlan, acts, harmless, guarded,
-     "VLAN of its bridge or parent that it is in, 1 to 4094"}};
+     "VLAN ID of the NIC on its bridge or parent, 1 to 4094"}};
 
 std::vector<config_key> nic_keys() { return {std::begin(nic_table), std::end(nic_table)}; }
 
 constexpr config_key disk_table[] = {
     {"boot.priority", values::count, start, harmless, allowed,
      "Order in which virtual machines boot from disks, highest first"},
-    {"initial.gid", values::count, acts, harmless, allowed, "Group of folders that are made for it",
-     "0"},
-    {"initial.mode", values::mode, acts, harmless, allowed, "Mode of folders that are made for it",
-     "0711"},
+    {"initial.gid", values::count, acts, harmless, allowed,
+     "Group of directories that are created for the disk", "0"},
+    {"initial.mode", values::mode, acts, harmless, allowed,
+     "Mode of directories that are created for the disk", "0711"},
     {"initial.uid", values::count, acts, harmless, allowed,
-     "Owner of folders that are made for it: with one of these three keys, a source "
-     "VOLUME/FOLDER that is missing is made",
+     "Owner of directories that are created for the disk: with one of these three keys, a missing "
+     "source VOLUME/DIRECTORY is created",
      "0"},
     {"initial.user.", values::any, acts, secret, allowed,
-     "Keys of users that the root disk of a new instance has as a volume"},
+     "User keys that are set on the root volume of a new instance"},
     {"initial.", values::any, none, secret, allowed,
      "Keys of root disks in pools of other drivers: zfs, lvm"},
     {"io.bus",
@@ -305,7 +327,7 @@ constexpr config_key disk_table[] = {
      start,
      harmless,
      allowed,
-     "How the server caches it for virtual machines: none, writeback or unsafe",
+     "Host caching mode for virtual machines: none, writeback or unsafe",
      "writeback"},
     {"limits.max",
      {"string", is_disk_rate},
@@ -325,30 +347,29 @@ constexpr config_key disk_table[] = {
      acts,
      harmless,
      allowed,
-     "Where it is mounted: / for the root disk; other disks of virtual machines have none"},
-    {"pool", values::any, acts, harmless, allowed, "Storage pool it lies in"},
+     "Mount point in the instance: / for the root disk; other disks of virtual machines have none"},
+    {"pool", values::any, acts, harmless, allowed, "Storage pool that contains the volume"},
     {"propagation",
      {"string", is_propagation},
      acts,
      harmless,
      allowed,
-     "Whether later mounts there are seen on the other side, as mount(8) calls it: rslave"},
+     "Mount propagation between host and instance, as in mount(8): rslave"},
     {"raw.mount.options", values::any, acts, secret, guarded,
      "Options of mount(8) for the file system on a block device: noatime,discard"},
-    {"readonly", values::flag, acts, harmless, allowed, "Whether it can only be read", "false"},
+    {"readonly", values::flag, acts, harmless, allowed, "Whether the disk is read-only", "false"},
     {"recursive", values::flag, acts, harmless, allowed,
-     "Whether what is mounted below the source comes along", "false"},
+     "Whether mounts below the source are included", "false"},
     {"required", values::flag, acts, harmless, allowed,
-     "Whether the instance does not start without it", "true"},
+     "Whether the instance fails to start if the source is missing", "true"},
     {"shift", values::flag, acts, harmless, allowed,
      "Whether files have the same owners in the instance as on the server", "false"},
     {"size", values::size, acts, harmless, allowed,
-     "Limit of its size, for the root disk and a tmpfs; virtual machines have 10GiB unless it is "
-     "set"},
+     "Size limit, for the root disk and a tmpfs; the default for virtual machines is 10GiB"},
     {"size.state", values::size, none, harmless, allowed,
      "Size of the volume for the state of a virtual machine"},
     {"source", values::any, acts, harmless, allowed,
-     "Name of a custom volume of the pool, or VOLUME/FOLDER for a part of it; without a pool a "
+     "Name of a custom volume of the pool, or VOLUME/DIRECTORY for a part of it; without a pool a "
      "path on the server, or tmpfs: for memory"}};
 
 std::vector<config_key> disk_keys() { return {std::begin(disk_table), std::end(disk_table)}; }
@@ -366,10 +387,20 @@ std::vector<config_key> node_keys() {
        "Major number of the device, if no source is named"},
       {"minor", {"integer", is_minor}, acts, harmless, guarded, "Minor number"},
       {"mode", values::mode, acts, harmless, guarded, "Mode of the file", "0660"},
-      {"path", {"string", is_place_inside}, acts, harmless, guarded, "Where it is in the instance"},
+      {"path",
+       {"string", is_place_inside},
+       acts,
+       harmless,
+       guarded,
+       "Path of the device in the instance"},
       {"required", values::flag, acts, harmless, guarded,
-       "Whether the instance does not start without it", "true"},
-      {"source", {"string", is_place_inside}, acts, harmless, guarded, "Where it is on the server"},
+       "Whether the instance fails to start if the device is missing", "true"},
+      {"source",
+       {"string", is_place_inside},
+       acts,
+       harmless,
+       guarded,
+       "Path of the device on the host"},
       {"uid", values::count, acts, harmless, guarded, "Owner of the file in the instance", "0"}};
 }
 
@@ -390,21 +421,25 @@ const std::vector<key_table>& device_keys() {
          acts,
          harmless,
          guarded,
-         "On which side it listens",
+         "Side on which the proxy listens",
          "host"},
         {"connect", values::any, acts, harmless, guarded,
-         "Where it connects to: tcp:127.0.0.1:80, udp:…, unix:/run/s"},
-        {"gid", values::count, acts, harmless, guarded, "Group of the socket file it listens at",
-         "0"},
-        {"listen", values::any, acts, harmless, guarded, "Where it listens: tcp:0.0.0.0:80-82,90"},
-        {"mode", values::mode, acts, harmless, guarded, "Mode of the socket file", "0644"},
-        {"nat", values::flag, acts, harmless, guarded, "Whether the firewall passes connections on",
-         "false"},
+         "Address that the proxy connects to: tcp:127.0.0.1:80, udp:…, unix:/run/s"},
+        {"gid", values::count, acts, harmless, guarded, "Group of the listening Unix socket", "0"},
+        {"listen", values::any, acts, harmless, guarded,
+         "Address that the proxy listens on: tcp:0.0.0.0:80-82,90"},
+        {"mode", values::mode, acts, harmless, guarded, "Mode of the listening Unix socket",
+         "0644"},
+        {"nat", values::flag, acts, harmless, guarded,
+         "Whether connections are forwarded by NAT rules instead of a proxy process", "false"},
         {"proxy_protocol", values::flag, acts, harmless, guarded,
-         "Whether it sends the PROXY header, which names its client", "false"},
-        {"security.gid", values::count, acts, harmless, guarded, "Group that it connects as", "0"},
-        {"security.uid", values::count, acts, harmless, guarded, "User that it connects as", "0"},
-        {"uid", values::count, acts, harmless, guarded, "Owner of the socket file", "0"}}},
+         "Whether to send the PROXY protocol header, which identifies the client", "false"},
+        {"security.gid", values::count, acts, harmless, guarded, "Group that the proxy connects as",
+         "0"},
+        {"security.uid", values::count, acts, harmless, guarded, "User that the proxy connects as",
+         "0"},
+        {"uid", values::count, acts, harmless, guarded, "Owner of the listening Unix socket",
+         "0"}}},
       {"devices", "unix-block", node_keys()},
       {"devices", "unix-char", node_keys()},
       {"devices", "none", {}},
@@ -512,8 +547,8 @@ status check_forwards(const device_map& devices) {
     };
     if (std::none_of(devices.begin(), devices.end(), leads_there))
       return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
-                                         "\": with \"nat\" it connects to the \"ipv4.address\" "
-                                         "of a NIC of the instance");
+                                         "\": with \"nat\" the proxy must connect to the "
+                                         "\"ipv4.address\" of a NIC of the instance");
   }
   return ok();
 }

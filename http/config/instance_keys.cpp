@@ -39,16 +39,18 @@ status check_lxc_key(const std::string& key, const std::string& value) {
     return key.starts_with(prefix) && !is_good(std::string_view(key).substr(prefix.size()));
   };
   if (is_bad("limits.kernel.", instances::is_process_limit))
-    return fail(errc::bad_request, "Unknown limit of processes: " + key);
+    return fail(errc::bad_request, "Unknown process resource limit: " + key);
   if (key == "limits.kernel.nofile") {
     const auto most = storage::read_file("/proc/sys/fs/nr_open");
     const auto files = most ? units::number(most->substr(0, most->find('\n'))) : std::nullopt;
     if (files && hard_process_limit(value).value_or(0) > *files)
-      return fail(errc::bad_request, "The kernel gives nobody more than " + std::to_string(*files) +
-                                         " files: " + key + " cannot be " + value);
+      return fail(errc::bad_request, "The kernel allows no process more than " +
+                                         std::to_string(*files) + " open files: " + key +
+                                         " cannot be " + value);
   }
   if (is_bad("linux.sysctl.", instances::is_own_sysctl))
-    return fail(errc::bad_request, key + " is the server's, no container has its own");
+    return fail(errc::bad_request,
+                key + " applies to the whole host, and cannot be set for a container");
   if (key.starts_with("linux.sysctl.") && !key.starts_with("linux.sysctl.net.") &&
       !instances::is_plain_sysctl(key, value))
     return bad_value(key, value);
@@ -58,7 +60,7 @@ status check_lxc_key(const std::string& key, const std::string& value) {
   for (const auto& [name, to] : *lines)
     if (!instances::is_taken_by_lxc(name, to))
       return fail(errc::bad_request,
-                  "Failed to set LXC config: " + name + "=" + to + ": liblxc takes no such line");
+                  "Failed to set LXC config: " + name + "=" + to + ": liblxc rejects this line");
   return ok();
 }
 

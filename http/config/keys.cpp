@@ -33,8 +33,7 @@ bool values::is_snapshot_pattern(std::string_view value) {
 failure not_yet(std::string_view key) {
   return fail(errc::bad_request,
               "The key \"" + std::string(key) +
-                  "\" is not supported yet: to keep it without effect would promise what is not "
-                  "there");
+                  "\" is not supported yet: it is refused because it would have no effect");
 }
 
 failure bad_value(const std::string& key, const std::string& value) {
@@ -52,12 +51,13 @@ failure bad_value(const std::string& key, const std::string& value) {
                     (key.ends_with("interval") ? ", from 5 seconds to one day)" : ")"));
   return fail(errc::bad_request,
               "Invalid value for \"" + key + "\": \"" + value.substr(0, 100) + "\"" +
-                  (key == "limits.cpu"          ? " (how many CPUs, or which: 0-1,3)"
-                   : key == "limits.memory"     ? " (as 512MiB, or 10%; no container starts with "
-                                                  "less than 1MiB)"
-                   : key == "snapshots.pattern" ? " (as snap%d, or \"{{ creation_date }}\"; "
-                                                  "without spaces and slashes in what comes of it)"
-                                                : ""));
+                  (key == "limits.cpu" ? " (use a number of CPUs, or a set such as 0-1,3)"
+                   : key == "limits.memory"
+                       ? " (use a size such as 512MiB, or 10%; a container needs at least 1MiB)"
+                   : key == "snapshots.pattern"
+                       ? " (use a pattern such as snap%d or \"{{ creation_date }}\"; the resulting "
+                         "name must not contain spaces or slashes)"
+                       : ""));
 }
 
 const std::vector<key_table>& all_key_tables() {
@@ -89,7 +89,7 @@ void write_key(json_writer& w, const config_key& k) {
   w.begin_object().key(shown_name(k)).begin_object();
   if (!k.by_default.empty()) w.field("defaultdesc", "`" + std::string(k.by_default) + "`");
   std::string more;
-  if (k.does == effect::none) more = "Kept, and without effect yet.";
+  if (k.does == effect::none) more = "Stored, but without effect yet.";
   if (k.does == effect::refused) more = "Not supported yet: refused.";
   w.field("liveupdate", k.does == effect::acts ? "yes" : "no").field("longdesc", more);
   w.field("shortdesc", k.about).field("type", k.takes.type).end_object().end_object();

@@ -56,7 +56,8 @@ result<std::vector<member_key>> read_member_config(const json_object& body) {
     for (const auto* text : {&key.name, &key.key, &key.value})
       if (text->size() > limits::member_value_bytes_max ||
           text->find_first_of("\t\n") != std::string::npos)
-        return fail(errc::bad_request, "a value of member_config is too long or of several lines");
+        return fail(errc::bad_request,
+                    "a value of member_config is too long, or contains a tab or a line break");
     all.push_back(std::move(key));
   }
   return all;

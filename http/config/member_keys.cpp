@@ -20,10 +20,10 @@ const std::vector<config_key>& member_keys() {
        acts,
        harmless,
        denied,
-       "Which new instances the member gets: all; group: those for one of its groups; manual: "
-       "those that name the member",
+       "Which new instances the member accepts: all; group: those that target one of its groups; "
+       "manual: those that target the member",
        "all"},
-      {"user.", values::any, acts, secret, denied, "Free for users"}};
+      {"user.", values::any, acts, secret, denied, "Free-form user keys"}};
   return all;
 }
 
@@ -32,7 +32,7 @@ const std::vector<config_key>& group_keys() {
   static const std::vector<config_key> all{
       {"instances.vm.cpu.", values::any, none, harmless, denied,
        "CPU model of virtual machines of the group"},
-      {"user.", values::any, acts, secret, denied, "Free for users"}};
+      {"user.", values::any, acts, secret, denied, "Free-form user keys"}};
   return all;
 }
 
@@ -43,7 +43,7 @@ status check_member_key(const std::string& key, const std::string& value) {
   const auto* known = find_key(member_keys(), key);
   if (!known) return bad("Invalid cluster configuration key \"" + key + "\"");
   if (value.empty() || known->takes.is_valid(value)) return ok();
-  return bad("Invalid cluster configuration \"" + key + "\" value: it is all, group or manual");
+  return bad("Invalid cluster configuration \"" + key + "\" value: use all, group or manual");
 }
 
 status check_group_key(const std::string& key, const std::string& value) {

@@ -156,7 +156,7 @@ verdict event_bytes(std::string& value) {
 /// Each is kept in the form in which the address of a connection is told.
 verdict ip_addresses(std::string& value) {
   if (value.find_first_of("\t\r\n") != std::string::npos)
-    return "It must be one line, without tabs";
+    return "The value must be one line, without tabs";
   std::string all;
   for (const auto& one : units::words(value)) {
     const int family = one.find(':') == std::string::npos ? AF_INET : AF_INET6;
@@ -164,7 +164,7 @@ verdict ip_addresses(std::string& value) {
     std::array<char, INET6_ADDRSTRLEN> shown{};
     if (::inet_pton(family, one.c_str(), &bytes) != 1 ||
         !::inet_ntop(family, &bytes, shown.data(), shown.size()))
-      return "\"" + one + "\" is no IP address: name each by itself, with commas between them";
+      return "\"" + one + "\" is no IP address: list single addresses, separated by commas";
     all += (all.empty() ? "" : ",") + std::string(shown.data());
   }
   value = all;
@@ -223,41 +223,42 @@ constexpr server_key server_table[] = {
     {"backups.compression_algorithm", compression, "string", acts, harmless, denied,
      "Compression of backups", "gzip"},
     {"cluster.election_timeout", integer<100, 10'000>, "integer", acts, harmless, denied,
-     "Milliseconds without the leader before members elect another", "300"},
+     "Milliseconds without contact with the leader before the members start an election", "300"},
     {"cluster.events_expiry", expiry, "string", acts, harmless, denied,
-     "How long lifecycle events are kept; empty: as long as there is room"},
+     "How long lifecycle events are kept; empty: until the history reaches its size limit"},
     {"cluster.events_kept", event_bytes, "string", acts, harmless, denied,
      "Size of the history of lifecycle events", "16MiB"},
     {"cluster.healing_failback", boolean, "bool", acts, harmless, denied,
      "Whether instances that have failed over move back when their member returns to service",
      "false"},
     {"cluster.healing_threshold", healing, "integer", acts, harmless, denied,
-     "Seconds without a sign of life of a member after which its instances with cluster.healing "
-     "are made anew elsewhere: 0 (never), or at least 3",
+     "Seconds without a heartbeat from a member after which its instances with cluster.healing "
+     "fail over to other members: 0 (never), or at least 3",
      "0"},
     {"cluster.images_minimal_replica", replicas, "integer", acts, harmless, denied,
-     "How many members hold each image, -1 for all", "3"},
+     "Number of members that store each image, -1 for all", "3"},
     {"cluster.join_token_expiry", expiry, "string", acts, harmless, denied,
      "How long a join token is valid", "3H"},
     {"cluster.max_standby", standbys, "integer", acts, harmless, denied,
-     "How many members are stand-bys", "2"},
-    {"cluster.max_voters", voters, "integer", acts, harmless, denied, "How many members vote", "3"},
+     "Number of stand-by members", "2"},
+    {"cluster.max_voters", voters, "integer", acts, harmless, denied, "Number of voting members",
+     "3"},
     {"cluster.move_bandwidth", bandwidth, "string", acts, harmless, denied,
-     "Limit for the moves and copies that each member sends, such as 500Mbit"},
+     "Bandwidth limit for the moves and copies that each member sends, such as 500Mbit"},
     {"cluster.offline_threshold", threshold, "integer", acts, harmless, denied,
-     "Seconds without a sign of life after which a member is shown Offline", "20"},
+     "Seconds without a heartbeat after which a member is shown as Offline", "20"},
     {"cluster.rebalance.batch", integer<1, any>, "integer", acts, harmless, denied,
-     "How many instances one run moves", "1"},
+     "Maximum number of instances that one rebalancing run moves", "1"},
     {"cluster.rebalance.cooldown", expiry, "string", acts, harmless, denied,
-     "How long an instance stays where it is after a move", "6H"},
+     "Minimum time before a moved instance is moved again", "6H"},
     {"cluster.rebalance.interval", integer<0, any>, "integer", acts, harmless, denied,
      "Minutes between rebalancing runs, 0 for never", "0"},
     {"cluster.rebalance.threshold", integer<10, 100>, "integer", acts, harmless, denied,
-     "Difference between the fullest and the emptiest member, in percent, from which instances "
-     "move",
+     "Load difference between the most and the least loaded member, in percent, at which instances "
+     "are moved",
      "20"},
     {"cluster.sync_bandwidth", bandwidth, "string", acts, harmless, denied,
-     "Limit for the replica syncs that each member sends, such as 200Mbit"},
+     "Bandwidth limit for the replica syncs that each member sends, such as 200Mbit"},
     {"cluster.transfer_address", address, "string", acts, harmless, denied,
      "Address on a separate network at which this member receives replica syncs and moves", "",
      true},
@@ -269,19 +270,19 @@ constexpr server_key server_table[] = {
     {"core.debug_address", address, "string", none, harmless, denied, "Address of the debug server",
      "", true},
     {"core.dns_address", address, "string", acts, harmless, denied,
-     "Where a DNS server of this member answers for network zones", "", true},
+     "Address on which this member serves DNS for network zones", "", true},
     {"core.https_allowed_credentials", boolean, "bool", acts, harmless, denied,
-     "Whether pages of other sites may use credentials", "false"},
+     "Whether cross-origin requests may use credentials", "false"},
     {"core.https_allowed_headers", text, "string", acts, harmless, denied,
-     "Headers that pages of other sites may send", ""},
+     "Headers allowed in cross-origin requests", ""},
     {"core.https_allowed_methods", text, "string", acts, harmless, denied,
-     "Methods that pages of other sites may use", ""},
+     "Methods allowed in cross-origin requests", ""},
     {"core.https_allowed_origin", text, "string", acts, harmless, denied,
-     "Web site whose pages may send requests", ""},
+     "Origin that may send cross-origin requests", ""},
     {"core.https_allowed_websocket_origin", text, "string", acts, harmless, denied,
-     "Web site whose pages may open WebSockets", ""},
+     "Origin that may open WebSockets", ""},
     {"core.https_trusted_proxy", ip_addresses, "string", acts, harmless, denied,
-     "Addresses of proxies that name their clients by the PROXY protocol", ""},
+     "Addresses of trusted proxies that identify their clients by the PROXY protocol", ""},
     {"core.metrics_address", address, "string", acts, harmless, denied,
      "Address that serves metrics and nothing else", "", true},
     {"core.metrics_authentication", boolean, "bool", acts, harmless, denied,
@@ -290,38 +291,39 @@ constexpr server_key server_table[] = {
     {"core.proxy_https", proxy, "string", acts, harmless, denied,
      "Proxy for requests to image servers", ""},
     {"core.proxy_ignore_hosts", text, "string", acts, harmless, denied,
-     "Hosts that are asked without a proxy", ""},
+     "Hosts that are contacted without a proxy", ""},
     {"core.remote_token_expiry", expiry, "string", acts, harmless, denied,
      "How long a client's trust token is valid", ""},
     {"core.shutdown_action", shutdown_action, "string", acts, harmless, denied,
      "What happens to instances when the server shuts down: shutdown (they stop) or evacuate",
      "shutdown"},
     {"core.shutdown_timeout", integer<0, any>, "integer", none, harmless, denied,
-     "Minutes that operations have to end before a shutdown", "5"},
+     "Minutes to wait for running operations before a shutdown", "5"},
     {"core.storage_buckets_address", address, "string", none, harmless, denied,
      "Address of the storage bucket server", "", true},
     {"core.syslog_socket", boolean, "bool", acts, harmless, denied,
-     "Whether lines of syslog are taken at syslog.socket in the data directory, and told as events",
+     "Whether syslog messages are accepted at syslog.socket in the data directory, and published "
+     "as events",
      "false", true},
     {"core.trust_ca_certificates", untrusted, "bool", acts, harmless, denied,
      "Whether certificates of a CA are trusted", "false"},
     {"images.auto_update_cached", boolean, "bool", acts, harmless, denied,
      "Whether cached images are updated", "true"},
     {"images.auto_update_interval", integer<0, any>, "integer", acts, harmless, denied,
-     "Hours between looks for newer images", "6"},
+     "Hours between checks for image updates", "6"},
     {"images.compression_algorithm", compression, "string", acts, harmless, denied,
      "Compression of new images", "gzip"},
     {"images.default_architecture", architecture, "string", acts, harmless, denied,
      "Architecture of images when none is named", ""},
     {"images.registries", text, "string", acts, harmless, denied,
-     "OCI registries that clients with bounds may pull from", "docker.io,ghcr.io,quay.io"},
+     "OCI registries that restricted clients may pull from", "docker.io,ghcr.io,quay.io"},
     {"images.remote_cache_expiry", integer<0, any>, "integer", acts, harmless, denied,
-     "Days after which an unused cached image goes", "10"},
+     "Days after which an unused cached image is deleted", "10"},
     {"instances.lxcfs.per_instance", boolean, "bool", none, harmless, denied,
      "Whether each instance has an LXCFS of its own", "false"},
     {"instances.nic.host_name", host_name, "string", acts, harmless, denied,
-     "Names of the instances' interfaces on the server, from their next start: random, or mac "
-     "(made of the MAC address)",
+     "Names of the instances' host-side interfaces, from their next start: random, or mac (derived "
+     "from the MAC address)",
      "random"},
     {"instances.placement.scriptlet", text, "string", acts, secret, denied,
      "Starlark script that chooses members for instances", ""},
@@ -340,8 +342,8 @@ constexpr server_key server_table[] = {
     {"storage.logs_volume", volume, "string", none, harmless, denied, "Volume that holds logs", "",
      true},
     {"user.placement.rank", rank, "string", acts, harmless, denied,
-     "Where new instances go: to the member with the fewest instances, or by resources to the "
-     "least full one",
+     "How new instances are placed: on the member with the fewest instances, or by resources on "
+     "the least loaded member",
      "instances"}};
 
 const std::vector<server_key>& all_keys() {
@@ -357,11 +359,11 @@ std::string wrong(const std::string& key, const std::string& value, const std::s
 verdict take(const std::string& key, std::string value, const string_map& now,
              config_change& into) {
   if (value.size() > limits::config_value_bytes_max)
-    return wrong(
-        key, "…",
-        "it is too long: more than " + std::to_string(limits::config_value_bytes_max) + " bytes");
+    return wrong(key, "…",
+                 "the value is too long: more than " +
+                     std::to_string(limits::config_value_bytes_max) + " bytes");
   if (!std::all_of(key.begin(), key.end(), [](char c) { return c > ' ' && c <= '~'; }))
-    return wrong(key, value, "names of keys are letters, digits and signs of ASCII");
+    return wrong(key, value, "key names may contain only ASCII letters, digits and punctuation");
   const auto known = std::find_if(all_keys().begin(), all_keys().end(),
                                   [&](const server_key& k) { return k.name == key; });
   if (known == all_keys().end() && key.starts_with("user.")) {
@@ -392,7 +394,7 @@ const std::vector<config_key>& server_keys() {
                       k.by_default,
                       k.is_own});
     made.push_back({"user.", values::any, effect::acts, secrecy::secret, tenant_access::denied,
-                    "Free for users"});
+                    "Free-form user keys"});
     return made;
   }();
   return all;

@@ -63,7 +63,7 @@ const std::vector<key_table>& spread_keys() {
         if (n == &pool_noun)
           keys.keys.push_back({of_volumes, values::any, effect::acts, secrecy::harmless,
                                tenant_access::denied,
-                               "Keys that new custom volumes begin with: volume.size=10GiB"});
+                               "Default keys for new custom volumes: volume.size=10GiB"});
         made.push_back(std::move(keys));
       }
     return made;
@@ -76,8 +76,7 @@ status check_known(const spread_noun& n, const std::string& kind, std::uint32_t 
   if (!of || level >= of->since_level) return ok();
   return fail(
       errc::unavailable,
-      "\"" + kind +
-          "\" is new, and members of an earlier version do not know it: upgrade them first");
+      "\"" + kind + "\" is not supported by members of an earlier version: upgrade them first");
 }
 
 status check_kind(const spread_noun& n, const std::string& kind) {

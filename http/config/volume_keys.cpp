@@ -19,12 +19,12 @@ const key_table& volume_keys() {
       "storage-volume",
       "common",
       {{"initial.gid", values::count, acts, harmless, allowed,
-        "Group of its folder when it is made", "0"},
-       {"initial.mode", values::mode, acts, harmless, allowed, "Mode of its folder when it is made",
-        "0711"},
+        "Group of the volume's directory at creation", "0"},
+       {"initial.mode", values::mode, acts, harmless, allowed,
+        "Mode of the volume's directory at creation", "0711"},
        {"initial.uid", values::count, acts, harmless, allowed,
-        "Owner of its folder when it is made", "0"},
-       {"size", values::size, acts, harmless, allowed, "Limit of its size"},
+        "Owner of the volume's directory at creation", "0"},
+       {"size", values::size, acts, harmless, allowed, "Size limit of the volume"},
        snapshots_expiry,
        snapshots_expiry_manual,
        snapshots_pattern_key({"string", values::is_snapshot_pattern}),
@@ -35,9 +35,9 @@ const key_table& volume_keys() {
         allowed,
         "When snapshots are taken: as in crontab(5), @daily and the like"},
        {"security.shifted", values::flag, none, harmless, allowed,
-        "Whether instances with other user ids can use it: they always can", "true"},
-       {"user.", values::any, acts, secret, allowed, "Free for users"},
-       {"volatile.", values::any, acts, secret, allowed, "Notes of the server"}}};
+        "Whether instances with different ID maps can use the volume: they always can", "true"},
+       {"user.", values::any, acts, secret, allowed, "Free-form user keys"},
+       {"volatile.", values::any, acts, secret, allowed, "Internal state recorded by the server"}}};
   return all;
 }
 

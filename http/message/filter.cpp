@@ -122,14 +122,14 @@ struct filter::parser {
   result<std::shared_ptr<part>> group(std::shared_ptr<part> p, int depth) {
     auto inner = list(depth + 1);
     if (!inner) return inner.error();
-    if (inner->empty() || !takes(')')) return wrong("a bracket is not closed, or holds nothing");
+    if (inner->empty() || !takes(')')) return wrong("a bracket is not closed, or is empty");
     p->group = *std::move(inner);
     return p;
   }
 };
 
 result<filter> filter::parse(std::string_view text) {
-  if (text.size() > text_bytes_max) return wrong("it is too long");
+  if (text.size() > text_bytes_max) return wrong("the filter is too long");
   parser p{text};
   auto all = p.list(0);
   if (!all) return all.error();

@@ -42,7 +42,7 @@ bool has_stray_bytes(std::string_view head) {
   return false;
 }
 
-response damaged() { return error(400, "the request is damaged"); }
+response damaged() { return error(400, "the request is malformed"); }
 
 /// The one Content-Length or Transfer-Encoding.
 std::optional<response> read_framing(std::string_view name, std::string_view value, framing& to) {
@@ -56,7 +56,7 @@ std::optional<response> read_framing(std::string_view name, std::string_view val
   if (name == "transfer-encoding") {
     if (to.has_length || to.is_chunked) return damaged();
     if (text_rules::lower(value) != "chunked")
-      return error(501, "this transfer encoding is not known");
+      return error(501, "this transfer encoding is not supported");
     to.is_chunked = true;
   }
   return std::nullopt;
@@ -74,7 +74,7 @@ result<std::shared_ptr<request>> parse_head(std::string_view head, const peer_in
   const auto a = first.find(' ');
   const auto b = first.rfind(' ');
   if (a == std::string_view::npos || b <= a)
-    return fail(errc::bad_request, "the request is damaged");
+    return fail(errc::bad_request, "the request is malformed");
   r.method = first.substr(0, a);
   r.target = first.substr(a + 1, b - a - 1);
   each_header(head, [&](std::string_view line) {
@@ -87,7 +87,7 @@ result<std::shared_ptr<request>> parse_head(std::string_view head, const peer_in
     if (r.target.starts_with(scheme))
       r.target.erase(0, std::min(r.target.find('/', scheme.size()), r.target.size()));
   if (!r.target.starts_with('/') || r.target.find(' ') != std::string::npos)
-    return fail(errc::bad_request, "the request is damaged");
+    return fail(errc::bad_request, "the request is malformed");
   if (auto parsed = parse_target(r); !parsed) return parsed.error();
   return made;
 }

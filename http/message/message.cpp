@@ -5,7 +5,7 @@ namespace muster::http {
 status parse_target(request& r) {
   const auto mark = r.target.find('?');
   r.path = r.target.substr(0, mark);
-  const auto bad = fail(errc::bad_request, "the URL holds a damaged escape");
+  const auto bad = fail(errc::bad_request, "the URL contains an invalid percent escape");
   std::string_view rest(r.path);
   while (!rest.empty()) {
     rest.remove_prefix(1);

@@ -318,7 +318,7 @@ std::optional<response> api::refused(const request& r, const caller& asks) const
                  "not authorized: the request is from a page of another site, which "
                  "core.https_allowed_origin does not name");
   if (!is_read(r) && r.query.contains("placement") && !is_of_member(r))
-    return error(400, "only members tell each other of a \"placement\"");
+    return error(400, "the \"placement\" parameter is reserved for cluster members");
   if (may(r, asks)) return std::nullopt;
   log_denied_request(r);
   return error(403, "not authorized");

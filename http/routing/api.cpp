@@ -283,7 +283,9 @@ std::optional<response> api::forwarded_to_target(const request& r) {
 
 response api::forward(const request& r, const member& to, clock::duration within) {
   if (r.header("user-agent") == workflows::forwarded_mark && is_of_member(r))
-    return error(500, "the request was passed on twice: members disagree about where it belongs");
+    return error(
+        500,
+        "the request was forwarded twice: members disagree about which of them should handle it");
   const auto deadline = clock::now() + within;
   auto way = node_.way_to(to, clock::now() + limits::dial_deadline);
   if (!way) return error(workflows::unreachable(to.name, way.error()));
@@ -300,8 +302,8 @@ response api::forward(const request& r, const member& to, clock::duration within
     return r.method == "GET"
                ? error(503, "Cluster member \"" + to.name + "\" is offline")
                : error(504, "Cluster member \"" + to.name +
-                                "\" went offline while it was asked: what it was to do may have "
-                                "happened; look before you repeat it");
+                                "\" went offline during the request: the request may have taken "
+                                "effect; check the result before you retry");
   if (!answer) return error(answer.error());
   response out;
   out.status = answer->status;
@@ -327,8 +329,8 @@ response api::ask_of_operation(const request& r, const member& where) {
   // Without Retry-After it is the operation that has failed, and the member says so.
   if (answer.status != 503 || !answer.headers.contains("Retry-After")) return answer;
   return error(503, "Cluster member \"" + where.name +
-                        "\" runs the operation and is offline: what it was to do may have "
-                        "happened; look before you repeat it");
+                        "\" runs the operation and is offline: the operation may have taken "
+                        "effect; check the result before you retry");
 }
 
 // --- reading and writing
@@ -377,7 +379,8 @@ response api::changing(const request& r, changer how, bool trusts_local) {
 }
 
 failure api::kept_changing() {
-  return fail(errc::busy, "others kept changing the object; nothing was changed, try again");
+  return fail(errc::busy,
+              "the object kept being modified concurrently; nothing was changed, try again");
 }
 
 response api::try_change(std::shared_ptr<const request> r, changer how, bool is_current) {
@@ -423,7 +426,8 @@ std::optional<response> api::passed_to_owner(const request& r, const state_view&
                                              const instance& row) {
   if (row.owner == node_.self()) return std::nullopt;
   const auto owner = s.row<member>({}, {row.owner.value});
-  if (!owner) return error(503, "the member that owns the instance is not known here yet");
+  if (!owner)
+    return error(503, "the cluster member that hosts the instance is not known to this member yet");
   return forward(r, *owner);
 }
 

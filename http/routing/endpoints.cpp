@@ -354,25 +354,26 @@ std::string_view shown(open_to may) {
     case open_to::health:
       return "anybody, also at core.metrics_address";
     case open_to::token:
-      return "whoever has a token";
+      return "anybody with a token";
     case open_to::metrics:
-      return "every client, for what it sees, and certificates for metrics";
+      return "every client, limited to its projects, and metrics certificates";
     case open_to::bounded:
-      return "every client, for what it sees";
+      return "every client, limited to its projects";
     case open_to::published:
-      return "clients that see the project, and who shows no certificate for what is public";
+      return "clients with access to the project; public images need no certificate";
     case open_to::project:
-      return "clients that see the project";
+      return "clients with access to the project";
     case open_to::listed:
-      return "clients that see the project, or all projects for what they see";
+      return "clients with access to the project; all-projects lists their projects only";
     case open_to::named:
-      return "clients that see the project it names";
+      return "clients with access to the named project";
     case open_to::owned:
-      return "clients that see the project, if it has its own; else those without bounds";
+      return "clients with access to the project, if the project has such objects of its own; "
+             "otherwise unrestricted clients";
     case open_to::itself:
-      return "the client it names";
+      return "the client that owns the certificate";
     case open_to::whole:
-      return "clients without bounds";
+      return "unrestricted clients";
     case open_to::members:
       return "members, and the unix socket";
   }
@@ -397,7 +398,7 @@ std::string endpoints_as_text() {
     text += "| " + std::string(row.method) + " | `" + std::string(row.path) + "` | ";
     text += shown(row.may);
     if (!row.feature.empty())
-      text += " (that it lies in, by `features." + std::string(row.feature) + "`)";
+      text += " (the project is determined by `features." + std::string(row.feature) + "`)";
     text += " |\n";
   }
   return text;

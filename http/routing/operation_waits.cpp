@@ -30,7 +30,8 @@ struct operation_waits::waiter {
   bool is_looking = false;
   bool looks_again = false;
   bool is_over = false;
-  response last = error(504, "no answer in time; look before you repeat it");
+  response last = error(
+      504, "the request timed out, and its outcome is unknown; check the result before you retry");
 };
 
 operation_waits::operation_waits(look how)

@@ -163,7 +163,11 @@ void front::impl::sweep_one(const connection_ptr& c, clock::time_point now) {
     return;
   }
   c->must_close = true;
-  respond(c, error(504, "no answer in time; look before you repeat it"), asked->trace);
+  respond(
+      c,
+      error(504,
+            "the request timed out, and its outcome is unknown; check the result before you retry"),
+      asked->trace);
 }
 
 /// Whoever waits for something long hears how it is now.

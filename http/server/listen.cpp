@@ -31,7 +31,7 @@ bool bind_to(int fd, const addrinfo& to, const std::string& shown, bool may_come
   if (::bind(fd, to.ai_addr, to.ai_addrlen) == 0) return true;
   if (errno != EADDRNOTAVAIL || !may_come) return false;
   log_line(log_part::http, log_level::warning,
-           shown + " is no address of this server yet: it is served from when it is");
+           shown + " is not an address of this server yet: it will be served once it is assigned");
   const int on = 1;
   if (to.ai_family == AF_INET6)
     ::setsockopt(fd, IPPROTO_IPV6, IPV6_FREEBIND, &on, sizeof on);

@@ -119,14 +119,14 @@ take_result take_quick(connection& c, const quick_test& is_quick, const admit_te
     const auto end = c.in.find(head_end, c.searched);
     if (end == std::string::npos) {
       if (c.in.size() > bounds::head_bytes_max)
-        return refused(error(431, "the request's head is too long"));
+        return refused(error(431, "the request's header section is too long"));
       c.searched = c.in.size() - std::min(c.in.size(), head_end.size() - 1);
       return {taken::need_more, nullptr, std::nullopt};
     }
     c.searched = 0;
     c.head_bytes = end + head_end.size();
     if (c.head_bytes > bounds::head_bytes_max)
-      return refused(error(431, "the request's head is too long"));
+      return refused(error(431, "the request's header section is too long"));
     auto begun = begin(c, is_quick, admit);
     if (begun.what != taken::need_more) return begun;
   }

@@ -105,7 +105,10 @@ response waited_for(response r) {
     auto made = promise->get_future();
     r.later([promise](std::function<response()> make) { promise->set_value(std::move(make)); });
     if (made.wait_for(bounds::later_time_max) != std::future_status::ready) {
-      if (!r.waits) return error(504, "no answer in time; look before you repeat it");
+      if (!r.waits)
+        return error(
+            504,
+            "the request timed out, and its outcome is unknown; check the result before you retry");
       if (r.waits->on_gone) r.waits->on_gone();
       return r.waits->at_deadline();
     }

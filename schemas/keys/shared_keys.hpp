@@ -6,16 +6,15 @@ namespace muster {
 
 // Rows of the tables of instances and volumes.
 inline constexpr config_key snapshots_expiry{
-    "snapshots.expiry",     {"string", values::is_span},
-    effect::acts,           secrecy::harmless,
-    tenant_access::allowed, "How long its snapshots are kept: 2w, or 1d 3H"};
+    "snapshots.expiry", {"string", values::is_span}, effect::acts,
+    secrecy::harmless,  tenant_access::allowed,      "How long snapshots are kept: 2w, or 1d 3H"};
 inline constexpr config_key snapshots_expiry_manual{
     "snapshots.expiry.manual",
     {"string", values::is_span},
     effect::acts,
     secrecy::harmless,
     tenant_access::allowed,
-    "The same for those that somebody takes; unset: as snapshots.expiry"};
+    "How long manually created snapshots are kept; unset: as snapshots.expiry"};
 /// Returns the row of snapshots.pattern, whose values `takes` checks.
 constexpr config_key snapshots_pattern_key(value_kind takes) {
   return {"snapshots.pattern",
@@ -23,7 +22,7 @@ constexpr config_key snapshots_pattern_key(value_kind takes) {
           effect::acts,
           secrecy::harmless,
           tenant_access::allowed,
-          "Pattern for the names of its snapshots",
+          "Pattern for the names of snapshots",
           "snap%d"};
 }
 

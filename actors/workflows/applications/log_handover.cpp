@@ -35,8 +35,8 @@ void offer_log(const context& ctx, const caller& by, const instance& i, const me
       ctx.server().local_view()->only<cluster>().value_or(cluster{}).level < levels::sixth)
     return;
   if (const auto fetched = ask_member(ctx, by, to, "POST", log_path_of(i)); !fetched)
-    ctx.log("warning", "The log of instance " + i.name + " does not move to " + to.name + ": " +
-                           fetched.error().detail);
+    ctx.log("warning", "Failed to transfer the log of instance " + i.name + " to cluster member " +
+                           to.name + ": " + fetched.error().detail);
 }
 
 status fetch_log(const context& ctx, const caller& by, const instance& i) {

@@ -140,7 +140,8 @@ status await_replacement(const context& ctx, const instance& replica) {
     if (!now) return ok();
     const auto application = application_keeping(*s, *now);
     const auto settings = application ? settings_of(*application) : std::nullopt;
-    if (!application || !settings) return fail(errc::refused, "it is no replica any more");
+    if (!application || !settings)
+      return fail(errc::refused, "the instance is no longer a replica of an application");
     const auto revisions = revisions_of(*s, *application);
     const auto problem = open_warning(*s, application_lacks, key_of(*application));
     // After a failed rollout, successors are created from the last good revision.
@@ -156,7 +157,7 @@ status await_replacement(const context& ctx, const instance& replica) {
     const auto here =
         std::ranges::count(replicas_of(*s, *application), now->owner, &instance::owner);
     if (clock::now() - began > each * here)
-      return fail(errc::timed_out, "no successor has served in time");
+      return fail(errc::timed_out, "timed out waiting for a replacement replica to become ready");
   }
 }
 

@@ -198,8 +198,8 @@ result<profile> undone(const state_view& s, const profile& p, std::uint64_t numb
   auto added = override_differences(revision->config, now.config, next.config);
   if (added.empty()) added = override_differences(revision->devices, now.devices, next.devices);
   if (added.empty()) return next;
-  return fail(errc::bad_request, refusal + "the profile \"default\" has got " + in_quotes(added) +
-                                     " since. Remove that first");
+  return fail(errc::bad_request, refusal + "the profile \"default\" has gained " +
+                                     in_quotes(added) + " since that revision. Remove that first");
 }
 
 }  // namespace muster::workflows

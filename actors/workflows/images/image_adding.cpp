@@ -19,7 +19,7 @@ constexpr auto inspection_wait_max = std::chrono::minutes(5);
 result<storage::image_metadata> inspect(const storage::image_upload& file) {
   static std::counting_semaphore<2> places{2};
   if (!places.try_acquire_for(inspection_wait_max))
-    return fail(errc::busy, "too many images are being read on this member; try again");
+    return fail(errc::busy, "too many images are being imported on this member; try again");
   struct place {
     ~place() { places.release(); }
   } const taken;

@@ -64,7 +64,8 @@ status pull_file(const context& ctx, const remote_image& from, project_id where,
   if (!file) return file.error();
   if (auto come = download(from, **file, h); !come) return come;
   if ((*file)->finish() != from.what.fingerprint)
-    return fail(errc::refused, "the image server has sent another file");
+    return fail(errc::refused,
+                "the file from the image server does not match the expected fingerprint");
   if (auto kept = (*file)->keep(); !kept) return kept;
   return ctx.images().fetch(where, from.what.fingerprint);
 }

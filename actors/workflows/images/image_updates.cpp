@@ -164,9 +164,9 @@ std::uint64_t update_hours(const state_view& s, project_id where) {
 result<bool> refresh_image(const context& ctx, const caller& by, const image& old,
                            node::operations::handle& h) {
   if (old.origin.server.empty())
-    return fail(errc::not_found,
-                "Image source not found: only of public images that were copied by a name it is "
-                "known where newer versions come from");
+    return fail(
+        errc::not_found,
+        "Image source not found: only public images that were copied by alias can be refreshed");
   const auto view = ctx.server().local_view();
   const bool is_trusted = !by.is_bounded() && !is_of_bounded(*view, old);
   const auto newest = bring_newest(ctx, by, old,
@@ -185,7 +185,9 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
       return settled.error();
   if (*newest == old.fingerprint) return false;
   const auto next = ctx.server().local_view()->by_name<image>(old.head.project, *newest);
-  if (!next) return fail(errc::unavailable, "the newer image has gone again");
+  if (!next)
+    return fail(errc::unavailable,
+                "the updated image was deleted before it could replace the old image");
   if (auto same = check_same_architecture(old, *next); !same) return same.error();
   if (auto inherited = inherit(ctx, by, old, *next); !inherited) return inherited.error();
   if (auto moved = move_aliases(ctx, by, old, *next); !moved) return moved.error();

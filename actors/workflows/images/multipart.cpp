@@ -12,7 +12,9 @@ constexpr std::string_view type_name = "multipart/form-data";
 constexpr std::size_t boundary_bytes_max = 70;  // RFC 2046
 constexpr std::size_t head_bytes_max = 4096;
 
-failure cut_form() { return fail(errc::bad_request, "the multipart body is damaged or cut"); }
+failure cut_form() {
+  return fail(errc::bad_request, "the multipart body is malformed or truncated");
+}
 
 /// `a; NAME=value; b="value"`: with or without quotes.
 std::string parameter_of(std::string_view header, const std::string& name) {

@@ -188,8 +188,9 @@ status reach_running(const context& ctx, const caller& by, const instance& befor
   const auto view = [&ctx] { return ctx.server().local_view(); };
   if (auto held = instances::hold_to_limits(ctx.driver(), view, ctx.server().data_dir(), key);
       !held)
-    return fail(held.error().code, "The change is kept, and its limits hold from the next start: " +
-                                       held.error().detail);
+    return fail(held.error().code,
+                "The change was saved, but the limits apply only from the next start: " +
+                    held.error().detail);
   auto fitted = fit_devices(ctx, by, key);
   if (!fitted && is_machine(written) && only_others_failed(ctx, before, written)) fitted = ok();
   const auto of_interfaces = [](const instance& i) {
@@ -206,7 +207,7 @@ status reach_running(const context& ctx, const caller& by, const instance& befor
                              ctx.submit(by, replace_object{before, now->head.modified});
   if (!is_taken_back)
     return fail(fitted.error().code,
-                "The change is kept, and its devices are there from the next start: " +
+                "The change was saved, but the devices are attached only at the next start: " +
                     fitted.error().detail);
   (void)fit_devices(ctx, by, key).ok();  // it was so before
   return fitted;

@@ -58,14 +58,14 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
       const bool is_its_alone = at != own.end() && !at->is_shared;
       if (!is_its_alone || !namesake->is_shared) continue;
       return fail(errc::bad_request, "Storage volume \"" + source + "\" on \"" + to.name +
-                                         "\" is another instance's: rename one of the two");
+                                         "\" belongs to another instance: rename one of the two");
     }
     const auto why =
         at == own.end() ? std::string{} : what_ties(*at, is_live ? at->pool : root_pool);
     if (go_along && at != own.end() && why.empty()) continue;
     return fail(errc::bad_request, "Storage volume \"" + source + "\" of the device \"" + name +
                                        "\" is not on \"" + to.name + "\": detach it first" +
-                                       (why.empty() ? "" : ". It stays: " + why));
+                                       (why.empty() ? "" : ". The volume cannot be moved: " + why));
   }
   return ok();
 }
@@ -104,7 +104,8 @@ status check_arrived_files(const context& ctx, const instance& i) {
   return ::access((place + "/" + instances::arrived_name).c_str(), F_OK) == 0
              ? ok()
              : status(fail(errc::conflict,
-                           "What has come for it was thrown away meanwhile: try again"));
+                           "The transferred files of the instance were discarded before the move "
+                           "finished: try again"));
 }
 
 status bring_image_of(const context& ctx, const instance& i) {
@@ -313,7 +314,7 @@ result<instance> movable_record(const context& ctx, const instance& asked, const
   const auto now = s->row<instance>(asked.head.project, asked.head.id);
   if (!now) return fail(errc::not_found, "Instance not found");
   if (now->owner != ctx.server().self())
-    return fail(errc::changed, "The instance has moved meanwhile");
+    return fail(errc::changed, "The instance was moved to another member during the operation");
   auto on_its_way = *now;
   if (!is_live) on_its_way.wanted = power::stopped;
   auto may = check_move(*s, on_its_way, to, true);
@@ -368,7 +369,7 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
     if (may) return move_running_vm(ctx, by, *i, to, before, after);
     reason = may.error().detail;
     if (policy.is_live_only)
-      return fail(errc::bad_request, "It cannot be moved while it runs, as " + reason);
+      return fail(errc::bad_request, "The instance cannot be moved while it runs, as " + reason);
   }
   if (i) i = movable_record(ctx, asked, to, false);  // before it is stopped for nothing
   if (i && ctx.driver().pid_of(i->head.id) != 0) {
@@ -393,7 +394,8 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
 status relocate_or_stay(const context& ctx, const caller& by, const instance& i, const member& to,
                         start_after_move start, const move_policy& policy) {
   const auto alone = ctx.replicas().begin_move(i.head.id);
-  if (!alone) return fail(errc::busy, "The instance is being moved already: wait for that");
+  if (!alone)
+    return fail(errc::busy, "The instance is being moved already: wait for that move to finish");
   auto moved = stop_and_move(ctx, by, i, to, {{origin_key, ""}, {"volatile.placement", ""}},
                              start == start_after_move::at_once ? stopped_to_move : stopped_from(i),
                              start, policy);

@@ -61,8 +61,9 @@ result<instance> remake_here(const context& ctx, const caller& by, const instanc
   next.profiles = wanted.profiles;
   auto done = remake_once(ctx, by, *now, {{key_of(*now), now->head.modified, next, {}}});
   if (done) return done;
-  return fail(done.error().code, "It is in the other storage pool now, and still in its project: " +
-                                     done.error().detail);
+  return fail(done.error().code,
+              "The instance was moved to the other storage pool, but not to the other project: " +
+                  done.error().detail);
 }
 
 }  // namespace
@@ -105,9 +106,10 @@ status remake_and_move(const context& ctx, const caller& by, const instance& i,
   if (!now) return now.error();
   if (!to) return ok();
   if (auto moved = move_here_to(ctx, by, *now, *to); !moved)
-    return wish ? status(fail(
-                      moved.error().code,
-                      "All else is done, and it is still on its member: " + moved.error().detail))
+    return wish ? status(fail(moved.error().code,
+                              "The other changes were applied, but the instance was not moved to "
+                              "the other member: " +
+                                  moved.error().detail))
                 : moved;
   return edit_config(ctx, by, key_of(*now), notes);
 }
@@ -168,7 +170,9 @@ status refresh_there(const context& ctx, const caller& by, instance i, const ins
                      bool with_snapshots) {
   const auto now = ctx.server().local_view();
   const auto to = now->row<member>({}, {i.owner.value});
-  if (!to) return fail(errc::unavailable, "the member that has it is not known here yet");
+  if (!to)
+    return fail(errc::unavailable,
+                "the cluster member that hosts the instance is not known to this member yet");
   const auto own_tree = "tree-" + node::make_uuid({0});
   const auto path = refresh_path(i, from, with_snapshots, own_tree);
   i.image_fingerprint = from.image_fingerprint;
@@ -180,13 +184,13 @@ status refresh_there(const context& ctx, const caller& by, instance i, const ins
 /// What is to become of the instance by now. @errors errc::changed
 result<remake> refresh_asked(const context& ctx, const refresh_notice& about) {
   if (about.of.owner != ctx.server().self())
-    return fail(errc::changed, "The instance has moved meanwhile");
+    return fail(errc::changed, "The instance was moved to another member during the refresh");
   const auto now = ctx.server().local_view();
   const auto from = now->row<instance>(about.like_home, about.like);
   if (!from || from->image_fingerprint != about.image_was)
-    return fail(errc::changed, "Its source was changed meanwhile");
+    return fail(errc::changed, "The source instance was changed during the refresh");
   if (!about.tree.starts_with("tree-") || about.tree.find('/') != std::string::npos)
-    return fail(errc::bad_request, "no folder is named");
+    return fail(errc::bad_request, "the refresh request names no valid directory");
   auto wish = refreshed(*now, about.of, *from, about.with_snapshots, about.tree);
   wish.how = remake::files::that_came;
   return wish;

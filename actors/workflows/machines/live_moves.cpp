@@ -56,7 +56,8 @@ public:
 
   status run() {
     if (auto may = check_live_move(ctx_, now().value_or(row_)); !may)
-      return fail(errc::bad_request, "It cannot be moved while it runs, as " + may.error().detail);
+      return fail(errc::bad_request,
+                  "The instance cannot be moved while it runs, as " + may.error().detail);
     const auto has = machines::load_hardware(directory_ + machines::run_name);
     if (!has) return has.error();
     nodes_ = machines::writable_nodes(*has);
@@ -134,7 +135,7 @@ private:
       return fail(errc::unavailable, up.error().detail);
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-      return machines::cannot("make a socket");
+      return machines::cannot("create a socket");
     ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
     carrier.join(std::make_shared<tls::stream>(ends[0], nullptr), *way, to_.fingerprint);
     return ends[1];
@@ -189,7 +190,7 @@ private:
     const auto last = now().value_or(instance{});
     if (done && (expand(*ctx_.server().local_view(), last).devices != devices_ ||
                  last.wanted != power::running))
-      done = fail(errc::refused, "the instance was changed while it was on its way: try again");
+      done = fail(errc::refused, "the instance was changed during the live migration: try again");
     if (done) done = storage::write_passing_file(halted, machines::halted_to_hand_over);
     if (done) {
       fault_point("live.before_wake");
@@ -201,9 +202,9 @@ private:
     }
     if (has_gone_)
       return done ? done
-                  : fail(errc::refused,
-                         "It is on \"" + to_.name +
-                             "\" now, and goes on when that member can: " + done.error().detail);
+                  : fail(errc::refused, "The instance was moved to \"" + to_.name +
+                                            "\", and resumes when that member is able to run it: " +
+                                            done.error().detail);
     carrier.reset();                         // QEMU waits for no answer from there
     (void)machines::go_on(directory_).ok();  // else its monitor does, or the next look
     return done;
@@ -216,9 +217,9 @@ private:
     const auto changed = ctx_.submit(patient, want_instance{key_of(row_), last.wanted, {}});
     const auto state = changed ? ctx_.server().read(node::freshness::strict) : changed.error();
     if (!state)
-      return fail(errc::unknown_outcome, "It stands still until the cluster says whether \"" +
-                                             to_.name +
-                                             "\" has taken it over: " + state.error().detail);
+      return fail(errc::unknown_outcome,
+                  "The instance stays paused until the cluster confirms whether \"" + to_.name +
+                      "\" has taken it over: " + state.error().detail);
     const auto is = state->state->row<instance>(row_.head.project, row_.head.id);
     has_gone_ = !is || is->generation != row_.generation;
     return ok();
@@ -257,7 +258,8 @@ status wake_machine(const context& ctx, const caller& by, const instance& i, log
   const auto made = ctx.order(by, key_of(i), instances::orders::create{});
   if (!made || ctx.driver().pid_of(i.head.id) != 0) return made;
   return fail(errc::refused,
-              "it did not go on, and is started anew: the log of that member says why");
+              "the virtual machine did not resume, and is being restarted: see the log of the "
+              "target member");
 }
 
 }  // namespace
@@ -272,7 +274,7 @@ status check_live_move(const context& ctx, const instance& i) {
     return no("it is paused, or not running");
   const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
   const auto directory = instances::container_directory(box.data_dir, box.id);
-  if (machines::is_halted(directory)) return no("its last move is not settled yet");
+  if (machines::is_halted(directory)) return no("its previous move has not finished yet");
   const auto s = ctx.server().local_view();
   if (s->only<cluster>().value_or(cluster{}).level < levels::sixth)
     for (const auto& [name, drive] : box.drives)
@@ -295,7 +297,8 @@ status move_live(const context& ctx, const caller& by, const instance& i, const 
 
 status take_machine(const context& ctx, const caller& by, const instance& i,
                     const std::string& step, log_index expected) {
-  if (i.owner == ctx.server().self()) return fail(errc::conflict, "The instance is here already");
+  if (i.owner == ctx.server().self())
+    return fail(errc::conflict, "The instance is already on this member");
   const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
   if (step == "wake") return wake_machine(ctx, by, i, expected);
   if (step == "wait") {
@@ -357,8 +360,9 @@ status live_volumes::plan(const instance& i, const instances::machines::hardware
     }
     if (std::error_code none;
         *bytes != 0 && *bytes != std::filesystem::file_size(volumes::disk_in(files), none))
-      return fail(errc::bad_request, "The new size of storage volume " + in_quotes(v.row.name) +
-                                         " waits for the instance's next start: restart it first");
+      return fail(errc::bad_request,
+                  "The new size of storage volume " + in_quotes(v.row.name) +
+                      " takes effect at the instance's next start: restart the instance first");
     auto held = instances::machines::lock_volume(files.directory(), v.row.name);
     if (!held) return held.error();
     locks_.push_back(*std::move(held));

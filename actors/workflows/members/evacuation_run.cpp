@@ -232,8 +232,8 @@ private:
     if (unplaced.empty() && down.empty()) return {};
     auto text = name + " is evacuated";
     if (!unplaced.empty())
-      text +=
-          "; stopped there until it is restored, as they found no other place: " + unplaced.text();
+      text += "; stopped there until it is restored, as no other member could take them: " +
+              unplaced.text();
     if (!down.empty()) text += "; these instances have moved, and did not start: " + down.text();
     return {true, fail(errc::refused, text)};  // not "unavailable": a repetition changes nothing
   }

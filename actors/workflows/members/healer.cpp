@@ -128,7 +128,8 @@ healer_settings healer_of(const context& ctx, raft::stop_member stop) {
   with.heal = [&ctx, row](member_id id, const std::function<void(status)>& then) {
     const auto running = ctx.server().now();
     const auto m = row(id);
-    if (!running || !m) return then(fail(errc::unavailable, "this member does not act now"));
+    if (!running || !m)
+      return then(fail(errc::unavailable, "this server is not acting as a cluster member now"));
     heal(
         ctx, *m,
         [runtime = *running, id, before = last_heard(**running, id)] {

@@ -165,7 +165,9 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
       outcome.replicas, [&](const auto& r) { return !how.only || r.on == how.only; });
   const auto cannot = "Cannot promote a replica of \"" + i.name + "\": ";
   if (from == outcome.replicas.end())
-    return fail(errc::bad_request, cannot + (how.only ? "that member has none" : "it has none") +
+    return fail(errc::bad_request, cannot +
+                                       (how.only ? "that member has no replica of the instance"
+                                                 : "the instance has no replicas") +
                                        ". See: muster replica list");
   if (!from->unusable.empty())
     return fail(errc::unavailable,

@@ -46,7 +46,9 @@ result<lines> open_lines(const other_end& to) {
     ask.headers = {{"Sec-WebSocket-Key", websocket_key()}, {"Sec-WebSocket-Version", "13"}};
     auto up =
         tls::upgrade(**stream, ask, "websocket", std::chrono::steady_clock::now() + meet_time_max);
-    if (!up) return fail(errc::unavailable, "the server " + at->host_port + " opens no WebSocket");
+    if (!up)
+      return fail(errc::unavailable,
+                  "the server " + at->host_port + " did not accept the WebSocket connection");
     streams[name] = *std::move(stream);
   }
   return lines_of(std::move(streams), true);
@@ -85,8 +87,8 @@ result<lines> meeting::wait() {
   std::unique_lock guard(lock_);
   const bool is_done = changed_.wait_for(
       guard, meet_time_max, [&] { return is_off_ || there_.size() == secrets_.size(); });
-  if (is_off_) return fail(errc::refused, "it was cancelled");
-  if (!is_done) return fail(errc::timed_out, "the other server has not connected");
+  if (is_off_) return fail(errc::refused, "the migration was cancelled");
+  if (!is_done) return fail(errc::timed_out, "timed out waiting for the other server to connect");
   return lines_of(there_, false);
 }
 

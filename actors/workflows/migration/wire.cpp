@@ -199,7 +199,8 @@ result<offer> decode_offer(std::string_view message) {
   });
   if (is_whole && is_good && is_offer) return o;
   auto end = decode_end(message);  // it may come instead of an offer
-  return end ? fail(errc::bad_request, "the other server's offer is damaged") : end.error();
+  return end ? fail(errc::bad_request, "the other server's migration header is invalid")
+             : end.error();
 }
 
 std::string encode(const status& how) {
@@ -214,7 +215,9 @@ status decode_end(std::string_view message) {
     if (f.id == 2) why = f.bytes;
   });
   if (is_whole && is_good) return ok();
-  return fail(errc::refused, "the other server: " + (why.empty() ? "it has failed" : why));
+  return fail(
+      errc::refused,
+      "the other server: " + (why.empty() ? "the migration failed without an error message" : why));
 }
 
 }  // namespace muster::workflows::wire

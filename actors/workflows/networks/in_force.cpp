@@ -52,11 +52,12 @@ result<string_map> failed_on(const context& ctx, const std::vector<row_key>& abo
   std::string names;
   for (const auto& one : silent) names += (names.empty() ? "" : ", ") + one;
   if (!names.empty())
-    return fail(errc::refused, "The change is kept, but was not confirmed in time by " + names +
-                                   ": it follows there by itself. See `muster status`");
+    return fail(errc::refused, "The change was saved, but was not confirmed in time by " + names +
+                                   ": it will be applied there automatically. See `muster status`");
   if (auto current = ctx.server().wait_readable(); !current)
-    return fail(errc::refused, "The change is kept, but it is not known where it is in force: " +
-                                   current.error().detail);
+    return fail(errc::refused,
+                "The change was saved, but it is not known which members have applied it: " +
+                    current.error().detail);
   const auto s = ctx.server().local_view();
   const auto online = ctx.online();
   string_map failed;
@@ -76,8 +77,8 @@ status check_in_force(const context& ctx, const std::vector<row_key>& about,
   if (!failed) return failed.error();
   if (failed->empty()) return ok();
   const auto& [name, why] = *failed->begin();
-  return fail(errc::refused, "The change is kept, and is not yet in force on " + name +
-                                 ", which goes on trying: " + why);
+  return fail(errc::refused, "The change was saved, but is not yet in force on " + name +
+                                 ", which keeps retrying: " + why);
 }
 
 std::vector<std::string> networks_follow_here(const context& ctx,

@@ -59,7 +59,9 @@ status parcel_post::give_rest() {
   const auto came = ask_how_much_came();
   if (!came) return came.error();
   const auto missing = given_ - std::min(*came, given_);
-  if (missing > kept_.size()) return fail(errc::not_found, "too much of it is missing");
+  if (missing > kept_.size())
+    return fail(errc::not_found,
+                "cannot resume the transfer: the missing data is no longer buffered");
   if (auto there = connect("&from=" + std::to_string(*came)); !there) return there;
   constexpr std::size_t part_bytes = 1U << 16;  // an early answer is noticed between parts
   for (auto at = kept_.size() - missing; at < kept_.size(); at += part_bytes)

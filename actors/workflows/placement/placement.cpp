@@ -131,7 +131,8 @@ result<std::optional<std::vector<member>>> members_with_volumes(const state_view
     if (all->empty())
       return fail(errc::bad_request,
                   "No cluster member has the storage volume \"" + source + "\" of the device \"" +
-                      name + "\" and the other volumes of the instance: move them to one");
+                      name +
+                      "\" and the other volumes of the instance: move them to the same member");
   }
   return all;
 }
@@ -169,9 +170,10 @@ status heed_volumes(const context& ctx, const state_view& s, instance& what,
     const auto& holder = suitable == (*all)->end() ? (*all)->front() : *suitable;
     if (auto runs = scheduler::check_architecture(what, holder); !runs)
       return fail(errc::bad_request,
-                  "The instance must run beside its storage volumes. " + runs.error().detail);
+                  "The instance must run on the member that has its storage volumes. " +
+                      runs.error().detail);
     return fail(errc::bad_request, "The storage volumes of the instance are on \"" + holder.name +
-                                       "\", which cannot take it now");
+                                       "\", which cannot take the instance now");
   }
   const bool is_scheduled = std::ranges::any_of(able, [](const member& m) {
     const auto mode = value_in(m.config, "scheduler.instance");
@@ -197,7 +199,7 @@ result<scheduler::placement> choose_here(const context& ctx, scheduler::placemen
   auto answer = order->answer.get_future();
   caf::anon_send(ctx.scheduler(), scheduler::place_next{order});
   if (answer.wait_for(choice_time_max) != std::future_status::ready)
-    return fail(errc::timed_out, "the scheduler does not answer");
+    return fail(errc::timed_out, "timed out waiting for the scheduler");
   return answer.get();
 }
 

@@ -32,7 +32,7 @@ status may_empty(const context& ctx, const state_view& s, const project& p) {
       if (n.head.project != within)
         return fail(errc::bad_request,
                     "Nothing was deleted: a network outside the project uses its zone \"" +
-                        zone.name + "\". Take it out of dns.zone.* there");
+                        zone.name + "\". Remove the zone from that network's dns.zone.* keys");
   for (const auto& i : s.all<instance>(within)) {
     if (!check_protection(s, i))
       return fail(errc::bad_request, "Nothing was deleted: instance \"" + i.name +
@@ -46,7 +46,7 @@ status may_empty(const context& ctx, const state_view& s, const project& p) {
       s.only<cluster>().value_or(cluster{}).level < levels::third)
     return fail(errc::unavailable,
                 "Nothing was deleted: members run different versions. Upgrade them all first, or "
-                "delete what lies in the project one by one");
+                "delete the contents of the project one by one");
   return ok();
 }
 
@@ -63,7 +63,9 @@ status end_at(const context& ctx, const caller& by, const row_key& key, const ch
     const auto owner = owner_now(*now->state);
     if (!owner) return ok();
     const auto at = now->state->row<member>({}, {owner->value});
-    if (!at) return fail(errc::refused, "the member that has it is not known here yet");
+    if (!at)
+      return fail(errc::refused,
+                  "the cluster member that hosts the object is not known to this member yet");
     const auto done =
         *owner == ctx.server().self()
             ? here(ctx, by, key)
@@ -153,7 +155,7 @@ result<std::optional<Row>> own_row(const context& ctx, const row_key& key) {
   if (!now) return now.error();
   auto row = now->state->row<Row>(key.project, key.id);
   if (row && row->owner != ctx.server().self())
-    return fail(errc::changed, "it has moved to another member meanwhile");
+    return fail(errc::changed, "the object was moved to another member during the deletion");
   return row;
 }
 

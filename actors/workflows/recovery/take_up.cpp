@@ -113,7 +113,8 @@ status take_up_instance(const context& ctx, const caller& by, const state_view& 
   for (const auto& old : replaced) {
     if (old.status == instance_status::creating && old.owner != ctx.server().self() &&
         ctx.online().contains(old.owner))
-      return fail(errc::busy, "it is on its way to another member, as \"" + old.name + "\"");
+      return fail(errc::busy,
+                  "the instance is being moved to another member, as \"" + old.name + "\"");
     if (old.status != instance_status::error && old.status != instance_status::creating)
       return fail(errc::conflict, "the instance exists as \"" + old.name +
                                       "\", with files of its own. Copy what you need from " +
@@ -165,7 +166,9 @@ result<std::unique_lock<std::timed_mutex>> begin_recovery() {
   constexpr std::chrono::seconds patience{30};
   static std::timed_mutex one_at_a_time;
   std::unique_lock alone(one_at_a_time, patience);
-  if (!alone) return fail(errc::busy, "others are being recovered on this member: try again later");
+  if (!alone)
+    return fail(errc::busy,
+                "other instances or volumes are being recovered on this member: try again later");
   return alone;
 }
 

@@ -94,7 +94,8 @@ void make_ready(const context& ctx, const state_view& s, const instance& i,
   const auto place = instances::unpacked_directory(box.data_dir, pool, box.image);
   if (::access(place.c_str(), F_OK) == 0 || !bring_image_of(ctx, i)) return;
   if (auto there = ctx.driver().bring_unpacked(box, i.head.id); !there)
-    ctx.log("warning", "replica of " + i.name + ": " + there.error().detail);
+    ctx.log("warning", "Failed to unpack the base image for the replica of instance " + i.name +
+                           ": " + there.error().detail);
 }
 
 void confirm_replica(const context& ctx, object_id id, const std::string& store,
@@ -208,7 +209,7 @@ result<std::string> list_by_helper(const std::vector<std::string>& words) {
 status open_replica(const context& ctx, const instance& i, std::uint64_t round) {
   const auto& data_dir = ctx.server().data_dir();
   const auto store = find_store(ctx, i.head.id);
-  if (!store) return fail(errc::changed, "its replica has gone");
+  if (!store) return fail(errc::changed, "the replica of the instance is no longer on this member");
   const auto note = instances::load_round(store->folder, instances::round_name);
   if (!note) return note.error();
   auto next = i;
@@ -223,14 +224,15 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t round) 
     const auto carried = i.carried == 0 ? i.generation : i.carried;
     if (who->generation < carried)
       return fail(errc::refused,
-                  directory + " holds files that nobody has taken over: move them away");
+                  directory + " contains files that belong to no instance: move them away");
     if (auto noted = instances::note_if_lost(data_dir, i); !noted) return noted;
     if (auto left = ctx.driver().leave(box); !left) return left;
   }
   const auto how = ctx.driver().layout_for(box);
   if (!how) return how.error();
   if (note->layout != (*how == instances::layout::copy ? "copy" : "overlay"))
-    return fail(errc::refused, "its member lays containers over their image, and this one cannot");
+    return fail(errc::refused,
+                "the replica needs overlayfs, which this member's storage pool does not support");
   if (!note->mark.empty())
     return instances::ended_well(instances::run_box(
         {"open-mirror", store->folder, directory, std::to_string(round)}, mirror_time_max));
@@ -319,7 +321,7 @@ void tend_replicas(const context& ctx) {
         ctx.log("warning", saved.error().detail);
         continue;
       }
-      ctx.log("info", "the replica in " + entry.path().string() + " goes to the trash");
+      ctx.log("info", "Moving the replica in " + entry.path().string() + " to the trash");
       ctx.replicas().forget(id);
       if (auto moved = instances::move_to_pool_trash(data_dir, pool, entry.path()); !moved)
         ctx.log("warning", moved.error().detail);

@@ -61,8 +61,8 @@ void end_cut_moves(const context& ctx) {
     const auto i = find_arrival(ctx, listed.head.project, listed.head.id);
     if (!i || !waits(*i)) continue;
     if (const auto runs = make_run(ctx, by, *i); !runs)
-      ctx.log("warning",
-              i->name + " was stopped for a move, and does not start: " + runs.error().detail);
+      ctx.log("warning", i->name + " was stopped for a move, and failed to start again: " +
+                             runs.error().detail);
     (void)edit_config(ctx, by, key_of(*i), {{was_running_key, ""}}).ok();
   }
 }
@@ -71,7 +71,8 @@ status check_volumes_go(const context& ctx, const instance& i, const member& to)
   const auto all = volumes_to(ctx, i, to);
   if (all.empty()) return ok();
   if (auto may = check_rounds(ctx, i); !may)
-    return fail(errc::bad_request, "Its storage volumes cannot go along: " + may.error().detail);
+    return fail(errc::bad_request, "The storage volumes of the instance cannot be moved with it: " +
+                                       may.error().detail);
   const auto s = ctx.server().local_view();
   if (s->only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
   for (const auto& v : all)
@@ -86,7 +87,8 @@ void send_ahead(const context& ctx, const caller& by, const instance& i, const m
   for (int n = 0; n < rounds_ahead_max; ++n) {
     const auto made = bring_round(ctx, by, key_of(i), to, round_for::going_ahead);
     if (!made)
-      return ctx.log("warning", i.name + " on its way to " + to.name + ": " + made.error().detail);
+      return ctx.log("warning", i.name + " could not be synced before its move to " + to.name +
+                                    ": " + made.error().detail);
     if (made->took < short_round || made->took >= before) return;
     before = made->took;
   }

@@ -22,7 +22,8 @@ namespace {
 status have_list(const context& ctx, const caller& by, const replicated& r, const round_taker& to,
                  const std::string& list) {
   if (!to.has.mark)
-    return fail(errc::unavailable, "\"" + to.who.name + "\" has an older build: upgrade it");
+    return fail(errc::unavailable,
+                "\"" + to.who.name + "\" runs an older version: upgrade that member");
   const auto is_true = [&](const std::string& path) {
     return !to.has.mark->empty() && storage::mark_of_list(path) == *to.has.mark;
   };
@@ -128,7 +129,7 @@ result<sent_round> send_to_mirror(const context& ctx, const caller& by, const re
   if (!told) return told.error();
   if (told->whole && told->whole->number == held) return sent_round{held};
   forget_list(list);
-  return fail(errc::changed, "its replica on \"" + to.who.name + "\" was changed meanwhile");
+  return fail(errc::changed, "the replica on \"" + to.who.name + "\" was changed during the sync");
 }
 
 status begin_mirrors(const context& ctx, replicated& r, const round_taker&) {

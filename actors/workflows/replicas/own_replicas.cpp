@@ -42,7 +42,7 @@ void note_volumes(const state_view& s, replicated& r) {
 result<replicated> look_at_files(const context& ctx, const acting_member& me, instance row) {
   const auto& data_dir = ctx.server().data_dir();
   const auto box = instances::container_of(*me.view, row, data_dir);
-  if (::geteuid() != 0) return fail(errc::refused, "its member does not run as root");
+  if (::geteuid() != 0) return fail(errc::refused, "the instance's member does not run as root");
   replicated r;
   r.as_of = clock::now();
   r.pool = instances::pool_of(data_dir, row.head.id);
@@ -64,12 +64,12 @@ result<replicated> look_at_files(const context& ctx, const acting_member& me, in
     r.next.snapshots.push_back(one.uuid);
   note_volumes(*me.view, r);
   if (::access((r.directory + "/" + r.next.folder).c_str(), F_OK) != 0)
-    return fail(errc::not_found, "it has no files of its own before its first start");
+    return fail(errc::not_found, "the instance has no files of its own before its first start");
   r.way = has_subvolume_rounds(*me.view, r.pool) ? &subvolume_rounds : &mirror_rounds;
   if (r.way == &subvolume_rounds && !storage::look_at_subvolume(r.directory + "/" + r.next.folder))
     return fail(errc::refused,
-                "its files were made before btrfs kept them apart: move it to another pool, and "
-                "back");
+                "the instance's files are not in a btrfs subvolume of their own: move the instance "
+                "to another pool, and back");
   r.next.number = wall_ms();
   r.shared = ctx.replicas().store_of(r.row.head.id);
   return r;
@@ -81,7 +81,8 @@ result<replicated> inspect_instance(const context& ctx, const row_key& of) {
   if (!me) return fail(errc::unavailable, "this server does not act as a cluster member now");
   auto row = me->view->row<instance>(of.project, of.id);
   if (!row) return fail(errc::not_found, "Instance not found");
-  if (row->owner != me->self) return fail(errc::changed, "The instance has moved meanwhile");
+  if (row->owner != me->self)
+    return fail(errc::changed, "The instance was moved to another member during the sync");
   return look_at_files(ctx, *me, *std::move(row));
 }
 
@@ -235,7 +236,7 @@ void tidy_store(const context& ctx, const row_key& of) {
 result<replicated> inspect_for_replicas(const context& ctx, const row_key& of) {
   const auto row = ctx.server().local_view()->row<instance>(of.project, of.id);
   if (row && (row->status == instance_status::creating || row->status == instance_status::error))
-    return fail(errc::not_found, "it is still being created, or its creation has failed");
+    return fail(errc::not_found, "the instance is still being created, or its creation has failed");
   auto r = inspect_instance(ctx, of);
   return r && !r->tied.empty() ? fail(errc::refused, r->tied) : r;
 }
@@ -309,7 +310,7 @@ status sync_now(const context& ctx, const row_key& of, std::optional<member_id> 
 status check_rounds(const context& ctx, const instance& i) {
   const auto me = ctx.server().acting();
   if (!me || me->view->only<cluster>().value_or(cluster{}).level < levels::fourth)
-    return fail(errc::unavailable, "not all members know replicas");
+    return fail(errc::unavailable, "not all members support replicas: upgrade them first");
   const auto pool = instances::pool_of(ctx.server().data_dir(), i.head.id);
   if (const auto why = what_bars_rounds(*me->view, pool); !why.empty())
     return fail(errc::refused, why);

@@ -21,7 +21,7 @@ std::uint64_t ms_since(clock::time_point t) {
 std::string why_no_replica_member(const state_view& s, const instance& i) {
   if (s.all<member>().size() > 1 && !scheduler::has_other_suitable_member(s, i))
     return "no other member can run its architecture, " + i.architecture;
-  return "no other member can have it now";
+  return "no other member can store the replica now";
 }
 
 }  // namespace

@@ -208,7 +208,8 @@ void drop_spare(const context& ctx, const replicated& r, const replica_board::of
   std::vector<std::string> words{"drop-parts", r.store};
   words.insert(words.end(), spare.begin(), spare.end());
   if (auto gone = instances::ended_well(instances::run_box(words, keep_time_max)); !gone)
-    ctx.log("warning", "replicas of " + r.row.name + ": " + gone.error().detail);
+    ctx.log("warning", "Failed to clean up the sync snapshots of instance " + r.row.name + ": " +
+                           gone.error().detail);
 }
 
 }  // namespace

@@ -142,8 +142,8 @@ result<found_backup> choose_origin(found_backups candidates, const found_backups
                                        ". Choose one with " + describe_candidates(candidates));
   candidates.erase(candidates.begin());
   if (!candidates.empty())
-    chosen.remark =
-        "Others have had the name " + shown + " before: " + describe_candidates(candidates);
+    chosen.remark = "Other instances or volumes have had the name " + shown +
+                    " before: " + describe_candidates(candidates);
   else if (!is_holder && !holders.empty())
     chosen.remark = "This backup is of an earlier " + shown + ", not of the one that exists now";
   chosen.shown = shown;

@@ -35,15 +35,16 @@ result<saved_backup> records_to_restore(std::vector<saved_backup> all, const vau
            !b.cluster.starts_with(request.cluster);
   });
   if (all.empty())
-    return fail(
-        errc::not_found,
-        "no vault " + in_quotes(v.name) + " has saved the records of a " +
-            "cluster there by then: `restic snapshots` shows its name. Without records, set up a "
-            "cluster, open the vault with \"muster vault create\", and restore each --project");
+    return fail(errc::not_found,
+                "no vault " + in_quotes(v.name) + " has saved the records of a " +
+                    "cluster in that repository by the given time: `restic snapshots` shows the "
+                    "vault's name. Without records, set up a cluster, open the vault with \"muster "
+                    "vault create\", and restore each --project");
   for (const auto& other : all)
     if (other.cluster != all[0].cluster)
-      return fail(errc::bad_request, "several clusters are saved there: say --cluster " +
-                                         all[0].cluster + " or --cluster " + other.cluster);
+      return fail(errc::bad_request,
+                  "the repository has backups of several clusters: specify --cluster " +
+                      all[0].cluster + " or --cluster " + other.cluster);
   return all[0];
 }
 
@@ -195,7 +196,7 @@ status restore_records(const context& ctx, const vault_job& job, const vault& gi
   if (auto done = ctx.server().go_on_from(file, request.member_name, request.keys); !done)
     return done;
   fault_point("vault.after_records");
-  job.tell("the records of " + minute_of(b->time_ms) + " are back; this server is " +
+  job.tell("the cluster's records of " + minute_of(b->time_ms) + " were restored; this server is " +
            request.member_name);
   return ok();
 }
@@ -228,7 +229,7 @@ status restore_member(const context& ctx, const vault_job& job, const vault& v,
   fault_point("vault.before_resume");
   if (is_cluster_restored(ctx, v) && is_resting(*ctx.server().local_view(), v) &&
       wake_vault(ctx, job.by(), v.head.id))
-    job.tell("all is back; vault " + v.name + " goes on");
+    job.tell("everything was restored; vault " + v.name + " resumes its backups");
   return ok();
 }
 

@@ -57,10 +57,12 @@ failure in_plain_words(const vault& v, failure why) {
     return why.detail.find(part) != std::string::npos;
   };
   if (says("wrong password"))
-    return fail(errc::forbidden, "the key does not open what lies in " + to +
-                                     ": give the one that it was made with, by --key-file");
+    return fail(errc::forbidden,
+                "the key does not open the repository in " + to +
+                    ": pass the key that the repository was created with, using --key-file");
   if (says("no space left on device"))
-    return fail(errc::unavailable, "no room is left in " + to + ", or on this server: make some");
+    return fail(errc::unavailable,
+                "no room is left in " + to + ", or on this server: free some disk space");
   const bool is_missing = says(no_repository);
   auto text = why.detail.substr(0, why.detail.find(no_repository));
   text = text.substr(0, text.find("\ngithub.com/restic"));  // where in its code that was
@@ -193,7 +195,7 @@ saving_outcome repository::save(const instances::helper_wish& shown, const saved
     out.bytes = static_cast<std::uint64_t>(told->number("data_added"));
   }
   if (!done) out.error = done.error().detail;
-  if (done && out.id.empty()) out.error = "restic names no backup that it has made";
+  if (done && out.id.empty()) out.error = "restic did not report the id of the new backup";
   return out;
 }
 
@@ -201,7 +203,9 @@ result<std::vector<saved_backup>> repository::list() const {
   const auto text = run({"snapshots", "--json", "--no-lock"});
   if (!text) return text.error();
   const auto told = json_object::parse("{\"all\":" + *text + "}", text->size() + 16);
-  if (!told) return fail(errc::unavailable, "restic's list cannot be read: " + told.error().detail);
+  if (!told)
+    return fail(errc::unavailable,
+                "restic's list of snapshots cannot be read: " + told.error().detail);
   std::vector<saved_backup> all;
   for (const auto& one : told->objects("all").value_or(std::vector<json_object>{})) {
     string_map tags;

@@ -124,10 +124,10 @@ status plan_space(const context& ctx, const std::map<std::string, std::uint64_t>
 void add_side_effects(const state_view& s, const instance& i, std::vector<std::string>& lines) {
   const auto all = expand(s, i);
   if (units::is_true(value_in(all.config, "boot.autostart")))
-    lines.emplace_back("it has boot.autostart, and starts when its server does");
-  if (i.ephemeral) lines.emplace_back("it is ephemeral, and is deleted when it stops");
+    lines.emplace_back("the instance has boot.autostart, and starts when its server does");
+  if (i.ephemeral) lines.emplace_back("the instance is ephemeral, and is deleted when it stops");
   if (units::number(value_in(all.config, "cluster.replicas")).value_or(0) != 0)
-    lines.emplace_back("it has cluster.replicas, and is copied to other members");
+    lines.emplace_back("the instance has cluster.replicas, and is copied to other members");
   for (const auto& [name, device] : all.devices) {
     const auto type = value_in(device, "type");
     const auto source = value_in(device, "source");

@@ -127,8 +127,9 @@ private:
       return ok();
     }
     if (!is_same || !is_lost)
-      return fail(errc::conflict, "there is an instance " + in_quotes(there.name) +
-                                      ": restore it beside that with --as NAME");
+      return fail(errc::conflict,
+                  "there is an instance " + in_quotes(there.name) +
+                      " already: restore the backup under another name with --as NAME");
     if (awaits_promotion(there) && !there.seeded.empty()) return needs_promotion(there);
     if (there.owner != ctx_.server().self() || !request_.pools.names.empty())
       return fail(errc::conflict, what +
@@ -145,7 +146,7 @@ private:
     if (auto runs = scheduler::check_architecture_of_owner(*state_, next); !runs) return runs;
     if (!request_.name.empty()) next.name = request_.name;
     if (!state::is_valid_instance_name(next.name))
-      return fail(errc::bad_request, in_quotes(next.name) + " is no name of an instance");
+      return fail(errc::bad_request, in_quotes(next.name) + " is not a valid instance name");
     plan_.starts = request_.starts && next.wanted != power::stopped;
     const auto copy_uuid = uuid_of_copy(next.uuid, plan_.in.name + "/" + next.name);
     if (const auto there = trial_.by_name<instance>(home_, next.name)) {
@@ -245,7 +246,7 @@ private:
         return now.contains("path") && has_same(one.second, now, "path");
       });
       const bool is_left_out = hides_saved || (is_copy_ && !written_source(device).empty());
-      plan_.remarks.push_back("a profile has got the device " + name + " with volume " + source +
+      plan_.remarks.push_back("a profile has gained the device " + name + " with volume " + source +
                               " since the backup; it is " +
                               (is_left_out ? "left out" : "attached"));
       if (is_left_out) device = {{"type", "none"}};
@@ -328,8 +329,9 @@ private:
     if (!there) return add_volume(v, row);
     plan_.is_complete = is_repeat_ && there->head.created_ms == row.head.created_ms;
     if (plan_.is_complete) return ok();
-    return fail(errc::conflict, "there is a volume " + in_quotes(row.name) +
-                                    ": restore it beside that with --as NAME");
+    return fail(errc::conflict,
+                "there is a volume " + in_quotes(row.name) +
+                    " already: restore the backup under another name with --as NAME");
   }
 
   /// Returns the volume of the backup if it still exists, preferably on this member.
@@ -386,7 +388,7 @@ private:
         plan_.remarks.push_back("volume " + kept->name + " is in use by a running instance");
       plan_.remarks.push_back(
           "volume " + kept->name +
-          " is there, and stays as it is (--copy-volumes takes it from the backup)");
+          " already exists, and stays as it is (--copy-volumes takes it from the backup)");
       attach(v, *kept);
       return ok();
     }

@@ -230,15 +230,16 @@ std::string indented_lines(const std::vector<std::string>& lines) {
 std::string finish_restore(const context& ctx, const caller& by, const restore_plan& plan,
                            const restore_request& request) {
   auto text = plan.next
-                  ? plan.in.name + "/" + plan.next->name + " is back on " + ctx.server().name()
-              : plan.is_complete ? request.step + " is back"
+                  ? plan.in.name + "/" + plan.next->name + " was restored on " + ctx.server().name()
+              : plan.is_complete ? request.step + " was restored"
                                  : "";
   for (const auto& v : plan.volumes)
-    text += (text.empty() ? "volume " : "; volume ") + v.row.name + " is back";
+    text += (text.empty() ? "volume " : "; volume ") + v.row.name + " was restored";
   if (!plan.starts) return text;
   for (const auto& i : ctx.server().local_view()->referring<instance>(by_uuid(plan.next->uuid))) {
     const auto runs = make_run(ctx, by, i);
-    text += runs ? "; it runs" : "; it does not start: " + runs.error().detail;
+    text += runs ? "; the instance is running"
+                 : "; the instance failed to start: " + runs.error().detail;
   }
   return text;
 }

@@ -113,7 +113,8 @@ std::string text_of(const saved_record& r) {
 }
 
 result<saved_record> read_saved_record(const std::string& text) {
-  const auto damaged = fail(errc::corrupt, "the backup's record.json is damaged: take another one");
+  const auto damaged =
+      fail(errc::corrupt, "the backup's record.json is damaged: choose another backup");
   const auto all = json_object::parse(text, text.size());
   if (!all) return damaged;
   saved_record r{read_saved<project>(all->object("project")), {}};

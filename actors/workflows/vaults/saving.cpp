@@ -62,9 +62,12 @@ public:
     const auto round = instances::load_round(*to, instances::round_name);
     if (!round) return round.error();
     if (round->instance != i.uuid || round->of != instances::file_line{i.generation, i.tree})
-      return fail(errc::unavailable, "its replica is of files that it has no more");
+      return fail(errc::unavailable,
+                  "the replica is of an earlier state of the instance, whose files have since been "
+                  "replaced");
     if (round->came_ms <= after_ms)
-      return fail(errc::unavailable, "its owner cannot save it, and its replica has nothing new");
+      return fail(errc::unavailable,
+                  "the instance's member cannot back it up, and its replica has nothing new");
     time_ms = round->came_ms;
     for (const auto& v : record.volumes)
       shown.options["show:" + v.folder()] =
@@ -135,7 +138,7 @@ private:
     const auto s = ctx_.server().local_view();
     auto now = record_to_save(*s, what, ctx_.server().data_dir());
     if (!now || now->volumes.size() != record.volumes.size())
-      return fail(errc::changed, "it was changed while it waited for its turn");
+      return fail(errc::changed, "the instance was changed while its backup was queued");
     record = *std::move(now);
     vm_volumes later;
     for (const auto& v : record.volumes)
@@ -171,12 +174,14 @@ ino_t number_of_folder(const std::string& path) {
 status check_wanted(const context& ctx, const vault& v, const row_key& what) {
   const auto s = ctx.server().local_view();
   const auto now = s->row<vault>({}, v.head.id);
-  if (!now || !s->get(what)) return fail(errc::not_found, "it or its vault was deleted meanwhile");
+  if (!now || !s->get(what))
+    return fail(errc::not_found,
+                "the instance, the volume or the vault was deleted during the backup");
   if (now->config == v.config) return ok();
   const auto plan = plan_of(*now);
   for (const auto& one : plan ? subjects_of(*s, *plan) : std::vector<vault_subject>{})
     if (one.key == what) return ok();
-  return fail(errc::changed, "it was taken out of the vault meanwhile");
+  return fail(errc::changed, "the instance or volume was taken out of the vault during the backup");
 }
 
 /// Adds to the record what a restore needs for its plan: sizes, and the paths that are left out.
@@ -200,13 +205,17 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   const auto all = plan ? subjects_of(s, *plan) : std::vector<vault_subject>{};
   const auto it = std::find_if(all.begin(), all.end(), [&](auto& one) { return one.key == what; });
   auto record = record_to_save(s, what, ctx.server().data_dir());
-  if (it == all.end() || !record) return fail(errc::not_found, "it has gone meanwhile");
+  if (it == all.end() || !record)
+    return fail(errc::not_found, "the instance or volume was deleted during the backup");
   const auto i = record->it;
   if (i && i->status == instance_status::error)
-    return fail(errc::not_found, "its files are lost: muster vault restore brings it back");
+    return fail(errc::not_found,
+                "the instance's files are lost: restore them with muster vault restore");
   if (i && i->status == instance_status::creating)
-    return fail(errc::busy, "it is being created or moved");
-  if (!i && it->owner != ctx.server().self()) return fail(errc::changed, "it has moved meanwhile");
+    return fail(errc::busy, "the instance is being created or moved");
+  if (!i && it->owner != ctx.server().self())
+    return fail(errc::changed,
+                "the instance or volume was moved to another member during the backup");
   kept_files files(ctx, *std::move(record));
   const auto kept = it->owner == ctx.server().self() ? files.take_own(job.by(), what)
                                                      : files.take_replica(*i, after_ms);
@@ -227,7 +236,7 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   if (i) label.volumes = files.record.contained();
   auto out = repo.save(files.shown, label, files.record.excluded_in_backup());
   if (out.error.empty() && below != number_of_folder(files.shown.option("below")))
-    out.error = "its image was removed while it was read";
+    out.error = "the instance's image was deleted during the backup";
   return out;
 }
 
@@ -244,7 +253,7 @@ saving_outcome save_here(const context& ctx, const vault_job& job, const vault& 
                          const row_key& what, bool waits, std::uint64_t after_ms) {
   static std::timed_mutex one_at_a_time;
   const std::unique_lock alone(one_at_a_time, std::chrono::hours(waits ? 12 : 0));
-  if (!alone) return {.error = "it is busy with another backup"};
+  if (!alone) return {.error = "the member is busy with another backup"};
   auto saved = save_subject(ctx, job, v, what, after_ms);
   return saved ? *std::move(saved) : saving_outcome{.error = saved.error().detail};
 }

@@ -57,7 +57,7 @@ public:
     const auto s = ctx_.server().local_view();
     for (const auto& name : missing_names(*s, plan_))
       complain("there is no " + name + ": muster vault set " + v_.name +
-               " changes what goes there");
+               " changes what the vault backs up");
     const auto all = subjects_of(*s, plan_);
     drop_outdated_notes(ctx_, by_, *s, v_, all);
     std::atomic<std::size_t> begun = 0;
@@ -73,7 +73,9 @@ public:
       };
     });
     if (!leads(ctx_))
-      return fail(errc::unknown_outcome, "another member leads now, and goes on when that is due");
+      return fail(
+          errc::unknown_outcome,
+          "the cluster leader has changed; the new leader continues the backup when it is due");
     if (const auto wanted = job_.check(); !wanted) {
       complain(wanted.error().detail);
       return end();
@@ -82,8 +84,8 @@ public:
       job_.tell("the cluster's records are not saved: the vault has records=false");
     else if (!ctx_.server().is_clustered())
       job_.tell(
-          "pools, networks and trust are not saved: that takes a cluster, if only of one (muster "
-          "init --address)");
+          "pools, networks and trusted certificates are not saved: that requires a cluster, which "
+          "may have a single member (muster init --address)");
     else if (has_saved_ || is_due(records))
       note(records, records_note, ctx_.server().name(), ctx_.server().name(),
            save_records(ctx_, job_, v_));
@@ -107,7 +109,7 @@ private:
   [[nodiscard]] saving_outcome ask(const member& who, const row_key& what, bool waits,
                                    std::uint64_t after_ms = 0) const {
     if (who.id() != ctx_.server().self() && !ctx_.online().contains(who.id()))
-      return {.error = "it is offline"};
+      return {.error = "the member is offline"};
     const auto said = ask_for_vault(
         ctx_, job_, who, v_,
         {{what.where == table::volume ? "volume" : "instance", std::to_string(what.id.value)},
@@ -172,7 +174,7 @@ private:
       complain(shown + " is not saved: " + n.error);
     }
     if (const auto noted = ctx_.submit(by_, note_vault{n}); !noted)
-      complain(shown + " is not noted: " + noted.error().detail);
+      complain(shown + " could not be recorded: " + noted.error().detail);
   }
 
   void thin_out() {
@@ -184,7 +186,7 @@ private:
     const auto expired = now ? expired_backups(ctx_, job_, *now) : now.error();
     if (expired) flawed.insert(flawed.end(), expired->begin(), expired->end());
     const auto done = expired ? job_.open(*now).thin_out(flawed) : status(expired.error());
-    if (!done) return complain("old backups are not removed: " + done.error().detail);
+    if (!done) return complain("failed to remove old backups: " + done.error().detail);
     for (auto& n : notes) {
       n.flawed.clear();
       (void)ctx_.submit(by_, note_vault{n}).ok();
@@ -226,7 +228,8 @@ status have_checked(const context& ctx, const vault_job& job, const vault& v, co
   const auto it = std::find_if(all->begin(), all->end(), [&](const saved_backup& b) {
     return b.of == n.name && b.cluster == cluster_of(*s);
   });
-  if (it == all->end()) return fail(errc::not_found, "the vault has no backup of it");
+  if (it == all->end())
+    return fail(errc::not_found, "the vault has no backup of the instance or volume");
   auto who = s->by_name<member>({}, n.owner);
   // Members of earlier releases would restore it into a pool.
   if (!who || !ctx.online().contains(who->id()) ||
@@ -303,7 +306,7 @@ result<std::unique_lock<std::timed_mutex>> lock_vault(const vault_job& job, obje
     if (auto wanted = job.check(); !wanted) return wanted.error();
     if (std::unique_lock held(turn_of_vault(id), std::chrono::milliseconds(200)); held) return held;
   }
-  return fail(errc::busy, "another run is under way: incus operation list");
+  return fail(errc::busy, "another run of the vault is in progress: see incus operation list");
 }
 
 status wake_vault(const context& ctx, const caller& by, object_id id) {

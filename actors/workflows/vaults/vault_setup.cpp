@@ -167,7 +167,7 @@ status cancel_vault_work(const context& ctx, const vault_job& job, object_id id,
                   "operation list");
   }
   job.tell(was_running ? "The vault's work was cancelled"
-                       : "No run, check or restore is under way");
+                       : "No run, check or restore is in progress");
   if (!drops_steps) return ok();
   const auto now = ctx.server().read(node::freshness::strict);
   if (!now) return now.error();

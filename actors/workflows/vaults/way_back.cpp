@@ -164,16 +164,17 @@ status restore_project(const context& ctx, const vault_job& job, const vault& v,
     const bool is_wanted = is_outstanding(s, v, b.of, step->request.step);
     if (auto online = there ? check_owner_online(ctx, s, there->owner, b.shown) : ok(); !online) {
       ++failures;
-      job.tell(b.shown + " is not back: " + online.error().detail);
+      job.tell(b.shown + " was not restored: " + online.error().detail);
     } else if (there && there->has_files && !is_wanted) {
       job.tell((wish.options.project.empty() ? b.shown : step->request.step) +
-               " is there, and stays as it is");
+               " already exists, and stays as it is");
       if (auto added = add_deleted_volumes(ctx, s, b, wish, steps); !added) return added;
     } else if (std::any_of(steps.begin(), steps.end(),
                            [&](auto& one) { return one.request.origin == b.of; })) {
       continue;  // a volume, which a newer backup of its instance has, too
     } else if (!there && !is_wanted && had->find(b.of + "\n") == std::string::npos) {
-      job.tell(b.shown + " had gone before the last run: name it, if it is wanted");
+      job.tell(b.shown +
+               " was deleted before the last backup run: name it explicitly to restore it");
     } else {
       steps.push_back(*std::move(step));
     }
@@ -244,7 +245,7 @@ status run_restore_steps(const context& ctx, const vault_job& job, const vault& 
     const auto done = run_restore_step(ctx, job, v, step);
     if (done) continue;
     ++failures;
-    job.tell(step.request.step + (is_dry_run ? " cannot be restored: " : " is not back: ") +
+    job.tell(step.request.step + (is_dry_run ? " cannot be restored: " : " was not restored: ") +
              done.error().detail);
     if (!is_dry_run)
       note_restore_failure(ctx, job.by(), v, step.request, step.on.name, done.error().detail);

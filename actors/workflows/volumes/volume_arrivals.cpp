@@ -36,7 +36,7 @@ status ask_for_files(const context& ctx, const caller& by, const arrival& what,
   const auto told = ask_about(ctx, by, what, method);
   if (told && (told->status == 200 || told->status == 501)) return ok();
   return fail(errc::unavailable, "Cluster member \"" + what.at.name +
-                                     "\" does not say that it has the files: " +
+                                     "\" has not confirmed that it has the files: " +
                                      (told ? node::error_text(told->body) : told.error().detail));
 }
 

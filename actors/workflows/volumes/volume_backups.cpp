@@ -33,7 +33,7 @@ failure name_taken(const std::string& name) {
 
 /// Says why from errno.
 failure not_made(const fs::path& path) {
-  return fail(errc::unavailable, "cannot make " + path.string() + ": " + std::strerror(errno));
+  return fail(errc::unavailable, "cannot create " + path.string() + ": " + std::strerror(errno));
 }
 
 /// Nobody makes or removes the folder of unfinished ones, or gives a name, meanwhile.

@@ -41,7 +41,7 @@ void give_up(const context& ctx, const caller& by, const journey& j, const volum
   const auto told = stays ? ok() : ask_for_files(ctx, by, arriving(j), "GET");
   if (told) return discard(from);
   const row_key about{table::volume, head_of(j.what.value).project, j.of.head.id};
-  const auto why = told.error().detail + ". Here they are in " + from[0].directory();
+  const auto why = told.error().detail + ". On this member the files are in " + from[0].directory();
   (void)ctx
       .submit(by,
               raise_warning{instances::files_wait, ctx.server().self(), about, why, severity::low})

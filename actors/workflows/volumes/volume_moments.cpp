@@ -15,7 +15,7 @@ constexpr int attempts_max = 5;
 
 failure always_changed() {
   return fail(errc::busy,
-              "instances with the storage volume start and stop all the time: try again");
+              "instances that use the storage volume keep starting and stopping: try again");
 }
 
 /// While `still` are held.
@@ -27,7 +27,7 @@ status copy_beside(const context& ctx, const volume& v, const volumes::place& to
   if (!held) return held.error();
   const auto row = ctx.server().local_view()->row<volume>(v.head.project, v.head.id);
   if (!row || row->uuid != v.uuid)
-    return fail(errc::conflict, "The storage volume was changed meanwhile; try again");
+    return fail(errc::conflict, "The storage volume was changed during the operation; try again");
   for (const auto& user : running_users(ctx, v))
     if (std::find(still.begin(), still.end(), user) == still.end())
       return fail(errc::changed, "another instance began to use the storage volume");

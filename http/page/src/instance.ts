@@ -28,7 +28,7 @@ function facts(all: Record<string, string | HTMLElement>): HTMLElement {
 async function showSnapshots(i: Instance, view: View): Promise<HTMLElement> {
   const all = await read<Snapshot[]>(pathOf(i, "/snapshots") + "&recursion=1");
   const take = (): Promise<void> => view.work(`Snapshot of ${i.name}`, () => change("POST", pathOf(i, "/snapshots"), {}));
-  return el("div", {}, el("h2", {}, "Snapshots"), el("button", { click: () => void take() }, "Take one"),
+  return el("div", {}, el("h2", {}, "Snapshots"), el("button", { click: () => void take() }, "Create snapshot"),
     all.length > 0 && table(["Name", "Taken"], all.map((s) => [s.name, new Date(s.created_at).toLocaleString()])));
 }
 
@@ -37,7 +37,7 @@ async function showFacts(i: Instance, view: View): Promise<HTMLElement> {
   const isUp = i.status !== "Stopped";
   return el("div", {}, facts({
     "On": i.location,
-    "Why there": i.config["volatile.placement"] ?? "it was put there, or has come back",
+    "Placement": i.config["volatile.placement"] ?? "moved or restored to this member",
     "Addresses": addressesOf(state),
     "Memory": isUp ? size(state.memory.usage) : "none",
     "Processes": String(Math.max(state.processes, 0)),
@@ -53,7 +53,7 @@ async function showScreen(i: Instance, view: View, kind: string): Promise<HTMLEl
   const { attach } = (await import("./terminal.js" as string)) as typeof import("./terminal.js");
   const begin = (): void => {
     if (!screen.isConnected) return;
-    const attached = attach(screen, i, kind, () => sure(`Somebody else has the console of ${i.name}.`, "Take it over"));
+    const attached = attach(screen, i, kind, () => sure(`Another client is connected to the console of ${i.name}.`, "Take over"));
     view.atEnd(() => void attached.then((end) => end(), () => undefined)); // also what is refused is not asked for again
     void view.work(`${kind} of ${i.name}`, () => attached.then(() => undefined));
   };
@@ -63,7 +63,7 @@ async function showScreen(i: Instance, view: View, kind: string): Promise<HTMLEl
 
 async function showLog(i: Instance): Promise<HTMLElement> {
   const said = await text(pathOf(i, "/console"));
-  return el("pre", { tabindex: "0" }, said || "Nothing was said on its console yet.");
+  return el("pre", { tabindex: "0" }, said || "The console log is empty.");
 }
 
 /** One instance: what it is, why it is there, and ways into it. */

@@ -19,8 +19,8 @@ function diskOf(m: Member): HTMLElement | string {
 function buttonOf(m: Member, view: View): HTMLElement {
   const isAway = m.status === "Evacuated";
   const [verb, question] = isAway
-    ? ["Restore", `Bring the instances of ${m.name} back to it?`]
-    : ["Evacuate", `Move or stop all instances of ${m.name}, so that it can be worked on?`];
+    ? ["Restore", `Move the evacuated instances back to ${m.name}?`]
+    : ["Evacuate", `Move or stop all instances of ${m.name} for maintenance?`];
   const act = async (): Promise<void> => {
     if (await sure(question, verb))
       await view.work(`${verb} ${m.name}`, () =>
@@ -47,8 +47,8 @@ function showReplicas(all: Replica[]): HTMLElement {
   const age = (r: Replica): number => r.age_ms ?? Number.MAX_SAFE_INTEGER;
   const worst = [...all].sort((a, b) => Number(b.late) - Number(a.late) || age(b) - age(a)).slice(0, replicasMax);
   return el("div", {}, el("h2", {}, all.length > replicasMax ? `The oldest of ${all.length} replicas` : "Replicas"),
-    table(["Instance", "On", "Replica on", "Age"], worst.map((r) => [el("a", { href: linkTo(r) }, r.name), r.member, r.on || "nobody",
-      mark(!r.late, r.age_ms === null ? "none yet" : `${Math.round(r.age_ms / 1000)} s`)])));
+    table(["Instance", "On", "Replica on", "Age"], worst.map((r) => [el("a", { href: linkTo(r) }, r.name), r.member, r.on || "no member",
+      mark(!r.late, r.age_ms === null ? "not synced yet" : `${Math.round(r.age_ms / 1000)} s`)])));
 }
 
 /** Lists the protected instances: first those that cannot fail over, then those that would lose the most. */
@@ -70,19 +70,19 @@ export async function readOverview(view: View): Promise<Overview> {
   return o;
 }
 
-const noQuorum = "Start the members that are missing. If they are gone for good, stop this one, and then: muster recover";
+const noQuorum = "Start the offline members. If they are permanently lost, stop this member, and then run: muster recover";
 
 /** What an operator wants to know at night: is it well, and if not, what helps. */
 export async function showOverview(view: View): Promise<HTMLElement> {
   const o = await readOverview(view);
   const q = o.quorum;
   const total = (count: (m: Member) => number): number => o.members.reduce((sum, m) => sum + count(m), 0);
-  const state = o.state === "well" ? "All is well" : o.state === "degraded" ? "Something needs a look" : "No quorum: nothing can be changed";
+  const state = o.state === "well" ? "The cluster is healthy" : o.state === "degraded" ? "The cluster is degraded" : "No quorum: nothing can be changed";
   const reasons = o.state === "no quorum" ? [noQuorum, ...o.reasons] : o.reasons;
   return el("section", {},
     el("h1", {}, mark(o.state === "well", state)),
-    reasons.length > 0 && el("ul", { class: "told", "aria-label": "What is wrong" }, ...reasons.map(withCommands)),
-    o.mended.length > 0 && el("p", { class: "faint" }, `Mended by itself: ${o.mended.join("; ")}`),
+    reasons.length > 0 && el("ul", { class: "told", "aria-label": "Problems" }, ...reasons.map(withCommands)),
+    o.mended.length > 0 && el("p", { class: "faint" }, `Repaired automatically: ${o.mended.join("; ")}`),
     el("div", { class: "tiles" },
       tile(`${q.reachable} of ${q.voters}`, `voters reachable, ${q.needed} needed`),
       tile(String(q.may_fail), q.may_fail === 1 ? "more may fail" : "more may fail at once"),
@@ -92,10 +92,10 @@ export async function showOverview(view: View): Promise<HTMLElement> {
     table(["Name", "State", "Role", "Running", "Load", "Disk", ""], o.members.map((m) => rowOf(m, view))),
     showFailover(o.failover ?? []),
     o.replicas?.length ? showReplicas(o.replicas) : null,
-    el("h2", {}, "Under way"),
-    o.operations.length === 0 ? el("p", { class: "faint" }, "Nothing") :
-      table(["What", "On", "Since"], o.operations.map((w) => [w.description, w.member, new Date(w.since).toLocaleTimeString()])),
-    o.failures?.length ? el("div", {}, el("h2", {}, "Failed in the last day"), table(["What", "On", "When", "Why"],
+    el("h2", {}, "Running operations"),
+    o.operations.length === 0 ? el("p", { class: "faint" }, "None") :
+      table(["Operation", "Member", "Started"], o.operations.map((w) => [w.description, w.member, new Date(w.since).toLocaleTimeString()])),
+    o.failures?.length ? el("div", {}, el("h2", {}, "Failed in the last day"), table(["Operation", "Member", "Time", "Error"],
       o.failures.map((f) => [mark(false, f.description), f.member, new Date(f.at).toLocaleTimeString(), f.error]))) : null,
-    el("p", { class: "faint" }, `As ${o.seen_by} sees it, muster ${o.version}`));
+    el("p", { class: "faint" }, `Reported by ${o.seen_by}, muster ${o.version}`));
 }

@@ -81,9 +81,9 @@ function refused(why: unknown): HTMLElement | null {
     location.replace("#/instances");
     return null;
   }
-  return el("section", {}, el("h1", {}, "Who are you?"),
-    el("p", {}, "This member does not know your browser, or does not let it see this. On a member, this command opens the page for you:"), el("pre", {}, "muster page"),
-    el("p", {}, "Or trust a certificate that the browser shows: ", el("code", {}, "incus config trust add-certificate FILE"), "."));
+  return el("section", {}, el("h1", {}, "Not authorized"),
+    el("p", {}, "Your browser is not trusted, or has no permission to view this page. To open the web UI, run this command on a member:"), el("pre", {}, "muster page"),
+    el("p", {}, "Or trust a certificate that the browser presents: ", el("code", {}, "incus config trust add-certificate FILE"), "."));
 }
 
 async function show(isNew: boolean): Promise<void> {
@@ -152,7 +152,7 @@ function listen(): void {
     lookAgain();
   });
   events.addEventListener("close", () => {
-    if (wasOpen) told.replaceChildren(el("ul", { class: "told" }, el("li", {}, "The member that shows this page does not answer. It is tried again each second; the page is at every other member, too.")));
+    if (wasOpen) told.replaceChildren(el("ul", { class: "told" }, el("li", {}, "The member that serves this page does not answer. Retrying every second; every other member also serves the web UI.")));
     setTimeout(listen, again);
   });
 }

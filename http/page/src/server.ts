@@ -81,7 +81,7 @@ const answerTimeMs = 30_000;
 
 async function answerOf(method: string, path: string, body?: unknown, timeMs = answerTimeMs): Promise<Response> {
   const end = new AbortController();
-  const late = setTimeout(() => end.abort(new Error("no answer in time")), timeMs);
+  const late = setTimeout(() => end.abort(new Error("the request timed out")), timeMs);
   const asked: RequestInit = { method, signal: end.signal };
   if (body !== undefined) {
     asked.headers = { "Content-Type": "application/json" };

@@ -57,8 +57,8 @@ response change_application(api& a, const request& r) {
     const auto p = application_asked(s, q);
     if (!p) return error(p.error());
     if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
-      return error(400,
-                   "Members of an earlier release know no revisions: upgrade all members first");
+      return error(
+          400, "Members of an earlier release do not support revisions: upgrade all members first");
     auto next =
         action == "undo" ? workflows::undone(s, *p, static_cast<std::uint64_t>(number)) : *p;
     if (!next) return error(next.error());
@@ -85,7 +85,7 @@ response show_output(api& a, const request& r) {
   return at_owner(a, r, "Instance not found", [&](const state_view&, const instance& i) {
     if (!is_application(i.config))
       return error(400, "Instance " + in_quotes(i.name) +
-                            " is no application container: read its console log instead");
+                            " is not an application container: read its console log instead");
     const auto directory = instances::container_directory(a.server().data_dir(), i.head.id);
     const auto collected = instances::collect_output(directory, a.driver().pid_of(i.head.id) == 0);
     const auto records = collected ? instances::read_output(directory, *after) : collected.error();

@@ -216,7 +216,10 @@ response change_certificate(api& a, const request& r, const std::string& print) 
   return a.change_everywhere(r, [&](const request& q, const state_view& s) -> api::change {
     const auto c = find_certificate(s, print);
     if (!c) return error(c.error());
-    if (!c->head.id) return error(400, "The certificate of a member is changed with the member");
+    if (!c->head.id)
+      return error(400,
+                   "The certificate of a cluster member cannot be changed here: change or remove "
+                   "the member instead");
     if (auto match = check_etag(q, [&] { return writable(*c); }); !match)
       return error(match.error());
     const auto seen = c->head.modified;

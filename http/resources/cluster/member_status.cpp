@@ -19,7 +19,8 @@ std::string without_leader(api& a, node::runtime& r, member_id id) {
   if (a.online().contains(id)) return "Reachable, but the cluster has no leader";
   for (const auto& link : r.peers().health())
     if (link.id == id && link.is_unlinked)
-      return "It may run: this member has no link to it, and the cluster has no leader";
+      return "Status unknown: this member has no direct link to that member, and the cluster has "
+             "no leader";
   return "Not reachable, and the cluster has no leader";
 }
 
@@ -28,7 +29,9 @@ std::string without_leader(api& a, node::runtime& r, member_id id) {
 member_status status_of(api& a, const state_view& s, const member& m) {
   switch (m.state) {
     case member_state::evacuated:
-      if (is_lost(m)) return {"Evacuated", "Lost: it returns to service by itself when it is back"};
+      if (is_lost(m))
+        return {"Evacuated",
+                "Lost: the member returns to service automatically when it is back online"};
       return {"Evacuated", "Unavailable due to maintenance"};
     case member_state::returned:
       return {"Evacuated", "Back after a failure: it returns to service once it has stayed up"};
@@ -47,7 +50,7 @@ member_status status_of(api& a, const state_view& s, const member& m) {
     if (noted.level != 0 && r && noted.level < (*r)->facts()->level)
       return {"Blocked", "Needs updating to newer version"};
     if (r && m.id() != a.server().self() && !a.online().contains(m.id()))
-      return {"Online", "Not reachable now: Offline if it stays so for cluster.offline_threshold"};
+      return {"Online", "Not reachable now: shown as Offline after cluster.offline_threshold"};
     return {};
   }
   auto when = node::rfc3339(*since).substr(0, 19);

@@ -28,7 +28,7 @@ response take_role(api& a, const request& r, const std::string& address) {
   else if (a.online().contains(of->id()))
     return a.forward(r, *of);
   if (!has_role(a, of->id())) return empty_sync();
-  return error(503, "Nobody who is online can take the role of member \"" + of->name +
+  return error(503, "No online member can take over the role of member \"" + of->name +
                         "\"; if the server is gone: incus cluster remove --force " + of->name);
 }
 

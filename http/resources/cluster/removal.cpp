@@ -67,8 +67,8 @@ response remove(api& a, const request& r, const std::string& name) {
   if (s.all<member>().size() == 1)
     return error(
         fail(errc::refused,
-             "Member is the only member in the cluster. To leave cluster mode, delete what "
-             "it holds, then: incus query -X PUT -d '{\"enabled\": false}' /1.0/cluster"));
+             "Member is the only member in the cluster. To leave cluster mode, delete everything "
+             "that it hosts, then run: incus query -X PUT -d '{\"enabled\": false}' /1.0/cluster"));
   const bool force = is_set(r, "force");
   if (!force) {
     fetch_what_is_only_there(a, s, m->id());
@@ -77,8 +77,8 @@ response remove(api& a, const request& r, const std::string& name) {
     if (auto spare = check_no_last_replica(a, s, *m); !spare) return error(spare.error());
     if (!a.online().contains(m->id()))
       return error(503, "Cluster member \"" + name +
-                            "\" is offline: start it, or remove it with --force; then nothing of "
-                            "it is kept but the replicas of its instances");
+                            "\" is offline: start it, or remove it with --force, which keeps only "
+                            "the replicas of its instances");
   }
   read->state.reset();  // no view is held while others are waited for
   fault_point("removal.before_write");

@@ -27,7 +27,8 @@ result<std::set<member_id>> lost_of(const state_view& s, const request& r) {
     if (lost.size() == before && !one.empty())
       return fail(errc::not_found, "there is no other member \"" + one + "\"");
   }
-  if (lost.empty()) return fail(errc::bad_request, "say which members are lost: ?lose=n2,n3");
+  if (lost.empty())
+    return fail(errc::bad_request, "specify the members to treat as lost: ?lose=n2,n3");
   return lost;
 }
 
@@ -60,7 +61,7 @@ result<scheduler::fleet> fleet_now(api& a) {
   auto answer = asked->get_future();
   caf::anon_send(a.work().scheduler(), scheduler::show_fleet{asked});
   if (answer.wait_for(std::chrono::seconds(5)) != std::future_status::ready)
-    return fail(errc::timed_out, "the scheduler does not answer");
+    return fail(errc::timed_out, "timed out waiting for the scheduler");
   return answer.get();
 }
 

@@ -38,8 +38,8 @@ status check_words(const instances::exec_wish& what) {
   for (const auto& [key, value] : what.environment)
     bad = bad || key.empty() || key.find('=') != std::string::npos || has_zero(key) ||
           has_zero(value);
-  return bad ? status(
-                   fail(errc::bad_request, "a word of the command or its environment is damaged"))
+  return bad ? status(fail(errc::bad_request,
+                           "an argument or environment variable of the command is invalid"))
              : ok();
 }
 

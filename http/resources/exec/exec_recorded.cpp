@@ -62,7 +62,7 @@ result<int> exec_recorded(const instances::instance_driver& driver, const instan
   recording out(directory + "/" + files[0]);
   recording err(directory + "/" + files[1]);
   if (!out.is_open() || !err.is_open())
-    return fail(errc::refused, "the output of the command cannot be kept");
+    return fail(errc::refused, "the output of the command cannot be stored");
   auto p = instances::begin_exec(driver, c, what, 0, 0);
   if (!p) return p.error();
   p->close_in();

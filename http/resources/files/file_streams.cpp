@@ -37,7 +37,9 @@ failure told_by(const failure& why) {
 stream_or_not dial_there(api& a, const state_view& s, member_id there, const std::string& target,
                          const std::optional<workflows::caller>& for_whom) {
   const auto owner = s.row<member>({}, {there.value});
-  if (!owner) return fail(errc::unavailable, "the member that has them is not known here yet");
+  if (!owner)
+    return fail(errc::unavailable,
+                "the cluster member that hosts the files is not known to this member yet");
   const auto deadline = clock::now() + limits::dial_deadline;
   auto stream = a.server().dial_member(owner->address, owner->fingerprint, deadline);
   if (!stream) return workflows::unreachable(owner->name, stream.error());

@@ -130,7 +130,8 @@ response content(const std::shared_ptr<lease>& files, const std::string& path, s
     if (size != 0 && part->size() > size - at) part->resize(size - at);  // it grows
     at += part->size();
     if (part->empty() || at == size) (void)(*files)->close(file).ok();
-    if (part->empty() && at < size) return fail(errc::unavailable, "the file has become shorter");
+    if (part->empty() && at < size)
+      return fail(errc::unavailable, "the file was truncated while it was being read");
     return part;
   };
   return out;
@@ -239,8 +240,9 @@ status make_link(const request& r, lease& files, const std::string& path) {
   std::string to;
   auto read = r.read_body([&](std::string_view more) -> status {
     to += more;
-    return to.size() < link_bytes_max ? ok()
-                                      : status(fail(errc::bad_request, "the link is too long"));
+    return to.size() < link_bytes_max
+               ? ok()
+               : status(fail(errc::bad_request, "the target of the symbolic link is too long"));
   });
   if (!read) return read;
   const auto now = files->read_link(path);

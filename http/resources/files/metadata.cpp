@@ -54,7 +54,9 @@ response keep(api& a, const request& r, instance i) {
   const auto expected = i.head.modified;
   for (const auto& [key, value] : i.config)
     if (key.starts_with("volatile.image.") && value.size() > limits::config_value_bytes_max)
-      return error(400, "it is too large: an instance keeps at most 64 KiB of each");
+      return error(400,
+                   "the value is too large: an instance stores at most 64 KiB for its metadata and "
+                   "for each template");
   auto done = a.submit(r, replace_object{std::move(i), expected});
   return done ? empty_sync() : error(done.error());
 }

@@ -18,7 +18,7 @@ failure refusal(sftp::packet_reader& in, sftp::outcome& code) {
   return fail(errc::refused, text);
 }
 
-failure nonsense() { return fail(errc::corrupt, "what serves the files gives a damaged answer"); }
+failure nonsense() { return fail(errc::corrupt, "the file server sent a malformed response"); }
 
 sftp::packet_writer about(sftp::kind what) { return {what, 0}; }
 
@@ -40,9 +40,8 @@ status sftp_client::send(sftp::packet_writer& packet) {
   is_broken_ = is_broken_ || !sent;
   if (sent) return ok();
   return fail(errc::unavailable,
-              "the files cannot be reached any more: the instance was started, "
-              "stopped or removed, or its member has gone; look before you "
-              "repeat it");
+              "the files cannot be reached any more: the instance was started, stopped or removed, "
+              "or its member went offline; check the result before you retry");
 }
 
 /// A packet without its length.
@@ -63,8 +62,8 @@ result<std::string> sftp_client::answer() {
     is_broken_ = true;
     if (!n) return n.error();
     return fail(errc::unavailable,
-                "the connection to the files has ended: the instance was started, stopped or "
-                "removed, or its member has gone; look before you repeat it");
+                "the connection to the file server was closed: the instance was started, stopped "
+                "or removed, or its member went offline; check the result before you retry");
   }
 }
 
@@ -155,8 +154,9 @@ result<std::vector<std::string>> sftp_client::list(const std::string& path) {
       bytes += std::max<std::size_t>(name.size(), 8);  // a guest may send empty ones
       if (name != "." && name != "..") names.push_back(name);
     }
-    if (bytes > names_bytes_max) more = fail(errc::too_large, "the folder holds too many files");
-    if (tls::clock::now() > end) more = fail(errc::timed_out, "the folder's list does not end");
+    if (bytes > names_bytes_max)
+      more = fail(errc::too_large, "the directory contains too many files");
+    if (tls::clock::now() > end) more = fail(errc::timed_out, "the directory listing does not end");
   }
   const bool is_over = told_ == sftp::outcome::end_of_file;
   const auto closed = close(folder);

@@ -120,7 +120,7 @@ admission admit_guest(const request& r) {
 response answer_guest(const workflows::context& ctx, const request& r) {
   const auto s = ctx.server().local_view();
   const auto i = instance_of(ctx, *s, r.peer.pid);
-  if (!i) return refused(403, "not authorized: this is no process of an instance");
+  if (!i) return refused(403, "not authorized: the calling process belongs to no instance");
   // Data for cloud-init hold passwords and keys.
   if (r.peer.uid != 0 && r.peer.uid != instances::ids_inside(ctx.driver().pid_of(i->head.id)).base)
     return refused(401, "Access denied for non-root user");

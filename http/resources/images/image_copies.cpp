@@ -67,8 +67,9 @@ response check_here(api& a, const std::string& fingerprint) {
 
 /// Answered when all that was to be dropped here is.
 response tell_of_drops(api& a) {
-  return workflows::await_own_drops(a.work()) ? text_answer(200, {})
-                                              : text_answer(503, "files are still being dropped");
+  return workflows::await_own_drops(a.work())
+             ? text_answer(200, {})
+             : text_answer(503, "image files are still being deleted");
 }
 
 }  // namespace

@@ -32,7 +32,7 @@ result<std::vector<std::pair<std::string, std::string>>> pairs_of(const request&
     const auto is = std::min(part.find('='), part.size());
     auto key = percent_decode(part.substr(0, is), true);
     auto value = percent_decode(part.substr(std::min(is + 1, part.size())), true);
-    if (!key || !value) return fail(errc::bad_request, "The header " + header + " is damaged");
+    if (!key || !value) return fail(errc::bad_request, "The header " + header + " is malformed");
     if (!key->empty()) all.emplace_back(*std::move(key), *std::move(value));
     at = end + 1;
   }
@@ -149,7 +149,7 @@ struct publishing {
   std::shared_ptr<storage::image_upload> file;
   std::atomic<bool> is_given_up = false;
   status take(std::string_view part) {
-    if (is_given_up) return fail(errc::refused, "the work was cancelled");
+    if (is_given_up) return fail(errc::refused, "the operation was cancelled");
     return file->take(part);
   }
 };
@@ -161,7 +161,7 @@ status publish(const workflows::context& ctx, const workflows::caller& by, const
   const auto packed = ctx.order(by, of, instances::orders::publish{how});
   coming->is_given_up = true;  // what has not come by now comes no more
   if (!packed && packed.error().code == errc::unknown_outcome)
-    return fail(errc::timed_out, "the instance's files were not packed in time");
+    return fail(errc::timed_out, "timed out while packing the instance's files");
   if (!packed) return packed;
   w.made_ms = wall_ms();
   return workflows::add_image(ctx, by, w, *coming->file, h);
@@ -280,8 +280,8 @@ response create_image(api& a, const request& asked) {
   if (type == "container" || type == "instance" || type == "snapshot")
     return publish_instance(a, r, *body);
   return error(400,
-               "Invalid images JSON: images are made of uploads, instances and images of "
-               "other servers, not of \"" +
+               "Invalid images JSON: the source must be an upload, an instance or an image of "
+               "another server, not \"" +
                    type + "\"");
 }
 

@@ -103,7 +103,7 @@ response send_file(const request& r, const std::string& path) {
   auto file = std::shared_ptr<std::FILE>(std::fopen(path.c_str(), "rbe"), [](std::FILE* f) {
     if (f) std::fclose(f);
   });
-  struct stat about {};
+  struct stat about{};
   if (!file || ::fstat(::fileno(file.get()), &about) != 0)
     return error(404, "the image file is not on this member");
   const auto size = static_cast<std::uint64_t>(about.st_size);
@@ -114,7 +114,7 @@ response send_file(const request& r, const std::string& path) {
   out.parts_bytes = size;
   if (const auto range = range_of(r.header("range"), size)) {
     if (range->first > range->last) {
-      auto none = error(416, "the range lies behind the end");
+      auto none = error(416, "the requested range starts beyond the end of the file");
       none.headers["Content-Range"] = "bytes */" + std::to_string(size);
       return none;
     }

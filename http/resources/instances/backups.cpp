@@ -179,7 +179,7 @@ response send_from(api& a, const request& r, const member& owner) {
     if (next.empty() && at < size) {
       auto more = piece_of(a, *r, owner, at);
       if (!more) return more.error();
-      if (more->body.empty()) return fail(errc::unavailable, "the backup was cut short");
+      if (more->body.empty()) return fail(errc::unavailable, "the backup was truncated");
       at += more->body.size();
       next = std::move(more->body);
     }

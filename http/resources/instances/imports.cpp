@@ -73,7 +73,8 @@ result<instance> read_instance(const state_view& s, const request& r, const json
   if (!i.head.project) return fail(errc::not_found, "Project not found");
   const auto name = r.header("x-incus-name");
   i.name = name.empty() ? from.text("name") : name;
-  if (i.name.empty()) return fail(errc::bad_request, "the backup does not say what it is of");
+  if (i.name.empty())
+    return fail(errc::bad_request, "the backup does not say which instance it contains");
   i.type = from.text("type", "container");
   if (!instances::is_instance_kind(i.type))
     return fail(errc::bad_request,

@@ -109,9 +109,9 @@ status check_all_asked(api& a, const request& r, const std::vector<member>& othe
                                       [&](const member& m) { return m.id() == i.owner; });
     if (!is_asked && !is_done(i, what)) left += (left.empty() ? "" : ", ") + i.name;
   }
-  return left.empty()
-             ? ok()
-             : status(fail(errc::unavailable, "The servers of these are offline: " + left));
+  return left.empty() ? ok()
+                      : status(fail(errc::unavailable,
+                                    "The cluster members of these instances are offline: " + left));
 }
 
 /// Each member has its own do it.

@@ -57,7 +57,7 @@ status take_size(const std::string& type, string_map& config) {
   const auto unknown = [&] {
     return fail(errc::bad_request,
                 "Instance type \"" + type +
-                    "\" is not known: say processors and GiB, as c2-m4 or c0.5-m0.2");
+                    "\" is not known: specify CPUs and GiB of memory, such as c2-m4 or c0.5-m0.2");
   };
   const auto number_in = [](std::string_view text) -> std::optional<double> {
     double n = 0;

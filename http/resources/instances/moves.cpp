@@ -79,16 +79,17 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   const auto check_way =
       workflows::wants_live_move(s, i) ? workflows::check_live_move : workflows::check_rounds;
   if (const auto may = runs ? check_way(a.work(), i) : ok(); !may)
-    return error(400,
-                 "It cannot be moved while it runs, as " + may.error().detail + ": stop it first");
+    return error(400, "The instance cannot be moved while it runs, as " + may.error().detail +
+                          ": stop it first");
   const auto next = read_moved(a, r, s, i, body);
   if (!next) return error(next.error());
   const auto wish = workflows::remake_for(a.work(), s, i, *next, !body.text("pool").empty(),
                                           body.flag("instance_only"));
   const bool has_target = !r.parameter("target").empty();
-  if (!has_target && !wish) return error(400, "A cluster member to move to is missing");
+  if (!has_target && !wish) return error(400, "No target cluster member was specified");
   if (runs && (!has_target || wish))
-    return error(400, "Only its member can change while the instance runs: stop it first");
+    return error(400,
+                 "Only the cluster member can be changed while the instance runs: stop it first");
   auto chosen = *next;
   const auto by = a.for_whom(r);
   std::optional<member> to;

@@ -116,8 +116,9 @@ response end_refresh(api& a, const request& r) {
 
 response refresh_instance(api& a, const request& r, const state_view& s, const instance& i,
                           const instance& from, bool with_snapshots) {
-  if (i.head.id == from.head.id) return error(400, "An instance is no copy of itself");
-  if (i.type != from.type) return error(400, "A " + i.type + " is no copy of a " + from.type);
+  if (i.head.id == from.head.id) return error(400, "An instance cannot be refreshed from itself");
+  if (i.type != from.type)
+    return error(400, "A " + i.type + " cannot be refreshed from a " + from.type);
   if (i.wanted != power::stopped) return error(400, "Cannot refresh a running instance");
   auto refreshed = i;
   refreshed.architecture = from.architecture;
@@ -125,7 +126,8 @@ response refresh_instance(api& a, const request& r, const state_view& s, const i
     return error(runs.error());
   if (!with_snapshots && i.image_fingerprint != from.image_fingerprint &&
       !s.all<instance_snapshot>(workflows::within(i)).empty())
-    return error(400, "Its snapshots are of another image: refresh them, too");
+    return error(400,
+                 "The instance's snapshots are based on another image: refresh the snapshots, too");
   return begin_about(a, s, i, "Refreshing instance", "", "",
                      [&a, by = a.for_whom(r), i, from, with_snapshots] {
                        return workflows::refresh_instance(a.work(), by, i, from, with_snapshots);

@@ -37,7 +37,8 @@ response take_files(api& a, const request& r) {
   const auto i = arriving_in(a, r);
   if (!i) return error(i.error());
   const bool is_image = !r.parameter("image").empty();
-  if (i->owner == a.server().self() && !is_image) return error(409, "The instance is here already");
+  if (i->owner == a.server().self() && !is_image)
+    return error(409, "The instance is already on this member");
   return a.parcels().take(r, [&](const body_reader& read) {
     return answer_of(workflows::take_files(a.work(), *i, layout_in(r), is_image, read));
   });

@@ -15,7 +15,7 @@ namespace {
 
 response accept_join(api& a, const request& r) {
   auto asked = codec::decode_join_request(r.body);
-  if (!asked) return error(400, "the join request is damaged");
+  if (!asked) return error(400, "the join request is malformed");
   auto accepted =
       a.server().accept_join(*asked, r.peer.certificate, r.peer.fingerprint, r.peer.address);
   if (!accepted) return error(accepted.error());
@@ -43,14 +43,14 @@ response bytes_or_error(result<std::string> bytes) {
 
 response offer_snapshot(api& a, const request& r) {
   const auto index = number_of(r.parameter("index"));
-  if (!index) return error(400, "the index of a snapshot is a number");
+  if (!index) return error(400, "the snapshot index must be a number");
   auto now = a.server().now();
   return bytes_or_error(now ? (*now)->offer_snapshot({*index}) : now.error());
 }
 
 response send_chunk(api& a, const captures& c) {
   const auto n = number_of(c.at("chunk"));
-  if (!n) return error(400, "the number of a chunk is a number");
+  if (!n) return error(400, "the chunk number must be a number");
   auto now = a.server().now();
   return bytes_or_error(now ? (*now)->snapshot_chunk(c.at("id"), *n) : now.error());
 }
@@ -143,9 +143,10 @@ response be_current(api& a, const request& r) {
     return current ? empty_sync() : error(current.error());
   }
   const auto index = number_of(r.parameter("everywhere"));
-  if (!index) return error(400, "the index of an entry is a number");
-  return a.work().wait_until_applied({*index}) ? empty_sync()
-                                               : error(503, "not all members have applied it");
+  if (!index) return error(400, "the log index must be a number");
+  return a.work().wait_until_applied({*index})
+             ? empty_sync()
+             : error(503, "not all members have applied the log entry");
 }
 
 response show_log_levels() {
@@ -164,8 +165,11 @@ response set_log_levels(const request& r) {
   for (const auto& name : body->names()) {
     const auto part = named_in<log_part>(log_parts, name);
     const auto level = named_in<log_level>(log_levels, body->text(name));
-    if (!part) return error(400, "there is no part \"" + name + "\": `muster log-level` names all");
-    if (!level) return error(400, "the level of " + name + " is debug, info, warning or error");
+    if (!part)
+      return error(400,
+                   "there is no log part \"" + name + "\": `muster log-level` lists all parts");
+    if (!level)
+      return error(400, "the level of " + name + " must be debug, info, warning or error");
     wanted[static_cast<std::size_t>(*part)] = *level;
   }
   for (const auto& [part, level] : wanted) least_logged[part] = level;
@@ -229,7 +233,7 @@ void add_internal_routes(router& routes, api& a) {
     routes.add("DELETE", path, [&a, of, end](const request& r, const captures& c) {
       const auto id = number_of(c.at("id"));
       const auto home = number_of(r.parameter("home"));
-      if (!id || !home) return error(400, "an object and its project are numbers");
+      if (!id || !home) return error(400, "the object id and the project id must be numbers");
       return answer_of(end(a.work(), a.for_whom(r), {of, {*home}, {*id}}));
     });
   };
@@ -252,8 +256,9 @@ void add_internal_routes(router& routes, api& a) {
              [&a](const request& r, const captures&) { return be_current(a, r); });
   routes.add("GET", "/internal/roles-rest", [&a](const request& r, const captures&) {
     const auto index = number_of(r.parameter("index"));
-    if (!index) return error(400, "the index of an entry is a number");
-    return a.work().wait_for_roles({*index}) ? empty_sync() : error(503, "roles are on the move");
+    if (!index) return error(400, "the log index must be a number");
+    return a.work().wait_for_roles({*index}) ? empty_sync()
+                                             : error(503, "member roles are still being changed");
   });
   routes.add("GET", "/internal/log", [](const request&, const captures&) {
     response out;

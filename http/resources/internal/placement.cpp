@@ -19,7 +19,9 @@ response bytes_of(std::string message) {
 
 response choose_for(api& a, const request& r) {
   auto what = workflows::decode_placement_wish(r.body);
-  if (!what) return error(404, "the wish for a place cannot be read: is it of another version?");
+  if (!what)
+    return error(404,
+                 "the placement request cannot be decoded: the members may run different versions");
   const auto placed = workflows::choose_here(a.work(), *std::move(what));
   return placed ? bytes_of(workflows::encode(*placed)) : error(placed.error());
 }

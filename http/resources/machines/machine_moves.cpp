@@ -34,7 +34,7 @@ void add_machine_routes(router& routes, api& a) {
   routes.add("POST", "/internal/machines/{id}", [&a](const request& r, const captures&) {
     const auto i = arrival_in(a, r);
     if (!i) return error(i.error());
-    if (!is_machine(*i)) return error(400, "The instance is no virtual machine");
+    if (!is_machine(*i)) return error(400, "The instance is not a virtual machine");
     const log_index expected{units::number(r.parameter("expected")).value_or(0)};
     return answer_of(
         workflows::take_machine(a.work(), a.for_whom(r), *i, r.parameter("step"), expected));

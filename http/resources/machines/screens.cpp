@@ -31,10 +31,10 @@ public:
   [[nodiscard]] result<int> connect() {
     constexpr std::size_t pipes_max = 32;
     if (const std::lock_guard guard(lock_); pipes_.size() >= pipes_max)
-      return fail(errc::busy, "the screen has too many connections");
+      return fail(errc::busy, "the VGA console has too many connections");
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-      return instances::machines::cannot("make a socket");
+      return instances::machines::cannot("create a socket");
     storage::descriptor ours(ends[0]);
     const storage::descriptor theirs(ends[1]);
     instances::machines::qmp to(folder_, "screen");
@@ -127,9 +127,9 @@ result<std::string> folder_of_screen(api& a, const instance& i) {
                 instances::machines::run_name;
   if (const auto has = instances::machines::load_hardware(folder); has && has->base.has_screen)
     return folder;
-  return fail(
-      errc::bad_request,
-      "It has no screen: install QEMU's modules for SPICE on its member, and start it again");
+  return fail(errc::bad_request,
+              "The virtual machine has no VGA console: install QEMU's modules for SPICE on its "
+              "member, and start it again");
 }
 
 /// QEMU may open no file, and takes a descriptor only in the mode that it would have opened.
@@ -138,7 +138,7 @@ result<std::string> take_picture(const std::string& folder) {
   const storage::descriptor file(::memfd_create("picture", MFD_CLOEXEC));
   const auto path = "/proc/self/fd/" + std::to_string(file.fd);
   const storage::descriptor theirs(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
-  if (theirs.fd < 0) return instances::machines::cannot("make a file for the picture");
+  if (theirs.fd < 0) return instances::machines::cannot("create a file for the screenshot");
   instances::machines::qmp to(folder, "screen");
   const auto added = to.ask("add-fd", {}, theirs.fd);
   if (!added) return added.error();

@@ -22,7 +22,7 @@ void write_members(metric_page& page, api& a, const state_view& s) {
   constexpr std::uint64_t is_so = 1;
   const auto members = s.all<member>();
   for (const char* name : {"incus_cluster_member", "incus_cluster_member_info"}) {
-    page.begin({name, gauge, "What a member is; always 1."});
+    page.begin({name, gauge, "Information about a cluster member; always 1."});
     for (const auto& m : members)
       page.line({{"architecture", m.architecture},
                  {"failure_domain", m.failure_domain},
@@ -30,14 +30,14 @@ void write_members(metric_page& page, api& a, const state_view& s) {
                 is_so);
   }
   page.begin({"incus_cluster_member_status", gauge,
-              "How a member stands: 1 for what it is, spelled both Online and online."});
+              "Status of a member: 1 for its current status, spelled both Online and online."});
   for (const auto& m : members)
     for (const auto now = status_of(a, s, m).status;
          const std::string one : {"Online", "Offline", "Evacuated", "Blocked"})
       for (const auto& spelled : {one, text_rules::lower(one)})
         page.line({{"member", m.name}, {"status", spelled}}, std::uint64_t{now == one});
   page.begin({"incus_cluster_member_role", gauge,
-              "The role of a member in the log, and its roles in the API; always 1."});
+              "The Raft role of a member, and its roles in the API; always 1."});
   for (const auto& m : members) {
     const auto named = roles_of(a, m);
     std::set<std::string> roles(named.begin(), named.end());
@@ -58,19 +58,20 @@ std::string name_in(const state_view& s, member_id id) {
 void write_links(metric_page& page, node::runtime& r, const state_view& s) {
   auto health = r.peers().health();
   std::erase_if(health, [](const link::peer_health& h) { return h.is_unlinked; });
-  page.begin({"muster_member_silent_seconds", gauge, "Since another member was last heard."});
+  page.begin({"muster_member_silent_seconds", gauge,
+              "Seconds since the last message from another member."});
   for (const auto& h : health)
     if (h.last_heard != clock::time_point{})
       page.line({{"member", name_in(s, h.id)}}, seconds(clock::now() - h.last_heard));
   page.begin({"muster_member_clock_offset_seconds", gauge,
-              "How far the clock of another member is ahead of the one here."});
+              "Seconds by which the clock of another member is ahead of this member's clock."});
   for (const auto& h : health)
     page.line({{"member", name_in(s, h.id)}}, static_cast<double>(h.skew_ms) / 1000);
   page.begin({"muster_member_round_trip_seconds", gauge,
-              "On the leader: from its last heartbeat to the answer of a member."});
+              "On the leader: round-trip time of the last heartbeat to a member."});
   for (const auto& h : health)
     if (h.round_trip.count() != 0) page.line({{"member", name_in(s, h.id)}}, seconds(h.round_trip));
-  page.begin({"muster_member_queued_bytes", gauge, "On their way to another member."});
+  page.begin({"muster_member_queued_bytes", gauge, "Bytes queued for sending to another member."});
   for (const auto& h : health)
     page.line({{"member", name_in(s, h.id)}}, std::uint64_t{h.queued_bytes});
 }
@@ -79,21 +80,26 @@ void write_log(metric_page& page, node::runtime& r, const state_view& s) {
   const auto board = r.board();
   const auto& raft = board.raft;
   const std::pair<metric_family, std::uint64_t> all[]{
-      {{"muster_log_term", gauge, "The term of the log."}, raft.term.value},
-      {{"muster_log_leads", gauge, "1 on the member that leads."}, raft.now == raft::role::leader},
+      {{"muster_log_term", gauge, "The current Raft term."}, raft.term.value},
+      {{"muster_log_leads", gauge, "1 if this member is the Raft leader."},
+       raft.now == raft::role::leader},
       {{"muster_log_has_leader", gauge, "1 while there is a leader with a quorum."},
        r.has_leader()},
-      {{"muster_log_last_index", gauge, "The last entry here."}, raft.last.value},
-      {{"muster_log_commit_index", gauge, "The last entry known to be committed."},
+      {{"muster_log_last_index", gauge, "Index of the last entry in this member's log."},
+       raft.last.value},
+      {{"muster_log_commit_index", gauge, "Index of the last entry known to be committed."},
        raft.commit.value},
-      {{"muster_log_applied_index", gauge, "The last entry that the state here has."},
+      {{"muster_log_applied_index", gauge,
+        "Index of the last entry applied to this member's state."},
        s.applied().value},
-      {{"muster_writes_waiting", gauge, "Writes asked for here that are not answered yet."},
+      {{"muster_writes_waiting", gauge,
+        "Writes submitted on this member that are waiting for a response."},
        r.writes_waiting()},
-      {{"muster_member_condemned", gauge, "1 while the state here is known to be wrong."},
+      {{"muster_member_condemned", gauge, "1 while this member's state is known to have diverged."},
        raft.condemned}};
   for (const auto& [what, value] : all) page.begin(what).line({}, value);
-  page.begin({"muster_member_lag_entries", gauge, "On the leader: entries that a member lacks."});
+  page.begin({"muster_member_lag_entries", gauge,
+              "On the leader: number of log entries by which a member is behind."});
   for (const auto& p : raft.progress)
     page.line({{"member", name_in(s, p.peer)}},
               raft.last.value - std::min(raft.last.value, p.match.value));
@@ -106,19 +112,20 @@ void write_replicas(metric_page& page, api& a, const std::string& only_project) 
   if (!only_project.empty())
     std::erase_if(all, [&](const auto& r) { return r.project != only_project; });
   page.begin({"muster_replica_age_seconds", gauge,
-              "Of an instance here: how old its replica on another member is."});
+              "Age of a replica, on another member, of an instance of this member."});
   for (const auto& r : all)
     if (r.age_ms)
       page.line({{"name", r.name}, {"project", r.project}, {"holder", r.holder}},
                 static_cast<double>(*r.age_ms) / second_ms);
   page.begin({"muster_replica_round_seconds", gauge,
-              "Of an instance here: how long its last round to another member took."});
+              "Duration of the last sync of an instance of this member to another member."});
   for (const auto& r : all)
     if (r.took_ms != 0)
       page.line({{"name", r.name}, {"project", r.project}, {"holder", r.holder}},
                 static_cast<double>(r.took_ms) / second_ms);
   page.begin({"muster_replicas_late", gauge,
-              "Replicas of instances here that are missing, or much older than they should be."});
+              "Replicas of this member's instances that are missing, or much older than their sync "
+              "interval."});
   page.line({}, static_cast<std::uint64_t>(std::count_if(
                     all.begin(), all.end(), [](const auto& r) { return r.is_late(); })));
 }
@@ -169,7 +176,8 @@ void write_cluster_metrics(metric_page& page, api& a, const state_view& s,
     write_links(page, **r, s);
     write_log(page, **r, s);
   }
-  page.begin({"muster_image_copies_missing", gauge, "Copies of images that members lack."})
+  page.begin({"muster_image_copies_missing", gauge,
+              "Number of image copies that are missing on members."})
       .line({}, std::uint64_t{workflows::missing_copies(a.work(), s)});
   write_replicas(page, a, only_project);
   write_failover(page, a, s, only_project);

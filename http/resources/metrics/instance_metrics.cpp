@@ -36,7 +36,7 @@ struct sample {
   std::uint64_t oom_kills = 0;
   std::map<std::string, disk_use> disks;
   std::map<std::string, host::net_counts> networks;
-  struct statvfs root {};
+  struct statvfs root{};
 };
 
 /// "NAME VALUE" lines.
@@ -79,7 +79,7 @@ std::map<std::string, disk_use> disks_in(const std::string& io_stat) {
 
 /// "8:0 Read 1" lines of cgroup v1: bytes and counts lie in a file each.
 void add_old(std::map<std::string, disk_use>& all, const std::string& text,
-             std::uint64_t disk_use::*read, std::uint64_t disk_use::*written) {
+             std::uint64_t disk_use::* read, std::uint64_t disk_use::* written) {
   std::istringstream words(text);
   std::string device;
   std::string what;
@@ -160,9 +160,7 @@ constexpr one_number by_instance[]{
     {{"incus_memory_Cached_bytes", gauge, "The amount of cached memory."}, cached},
     {{"incus_memory_Dirty_bytes", gauge,
       "The amount of memory waiting to get written back to the disk."},
-     [](const sample& i) {
-       return first_of(i.memory, {"file_dirty", "total_dirty"});
-     }},
+     [](const sample& i) { return first_of(i.memory, {"file_dirty", "total_dirty"}); }},
     {{"incus_memory_Inactive_anon_bytes", gauge,
       "The amount of anonymous memory on inactive LRU list."},
      [](const sample& i) { return first_of(i.memory, {"inactive_anon"}); }},
@@ -170,29 +168,21 @@ constexpr one_number by_instance[]{
       "The amount of file-backed memory on inactive LRU list."},
      [](const sample& i) { return first_of(i.memory, {"inactive_file"}); }},
     {{"incus_memory_Mapped_bytes", gauge, "The amount of mapped memory."},
-     [](const sample& i) {
-       return first_of(i.memory, {"file_mapped", "total_mapped_file"});
-     }},
+     [](const sample& i) { return first_of(i.memory, {"file_mapped", "total_mapped_file"}); }},
     {{"incus_memory_MemAvailable_bytes", gauge, "The amount of available memory."},
      [](const sample& i) { return std::min(free_memory(i) + cached(i), i.memory_bytes_max); }},
     {{"incus_memory_MemFree_bytes", gauge, "The amount of free memory."}, free_memory},
-    {{"incus_memory_MemTotal_bytes", gauge, "The amount of memory that it may use."},
+    {{"incus_memory_MemTotal_bytes", gauge, "The amount of memory that the instance may use."},
      [](const sample& i) { return i.memory_bytes_max; }},
     {{"incus_memory_RSS_bytes", gauge, "The amount of anonymous and swap cache memory."},
-     [](const sample& i) {
-       return first_of(i.memory, {"anon", "total_rss"});
-     }},
+     [](const sample& i) { return first_of(i.memory, {"anon", "total_rss"}); }},
     {{"incus_memory_Shmem_bytes", gauge,
       "The amount of cached filesystem data that is swap-backed."},
-     [](const sample& i) {
-       return first_of(i.memory, {"shmem", "total_shmem"});
-     }},
+     [](const sample& i) { return first_of(i.memory, {"shmem", "total_shmem"}); }},
     {{"incus_memory_Unevictable_bytes", gauge, "The amount of unevictable memory."},
      [](const sample& i) { return first_of(i.memory, {"unevictable"}); }},
     {{"incus_memory_Writeback_bytes", gauge, "The amount of memory queued for syncing to disk."},
-     [](const sample& i) {
-       return first_of(i.memory, {"file_writeback", "total_writeback"});
-     }},
+     [](const sample& i) { return first_of(i.memory, {"file_writeback", "total_writeback"}); }},
     {{"incus_memory_OOM_kills_total", counter, "The number of out of memory kills."},
      [](const sample& i) { return i.oom_kills; }},
     {{"incus_procs_total", metric_kind::untyped, "The number of running processes."},
@@ -200,7 +190,7 @@ constexpr one_number by_instance[]{
 
 struct disk_number {
   metric_family what;
-  std::uint64_t disk_use::*of;
+  std::uint64_t disk_use::* of;
 };
 constexpr disk_number by_disk[]{
     {{"incus_disk_read_bytes_total", counter, "The total number of bytes read."},
@@ -214,7 +204,7 @@ constexpr disk_number by_disk[]{
 
 struct network_number {
   metric_family what;
-  std::uint64_t host::net_counts::*of;
+  std::uint64_t host::net_counts::* of;
 };
 constexpr network_number by_network[]{
     {{"incus_network_receive_bytes_total", counter,
@@ -244,7 +234,7 @@ constexpr network_number by_network[]{
 
 struct space_number {
   metric_family what;
-  fsblkcnt_t statvfs::*of;
+  fsblkcnt_t statvfs::* of;
 };
 constexpr space_number by_file_system[]{
     {{"incus_filesystem_avail_bytes", gauge, "The available space in bytes."}, &statvfs::f_bavail},

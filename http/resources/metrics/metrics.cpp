@@ -31,9 +31,11 @@ void write_pools(metric_page& page, const std::string& data_dir, const state_vie
     if (::statvfs(keeper::pool_place(data_dir, pool.name).c_str(), &disk) == 0)
       all.emplace_back(pool.name, disk);
   }
-  page.begin({"incus_storage_pool_size_bytes", gauge, "The size of a pool's file system here."});
+  page.begin({"incus_storage_pool_size_bytes", gauge,
+              "The size of a storage pool's file system on this member."});
   for (const auto& [name, disk] : all) page.line({{"pool", name}}, disk.f_blocks * disk.f_frsize);
-  page.begin({"incus_storage_pool_used_bytes", gauge, "What of it is in use."});
+  page.begin({"incus_storage_pool_used_bytes", gauge,
+              "The used space of a storage pool's file system on this member."});
   for (const auto& [name, disk] : all)
     page.line({{"pool", name}}, (disk.f_blocks - disk.f_bfree) * disk.f_frsize);
 }

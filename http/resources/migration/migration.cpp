@@ -13,8 +13,8 @@ constexpr const char* none_runs =
     "Containers cannot be moved while they run: stop it first, or copy it with --stateless";
 
 constexpr const char* no_machines =
-    "Virtual machines do not go from server to server yet: use incus export and incus import, or "
-    "muster adopt";
+    "Virtual machines cannot be migrated between separate servers yet: use incus export and incus "
+    "import, or muster adopt";
 
 using end = std::optional<workflows::other_end>;
 

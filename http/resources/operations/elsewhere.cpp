@@ -35,8 +35,8 @@ std::string as_lost(const json_object& event) {
   w.key("resources").begin_object().end_object().key("metadata").null();
   w.field("may_cancel", false);
   w.field("err", "Cluster member \"" + where +
-                     "\" ran the operation and is offline: what it was to do may have happened; "
-                     "look before you repeat it");
+                     "\" ran the operation and is offline: the operation may have taken effect; "
+                     "check the result before you retry");
   w.end_object().field("location", where).field("project", event.text("project"));
   return w.end_object().take();
 }

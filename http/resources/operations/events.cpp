@@ -78,14 +78,14 @@ std::optional<response> check_since(const std::string& since, const state_view& 
   const auto kept = state::kept_in(s);
   if (since.empty() || since == "latest") return std::nullopt;
   const auto number = units::number(since);
-  if (!number) return error(400, "Invalid number of an event \"" + since + "\"");
+  if (!number) return error(400, "Invalid event number \"" + since + "\"");
   if (*number > kept.last)
     return error(
         400, "There is no event " + since + " yet: the last one is " + std::to_string(kept.last));
   if (!events::can_resume(s, wish, *number)) {
     const auto oldest = state::oldest_event(s);
-    auto text = "Events behind " + since + " are not kept any more: the oldest is " +
-                std::to_string(oldest);
+    auto text =
+        "Events after " + since + " are not kept any more: the oldest is " + std::to_string(oldest);
     if (oldest < kept.first)
       text += "; before " + std::to_string(kept.first) +
               " only each project's share is kept, which partial=true returns";

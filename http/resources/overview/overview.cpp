@@ -230,7 +230,7 @@ private:
           text += "its replica on " + on + " is " + std::to_string(r.number("age_ms") / second_ms) +
                   " s old";
         else
-          text += on + " has no whole replica of it";
+          text += on + " has no complete replica of the instance";
         found_.warnings.push_back(text + (r.text("why").empty() ? "" : ": " + r.text("why")));
       }
   }

@@ -22,14 +22,14 @@ std::vector<std::string> worries(const seen_member& m) {
         "server.crt there is not the one that the cluster knows: put the old server.crt and "
         "server.key back into its data directory, and restart it");
   if (m.has_full_disk)
-    all.emplace_back("its disk is full, so it gets no new instances: make room there");
+    all.emplace_back("its disk is full, so it gets no new instances: free some space there");
   if (m.times_lost > losses_usual)
     all.push_back("was lost " + std::to_string(m.times_lost) +
-                  " times in the last ten minutes: look at its load, its disk and the network");
+                  " times in the last ten minutes: check its load, its disk and the network");
   if (m.without_files != 0)
-    all.push_back(std::to_string(m.without_files) +
-                  " of its instances have no files there: bring them back or delete them "
-                  "(incus list status=error)");
+    all.push_back(
+        std::to_string(m.without_files) +
+        " of its instances have no files there: restore or delete them (incus list status=error)");
   all.push_back(ends_soon("its server.crt", m.days_left,
                           "evacuate it, and let it join again (muster token NAME --replace)"));
   std::erase(all, "");
@@ -39,12 +39,12 @@ std::vector<std::string> worries(const seen_member& m) {
 /// Empty: nothing.
 std::string wrong_with(const seen_member& m, bool has_quorum) {
   if (!m.is_reachable) return "cannot be reached";
-  if (m.is_condemned) return "its state is wrong and being replaced";
+  if (m.is_condemned) return "its state has diverged and is being replaced";
   if (m.differs)
-    return "its state differs from the leader's, and no majority of the voters tells who is right: "
+    return "its state differs from the leader's, and no majority of the voters confirms either: "
            "let one of the two join again (muster token NAME --replace)";
   if (!has_quorum) return {};  // nobody can be online
-  if (m.is_catching_up()) return m.role == "joining" ? "is joining" : "is back and catches up";
+  if (m.is_catching_up()) return m.role == "joining" ? "is joining" : "is back and catching up";
   return m.status == "Blocked" ? m.message : "";
 }
 

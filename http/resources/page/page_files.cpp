@@ -82,8 +82,8 @@ response file_of(const std::string& folder, const std::vector<std::string>& part
   auto body = storage::read_file(at.string(), file_bytes_max);
   if (body) return as_file(at.string(), *std::move(body));
   return error(404,
-               "The folder that INCUS_UI names has no index.html that can be read. muster's own "
-               "page is at /ui/cluster/");
+               "The directory that INCUS_UI names has no readable index.html. muster's own web UI "
+               "is at /ui/cluster/");
 }
 
 }  // namespace

@@ -100,8 +100,8 @@ response told_of(const std::vector<std::string>& doubled) {
   std::string names;
   for (const auto& name : doubled) names += (names.empty() ? "" : ", ") + name;
   return error(400,
-               "The profile is changed, and with it more than one disk device uses the same "
-               "path in these instances: " +
+               "The profile was changed, but now more than one disk device uses the same path in "
+               "these instances: " +
                    names);
 }
 

@@ -31,12 +31,14 @@ result<found_on_pools> find_asked(api& a, const request& r, const state_view& s)
   for (const auto& pool : body->objects("pools").value_or(std::vector<json_object>{})) {
     const auto name = pool.text("name");
     if (!s.by_name<storage_pool>({}, name))
-      return fail(errc::bad_request, "Storage pool \"" + name +
-                                         "\" is not known. Make it first, with the source that "
-                                         "it has: `incus storage create`");
+      return fail(
+          errc::bad_request,
+          "Storage pool \"" + name +
+              "\" is not known. Create it first, with its existing source: `incus storage create`");
     if (auto there = a.driver().check_pool(name); !there) return there.error();
     if (::access((a.server().data_dir() + "/storage-pools/" + name).c_str(), F_OK) != 0)
-      return fail(errc::unavailable, "Storage pool \"" + name + "\" is not in its place yet");
+      return fail(errc::unavailable,
+                  "Storage pool \"" + name + "\" is not set up on this member yet");
     names.insert(name);
   }
   auto all = instances::find_lost(s, a.server().data_dir());

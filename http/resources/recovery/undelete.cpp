@@ -168,7 +168,8 @@ response undelete(api& a, const request& r) {
     const auto back = bring_back_with_volumes(a, r, *now->state, one, all);
     return back ? empty_sync() : error(back.error());
   }
-  return error(404, "Nothing of the name \"" + name + "\" was deleted here lately");
+  return error(404,
+               "No instance or volume named \"" + name + "\" was recently deleted on this member");
 }
 
 }  // namespace

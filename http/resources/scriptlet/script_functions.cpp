@@ -162,7 +162,8 @@ result<std::string> script_functions::instances(const strings& arguments) {
     bytes += all.back().size();
   });
   if (bytes > answer_bytes_max)
-    return fail(errc::too_large, "get_instances: too many: name a project or a location");
+    return fail(errc::too_large,
+                "get_instances: too many results: specify a project or a location");
   return list_of(all);
 }
 

@@ -69,7 +69,7 @@ result<addresses> after_config(addresses now, const string_map& sent, bool is_wh
   }
   if (!next.cluster.empty() && is_wildcard(next.cluster))
     return wrong("cluster.https_address", next.cluster,
-                 "a wildcard is no address that members can dial");
+                 "other members cannot connect to a wildcard address");
   if (clustered && is_whole && !sent.contains("cluster.https_address")) next.cluster = now.cluster;
   if (clustered && next.cluster != now.cluster)
     return fail(errc::bad_request, "Changing cluster.https_address is currently not supported");
@@ -91,8 +91,9 @@ result<addresses> for_join(addresses now, const std::string& server_address) {
   auto wanted = checked_address(server_address);
   if (!wanted) return wanted.error();
   if (is_wildcard(*wanted))
-    return fail(errc::bad_request, "Invalid server address \"" + server_address +
-                                       "\": the other members cannot dial a wildcard");
+    return fail(errc::bad_request,
+                "Invalid server address \"" + server_address +
+                    "\": the other members cannot connect to a wildcard address");
   if (!now.cluster.empty() && !covers(now.cluster, *wanted))
     return fail(errc::bad_request, "The server address \"" + server_address +
                                        "\" is not covered by cluster.https_address \"" +

@@ -325,7 +325,7 @@ status check_addresses(const string_map& sent, const std::string& own) {
     if (is_address_key(key) && !value.empty() &&
         tls::canonical_address(value) != tls::canonical_address(own))
       return fail(errc::bad_request,
-                  "Changing " + key + " is currently not supported: it is given by --address");
+                  "Changing " + key + " is currently not supported: it is set by --address");
   return ok();
 }
 

@@ -165,7 +165,7 @@ response show_leases(api& a, const request& r, const state_view& s) {
   const auto n = find_network(s, api::project_of(s, r, ""), r.found.at("name"));
   if (!n || !may_look_into(a.caller_of(r), n)) return error(404, "Network not found");
   if (!lender_of(*n))
-    return error(400, "Leases of networks of type " + n->type + " are not kept here");
+    return error(400, "Leases of networks of type " + n->type + " are not tracked by this server");
   const auto all = leases_everywhere(a, s, *n);
   return sync(kind_of_network(n->type).is_cluster_wide ? without_ended_leases(s, all) : all);
 }

@@ -137,7 +137,8 @@ result<command_body> define_on_member(const state_view& s, const spread_wish& w)
       return fail(w.noun->misplaced,
                   "Config key " + in_quotes(key) + " may not be used as member-specific key");
   if (!w.description.empty())
-    return fail(errc::bad_request, "A description is given when the " + std::string(w.noun->noun) +
+    return fail(errc::bad_request, "A description can only be set when the " +
+                                       std::string(w.noun->noun) +
                                        " is created on all members, without a target");
   if (!w.config.empty() && w.noun->where == table::network &&
       kind_of_network(w.kind).is_cluster_wide)

@@ -82,8 +82,8 @@ void warn(api& a, const request& r, const row_key& about, const std::string& nam
   for (const auto& m : absent)
     (void)a
         .submit(r, raise_warning{state::missing_change, m.id(), about,
-                                 "The member has not got a change of \"" + name +
-                                     "\" yet: it gets it when it is back",
+                                 "The member has not applied a change of \"" + name +
+                                     "\" yet: the change is applied when the member is back online",
                                  severity::low})
         .ok();
 }

@@ -38,10 +38,9 @@ failure refused(sqlite3* db, int code) {
   if (code == SQLITE_AUTH)
     return fail(errc::bad_request,
                 "Only SELECT is possible: the state is changed through the API, never by SQL");
-  if (code == SQLITE_INTERRUPT)
-    return fail(errc::timed_out, "The query took too long and was ended");
+  if (code == SQLITE_INTERRUPT) return fail(errc::timed_out, "The query timed out");
   if (code == SQLITE_NOMEM || code == SQLITE_TOOBIG)
-    return fail(errc::too_large, "The query needs more memory than it may have");
+    return fail(errc::too_large, "The query exceeds the memory limit");
   return fail(errc::bad_request, std::string("Failed to execute query: ") + sqlite3_errmsg(db));
 }
 
@@ -75,7 +74,7 @@ status write_result(json_writer& w, sqlite3* db, sqlite3_stmt* s) {
   int code = 0;
   while ((code = sqlite3_step(s)) == SQLITE_ROW) {
     if (w.text().size() > limits::sql_answer_bytes_max)
-      return fail(errc::too_large, "The answer is too long: ask for fewer rows");
+      return fail(errc::too_large, "The query result is too large: select fewer rows");
     w.begin_array();
     for (int i = 0; i < columns; ++i) write_cell(w, s, i);
     w.end_array();
@@ -113,7 +112,8 @@ result<database> open_filled(const sql_source& from, sql_database which) {
   sqlite3_hard_heap_limit64(limits::sql_memory_bytes_max);
   const int made = sqlite3_open(":memory:", &opened);
   database db(opened);
-  if (made != SQLITE_OK) return fail(errc::busy, "no memory for the tables of the state");
+  if (made != SQLITE_OK)
+    return fail(errc::busy, "not enough memory for the SQL tables of the cluster state");
   if (!fill_tables(opened, from, which)) return refused(opened, SQLITE_NOMEM);
   return db;
 }
@@ -151,7 +151,7 @@ result<std::string> dump_sql(const sql_source& from, sql_database which) {
     for (const auto& row : texts_of(db->get(), rows_as_statements(table, columns)))
       text += row + "\n";
     if (text.size() > limits::sql_answer_bytes_max)
-      return fail(errc::too_large, "The dump is too long: ask table by table, by SELECT");
+      return fail(errc::too_large, "The dump is too large: query each table with SELECT");
   }
   return text + "COMMIT;\n";
 }

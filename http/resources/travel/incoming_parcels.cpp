@@ -47,13 +47,14 @@ response incoming_parcel::go_on(std::uint64_t from, const body_reader& rest) {
   std::unique_lock guard(lock_);
   const auto may_go_on = [this] { return answer_ || (is_broken_ && rest_ == nullptr); };
   if (!changed_.wait_for(guard, limits::parcel_break_max, may_go_on))
-    return error(too_early, "it still comes by another connection");
+    return error(too_early, "the transfer is still being received on another connection");
   if (answer_) return *answer_;
-  if (from != bytes_) return error(too_early, "more of it has come since");
+  if (from != bytes_)
+    return error(too_early, "more data of the transfer has been received since that offset");
   rest_ = &rest;
   changed_.notify_all();
   changed_.wait(guard, [&] { return answer_ || rest_ != &rest; });
-  return answer_ ? *answer_ : error(503, "the connection broke off");
+  return answer_ ? *answer_ : error(503, "the connection was closed during the transfer");
 }
 
 std::uint64_t incoming_parcel::bytes() const {

@@ -26,7 +26,7 @@ std::string place_in_backup(const workflows::saved_record& saved, const std::str
     const auto pool = value_in(device, "pool");
     const auto source = value_in(device, "source");
     if (!pool.empty() && at.starts_with(path + "/") && at != path + "/")
-      left_out += "; not the volume at " + at + ": say --path " + at;
+      left_out += "; excluding the volume at " + at + ": restore that with --path " + at;
     if (pool.empty() || source.empty() || !(path + "/").starts_with(at) || at.size() <= nearest)
       continue;
     nearest = at.size();
@@ -47,8 +47,8 @@ status deliver_path(api& a, const request& r, const workflows::vault_job& job, c
   const auto losses = upload_tree(**files, from, to, [&] { return job.check(); });
   if (!losses)
     return fail(losses.error().code,
-                to + " in " + i.name + " is not whole: " + losses.error().detail);
-  job.tell(path + " is back in " + i.name + ", as " + to + left_out);
+                to + " in " + i.name + " is incomplete: " + losses.error().detail);
+  job.tell(path + " was restored in " + i.name + ", as " + to + left_out);
   for (const auto& line : *losses) job.tell("Warning: " + line);
   return ok();
 }
@@ -59,7 +59,8 @@ status return_folder(api& a, const request& r, const workflows::vault_job& job, 
                      const workflows::way_back& wish, const std::string& path) {
   auto clean = (fs::path(path) / "").lexically_normal().string();
   if (!clean.starts_with('/') || clean == "/")
-    return fail(errc::bad_request, "--path names a folder or file in the instance, as /etc");
+    return fail(errc::bad_request,
+                "--path must name a directory or file in the instance, such as /etc");
   clean.pop_back();
   const auto found = workflows::find_backup(a.work(), job, v, wish.query);
   if (!found) return found.error();
@@ -68,18 +69,19 @@ status return_folder(api& a, const request& r, const workflows::vault_job& job, 
   const auto saved = workflows::read_saved_record(repo, step.id);
   if (!saved) return saved.error();
   if (!saved->it || is_machine(*saved->it) || !step.volume.empty())
-    return fail(errc::bad_request, "--path is for containers: restore all of it with --as NAME");
+    return fail(errc::bad_request,
+                "--path is for containers only: restore the whole instance with --as NAME");
   const auto s = a.server().local_view();
   const auto in = s->find(table::project, {}, step.project).value_or(object_id{});
   const auto i = s->by_name<instance>({in.value}, step.name);
   if (!i)
-    return fail(errc::not_found,
-                "there is no instance " + in_quotes(step.name) + " to take it: say --as INSTANCE");
+    return fail(errc::not_found, "there is no instance " + in_quotes(step.name) +
+                                     " to restore into: specify --as INSTANCE");
   std::string left_out;
   const auto inside = place_in_backup(*saved, clean, left_out);
   if (inside.starts_with("/volumes/") && i->wanted == power::stopped)
-    return fail(errc::bad_request, clean + " lies in a volume, which " + i->name +
-                                       " has only while it runs: start it");
+    return fail(errc::bad_request, clean + " is in a volume, which is attached to " + i->name +
+                                       " only while it runs: start the instance");
   const auto source =
       " from backup " + step.id.substr(0, 8) + " of " + workflows::minute_of(step.time_ms);
   if (step.is_dry_run) {
@@ -95,7 +97,8 @@ status return_folder(api& a, const request& r, const workflows::vault_job& job, 
   const fs::path from = folder + inside;
   if (fs::canonical(from.parent_path(), failed) != from.parent_path() ||
       !fs::exists(fs::symlink_status(from, failed)))
-    return fail(errc::not_found, "that backup has no " + clean + ", or a link leads there");
+    return fail(errc::not_found,
+                "that backup has no " + clean + ", or a symbolic link leads there");
   return deliver_path(a, r, job, *i, from, clean, left_out);
 }
 

@@ -90,14 +90,14 @@ private:
 
   status send_content(const fs::path& from, const std::string& path, const struct stat& about) {
     const storage::descriptor content(::open(from.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
-    if (content.fd < 0) return fail(errc::refused, "it cannot be read");
+    if (content.fd < 0) return fail(errc::refused, "the restored file cannot be read");
     const auto file = to_.open(path, sftp::with::write | sftp::with::create | sftp::with::exclusive,
                                {{}, {}, 0600, {}});
     if (!file) return file.error();
     std::string part(32U << 10, '\0');
     for (off_t at = 0; (at = ::lseek(content.fd, at, SEEK_DATA)) >= 0;) {
       const auto got = ::pread(content.fd, part.data(), part.size(), at);
-      if (got <= 0) return fail(errc::refused, "it cannot be read");
+      if (got <= 0) return fail(errc::refused, "the restored file cannot be read");
       auto written = goes_on_();
       if (written)
         written = to_.write(*file, static_cast<std::uint64_t>(at),
@@ -105,7 +105,7 @@ private:
       if (!written) return written;
       at += got;
     }
-    if (errno != ENXIO) return fail(errc::refused, "it cannot be read");
+    if (errno != ENXIO) return fail(errc::refused, "the restored file cannot be read");
     const auto closed = to_.close(*file);
     return closed ? to_.change(path, {static_cast<std::uint64_t>(about.st_size), {}, {}, {}})
                   : closed;
@@ -118,7 +118,7 @@ private:
     // What it has inherited from an existing directory was not in the backup.
     const bool is_clean = to_.remove_xattr(path, access_acl).ok() &&
                           (!S_ISDIR(about.st_mode) || to_.remove_xattr(path, default_acl).ok());
-    if (!is_clean) note_loss("ACLs and the rights of group and others", path);
+    if (!is_clean) note_loss("ACLs and the permissions of group and others", path);
     if (!is_clean || xattrs.contains(access_acl))
       *wanted.mode &= ~static_cast<std::uint32_t>(S_IRWXG | S_IRWXO);
     if (auto changed = to_.change(path, wanted); !changed) return changed;
@@ -126,7 +126,7 @@ private:
       const auto set = to_.set_xattr(path, name, value);
       if (!set && to_.has_ended()) return set;
       if (!set)
-        note_loss(name == access_acl ? "ACLs and the rights of group and others"
+        note_loss(name == access_acl ? "ACLs and the permissions of group and others"
                                      : "the attribute " + name,
                   path);
     }

@@ -70,10 +70,12 @@ std::vector<std::string> idle_vaults(const state_view& s) {
   std::vector<std::string> all;
   for (const auto& v : s.all<vault>()) {
     if (is_resting(s, v) && v.epoch != 0)
-      all.push_back("vault " + v.name + " rests since the cluster was brought back; when all is " +
-                    "back: muster vault run " + v.name);
+      all.push_back("vault " + v.name +
+                    " is paused since the cluster was restored; when everything is " +
+                    "restored, run: muster vault run " + v.name);
     else if (is_vault_late(s, v))
-      all.push_back("vault " + v.name + " has had no whole run for more than two turns: " +
+      all.push_back("vault " + v.name +
+                    " has had no complete run for more than two scheduled intervals: " +
                     "muster vault show " + v.name);
   }
   return all;
@@ -83,16 +85,18 @@ void write_vault_metrics(metric_page& page, const state_view& s) {
   using fact = std::uint64_t (*)(const state_view&, const vault&, const vault_note&);
   static const std::pair<metric_family, fact> facts[]{
       {{"muster_vault_saved_timestamp_seconds", gauge,
-        "Since when a vault has all that goes there; 0: it has never had."},
+        "Time of the last backup run that saved everything in the vault's scope; 0 if there was "
+        "none."},
        [](auto&, auto&, auto& run) { return run.saved_ms / 1000; }},
       {{"muster_vault_restorable_timestamp_seconds", gauge,
-        "When a backup was last read completely and found whole."},
+        "Time at which a backup was last read completely and verified."},
        [](auto&, auto&, auto& run) { return run.restored_ms / 1000; }},
-      {{"muster_vault_failing", gauge, "1 if its last run has failed, is overdue, or it rests."},
+      {{"muster_vault_failing", gauge,
+        "1 if the vault's last run has failed or is overdue, or the vault is paused."},
        [](auto& in, auto& v, auto& run) {
          return std::uint64_t{!run.error.empty() || is_resting(in, v) || is_vault_late(in, v)};
        }},
-      {{"muster_vault_unrestorable", gauge, "1 if its last check has failed."},
+      {{"muster_vault_unrestorable", gauge, "1 if the vault's last check has failed."},
        [](auto&, auto&, auto& run) { return std::uint64_t{!run.check_error.empty()}; }}};
   const auto all = s.all<vault>();
   for (const auto& [family, value] : facts) {

@@ -170,8 +170,8 @@ status become_member(api& a, const workflows::vault_job& job, const vault& given
                      const std::string& address, const workflows::recovery_request& wish) {
   if (given.config.empty() || !given.secrets.contains(vault_key))
     return fail(errc::bad_request,
-                "this server is in no cluster: say where the vault is and what "
-                "opens it (--to, --key-file), or join with --token");
+                "this server is not in a cluster: specify the vault's location and key (--to, "
+                "--key-file), or join with --token");
   if (wish.is_dry_run) return workflows::restore_records(a.work(), job, given, wish);
   const auto before = a.addresses().now();
   const auto wanted = a.addresses().is_fixed() || address.empty() ? result<addresses>(before)

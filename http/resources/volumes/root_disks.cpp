@@ -46,7 +46,7 @@ status check_root_config(const string_map& config) {
   if (auto good = check_volume_config(config); !good) return good;
   for (const auto& [key, value] : config)
     if (!key.starts_with("user.") && !value.empty())
-      return fail(errc::bad_request, "The root disk of an instance has only keys of users: \"" +
+      return fail(errc::bad_request, "The root volume of an instance accepts only user.* keys: \"" +
                                          key + "\" is set on the disk device of the instance");
   return ok();
 }
@@ -143,7 +143,9 @@ response change_root_snapshot(api& a, const request& r) {
                  : std::nullopt;
     if (!one) return error(404, "Storage volume snapshot not found");
     if (s.only<cluster>().value_or(cluster{}).level < levels::fourth)
-      return error(503, "members of an earlier version do not know it: upgrade them first");
+      return error(503,
+                   "members of an earlier version do not support changes to root volume snapshots: "
+                   "upgrade them first");
     if (auto match = check_etag(q, [&] { return writable_notes(one->was.config); }); !match)
       return error(match.error());
     edit.write_into(one->was.config);

@@ -19,7 +19,7 @@ result<volumes::places> places_asked(api& a, const request& r) {
     return one.size() == 36 && one.find_first_not_of("0123456789abcdef-") == std::string::npos;
   };
   if (uuids.empty() || !std::all_of(uuids.begin(), uuids.end(), is_uuid))
-    return fail(errc::bad_request, "uuids of volumes are missing");
+    return fail(errc::bad_request, "the request lacks the UUIDs of the volumes");
   const auto& pool = r.found.at("pool");
   if (auto there = a.driver().check_pool(pool); !there) return there.error();
   return workflows::places_of(a.work(), pool, uuids);

@@ -168,13 +168,14 @@ response change_volume_backup(api& a, const request& r) {
     if (auto good = text_rules::check_path_name("backup", next); !good) return error(good.error());
     if (workflows::look_at_backup(folder, next))
       return error(409, "Backup \"" + next + "\" already exists");
-    return begin_backup_work(
-        a, s, v, "Renaming storage volume backup", next,
-        [&a, r, folder, name, next, source = source_of(s, v, next)] {
-          auto done = workflows::rename_volume_backup(folder, name, next);
-          if (done) a.tell(r, "storage-volume-backup-renamed", source, {{"old_name", name}});
-          return done;
-        });
+    return begin_backup_work(a, s, v, "Renaming storage volume backup", next,
+                             [&a, r, folder, name, next, source = source_of(s, v, next)] {
+                               auto done = workflows::rename_volume_backup(folder, name, next);
+                               if (done)
+                                 a.tell(r, "storage-volume-backup-renamed", source,
+                                        {{"old_name", name}});
+                               return done;
+                             });
   });
 }
 
@@ -216,8 +217,10 @@ status settle_place(api& a, const request& r, const state_view& s, volume& v) {
   v.owner = a.server().self();
   v.uuid = node::make_uuid({0});
   if (const auto to = r.parameter("target"); !to.empty() && to != a.server().name())
-    return fail(errc::bad_request,
-                "A volume is imported by the member that is asked: ask \"" + to + "\" itself");
+    return fail(
+        errc::bad_request,
+        "A volume is imported on the member that receives the request: send the request to \"" +
+            to + "\" directly");
   if (state::find_volume(s, v.head.project, pool->name, v.owner, v.name))
     return fail(errc::conflict, "Volume by that name already exists");
   if (auto known = check_content(s, v); !known) return known;

@@ -55,7 +55,9 @@ result<member> member_asked(const state_view& s, const std::string& name, member
 std::optional<response> passed_on(api& a, const request& r, const state_view& s, const volume& v) {
   if (v.owner == a.server().self()) return std::nullopt;
   const auto owner = s.row<member>({}, {v.owner.value});
-  return owner ? a.forward(r, *owner) : error(503, "the member that has it is not known here yet");
+  return owner ? a.forward(r, *owner)
+               : error(503,
+                       "the cluster member that hosts the volume is not known to this member yet");
 }
 
 /// Its snapshots come along, under new uuids.
@@ -141,7 +143,7 @@ result<workflows::journey> plan_copying(api& a, const request& r, const state_vi
   if (there && !source.flag("refresh"))
     return fail(errc::conflict, "Volume by that name already exists");
   if (there && there->head.id == from->head.id)
-    return fail(errc::bad_request, "A volume is no copy of itself");
+    return fail(errc::bad_request, "A volume cannot be refreshed from itself");
   const auto path = source.text("name");
   const auto snapshot = path.substr(std::min(path.find('/'), path.size() - 1) + 1);
   if (auto planned = plan_copy(s, body, snapshot, next, there, j); !planned) return planned.error();

@@ -10,8 +10,10 @@ namespace muster::http {
 
 result<volume> volume_asked(const state_view& s, const request& r) {
   if (const auto& type = r.found.at("type"); type != "custom")
-    return fail(errc::bad_request, "Storage volumes of type \"" + type +
-                                       "\" are changed by what they belong to, not by themselves");
+    return fail(
+        errc::bad_request,
+        "Storage volumes of type \"" + type +
+            "\" cannot be changed directly: change the instance or image that they belong to");
   const auto& pool = r.found.at("pool");
   if (!s.find(table::storage_pool, {}, pool))
     return fail(errc::not_found, "Storage pool not found");
@@ -38,7 +40,9 @@ response at_volume(api& a, const request& r, const volume_handler& then) {
   if (!v) return error(v.error());
   if (v->owner == a.server().self()) return then(s, *v);
   const auto owner = s.row<member>({}, {v->owner.value});
-  return owner ? a.forward(r, *owner) : error(503, "the member that has it is not known here yet");
+  return owner ? a.forward(r, *owner)
+               : error(503,
+                       "the cluster member that hosts the volume is not known to this member yet");
 }
 
 namespace volume_json {

@@ -47,8 +47,7 @@ status check_content(const state_view& s, const volume& v) {
     return ok();
   return fail(errc::unavailable,
               "volumes of content type \"" + v.content +
-                  "\" are new, and members of an earlier version do not know them: upgrade them "
-                  "first");
+                  "\" are not supported by members of an earlier version: upgrade them first");
 }
 
 namespace {
@@ -83,7 +82,7 @@ response create_volume(api& a, const request& r, const std::string& in_path) {
   v->pool = pool->head.id;
   const bool is_new = body->object("source").text("type") != "migration";
   if (is_new && v->content == "iso")
-    return error(400, "An ISO volume is made of a file: incus storage volume import");
+    return error(400, "An ISO volume is created from a file: use incus storage volume import");
   if (auto known = check_content(s, *v); !known) return error(known.error());
   if (is_new) take_defaults(*pool, *v);
   v->uuid = node::make_uuid({0});
@@ -156,8 +155,8 @@ status check_size(api& a, const state_view& s, const volume& v, const volume& ne
   if (bytes == 0 || size == value_in(v.config, "size")) return ok();
   const auto needed = storage::bytes_needed(workflows::place_of(a.work(), s, v).directory());
   if (bytes >= needed) return ok();
-  return fail(errc::bad_request, "Storage volume cannot be made as small as " + size +
-                                     ": it needs " + std::to_string((needed >> 20) + 1) + "MiB");
+  return fail(errc::bad_request, "Storage volume cannot be shrunk to " + size + ": it needs " +
+                                     std::to_string((needed >> 20) + 1) + "MiB");
 }
 
 response restore_from(api& a, const request& r, const state_view& s, const volume& v,

@@ -61,10 +61,9 @@ status check_paths(const state_view& s, const instance& i, const device_map& dev
     const bool is_shifted =
         units::is_true(value_in(device, "shift"));  // it could make root's files
     if (!below || (*below != "/" && is_shifted))
-      return fail(errc::forbidden,
-                  "Invalid devices: Device validation failed for \"" + name +
-                      "\": restricted projects see no paths of the server but those of "
-                      "restricted.devices.disk.paths, without \"shift\"");
+      return fail(errc::forbidden, "Invalid devices: Device validation failed for \"" + name +
+                                       "\": restricted projects may use only the host paths in "
+                                       "restricted.devices.disk.paths, and without \"shift\"");
   }
   return ok();
 }
@@ -154,7 +153,7 @@ status check_identity(const state_view& s, const instance& now, const string_map
   const auto uuid = value_in(wanted, key);
   const auto in = s.row<project>({}, {now.head.project.value});
   if (uuid.empty() || uuid == now.uuid || !in || state::may_hold_back(*in)) return ok();
-  return fail(errc::forbidden, std::string(key) + " is not for clients to choose in project \"" +
+  return fail(errc::forbidden, std::string(key) + " cannot be set by clients in project \"" +
                                    in->name + "\", which is restricted");
 }
 
@@ -166,7 +165,7 @@ status settle_notes(const string_map& now, string_map& wanted, bool is_meant) {
     if (what == note::unknown && !is_meant) continue;  // of another server, sent with all the rest
     if (what == note::unknown) return fail(errc::bad_request, "Unknown configuration key: " + key);
     if (is_meant)
-      return fail(errc::bad_request, key + " is what the server notes: it cannot be set");
+      return fail(errc::bad_request, key + " is managed by the server, and cannot be set");
   }
   const auto is_kept = [](const auto& item) {
     const auto what = state::note_in(item.first);

@@ -99,8 +99,7 @@ result<registry_name> registry_name_of(const image_origin& from) {
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@";
   const auto path = at->path + "/" + from.alias;
   if (path.find_first_not_of(letters) != std::string::npos || path.find("..") != std::string::npos)
-    return fail(errc::bad_request,
-                "that is no name of an image: say NAME, NAME:TAG or NAME@DIGEST");
+    return fail(errc::bad_request, "invalid image name: use NAME, NAME:TAG or NAME@DIGEST");
   registry_name n;
   n.host =
       at->host_port.substr(0, at->host_port.size() - (at->host_port.ends_with(":443") ? 4 : 0));
@@ -118,13 +117,14 @@ result<registry_name> registry_name_of(const image_origin& from) {
 /// skopeo goes wherever a registry sends it, so clients with bounds reach only some.
 status check_registry(const state_view& s, const image_quest& quest, const registry_name& n) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::fifth)
-    return fail(errc::unavailable,
-                "members of an earlier version run no application containers: upgrade them first");
+    return fail(
+        errc::unavailable,
+        "members of an earlier version cannot run application containers: upgrade them first");
   if (quest.of_machine) return fail(errc::bad_request, "OCI images are for containers only");
   const auto open =
       units::words(image_setting(s, {}, "images.registries", "docker.io,ghcr.io,quay.io"));
   if (quest.is_near || std::find(open.begin(), open.end(), n.host) != open.end()) return ok();
-  return fail(errc::forbidden, "clients with bounds get no images from " + n.host +
+  return fail(errc::forbidden, "restricted clients may not pull images from " + n.host +
                                    ": an administrator can add it to images.registries");
 }
 
@@ -192,8 +192,9 @@ public:
   registry_pull(const context& ctx, const image_quest& quest, registry_name name, project_id where,
                 std::shared_ptr<stage> place, node::operations::handle& h)
       : goes_on_([&h] {
-          return h.uuid().empty() || !h.is_cancelled() ? ok()
-                                                       : fail(errc::refused, "it was cancelled");
+          return h.uuid().empty() || !h.is_cancelled()
+                     ? ok()
+                     : fail(errc::refused, "the image pull was cancelled");
         }),
         asked_as_(name.repository + (name.version.empty() ? ":latest" : name.version)),
         ctx_(ctx),
@@ -275,14 +276,14 @@ private:
       untried.insert(untried.end(), matching.rbegin(), matching.rend());
       if (untried.empty())
         return fail(errc::not_found,
-                    "the image is not there for the architecture " + architecture_);
+                    "the image is not available for the architecture " + architecture_);
       if (fetches == fetches_max)
         return fail(errc::bad_request,
                     "the image has more than " + std::to_string(fetches_max) + " nested indexes");
       const auto digest = untried.back().text("digest");
       untried.pop_back();
       if (!is_sha256_digest(digest))
-        return fail(errc::bad_request, "the image names a manifest by what is no digest");
+        return fail(errc::bad_request, "the image refers to a manifest by an invalid digest");
       name_.version = "@" + digest;
       auto one = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
       if (!one) return one.error();
@@ -290,8 +291,9 @@ private:
     }
     // skopeo would fetch any URL that the manifest names.
     if (!may_have_field(manifest_, "urls") && !may_have_field(manifest_, "manifests")) return ok();
-    return fail(errc::bad_request,
-                "the image has parts that lie outside its registry, or lists within lists");
+    return fail(
+        errc::bad_request,
+        "the image has parts that are stored outside its registry, or nested manifest lists");
   }
 
   /// Downloads the layers that the project's cache lacks, and returns the image's configuration.
@@ -348,7 +350,7 @@ private:
     };
     const auto index = read(in("oci/index.json"));
     const auto named = index ? index->objects("manifests") : std::nullopt;
-    if (!named || named->empty()) return fail(errc::refused, "skopeo has brought no image");
+    if (!named || named->empty()) return fail(errc::refused, "skopeo did not produce an image");
     const auto manifest = read(blobs_ + "/sha256/" + digest_of(named->front()));
     if (!manifest) return manifest.error();
     std::uint64_t bytes = 0;
@@ -448,7 +450,7 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   if (auto there = known()) return pulled_image{*std::move(there)};
   say_progress(h, "Getting the image from its registry");
   const std::unique_lock alone(turn_to_pull(w.project), std::chrono::hours(1));
-  if (!alone) return fail(errc::busy, "other images are being pulled: try again");
+  if (!alone) return fail(errc::busy, "too many other images are being pulled: try again");
   if (auto there = known()) return pulled_image{*std::move(there)};
   auto file = storage::image_upload::begin(ctx.server().data_dir());
   if (!file) return file.error();
@@ -463,7 +465,8 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   if (auto same = find()) return pulled_image{*std::move(same)};  // under another manifest
   if (auto added = add_image(ctx, by, w, **file, h); !added) return added.error();
   const auto made = find();
-  if (!made) return fail(errc::unavailable, "the image was deleted at once");
+  if (!made)
+    return fail(errc::unavailable, "the image was deleted immediately after it was pulled");
   return pulled_image{*made, true};
 }
 

@@ -21,7 +21,8 @@ constexpr auto silence_max = std::chrono::seconds(30);
 constexpr std::size_t facts_bytes_max = 1u << 20;
 
 failure damaged(const web_server& at) {
-  return fail(errc::unavailable, "the image server " + at.host_port + " gives no description");
+  return fail(errc::unavailable,
+              "the image server " + at.host_port + " returned no image metadata");
 }
 
 /// What `GET target` has as metadata.
@@ -82,7 +83,8 @@ result<remote_image> find_by_url(const web_server& at, const image_quest& quest)
   if (!head) return head.error();
   auto file = server_at(head->headers["incus-image-url"], {}, quest.is_near);
   if (!file)
-    return fail(errc::bad_request, "Missing Incus-Image-URL header, or it names no https:// place");
+    return fail(errc::bad_request,
+                "Missing Incus-Image-URL header, or its value is not an https:// URL");
   file->by = at.by;
   remote_image found{*file, {""}, {}};
   found.what.fingerprint = head->headers["incus-image-hash"];
@@ -91,9 +93,8 @@ result<remote_image> find_by_url(const web_server& at, const image_quest& quest)
 
 /// See registry.hpp: pulled anew, it would have another fingerprint.
 result<remote_image> find_in_registry(const web_server&, const image_quest&) {
-  return fail(
-      errc::unavailable,
-      "no member that is online has the image's file: delete the image, and it is pulled anew");
+  return fail(errc::unavailable,
+              "no online member has the image's file: delete the image so that it is pulled again");
 }
 
 struct protocol {
@@ -129,8 +130,8 @@ result<image_quest> read_quest(const json_object& source) {
   const auto type = source.text("image_type");
   if (auto good = source.good(); !good) return good.error();
   if (!protocol_of(q.from.protocol))
-    return fail(errc::bad_request, "images by the protocol \"" + q.from.protocol +
-                                       "\" are not supported: import the image's file");
+    return fail(errc::bad_request, "the image protocol \"" + q.from.protocol +
+                                       "\" is not supported: import the image's file instead");
   if (!mode.empty() && mode != "pull")
     return fail(errc::bad_request, "the mode \"" + mode + "\" is not supported: use pull or relay");
   if (!type.empty() && !instances::is_instance_kind(type))
@@ -148,7 +149,7 @@ result<remote_image> find_remote_image(const image_quest& quest) {
   auto found = protocol_of(quest.from.protocol)->find(*at, quest);
   if (!found) return found;
   if (!storage::is_fingerprint(found->what.fingerprint))
-    return fail(errc::unavailable, "the image server names no fingerprint");
+    return fail(errc::unavailable, "the image server returned no fingerprint");
   // What has a name there may be another image next time, and who has a secret has it once.
   if (quest.secret.empty() && !found->what.fingerprint.starts_with(quest.from.alias))
     found->what.origin = quest.from;
@@ -170,7 +171,8 @@ status download_image(const remote_image& from, storage::image_upload& into,
       body.emplace(type == head.headers.end() ? std::string() : type->second, into);
     };
     how.take = [&](std::string_view part) -> status {
-      taken = go_on(into.size_bytes()) ? body->take(part) : fail(errc::refused, "it was cancelled");
+      taken = go_on(into.size_bytes()) ? body->take(part)
+                                       : fail(errc::refused, "the image download was cancelled");
       return taken;
     };
     auto answer = ask_server(from.at, file, how);

@@ -20,7 +20,8 @@ result<json_object> list_at(const web_server& at, const std::string& path) {
   if (!answer) return answer.error();
   auto list = json_object::parse(answer->body, list_bytes_max);
   if (!list)
-    return fail(errc::unavailable, "the image server " + at.host_port + ": " + path + ": damaged");
+    return fail(errc::unavailable,
+                "the image server " + at.host_port + ": " + path + ": invalid content");
   return list;
 }
 

@@ -35,7 +35,8 @@ result<web_server> place_behind(const web_server& here, const tls::http_response
   }
   auto next = server_at(there, {}, here.is_near);
   if (!next)
-    return of_server(here, errc::unavailable, "it names another place that is no https://");
+    return of_server(here, errc::unavailable,
+                     "redirected to a URL that does not begin with https://");
   next->by = here.by;
   target = next->path.empty() ? "/" : next->path;
   next->path.clear();
@@ -47,7 +48,7 @@ result<web_server> place_behind(const web_server& here, const tls::http_response
 result<web_server> server_at(const std::string& url, const std::string& certificate,
                              bool may_be_near) {
   if (!url.starts_with(scheme))
-    return fail(errc::bad_request, "the server must be named by https://");
+    return fail(errc::bad_request, "the URL of the image server must begin with https://");
   web_server to;
   to.is_near = may_be_near;
   const auto slash = std::min(url.find('/', scheme.size()), url.size());
@@ -56,12 +57,12 @@ result<web_server> server_at(const std::string& url, const std::string& certific
   while (to.path.ends_with('/')) to.path.pop_back();
   if (to.host_port.empty() || to.host_port.find_first_not_of(host_letters) != std::string::npos ||
       !is_harmless(to.path))
-    return fail(errc::bad_request, "the address of the server is damaged");
+    return fail(errc::bad_request, "the address of the image server is invalid");
   if (to.host_port.find(':') == std::string::npos || to.host_port.ends_with(']'))
     to.host_port += ":443";
   if (certificate.empty()) return to;
   auto pin = tls::fingerprint_of(certificate);
-  if (!pin) return fail(errc::bad_request, "the certificate of the server is damaged");
+  if (!pin) return fail(errc::bad_request, "the certificate of the image server is invalid");
   to.pin = *std::move(pin);
   return to;
 }
@@ -86,7 +87,8 @@ result<tls::http_response> ask_server(const web_server& where, const std::string
   ask.target = where.path + target;
   if (ask.target.empty()) ask.target = "/";
   if (!is_harmless(ask.target))
-    return of_server(where, errc::unavailable, "it names a file that no request can hold");
+    return of_server(where, errc::unavailable,
+                     "the file path contains characters that are not allowed in a request");
   ask.headers["User-Agent"] = "muster";
   for (int places = 0; places < places_max; ++places) {
     auto stream = reach(at);
@@ -100,12 +102,13 @@ result<tls::http_response> ask_server(const web_server& where, const std::string
       return fail(errc::not_found,
                   "The requested image couldn't be found on the server " + at.host_port);
     if (answer->status < 301 || answer->status > 308)
-      return of_server(at, errc::unavailable, "it answered " + std::to_string(answer->status));
+      return of_server(at, errc::unavailable,
+                       "responded with HTTP status " + std::to_string(answer->status));
     auto next = place_behind(at, *answer, ask.target);
     if (!next) return next.error();
     at = *std::move(next);
   }
-  return of_server(where, errc::unavailable, "it names one place after the other");
+  return of_server(where, errc::unavailable, "too many redirects");
 }
 
 }  // namespace muster::workflows

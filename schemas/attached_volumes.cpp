@@ -58,10 +58,10 @@ std::vector<attached_volume> volumes_of(const state_view& s, const instance& i) 
 
 std::string what_ties(const attached_volume& v, const std::string& root_pool) {
   const auto its = "its storage volume \"" + v.row.name + "\" ";
-  if (v.is_shared) return its + "is also another instance's";
+  if (v.is_shared) return its + "is also attached to another instance";
   if (v.pool != root_pool)
-    return its + "lies in the storage pool \"" + v.pool + "\", and its root disk in \"" +
-           root_pool + "\"";
+    return its + "is in the storage pool \"" + v.pool + "\", and its root disk in \"" + root_pool +
+           "\"";
   return {};
 }
 

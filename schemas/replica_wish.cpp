@@ -19,7 +19,7 @@ std::string what_bars(const state_view& s, const instance& i, const device_map& 
   for (const auto& [name, device] : devices)
     if (value_in(device, "type") == "disk" && value_in(device, "path") != "/" &&
         value_in(device, "source").starts_with('/') && value_in(device, "pool").empty())
-      return "its device " + in_quotes(name) + " shows files of its server";
+      return "its device " + in_quotes(name) + " uses a host path";
   for (const auto& v : volumes_of(s, i))
     if (auto why = what_ties(v, pool); !why.empty()) return why;
   return {};
@@ -29,10 +29,10 @@ std::string what_bars(const state_view& s, const instance& i, const device_map& 
 
 std::string what_bars_rounds(const state_view& s, const std::string& pool) {
   const auto row = s.by_name<storage_pool>({}, pool.empty() ? "default" : pool);
-  if (!row) return "its storage pool " + in_quotes(pool) + " is not there";
+  if (!row) return "its storage pool " + in_quotes(pool) + " does not exist";
   if (row->driver == "tmpfs")
     return "its storage pool " + in_quotes(row->name) +
-           " lies in memory, where not all changes show";
+           " is a tmpfs, where not all changes can be detected";
   return {};
 }
 

@@ -19,8 +19,8 @@ constexpr std::string_view volume_mark = "volume-";
 
 failure no_place(std::string_view to) {
   return fail(errc::bad_request, in_quotes(std::string(to)) +
-                                     " is no place for a vault: say /FOLDER, "
-                                     "sftp://USER@HOST[:PORT]/FOLDER or s3:https://HOST/BUCKET");
+                                     " is not a valid vault location: use /DIRECTORY, "
+                                     "sftp://USER@HOST[:PORT]/DIRECTORY or s3:https://HOST/BUCKET");
 }
 
 /// Nothing of it is an option to ssh.
@@ -66,11 +66,12 @@ result<std::vector<std::string>> read_keep(const std::string& text) {
     if (count == 0 || unit == std::end(units_of_keep) || !seen.insert(unit->second).second)
       return fail(errc::bad_request,
                   "keep: " + in_quotes(word) +
-                      " is not understood: say how many hours, days, weeks, months and years "
-                      "keep their last backup, each once, as 24h,7d,4w,12m,3y");
+                      " is not valid: give the number of hourly, daily, weekly, monthly and yearly "
+                      "backups to keep, each at most once, as in 24h,7d,4w,12m,3y");
     all.push_back("--keep-" + std::string(unit->second) + "=" + std::to_string(count));
   }
-  if (all.empty()) return fail(errc::bad_request, "keep: say what is kept, as 7d,4w,12m");
+  if (all.empty())
+    return fail(errc::bad_request, "keep: specify which backups to keep, as in 7d,4w,12m");
   if (!seen.contains("last")) all.emplace_back("--keep-last=1");
   return all;
 }
@@ -80,12 +81,12 @@ result<std::uint64_t> read_period(const string_map& config, const std::string& k
   auto text = config.contains(key) ? config.at(key) : otherwise;
   if (text_rules::lower(text) == "never") return std::uint64_t{0};
   if (text.find('m') != std::string::npos)
-    return fail(errc::bad_request, key + ": m may be minutes or months: say 30M, or 30d");
+    return fail(errc::bad_request, key + ": m may be minutes or months: use 30M or 30d");
   std::replace(text.begin(), text.end(), 'h', 'H');
   std::replace(text.begin(), text.end(), 'D', 'd');
   if (const auto ms = units::span_ms(text); ms.value_or(0) != 0) return *ms;
   return fail(errc::bad_request,
-              key + ": " + in_quotes(text) + " is no span of time: say 30M, 6H, 1d, 1w or never");
+              key + ": " + in_quotes(text) + " is not a duration: use 30M, 6H, 1d, 1w or never");
 }
 
 /// Parses the key `at`, and returns the first scheduled time after the vault's creation.
@@ -208,7 +209,7 @@ result<vault_plan> plan_of(const vault& v) {
   if (to->by == vault_place::way::s3 &&
       (value_in(v.secrets, s3_id).empty() || value_in(v.secrets, s3_secret).empty()))
     return fail(errc::bad_request,
-                "S3 wants to know who asks: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+                "S3 credentials are missing: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
   const auto names = [&](const char* key) { return units::words(value_in(v.config, key)); };
   vault_plan plan{
       *std::move(to),    *every, *check, *std::move(keep), names("projects"), names("profiles"),

@@ -37,7 +37,7 @@ status put_file(const std::string& path, std::string_view content, unsigned mode
   {
     const descriptor file(
         ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
-    if (file.fd < 0) return system_failure("cannot make", temporary);
+    if (file.fd < 0) return system_failure("cannot create", temporary);
     if (!write_all(file.fd, content)) return system_failure("cannot write", temporary);
     if (::fchmod(file.fd, mode) != 0 || (how_long == lasts::always && ::fsync(file.fd) != 0))
       return system_failure("cannot sync", temporary);
@@ -94,7 +94,9 @@ result<identity> load_identity(const std::string& path) {
   number("incarnation", who.started.value);
   number("epoch_counter", who.epoch_counter);
   number("epoch_random", who.epoch_random);
-  if (!good) return fail(errc::corrupt, path + " is damaged: this server does not know who it is");
+  if (!good)
+    return fail(errc::corrupt,
+                path + " is damaged: this server cannot determine its member identity");
   return who;
 }
 

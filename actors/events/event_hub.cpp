@@ -87,7 +87,7 @@ bool may_take_more(hub_state::place& p) {
   if (p.to->backlog_bytes() <= backlog_max) p.taken = now;
   if (now - p.taken < patience) return true;
   counts().events_cut.fetch_add(1, std::memory_order_relaxed);
-  p.to->end("what was sent is not taken");
+  p.to->end("the client reads events too slowly");
   return false;
 }
 
@@ -98,7 +98,7 @@ bool catch_up(hub_state& s, hub_state::place& p) {
   const auto view = s.with.view();
   const auto next = events_after(*view, p.who.at(), replayed_at_once, p.who.wish());
   if (!next) {
-    p.to->end("events behind " + std::to_string(p.who.at()) + " are not kept");
+    p.to->end("events after " + std::to_string(p.who.at()) + " are no longer stored");
     return false;
   }
   std::vector<hub_state::parcel> parcels;
@@ -144,9 +144,7 @@ hub_handle::behavior_type event_hub(hub_handle::stateful_pointer<hub_state> self
         if (at != all.end()) forget(self->state, at);
       },
       [=](const happened& m) { take(self, m.events); },
-      [=](const said& m) {
-        put(self, {m.head, self->state.with.frame(m.json), {}});
-      },
+      [=](const said& m) { put(self, {m.head, self->state.with.frame(m.json), {}}); },
       [=](state_replaced) {
         for (auto& p : self->state.all) p.is_behind = p.who.wish().kinds.contains(kind::lifecycle);
         replay_all(self);

@@ -163,7 +163,7 @@ std::string role_text(const event& e) {
   const auto role = value_in(e.context, "role");
   const auto before = value_in(e.context, "old_role");
   const auto reason = value_in(e.context, "reason");
-  if (before.empty() && role != "leader") return " begins as a " + role;  // it has just joined
+  if (before.empty() && role != "leader") return " starts as a " + role;  // it has just joined
   return (role == "leader" ? " is now the leader" : " is now a " + role) +
          (before.empty() ? "" : " (was " + before + ")") + (reason.empty() ? "" : ": " + reason);
 }

@@ -208,10 +208,9 @@ status fence::admit(const state_view& s, const instance& i) {
   }
   if (boot_clock_ms() >= board_->until_ms()) (void)look();
   if (boot_clock_ms() < board_->until_ms() && board_->has_guard()) return ok();
-  return fail(
-      errc::unavailable,
-      "it may be started elsewhere when this member is lost, and the member cannot tell now "
-      "that it is not: no quorum was heard lately");
+  return fail(errc::unavailable,
+              "the instance is protected by failover, and this member has had no recent contact "
+              "with a quorum, so another member may be starting it");
 }
 
 void fence::stand_down() {

@@ -122,8 +122,9 @@ status guard_board::add(object_id container) const {
     std::uint64_t free = 0;
     if (place.compare_exchange_strong(free, container.value)) return ok();
   }
-  return fail(errc::refused, "this member guards " + std::to_string(containers_max) +
-                                 " containers already: start it on another one");
+  return fail(errc::refused, "this member has reached its limit of " +
+                                 std::to_string(containers_max) +
+                                 " protected containers: start the instance on another member");
 }
 
 void guard_board::keep_only(const std::set<object_id>& containers) const {

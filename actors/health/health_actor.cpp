@@ -173,13 +173,14 @@ void watcher::note(const std::vector<verdict>& verdicts, const std::vector<obser
 void watcher::note_clocks(const std::vector<clock_verdict>& verdicts, bool are_most) {
   for (const auto& v : verdicts)
     if (v.is_off)
-      write(raise_warning{state::clock_off,
-                          v.id,
-                          {},
-                          "its clock is " + time_apart(v.skew_ms) +
-                              (are_most ? " of most members': set it right there"
-                                        : " of the leader's: set right the one that is wrong"),
-                          severity::low});
+      write(
+          raise_warning{state::clock_off,
+                        v.id,
+                        {},
+                        "its clock is " + time_apart(v.skew_ms) +
+                            (are_most ? " of most members' clocks: correct the time on this member"
+                                      : " of the leader's clock: correct whichever clock is wrong"),
+                        severity::low});
     else
       write(settle_warning{state::clock_off, v.id, {}});
 }

@@ -67,7 +67,7 @@ status fetcher::note_missing(const std::string& fingerprint) {
 status fetcher::get(const std::string& fingerprint, const std::vector<member_id>& sources,
                     clock::time_point deadline) {
   std::unique_lock guard(lock_);
-  const auto late = fail(errc::timed_out, "the image did not come in time");
+  const auto late = fail(errc::timed_out, "timed out waiting for the image");
   if (const auto at = transfers_.find(fingerprint); at != transfers_.end()) {
     const auto other = at->second;
     return changed_.wait_until(guard, deadline, [&] { return other->is_over; }) ? other->how
@@ -142,7 +142,8 @@ status fetcher::get_whole(tls::stream& on, const member& from, const std::string
   how.take = [&](std::string_view part) { return (*file)->take(part); };
   const auto answer = tls::ask(on, ask, how);
   if (!answer) return answer.error();
-  if (answer->status != 200) return fail(errc::unavailable, from.name + " has no such image file");
+  if (answer->status != 200)
+    return fail(errc::unavailable, from.name + " does not have the image file");
   if ((*file)->finish() != fingerprint)
     return fail(errc::unavailable, "the copy on " + from.name + " is damaged");
   return (*file)->keep();
@@ -159,7 +160,8 @@ status fetcher::get_from(const member& from, const std::string& fingerprint,
   auto cut = tls::ask(**stream, ask, {clock::now() + describe_time_max, chunks_text_max, {}});
   if (!cut) return cut.error();
   if (cut->status == 404) return get_whole(**stream, from, fingerprint, deadline);
-  if (cut->status != 200) return fail(errc::unavailable, from.name + " has no such image file");
+  if (cut->status != 200)
+    return fail(errc::unavailable, from.name + " does not have the image file");
   auto chunks = storage::parse_chunks(cut->body);
   if (!chunks) return chunks.error();
   auto begun = storage::incoming_image::begin(data_dir_, fingerprint, *std::move(chunks));
@@ -195,7 +197,7 @@ status fetcher::get_from(const member& from, const std::string& fingerprint,
     if (!taken) return taken;
     if (!answer) return answer.error();
     if (answer->status != 206 && answer->status != 200)
-      return fail(errc::unavailable, from.name + " does not give the image file");
+      return fail(errc::unavailable, from.name + " did not send the image file");
   }
   auto kept = file->keep();
   if (!kept && kept.error().code == errc::corrupt) {

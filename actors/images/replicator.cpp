@@ -191,7 +191,7 @@ std::map<std::string, std::string> replicator::said_of(const std::vector<shortag
     const auto since = short_since_.try_emplace(s.fingerprint, now).first->second;
     if (now - since < short_unsaid || said.contains(s.fingerprint)) continue;
     auto& why = said[s.fingerprint];
-    why = "image " + s.fingerprint.substr(0, 12) + " lies on fewer members than wanted";
+    why = "image " + s.fingerprint.substr(0, 12) + " is stored on fewer members than required";
     if (!s.away.empty()) why += "; " + names_of(view, s.away) + " cannot be reached";
     const auto failed = failed_.lower_bound({s.fingerprint, {}});
     if (failed != failed_.end() && failed->first.first == s.fingerprint)
@@ -244,7 +244,7 @@ private:
       return fail(errc::unavailable, who->name + " cannot be reached: " + stream.error().detail);
     {
       const std::lock_guard guard(lock_);
-      if (stops_) return fail(errc::unavailable, "this member stops");
+      if (stops_) return fail(errc::unavailable, "this member is shutting down");
       asked_ = *stream;
     }
     tls::http_request wish;

@@ -138,19 +138,19 @@ void set_field(container& c, const std::string& key, const std::string& value) {
   if (key == "disk_size") c.disk_size = number_in(value);
 }
 
-constexpr std::string nic::*nic_texts[]{&nic::device,  &nic::name,      &nic::type, &nic::link,
-                                        &nic::hwaddr,  &nic::host_name, &nic::mtu,  &nic::queue,
-                                        &nic::ingress, &nic::egress};
+constexpr std::string nic::* nic_texts[]{&nic::device,  &nic::name,      &nic::type, &nic::link,
+                                         &nic::hwaddr,  &nic::host_name, &nic::mtu,  &nic::queue,
+                                         &nic::ingress, &nic::egress};
 /// Each comes by itself if it is set: an earlier build has not written it.
-constexpr std::string nic::*later_nic_texts[]{
+constexpr std::string nic::* later_nic_texts[]{
     &nic::filter, &nic::filter_label, &nic::ipv4, &nic::ipv6,    &nic::gate,
     &nic::routes, &nic::vlan,         &nic::own,  &nic::gateway, &nic::bridge_mtu};
-constexpr std::string disk::*disk_texts[]{&disk::device,    &disk::directory, &disk::path,
-                                          &disk::host_path, &disk::below,     &disk::node};
-constexpr bool disk::*disk_flags[]{&disk::is_read_only, &disk::is_recursive, &disk::is_shifted,
-                                   &disk::is_required};
+constexpr std::string disk::* disk_texts[]{&disk::device,    &disk::directory, &disk::path,
+                                           &disk::host_path, &disk::below,     &disk::node};
+constexpr bool disk::* disk_flags[]{&disk::is_read_only, &disk::is_recursive, &disk::is_shifted,
+                                    &disk::is_required};
 
-constexpr std::string proxy::*proxy_texts[]{
+constexpr std::string proxy::* proxy_texts[]{
     &proxy::device, &proxy::listen, &proxy::connect, &proxy::bind,  &proxy::uid, &proxy::gid,
     &proxy::mode,   &proxy::as_uid, &proxy::as_gid,  &proxy::tells, &proxy::nat};
 
@@ -250,7 +250,7 @@ result<helper_wish> decode_wish(std::string_view message) {
     if (kind == "drive") w.what.drives[first][second] = from.next();
     if (kind == "bound") w.what.bounds.push_back({first, second, from.next()});
   }
-  if (from.is_cut()) return fail(errc::corrupt, "the message to the container helper is cut");
+  if (from.is_cut()) return fail(errc::corrupt, "the message to the container helper is truncated");
   return w;
 }
 

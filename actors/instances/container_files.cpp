@@ -129,14 +129,15 @@ status check_container_identity(const container_identity& who, const container& 
   const auto directory = container_directory(c.data_dir, c.id);
   const bool is_known = !who.cluster.empty();
   if (is_known && (who.cluster != c.cluster || who.instance != c.uuid))
-    return fail(errc::refused, "its files are not on this member: " + directory +
-                                   " holds those of instance " + who.instance + " of cluster " +
-                                   who.cluster);
+    return fail(errc::refused, "the instance's files are not on this member: " + directory +
+                                   " contains the files of instance " + who.instance +
+                                   " of cluster " + who.cluster);
   if (who.generation != c.generation)
-    return fail(errc::refused, "its files are not on this member: " + directory +
-                                   " holds those of generation " + std::to_string(who.generation) +
-                                   ", before it went to another member; " +
-                                   std::to_string(c.generation) + " is wanted");
+    return fail(errc::refused,
+                "the instance's files are not on this member: " + directory +
+                    " contains the files of generation " + std::to_string(who.generation) +
+                    ", from before the instance moved to another member; generation " +
+                    std::to_string(c.generation) + " is required");
   return ok();
 }
 
@@ -206,7 +207,8 @@ status store_start_mark(const std::string& directory, const std::string& tree, i
 status store_run_mark(const std::string& directory, pid_t init) {
   const auto first = mark_of(init);
   const auto monitor = mark_of(parent_of(init));
-  if (!first || !monitor) return fail(errc::refused, "it has ended at once");
+  if (!first || !monitor)
+    return fail(errc::refused, "the container exited immediately after starting");
   const auto before = load_run_mark(directory).value_or(run_mark{});
   return storage::write_passing_file(directory + run_name,
                                      "boot: " + boot_id() + "\ninit: " + text_of(*first) +
@@ -223,7 +225,7 @@ life life_of(const run_mark& what) {
 }
 
 result<container_lock> container_lock::take(const std::string& directory, when_held what) {
-  if (directory.empty()) return fail(errc::not_found, "there is no folder to lock");
+  if (directory.empty()) return fail(errc::not_found, "the directory to lock does not exist");
   const auto path = directory + lock_name;
   const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (fd < 0)
@@ -234,11 +236,11 @@ result<container_lock> container_lock::take(const std::string& directory, when_h
     if (errno != EINTR)
       return fail(errno == EWOULDBLOCK ? errc::busy : errc::refused,
                   "cannot lock " + path + ": " + std::strerror(errno));
-  struct stat held {};
-  struct stat there {};
+  struct stat held{};
+  struct stat there{};
   if (::fstat(fd, &held) != 0 || ::stat(path.c_str(), &there) != 0 || held.st_ino != there.st_ino ||
       held.st_dev != there.st_dev)
-    return fail(errc::not_found, directory + " has gone while it was waited for");
+    return fail(errc::not_found, directory + " was removed while waiting for its lock");
   return lock;
 }
 

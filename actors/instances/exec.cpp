@@ -157,7 +157,7 @@ result<exec_process> begin_exec(const instance_driver& driver, const container& 
                           columns, rows)
           : make_pipe(child.in, p.in, false) && make_pipe(p.out, child.out, true) &&
                 make_pipe(p.err, child.err, true);
-  if (!made) return fail(errc::unavailable, "no pipe or terminal could be made");
+  if (!made) return fail(errc::unavailable, "failed to create a pipe or terminal for the command");
   if (termios how{}; c.is_machine && what.with_terminal && ::tcgetattr(child.in, &how) == 0) {
     ::cfmakeraw(&how);  // the terminal that edits lines is inside
     ::tcsetattr(child.in, TCSANOW, &how);

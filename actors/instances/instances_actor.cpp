@@ -202,7 +202,7 @@ void abandon(const instances_settings& with, const instance& row) {
   container c;
   c.data_dir = with.data_dir;
   c.id = row.head.id;
-  with.log("instance " + row.name + " belongs to another member now: it is stopped here");
+  with.log("instance " + row.name + " now belongs to another member: stopping it on this member");
   if (auto stopped = with.driver->stop(c, true, 0); !stopped) with.log(stopped.error().detail);
 }
 
@@ -236,7 +236,7 @@ void remove_stranger(self_pointer self, object_id id) {
   const auto me = with.acting();
   if (!me) return;
   if (me->view->is_referred<instance>(by_id(table::instance, id))) return;
-  with.log(container_name(id) + " has no record: its files go to the trash");
+  with.log(container_name(id) + " has no database record: moving its files to the trash");
   orders::remove all;
   all.last.head.id = id;
   take_order(self, own_order(std::move(all), {table::instance, {}, id}));
@@ -248,7 +248,7 @@ void note_size(self_pointer self, const acting_member& me, const std::string& po
   const auto row = me.view->by_name<storage_pool>({}, pool);
   if (held || !row || !self->state.unheld.insert(pool).second) return;
   const auto& why = held.error().detail;
-  self->state.with->log("storage pool " + pool + ": a size has no effect: " + why);
+  self->state.with->log("storage pool " + pool + ": size limits are not enforced: " + why);
   (void)self->state.with
       ->write(raise_warning{size_unheld, me.self, key_of(*row), why, severity::low}, {},
               "reconcile")
@@ -314,7 +314,9 @@ std::optional<acting_member> certain_member(instances_state& state) {
   auto me = with.acting();
   if (me && as(*me) == state.looked_as) return me;
   if (!state.looked_as.empty() && !state.known.empty())
-    with.log("this server does not act as the member that it was: containers here are left alone");
+    with.log(
+        "this server is no longer the cluster member that it was: its containers here are left "
+        "alone");
   state.looked_as.clear();
   for (auto& [id, m] : state.known) m.absent_since_ms = 0;
   if (!me || !with.readable()) return std::nullopt;  // the records may be old
@@ -327,8 +329,9 @@ std::optional<acting_member> certain_member(instances_state& state) {
 void note_strangers(const instances_state& state, const situation& now) {
   for (const auto& [id, m] : state.known)
     if (m.absent_since_ms == now.now_ms)
-      state.with->log(container_name(id) +
-                      " has no record: it is left alone for a minute, in case one comes");
+      state.with->log(
+          container_name(id) +
+          " has no record: it is left alone for one minute in case its database record arrives");
 }
 
 /// Sooner where a disk is nearly full. One at a time: there may be much to remove.

@@ -100,12 +100,12 @@ status end_running(const std::string& data_dir, const std::vector<running_contai
       begin_kill(r.init, SIGKILL);
       if (!wait_until_ended(r.init, end_time_ms))
         return fail(errc::refused,
-                    "container " + r.name + " does not end: process " + std::to_string(r.init.pid));
+                    "container " + r.name + " did not exit: process " + std::to_string(r.init.pid));
     }
     if (wait_until_ended(r.monitor, end_time_ms)) continue;
     begin_kill(r.monitor, SIGKILL);
     if (!wait_until_ended(r.monitor, end_time_ms))
-      return fail(errc::refused, "the monitor of container " + r.name + " does not end: process " +
+      return fail(errc::refused, "the monitor of container " + r.name + " did not exit: process " +
                                      std::to_string(r.monitor.pid));
   }
   for (const auto& r : all) remove_cgroups(data_dir, container_of_name(r.name));

@@ -53,7 +53,8 @@ result<fs::path> put_into(const std::string& data_dir, const fs::path& trash, co
                           const std::string& name) {
   std::error_code failed;
   fs::create_directories(trash, failed);
-  if (failed) return fail(errc::refused, "cannot make " + trash.string() + ": " + failed.message());
+  if (failed)
+    return fail(errc::refused, "cannot create " + trash.string() + ": " + failed.message());
   ::chmod(trash.c_str(), 0700);
   const auto stem = name + "." + std::to_string(storage::running_s(data_dir));
   auto to = trash / stem;
@@ -226,8 +227,8 @@ status move_to_trash(const std::string& data_dir, object_id id) {
     real = pool_directory(data_dir, pool, id);
     trash = fs::path(data_dir) / "storage-pools" / pool / "trash";
     if (!fs::exists(real, failed))
-      return fail(errc::refused, "its files are not in the storage pool \"" + pool +
-                                     "\" now: is the pool mounted on this member?");
+      return fail(errc::refused, "the instance's files are missing from the storage pool \"" +
+                                     pool + "\": is the pool mounted on this member?");
   }
   if (const auto mounts = mounts_below(real.string()); !mounts.empty())
     return fail(errc::refused, mounts.back() + " is still mounted");

@@ -180,7 +180,8 @@ public:
     if (what_.is_own)
       if (auto fresh = with_.readable(); !fresh) return fresh;
     const auto me = with_.acting();
-    if (!me) return fail(errc::unavailable, "this server does not act as a member now");
+    if (!me)
+      return fail(errc::unavailable, "this server is not currently an active cluster member");
     const auto& view = me->view;
     self_ = me->self;
     const bool is_removal = std::holds_alternative<orders::remove>(what_.what);
@@ -194,7 +195,7 @@ public:
         return ok();  // it was ephemeral
       if (!row) return fail(errc::not_found, "Instance not found");
       if (row->owner != self_)
-        return fail(errc::refused, "The instance lives on another member by now; try again");
+        return fail(errc::refused, "The instance was moved to another cluster member; try again");
       row_ = *std::move(row);
       if (awaits_promotion(row_) && !orders::is_one_of<orders::stop, orders::tidy>(what_.what))
         return needs_promotion(row_);
@@ -204,9 +205,9 @@ public:
     images_ = home_of(*view, row_.head.project, "images");
     if (is_of_another(box_) && is_removal) return ok();
     if (is_of_another(box_) && !orders::is_one_of<orders::create, orders::start>(what_.what))
-      return fail(errc::refused, "its files are not on this member: those in " +
+      return fail(errc::refused, "the instance's files are not on this member: the files in " +
                                      container_directory(with_.data_dir, row_.head.id) +
-                                     " are of another instance");
+                                     " belong to another instance");
     auto done = std::visit(*this, what_.what);
     if (box_.is_machine) machines::report_outcomes(with_, row_, box_);
     return done;
@@ -217,7 +218,8 @@ private:
   status freeze_all(const std::vector<row_key>& others, std::vector<container>& still) {
     std::vector<instance> all{row_};
     const auto me = with_.acting();
-    if (!me) return fail(errc::unavailable, "this server does not act as a member now");
+    if (!me)
+      return fail(errc::unavailable, "this server is not currently an active cluster member");
     for (const auto& key : others)
       if (auto row = me->view->row<instance>(key.project, key.id)) all.push_back(*std::move(row));
     for (const auto& row : all) {
@@ -241,9 +243,11 @@ private:
         !machines::has_incoming(container_directory(with_.data_dir, row_.head.id)))
       return false;
     const auto me = with_.acting();
-    auto woken = me ? with_.admit(*me->view, row_) : fail(errc::unavailable, "it is no member");
+    auto woken = me ? with_.admit(*me->view, row_)
+                    : fail(errc::unavailable, "this server is not an active cluster member");
     if (woken) woken = driver().start(box_);
-    if (!woken) with_.log("instance " + row_.name + " does not go on: " + woken.error().detail);
+    if (!woken)
+      with_.log("instance " + row_.name + " could not be resumed: " + woken.error().detail);
     return woken.ok();
   }
 
@@ -254,7 +258,7 @@ private:
     const auto me = with_.acting();
     const auto now = me ? me->view->row<instance>(row_.head.project, row_.head.id) : std::nullopt;
     if (now && now->generation == row_.generation) return ok();
-    return fail(errc::refused, "The instance lives on another member by now; try again");
+    return fail(errc::refused, "The instance was moved to another cluster member; try again");
   }
 
   /// A copy has what its source has of it.
@@ -269,7 +273,8 @@ private:
   }
   status begin() {
     const auto me = with_.acting();
-    if (!me) return fail(errc::unavailable, "this server does not act as a member now");
+    if (!me)
+      return fail(errc::unavailable, "this server is not currently an active cluster member");
     if (auto may = with_.admit(*me->view, row_); !may) return may;
     hold_volumes();
     keep_before_start(*me);
@@ -327,7 +332,8 @@ private:
   /// Networks that are the same on all members give theirs by the log.
   status take_leases() {
     auto me = with_.acting();
-    if (!me) return fail(errc::unavailable, "this server does not act as a member now");
+    if (!me)
+      return fail(errc::unavailable, "this server is not currently an active cluster member");
     if (!state::has_leases(*me->view, row_)) {
       if (auto noted = note_held_addresses(*me->view); !noted) return noted;
       const auto given = with_.write(lease_addresses{key_of(row_)}, what_.who, what_.trace);
@@ -344,7 +350,8 @@ private:
     if (due && !*due) return;
     auto kept = due ? ok() : status(due.error());
     if (kept) kept = take_snapshot(subject_, **std::move(due));
-    if (!kept) with_.log("instance " + row_.name + ": no snapshot: " + kept.error().detail);
+    if (!kept)
+      with_.log("instance " + row_.name + ": failed to create a snapshot: " + kept.error().detail);
   }
   /// One that has just come is held to no size yet.
   void hold_volumes() { volumes::hold_volumes_of(state_of(with_), with_.data_dir, key_of(row_)); }
@@ -352,7 +359,8 @@ private:
   status start_again(const char* action) {
     if (row_.wanted == power::stopped) return ok();
     if (is_out_of_service())
-      return fail(errc::busy, "this member counts as lost: others may be starting it");
+      return fail(errc::busy,
+                  "this member is considered lost: another member may be starting the instance");
     auto started = begin();
     // An earlier build has started it, and did not note how it is found.
     if (started || driver().pid_of(row_.head.id) != 0) {

@@ -25,7 +25,7 @@ constexpr auto absent_least = std::chrono::minutes(1);
 /// @errors errc::refused: a newer build has made the row
 result<const pool_driver*> driver_of(const keeper_settings& with, const object& row) {
   if (const auto* known = find_driver(with.pools, kind_of(row))) return known;
-  return fail(errc::refused, "this version of the server knows no storage driver \"" +
+  return fail(errc::refused, "this version of the server does not support the storage driver \"" +
                                  std::string(kind_of(row)) + "\"");
 }
 
@@ -52,7 +52,7 @@ private:
   /// What is lost is written again at a later look.
   void write(command_body what) {
     if (auto said = with_.write(std::move(what)); !said)
-      with_.log("a report on pools was not taken: " + said.error().detail);
+      with_.log("Failed to report the status of storage pools: " + said.error().detail);
   }
 
   situation situation_now(bool is_first) {
@@ -172,7 +172,7 @@ private:
     }
     state_.failed[key] = version;
     const auto& why = chosen.error().detail;
-    with_.log(std::string(name_of(row)) + " cannot be made here: " + why);
+    with_.log(std::string(name_of(row)) + " cannot be created on this member: " + why);
     if (part == parts.end() || part->second.version < version || part->second.reason != why)
       report(key, version, part_state::errored, why, {});
   }
@@ -187,11 +187,11 @@ private:
     const auto gone = how && !stays ? (*how)->remove(w) : ok();
     if (!gone && is_strange_pool) {
       with_.log("the storage pool " + w.name +
-                " of an earlier cluster stays: " + gone.error().detail);
+                " of an earlier cluster could not be removed: " + gone.error().detail);
       state_.made->forget(key);
     } else if (!gone) {
       state_.failed[key] = 0;
-      with_.log(w.name + " cannot be removed here: " + gone.error().detail);
+      with_.log(w.name + " cannot be removed from this member: " + gone.error().detail);
     } else {
       state_.made->forget(key);
     }

@@ -243,7 +243,7 @@ void link_driver::dial() {
     }
     caf::anon_send(self, how);
   });
-  if (!begun) on_dialled({nullptr, false, false, "no thread can be had to dial it"});
+  if (!begun) on_dialled({nullptr, false, false, "failed to start a thread for the connection"});
 }
 
 void link_driver::on_failed(bool was_reached) {
@@ -406,7 +406,7 @@ void link_driver::on_message(const flat& message) {
   auto m = codec::decode_link_message(message.words);
   if (!m) return close_session("damaged message");
   if (m->session != session_->number()) return;
-  if (!session_->take(*m, message.words.size_bytes())) return close_session("out of order");
+  if (!session_->take(*m, message.words.size_bytes())) return close_session("message out of order");
   with_.board->last_heard = steady::now().time_since_epoch().count();
   with_.board->is_rarely_heard = is_patient_;
   with_.board->is_doubted = false;

@@ -37,7 +37,7 @@ void probe_client(caf::io::broker* self, const std::shared_ptr<tls::stream>& str
                   std::shared_ptr<std::promise<result<codec::probe_report>>> answer) {
   const auto then = [self, deadline, answer](const caf::actor& remote) {
     if (!remote) {
-      answer->set_value(fail(errc::unavailable, "the member offers no probe"));
+      answer->set_value(fail(errc::unavailable, "the member does not support the probe"));
       return self->quit();
     }
     self->request(remote, deadline, caf::get_atom_v)
@@ -47,12 +47,12 @@ void probe_client(caf::io::broker* self, const std::shared_ptr<tls::stream>& str
               self->quit();
             },
             [self, answer](const caf::error&) {
-              answer->set_value(fail(errc::timed_out, "the probe did not answer in time"));
+              answer->set_value(
+                  fail(errc::timed_out, "timed out waiting for a response to the probe"));
               self->quit();
             });
   };
-  basp_connect(
-      self, stream, deadline, [] {}, then);
+  basp_connect(self, stream, deadline, [] {}, then);
 }
 
 }  // namespace
@@ -96,7 +96,7 @@ result<codec::probe_report> ask_probe(std::shared_ptr<tls::stream> stream,
   auto future = answer->get_future();
   system.middleman().spawn_broker(probe_client, stream, deadline, answer);
   if (future.wait_for(deadline) != std::future_status::ready)
-    return fail(errc::timed_out, "the probe did not answer in time");
+    return fail(errc::timed_out, "timed out waiting for a response to the probe");
   return future.get();
 }
 

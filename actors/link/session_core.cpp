@@ -12,20 +12,22 @@ bool is_other_epoch(const codec::hello& own, const codec::hello& theirs) {
 status check_hello(const codec::hello& own, const codec::hello& theirs, member_id authenticated,
                    incarnation seen) {
   if (theirs.member != authenticated)
-    return fail(errc::forbidden, "the hello names member " + std::to_string(theirs.member.value) +
-                                     ", the certificate is that of member " +
+    return fail(errc::forbidden, "the handshake names member " +
+                                     std::to_string(theirs.member.value) +
+                                     ", but the certificate belongs to member " +
                                      std::to_string(authenticated.value));
-  if (theirs.member == own.member) return fail(errc::forbidden, "a member does not link to itself");
+  if (theirs.member == own.member)
+    return fail(errc::forbidden, "a member cannot connect to itself");
   if (theirs.cluster_uuid != own.cluster_uuid)
     return fail(errc::forbidden, "the member belongs to another cluster");
   if (is_other_epoch(own, theirs))
-    return fail(errc::forbidden, "the member is of another epoch: the cluster was recovered");
+    return fail(errc::forbidden, "the member belongs to another epoch: the cluster was recovered");
   if (theirs.protocol_lowest > own.protocol_highest ||
       theirs.protocol_highest < own.protocol_lowest)
-    return fail(errc::forbidden, "the versions of both members have no protocol in common");
+    return fail(errc::forbidden, "the two members have no protocol version in common");
   if (theirs.started < seen)
     return fail(errc::forbidden,
-                "the member has gone back in time: its disk was replaced by an older copy");
+                "the member's state is outdated: its disk was replaced by an older copy");
   return ok();
 }
 

@@ -74,8 +74,8 @@ private:
   result<network_reconciler*> reconciler_for(const std::string& type) {
     const auto* driver = keeper::find_driver(context_.drivers, type);
     if (!driver)
-      return fail(errc::refused,
-                  "this version of the server knows no network type " + in_quotes(type));
+      return fail(errc::refused, "this version of the server does not support the network type " +
+                                     in_quotes(type));
     if (!reconciler_) reconciler_ = driver->create(access().data_dir, context_.encryption);
     return reconciler_.get();
   }
@@ -124,7 +124,8 @@ private:
 
   bool write(command_body command) const {
     const auto written = access().write(std::move(command));
-    if (!written) access().log("Failed to report on a network: " + written.error().detail);
+    if (!written)
+      access().log("Failed to report the status of a network: " + written.error().detail);
     return written.ok();
   }
 
@@ -244,12 +245,12 @@ private:
 
   void report_repair(const acting_member& me, const network& row, const std::string& missing,
                      bool may_write) {
-    access().log("network " + row.name + ": " + missing + "; it was made again");
+    access().log("network " + row.name + ": " + missing + "; it was restored");
     const auto now = std::chrono::steady_clock::now();
     if (!may_write || (repair_reported_at_ && now - *repair_reported_at_ < repair_reported_every))
       return;
     repair_reported_at_ = now;
-    if (write(raise_warning{state::mended_network, me.self, key_, missing + "; it was made again",
+    if (write(raise_warning{state::mended_network, me.self, key_, missing + "; it was restored",
                             severity::low}))
       write(settle_warning{state::mended_network, me.self, key_});
   }

@@ -78,7 +78,7 @@ result<codec::join_accepted> node::accept_join(const codec::join_request& asked,
     if (m.join_secret_hash == b.secret_hash && m.fingerprint != fingerprint)
       return fail(errc::forbidden,
                   "No matching cluster join operation found: the token was used by the member \"" +
-                      m.name + "\"; make a new one (muster token NAME)");
+                      m.name + "\"; create a new token (muster token NAME)");
   b.value.name = asked.name;
   b.value.address = asked.address;
   b.value.architecture = asked.architecture;
@@ -135,8 +135,8 @@ std::string why_unknown(const join_token& token, const std::string& said) {
   if (!said.ends_with("No matching cluster join operation found")) return {};
   const auto end = ms_of_rfc3339(token.expires_at).value_or(0);
   const bool has_expired = end != 0 && end < wall_ms();
-  return has_expired ? "the token has expired: make a new one (muster token NAME)"
-                     : "the token was replaced or withdrawn: make a new one (muster token NAME)";
+  return has_expired ? "the token has expired: create a new token (muster token NAME)"
+                     : "the token was replaced or revoked: create a new token (muster token NAME)";
 }
 
 /// The cluster has said no, or could never be asked so.
@@ -182,7 +182,7 @@ status node::join_alone(const join_intent& intent, bool was_asked) {
     return asked;
   }
   auto accepted = load_accepted(with_.data_dir);
-  MUSTER_ENSURE(accepted.has_value(), "what was accepted was stored");
+  MUSTER_ENSURE(accepted.has_value(), "the accepted join must have been stored");
   return take_over(*accepted);
 }
 
@@ -275,10 +275,11 @@ status node::ask_to_join(const join_intent& intent, const join_token& token) {
     auto answer = tls::ask(**stream, ask, {deadline, 1u << 20, {}});
     if (!answer) return answer.error();
     if (answer->status == 504)
-      return fail(errc::unknown_outcome, "the cluster does not know yet whether the join happened");
+      return fail(errc::unknown_outcome,
+                  "the cluster does not know yet whether the join was committed");
     if (answer->status == 503) {
       busy = fail(errc::unavailable,
-                  "the cluster cannot take a member now: " + error_text(answer->body));
+                  "the cluster cannot accept a new member now: " + error_text(answer->body));
       continue;
     }
     if (answer->status == 403) {
@@ -331,8 +332,8 @@ status node::take_over(const codec::join_accepted& accepted) {
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
   return fail(errc::timed_out,
-              "the join is committed, but this server has not heard of it from the leader yet; it "
-              "goes on by itself");
+              "the join is committed, but the leader has not replicated it to this server yet; the "
+              "join goes on by itself");
 }
 
 void node::finish_join_if_applied() {
@@ -354,7 +355,7 @@ void node::resume_join(const join_intent& intent) {
       auto joined = join_alone(intent, true);
       one_at_a_time.unlock();
       if (joined || is_no(joined.error().code) || is_clustered()) {
-        with_.log(joined ? "the join was finished" : "the join ended: " + joined.error().detail);
+        with_.log(joined ? "the join was completed" : "the join failed: " + joined.error().detail);
         return;
       }
       for (int i = 0; i < 20 && !stopping_; ++i)

@@ -52,7 +52,8 @@ result<join_token> decode_join_token(std::string_view pasted) {
   if (!json) return bad("it is not base64");
   simdjson::dom::parser parser;
   simdjson::dom::object object;
-  if (parser.parse(*json).get(object) != simdjson::SUCCESS) return bad("it holds no JSON object");
+  if (parser.parse(*json).get(object) != simdjson::SUCCESS)
+    return bad("it contains no JSON object");
   join_token t;
   t.server_name = text_at(object, "server_name");
   t.client_name = text_at(object, "client_name");
@@ -66,9 +67,9 @@ result<join_token> decode_join_token(std::string_view pasted) {
       if (address.get(value) == simdjson::SUCCESS) t.addresses.emplace_back(value);
     }
   if (t.server_name.empty() && t.client_name.empty()) return bad("it names no server");
-  if (t.addresses.empty()) return bad("it holds no address");
-  if (t.secret.empty()) return bad("it holds no secret");
-  if (t.fingerprint.empty()) return bad("it holds no fingerprint");
+  if (t.addresses.empty()) return bad("it contains no address");
+  if (t.secret.empty()) return bad("it contains no secret");
+  if (t.fingerprint.empty()) return bad("it contains no fingerprint");
   return t;
 }
 

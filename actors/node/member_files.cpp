@@ -58,7 +58,7 @@ result<std::optional<storage::identity>> find_identity(const std::string& data_d
   if (!is_there(identity) && !is_there(raft)) return std::optional<storage::identity>{};
   if (!is_there(identity) || !is_there(raft))
     return fail(errc::corrupt,
-                data_dir + " holds " + (is_there(raft) ? "a raft log" : "an identity") +
+                data_dir + " contains " + (is_there(raft) ? "a raft log" : "an identity") +
                     " without " + (is_there(raft) ? "an identity" : "its raft log") +
                     ": restore the missing part, or empty the directory and join again");
   auto who = storage::load_identity(identity);

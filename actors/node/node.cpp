@@ -20,8 +20,8 @@ namespace {
 
 failure blocked_failure() {
   return fail(errc::unavailable,
-              "The cluster acts at a level that this build does not know: this member needs "
-              "updating to a newer version. Nothing was changed; ask another member");
+              "The cluster runs at a feature level that this build does not support: this member "
+              "needs updating to a newer version. Nothing was changed; use another member");
 }
 
 requestor system_requestor() { return {"", "", ""}; }
@@ -35,7 +35,9 @@ result<T> wait_for(clock::time_point deadline,
   auto answer = promise->get_future();
   ask([promise](result<T> r) { promise->set_value(std::move(r)); });
   if (answer.wait_until(deadline + std::chrono::seconds(1)) != std::future_status::ready)
-    return fail(errc::unknown_outcome, "no answer in time; look before you repeat it");
+    return fail(
+        errc::unknown_outcome,
+        "timed out waiting for the result; check whether the change was applied before you retry");
   return answer.get();
 }
 
@@ -434,8 +436,8 @@ void node::keep_house() {
 void node::show_standing(bool is_condemned) {
   is_condemned_ = is_condemned;
   with_.log(is_condemned ? raft::condemned_failure().detail
-                         : "the leader's state has taken the place of the wrong one; this member "
-                           "serves again");
+                         : "the diverged state was replaced with the leader's state; this member "
+                           "serves requests again");
 }
 
 std::optional<failure> node::barred() const {
@@ -445,8 +447,8 @@ std::optional<failure> node::barred() const {
   if (is_condemned_) return raft::condemned_failure();
   if (is_superseded_)
     return fail(errc::unavailable,
-                "The cluster was recovered without this member: nothing counts here any more. Stop "
-                "it, run `muster reset --data-dir " +
+                "The cluster was recovered without this member, so its state is obsolete. Stop it, "
+                "run `muster reset --data-dir " +
                     with_.data_dir + " --yes`, and let it join again (`muster token " + name() +
                     " --replace` on a member of the cluster)");
   return std::nullopt;

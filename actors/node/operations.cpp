@@ -125,7 +125,7 @@ result<operation> operations::start(operation what, std::function<status(handle&
     const std::lock_guard guard(lock_);
     --running_of(what.is_exec);
     all_.erase(what.uuid);
-    return fail(errc::busy, "no thread can be had for the operation; try again");
+    return fail(errc::busy, "failed to start a thread for the operation; try again");
   }
   return what;
 }

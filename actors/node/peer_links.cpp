@@ -29,7 +29,7 @@ result<tls::way> node::way_to(const member& to, clock::time_point deadline) cons
   const auto facts = r ? (*r)->facts() : nullptr;
   const auto* noted = facts ? facts->find(to.id()) : nullptr;
   if (!is_heard && noted && noted->is_offline)
-    return fail(errc::unavailable, "it has been offline for a while");
+    return fail(errc::unavailable, "the member is offline");
   auto stream = is_heard ? kept_.take(who) : nullptr;
   if (stream) return tls::way(std::move(stream), kept_, who);
   auto fresh = dial_member(to.address, to.fingerprint, deadline);
@@ -42,7 +42,8 @@ result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
   while (!now() && !timeouts.stop.stop_requested() && clock::now() < timeouts.reached_by)
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   if (const auto r = now(); !r) return r.error();
-  if (identity_.is_excluded()) return fail(errc::unavailable, "this server is excluded");
+  if (identity_.is_excluded())
+    return fail(errc::unavailable, "this server is excluded from the cluster");
   tls::dial_options with;
   with.host_port = to.address;
   with.server_name = tls::member_name;
@@ -96,7 +97,8 @@ void node::note_epoch(const link::peer& of, const codec::hello& own, const codec
                      "On it: `muster reset`; then `muster token " +
                      of.name + " --replace` on this member, and let it join again");
   with_.log("the cluster was recovered twice: here, on " + name() + ", and on " + of.name +
-            ". They stay apart. Keep one of them, `muster reset` the other and let it join again");
+            ". The two clusters stay separate. Keep one of them, run `muster reset` on the other "
+            "and let it join again");
 }
 
 bool node::shows_known_certificate() const {
@@ -112,11 +114,11 @@ void node::note_refusal(const link::peer& by) {
     if (++refused_by_[by.id] != limits::refusals_unsaid) return;
   }
   if (!shows_known_certificate())
-    return with_.log(by.name + " does not let this member in: server.crt in " + with_.data_dir +
-                     " is not the one that the cluster knows. Put the old server.crt and "
-                     "server.key back, and restart it");
+    return with_.log(by.name + " rejects this member: server.crt in " + with_.data_dir +
+                     " is not the certificate that the cluster knows. Restore the old server.crt "
+                     "and server.key, and restart this member");
   with_.log(by.name +
-            " does not let this member in: if it was replaced, run `muster reset --data-dir " +
+            " rejects this member: if this member was replaced, run `muster reset --data-dir " +
             with_.data_dir + " --yes` and let it join again with a new token");
 }
 
@@ -136,7 +138,8 @@ status node::fetch_snapshot(const link::peer& leader, log_index offered,
   const auto log = [&](const std::string& text) { with_.log(leader.name + ": " + text); };
   auto done =
       snapshots::fetch(snapshots::https_source(dial, stop), with_.data_dir, offered, stop, log);
-  log(done ? "the snapshot is here" : "the snapshot did not come: " + done.error().detail);
+  log(done ? "the Raft snapshot was received"
+           : "Failed to fetch the Raft snapshot: " + done.error().detail);
   return done;
 }
 

@@ -8,7 +8,7 @@ namespace muster::node {
 
 status node::relocate(member_id who, const std::string& address, const requestor& by) {
   if (!is_dialable(address))
-    return fail(errc::bad_request, "that is no address that members can dial");
+    return fail(errc::bad_request, "the address is not one that other members can connect to");
   auto done =
       write(relocate_member{who, address}, by, "address", clock::now() + limits::write_deadline);
   return done ? ok() : status(done.error());
@@ -41,7 +41,7 @@ status node::announce_to_any() {
   if (auto alone = identity_.check_recorded_address(*local_view()); !alone) return alone;
   if (const auto r = now(); r && (*r)->board().raft.leader)
     return relocate(self(), address(), {name(), "cluster", address()});
-  status told = fail(errc::unavailable, "no member is reached");
+  status told = fail(errc::unavailable, "no cluster member could be reached");
   for (const auto& m : local_view()->all<member>()) {
     if (stopping_ || m.id() == self()) continue;
     told = announce_to(m);
@@ -82,7 +82,7 @@ void node::announce_until_known() {
     if (!told && told.error().code == errc::conflict && !identity_.is_excluded() &&
         !std::exchange(is_said, true))
       with_.log("the address " + address() +
-                " is still that of another member: " + told.error().detail);
+                " is still in use by another member: " + told.error().detail);
     for (int i = 0; i < 10 && !stopping_ && !is_known_here(); ++i)
       std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }

@@ -303,10 +303,11 @@ bool runtime::replay() {
       });
   if (!has_ended)
     log_line(log_part::state, log_level::warning,
-             "a minute after its start this member has applied its log up to entry " +
+             "one minute after starting, this member has applied its Raft log up to entry " +
                  std::to_string(view()->applied().value) + " of " +
                  std::to_string(replays_to_.value) +
-                 "; it goes on with that while it serves. See whether its disk is slow");
+                 "; it continues to apply the log while serving requests. Check whether its disk "
+                 "is slow");
   refresh_members();
   return true;
 }
@@ -338,7 +339,7 @@ void runtime::fetch(member_id leader, const raft::snapshot_meta& offered) {
   fetching_ = std::jthread(
       [this, leader, offered, raft = raft_, applier = applier_](const std::stop_token& stop) {
         const auto from = find_peer(leader);
-        status fetched = fail(errc::not_found, "the leader is not known here");
+        status fetched = fail(errc::not_found, "this member does not know the leader");
         if (from) {
           const std::lock_guard alone(incoming_lock_);
           fetched = with_.fetch_snapshot(*from, offered.index, stop);
@@ -372,10 +373,10 @@ void runtime::begin_write(command_body body, const requestor& who, const std::st
                           clock::time_point deadline, raft::write_answer answer) {
   counts().writes_submitted.fetch_add(1, std::memory_order_relaxed);
   if (const auto needed = codec::level_of(body); needed > std::max(facts()->level, 1U))
-    return answer(
-        fail(errc::unavailable, "the cluster acts at level " + std::to_string(facts()->level) +
-                                    ", and this needs level " + std::to_string(needed) +
-                                    ": bring all members to the newest build and try again"));
+    return answer(fail(errc::unavailable,
+                       "the cluster runs at feature level " + std::to_string(facts()->level) +
+                           ", but this request needs level " + std::to_string(needed) +
+                           ": upgrade all members to the newest build and try again"));
   command c{{with_.who.member, with_.who.started, 0}, who, trace, std::move(body)};
   if (who.protocol == "tls" && facts()->level < levels::sixth) {
     auto older = state::principal_before_upgrade(*view(), who, c.body);

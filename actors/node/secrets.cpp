@@ -39,7 +39,7 @@ std::string derive_key(std::string_view key_pem) {
                     EVP_PKEY_CTX_set1_hkdf_key(c.get(), u8(key_pem), length(key_pem)) == 1 &&
                     EVP_PKEY_CTX_add1_hkdf_info(c.get(), u8(purpose), length(purpose)) == 1 &&
                     EVP_PKEY_derive(c.get(), u8(key), &size) == 1;
-  MUSTER_ENSURE(good, "a key cannot be derived");
+  MUSTER_ENSURE(good, "failed to derive a key");
   return key;
 }
 
@@ -47,7 +47,7 @@ std::string derive_key(std::string_view key_pem) {
 
 std::string random_bytes(std::size_t count) {
   std::string bytes(count, '\0');
-  MUSTER_ENSURE(RAND_bytes(u8(bytes), length(bytes)) == 1, "no random bytes");
+  MUSTER_ENSURE(RAND_bytes(u8(bytes), length(bytes)) == 1, "failed to generate random bytes");
   return bytes;
 }
 
@@ -90,14 +90,14 @@ std::string seal(std::string_view secret, std::string_view key_pem) {
       EVP_EncryptUpdate(c.get(), u8(body), &n, u8(secret), length(secret)) == 1 &&
       EVP_EncryptFinal_ex(c.get(), u8(body) + n, &n) == 1 &&
       EVP_CIPHER_CTX_ctrl(c.get(), EVP_CTRL_GCM_GET_TAG, tag_bytes, tag.data()) == 1;
-  MUSTER_ENSURE(good, "a secret cannot be sealed");
+  MUSTER_ENSURE(good, "failed to encrypt a secret");
   return base64(nonce + tag + body);
 }
 
 result<std::string> unseal(std::string_view sealed, std::string_view key_pem) {
   auto bytes = unbase64(sealed);
   if (!bytes || bytes->size() < nonce_bytes + tag_bytes)
-    return fail(errc::corrupt, "a sealed secret is damaged");
+    return fail(errc::corrupt, "an encrypted secret is damaged");
   const auto key = derive_key(key_pem);
   const auto nonce = bytes->substr(0, nonce_bytes);
   auto tag = bytes->substr(nonce_bytes, tag_bytes);
@@ -110,7 +110,7 @@ result<std::string> unseal(std::string_view sealed, std::string_view key_pem) {
       EVP_DecryptUpdate(c.get(), u8(secret), &n, u8(body), length(body)) == 1 &&
       EVP_CIPHER_CTX_ctrl(c.get(), EVP_CTRL_GCM_SET_TAG, tag_bytes, tag.data()) == 1 &&
       EVP_DecryptFinal_ex(c.get(), u8(secret) + n, &n) == 1;
-  if (!good) return fail(errc::corrupt, "a secret was sealed under another cluster key");
+  if (!good) return fail(errc::corrupt, "a secret was encrypted with a different cluster key");
   return secret;
 }
 

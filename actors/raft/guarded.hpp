@@ -18,7 +18,7 @@ void stop_on_exception(Self* self, const char* who, stop_member stop) {
     } catch (const std::exception& e) {
       stop(fail(errc::corrupt, std::string(who) + ": " + e.what()));
     } catch (...) {
-      stop(fail(errc::corrupt, std::string(who) + ": an exception of an unknown kind"));
+      stop(fail(errc::corrupt, std::string(who) + ": an exception of an unknown type"));
     }
     return caf::exit_reason::unhandled_exception;
   });

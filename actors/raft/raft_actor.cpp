@@ -303,8 +303,8 @@ void driver::on_submit(member_id peer, const codec::submit& s) {
     return refuse(fail(errc::too_large, "the object is too large"));
   if (auto readable = codec::decode_command(s.command); !readable)
     return refuse(fail(errc::bad_request,
-                       "the leader cannot read the command: members of "
-                       "different builds, or a damaged one"));
+                       "the leader cannot decode the command: the members run different builds, or "
+                       "the command is damaged"));
   if (const auto tag = writes_.take_over(peer, s.tag, look_out(), orders_))
     return step(propose{*tag, s.command, peer});
   carry_orders();

@@ -55,8 +55,8 @@ std::string role_keeper::reason_of(const standing& m, const std::string& role,
   if (role == "leader") return "elected in term " + std::to_string(term);
   if (const auto at = planned_.find(m.id); at != planned_.end() && at->second.first == role)
     return at->second.second;
-  if (m.role == "leader") return "another member leads since term " + std::to_string(term);
-  return m.role.empty() ? "it has joined" : "an earlier leader decided so";
+  if (m.role == "leader") return "another member is the leader since term " + std::to_string(term);
+  return m.role.empty() ? "it has joined" : "assigned by an earlier leader";
 }
 
 }  // namespace muster::roles

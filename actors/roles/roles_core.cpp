@@ -30,7 +30,7 @@ std::ptrdiff_t count_in(const chosen& all, const std::string& domain) {
 
 /// Why somebody has lost its place.
 std::string state_of(const candidate* lost) {
-  if (!lost) return "which is no member any more";
+  if (!lost) return "which is no longer a member";
   return lost->is_leaving ? "which is stopping" : "which is offline";
 }
 
@@ -141,7 +141,7 @@ private:
         return c->id != leader_ && count_in(voters_, c->failure_domain) > 1;
       });
       if (!free || crowded == voters_.rend()) return;
-      reasons_[free->id] = "voters are spread: failure domain " + free->failure_domain +
+      reasons_[free->id] = "spreading voters: failure domain " + free->failure_domain +
                            " had none, " + (*crowded)->failure_domain + " has another";
       reasons_[(*crowded)->id] = reasons_[free->id];
       *crowded = free;
@@ -176,7 +176,7 @@ private:
       else if (why.empty() && !m.is_online)
         why = "it is offline";
       else if (why.empty())
-        why = "others have all places: " + std::to_string(c.next.voters.size()) + " voters, " +
+        why = "all roles are filled: " + std::to_string(c.next.voters.size()) + " voters, " +
               std::to_string(c.next.standbys.size()) + " stand-bys";
       c.reasons[m.id] = why;
     }
@@ -197,7 +197,7 @@ private:
       if (replaces && (!from || !works(*from)))
         why = "in place of " + (from ? from->name : "a member") + ", " + state_of(from);
       else
-        why = "a place is free: up to " + std::to_string(most) + " " + what + " are wanted";
+        why = "a role was vacant: up to " + std::to_string(most) + " " + what + " are wanted";
     }
   }
 

@@ -88,7 +88,7 @@ result<placement> scheduler::choose(const placement_order& order) {
   const auto& what = order.what;
   if (!order.leader_cannot && !with_.leads()) {
     taken_.settle_all();
-    return fail(errc::not_leader, "this member does not lead");
+    return fail(errc::not_leader, "this member is not the leader");
   }
   if (what.is_given_up) {
     taken_.settle(what.project, what.name);

@@ -35,13 +35,13 @@ constexpr std::array rule_texts{"offline",
                                 "not in the group",
                                 "not in a group of the project",
                                 "architecture",
-                                "its storage pool is not there",
+                                "its storage pool is not available",
                                 "not the target",
                                 "its placement group forbids it",
                                 "too little memory or disk",
-                                "it is there",
+                                "the instance is already there",
                                 "its disk is full",
-                                "runs no virtual machines",
+                                "cannot run virtual machines",
                                 "no KVM",
                                 "its volume or port is not available"};
 
@@ -210,13 +210,13 @@ std::string difference(const verdict& first, const verdict& second, bool of_firs
                                           : "fewer of the placement group";
   if (first.full != second.full) {
     if (of_first) return "least full";
-    if (second.full == unknown_full) return "how full it is is not known";
+    if (second.full == unknown_full) return "usage unknown";
     return std::to_string((second.full + 9) / 10) + " % full";
   }
   if (first.instances != second.instances)
     return of_first ? "fewest instances"
                     : std::to_string(second.instances - first.instances) + " more";
-  return of_first ? "first of the best" : "as good";
+  return of_first ? "first among equals" : "equally suitable";
 }
 
 }  // namespace
@@ -287,7 +287,7 @@ std::string told(const placement& p) {
     else if (i > 0)
       add(v.name, difference(p.verdicts.front(), v, false));
     else
-      add(v.name, has_next ? difference(v, p.verdicts[1], true) : "the only one left");
+      add(v.name, has_next ? difference(v, p.verdicts[1], true) : "the only remaining candidate");
   }
   if (p.others) text += "; and " + std::to_string(p.others) + " others";
   return text;

@@ -10,8 +10,8 @@ status check_part(const storage_pool& pool, member_id on) {
   if (pool.across.version == 0) return ok();
   const auto part = pool.across.parts.find(on);
   if (part == pool.across.parts.end() || part->second.version == 0)
-    return fail(errc::unavailable,
-                "The storage pool \"" + pool.name + "\" is not there yet on the chosen member");
+    return fail(errc::unavailable, "The storage pool \"" + pool.name +
+                                       "\" has not been created on the chosen member yet");
   if (part->second.state == part_state::errored)
     return fail(errc::unavailable,
                 "The storage pool \"" + pool.name +

@@ -21,7 +21,7 @@ std::uint32_t length_at(std::string_view bytes) {
   return n;
 }
 
-failure damaged() { return fail(errc::corrupt, "the helper for scriptlets sends no frames"); }
+failure damaged() { return fail(errc::corrupt, "the scriptlet helper sent malformed data"); }
 
 }  // namespace
 

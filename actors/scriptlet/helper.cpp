@@ -20,9 +20,10 @@ constexpr int died_of_memory = 2;  ///< of Go's runtime, also when its stack is 
 
 failure ended(int code) {
   if (code == took_too_long) return fail(errc::timed_out, "time limit exceeded");
-  return fail(errc::unavailable, code == died_of_memory
-                                     ? "it needs too much memory or is nested too deeply"
-                                     : "its process has ended (" + std::to_string(code) + ")");
+  return fail(errc::unavailable,
+              code == died_of_memory
+                  ? "the scriptlet needs too much memory or is nested too deeply"
+                  : "the scriptlet process exited (" + std::to_string(code) + ")");
 }
 
 /// Whether there is something to do before the deadline.
@@ -48,7 +49,7 @@ status helper::start() {
   end();
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
-    return fail(errc::unavailable, "no socket for the helper for scriptlets");
+    return fail(errc::unavailable, "failed to create a socket for the scriptlet helper");
   auto started = instances::spawn_beside("muster-scriptlet", {ends[1], -1, -1});
   ::close(ends[1]);
   if (!started) {

@@ -14,14 +14,14 @@ constexpr int many_frames = 2000;
 constexpr auto run_time_of_many = 750ms;
 constexpr auto send_time_max = 1s;
 
-failure strange() { return fail(errc::corrupt, "the helper for scriptlets says what it may not"); }
+failure strange() { return fail(errc::corrupt, "the scriptlet helper sent an unexpected message"); }
 
 }  // namespace
 
 result<interpreter::lock> interpreter::take_turn() {
   lock turn(lock_, std::defer_lock);
   if (!turn.try_lock_for(turn_time_max))
-    return fail(errc::busy, "other placements keep the scriptlet busy; nothing was done");
+    return fail(errc::busy, "the scriptlet is busy with other placements; nothing was done");
   return turn;
 }
 

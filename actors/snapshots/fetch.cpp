@@ -13,14 +13,14 @@ using storage::incoming_snapshot;
 
 std::string how_much(const incoming_snapshot& in) {
   return std::to_string(in.chunks_here()) + " of " + std::to_string(in.manifest().chunks().size()) +
-         " chunks are here";
+         " chunks received";
 }
 
 /// A chunk that does not come, or comes damaged, is asked for again.
 status take_chunks(const source& from, incoming_snapshot& in, const std::stop_token& stop) {
   int failed = 0;
   while (const auto n = in.next_missing()) {
-    if (stop.stop_requested()) return fail(errc::unavailable, "this member stops");
+    if (stop.stop_requested()) return fail(errc::unavailable, "this member is shutting down");
     const auto content = from.chunk(in.manifest().id(), *n);
     const auto kept = content ? in.keep(*n, *content) : status(content.error());
     if (kept) {
@@ -43,8 +43,8 @@ status go_on(const source& from, const std::string& data_dir, log_index at_least
              const std::stop_token& stop, const std::function<void(const std::string&)>& log) {
   auto in = incoming_snapshot::find(data_dir);
   if (!in || in->manifest().index() < at_least || in->chunks_here() == 0)
-    return fail(errc::not_found, "there is nothing to go on with");
-  log("a snapshot goes on: " + how_much(*in));
+    return fail(errc::not_found, "there is no partial snapshot to resume");
+  log("resuming the Raft snapshot transfer: " + how_much(*in));
   if (auto taken = take_chunks(from, *in, stop); !taken) return taken;
   counts().snapshots_continued.fetch_add(1, std::memory_order_relaxed);
   return in->finish();
@@ -56,11 +56,12 @@ status begin_anew(const source& from, const std::string& data_dir, log_index at_
   if (!bytes) return bytes.error();
   auto what = storage::snapshot_manifest::read(*std::move(bytes));
   if (!what) return what.error();
-  if (what->index() < at_least) return fail(errc::corrupt, "the snapshot is older than its offer");
+  if (what->index() < at_least)
+    return fail(errc::corrupt, "the snapshot is older than the leader announced");
   counts().snapshots_begun.fetch_add(1, std::memory_order_relaxed);
   auto in = incoming_snapshot::begin(data_dir, *std::move(what));
   if (!in) return in.error();
-  log("a snapshot begins: " + how_much(*in));
+  log("starting a Raft snapshot transfer: " + how_much(*in));
   if (auto taken = take_chunks(from, *in, stop); !taken) return taken;
   return in->finish();
 }

@@ -27,8 +27,9 @@ public:
       return fail(errc::unavailable, answer.error().detail);
     }
     if (answer->status == 200) return std::move(answer->body);
-    return fail(answer->status == 404 ? errc::not_found : errc::unavailable,
-                "answered with " + std::to_string(answer->status) + " " + answer->body);
+    return fail(
+        answer->status == 404 ? errc::not_found : errc::unavailable,
+        "the member responded with status " + std::to_string(answer->status) + " " + answer->body);
   }
 
 private:

@@ -73,7 +73,7 @@ group apply_entries(transaction& tx, const applier_settings& with, raft::snapsho
   group g;
   for (const auto& e : entries) {
     if (e.index <= at.index) continue;  // committed before the snapshot that is here came
-    MUSTER_ENSURE(e.index == at.index + 1, "committed entries come in order");
+    MUSTER_ENSURE(e.index == at.index + 1, "committed entries must arrive in order");
     tx.begin(e.index, e.stamp_ms);
     if (e.kind == entry_kind::command && !apply_command(tx, with, e, g)) {
       g.is_blocked = true;
@@ -154,7 +154,7 @@ std::optional<raft::snapshot_meta> install(applier_state& state, log_index offer
   }
   auto store = with.reopen();
   if (!store) return std::nullopt;
-  MUSTER_ENSURE(store->meta().index >= offered, "a snapshot is as new as its offer");
+  MUSTER_ENSURE(store->meta().index >= offered, "a snapshot must be at least as new as its offer");
   with.holder->replace(store);
   with.show_replaced();
   if (const auto row = store->view()->only<cluster>(); row && row->level > with.level) block(with);

@@ -107,8 +107,9 @@ status check_disks(const state_view& s, const object* before, const object& next
     for (const auto& v :
          volumes_named(s, home, value_in(device, "pool"), value_in(device, "source"))) {
       if ((!i || i->owner == v.owner) && !v.content.empty() && !is_for_machines)
-        return fail(errc::bad_request, "The storage volume \"" + v.name + "\" of device \"" + name +
-                                           "\" is a disk: containers have folders only");
+        return fail(errc::bad_request,
+                    "The storage volume \"" + v.name + "\" of device \"" + name +
+                        "\" is a block or ISO volume: containers only support file system volumes");
       if ((!i || i->owner == v.owner) && !server_key_of(s, v).empty())
         return fail(errc::bad_request, "The storage volume \"" + v.name + "\" of device \"" + name +
                                            "\" is used by Incus itself");

@@ -78,9 +78,9 @@ status copy_whole(const fs::path& from, const fs::path& to) {
   std::error_code failed;
   if (fs::exists(from, failed)) return copy_folder(fs::canonical(from, failed), to);
   if (fs::is_symlink(from, failed))
-    return fail(errc::unavailable, "what is in " + from.string() + " cannot be moved: " +
+    return fail(errc::unavailable, "the contents of " + from.string() + " cannot be moved: " +
                                        fs::read_symlink(from, failed).string() +
-                                       " is not there. Is its storage pool in its place?");
+                                       " does not exist. Is its storage pool mounted?");
   if (::mkdir(to.c_str(), 0700) != 0) return no_move(from, std::strerror(errno));
   return storage::sync_directory(to.parent_path());
 }

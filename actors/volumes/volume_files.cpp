@@ -48,7 +48,7 @@ status begin(const place& where, const std::string& cluster) {
       fs::exists(directory, failed) ? result<bool>(true) : storage::make_counted(directory);
   if (!counted) return counted.error();
   if (!*counted) fs::create_directory(directory, failed);
-  if (failed) return fail(errc::refused, "cannot make " + directory + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot create " + directory + ": " + failed.message());
   ::chmod(above.c_str(), passage);
   fault_point("volume.before_identity");
   if (auto known = note_owner(where, cluster, birth); !known) return known;
@@ -88,7 +88,7 @@ status make(const place& where, const std::string& cluster) {
     return room;
   if (auto begun = begin(where, cluster); !begun) return begun;
   if (::mkdir(where.files().c_str(), passage) != 0)
-    return fail(errc::refused, "cannot make " + where.files() + ": " + std::strerror(errno));
+    return fail(errc::refused, "cannot create " + where.files() + ": " + std::strerror(errno));
   ::chmod(where.files().c_str(), passage);
   return storage::sync_directory(where.directory());
 }
@@ -97,7 +97,7 @@ status set_owner(const place& where, const folder_owner& of) {
   const auto files = where.files();
   if (::chown(files.c_str(), of.uid, of.gid) == 0 && ::chmod(files.c_str(), of.mode) == 0)
     return storage::sync_directory(files);
-  return fail(errc::refused, "cannot give " + files + " its owner: " + std::strerror(errno));
+  return fail(errc::refused, "cannot set the owner of " + files + ": " + std::strerror(errno));
 }
 
 std::string disk_in(const place& where) { return where.files() + "/disk"; }
@@ -106,7 +106,7 @@ status grow_disk(const place& where, std::uint64_t bytes) {
   const auto path = disk_in(where);
   const storage::descriptor disk(
       ::open(path.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-  struct stat about {};
+  struct stat about{};
   if (disk.fd < 0 || ::fstat(disk.fd, &about) != 0)
     return fail(errc::unavailable, "cannot open " + path + ": " + std::strerror(errno));
   const auto has = static_cast<std::uint64_t>(about.st_size);
@@ -125,7 +125,7 @@ status make_of_file(const place& where, const std::string& cluster, const std::s
   if (auto made = make(where, cluster); !made) return made;
   const storage::written_disk disk(where.directory());
   if (!fs::copy_file(file, disk_in(where), failed))
-    return fail(errc::refused, "cannot make " + disk_in(where) + ": " + failed.message());
+    return fail(errc::refused, "cannot create " + disk_in(where) + ": " + failed.message());
   fs::permissions(disk_in(where), fs::perms::owner_read | fs::perms::owner_write, failed);
   return disk.sync();
 }
@@ -154,7 +154,7 @@ result<std::vector<volume_lock>> begin_all(const places& all, const std::string&
 status finish(const places& all) {
   for (const auto& one : all) {
     if (::rename((one.directory() + unfinished).c_str(), one.files().c_str()) != 0)
-      return fail(errc::refused, "cannot make " + one.files() + ": " + std::strerror(errno));
+      return fail(errc::refused, "cannot create " + one.files() + ": " + std::strerror(errno));
     if (auto synced = storage::sync_directory(one.directory()); !synced) return synced;
   }
   return ok();
@@ -208,13 +208,13 @@ status unpack(const std::string& file, const std::vector<std::string>& names, co
   for (std::size_t i = 0; i < to.size(); ++i) {
     const auto here = to[i].directory() + unfinished;
     if (::mkdir(here.c_str(), 0700) != 0)
-      return fail(errc::refused, "cannot make " + here + ": " + std::strerror(errno));
+      return fail(errc::refused, "cannot create " + here + ": " + std::strerror(errno));
     auto unpacked = instances::ended_well(
         instances::run_box_into({"unpack-folder", file, names[i], here}, silence_max, {},
                                 [](std::string_view) { return ok(); }));
     if (!unpacked) return unpacked;
     if (::rename((here + "/rootfs").c_str(), to[i].files().c_str()) != 0)
-      return fail(errc::refused, "cannot make " + to[i].files() + ": " + std::strerror(errno));
+      return fail(errc::refused, "cannot create " + to[i].files() + ": " + std::strerror(errno));
     ::rmdir(here.c_str());
   }
   if (auto synced = disk.sync(); !synced) return synced;
@@ -247,7 +247,7 @@ status receive(const places& to, const std::string& cluster, const string_map& w
   const auto& last = to.back();
   const storage::written_disk disk(last.directory());
   if (::mkdir(last.files().c_str(), passage) != 0)
-    return fail(errc::refused, "cannot make " + last.files() + ": " + std::strerror(errno));
+    return fail(errc::refused, "cannot create " + last.files() + ": " + std::strerror(errno));
   for (const auto& one : to) {
     if (auto taken = speak_rsync("receive-folder", last, way, talk); !taken) return taken;
     if (&one == &last) break;
@@ -272,7 +272,7 @@ status adopt(const place& what, const std::string& cluster) {
 status check_there(const places& all) {
   for (const auto& one : all)
     if (::access(one.files().c_str(), F_OK) != 0)
-      return fail(errc::not_found, one.files() + " is not there");
+      return fail(errc::not_found, one.files() + " does not exist");
   return ok();
 }
 

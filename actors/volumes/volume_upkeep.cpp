@@ -61,7 +61,8 @@ std::vector<volume_snapshot> expired_snapshots(const state_view& s, const volume
 result<volume_lock> take_at_rest(const state_now& now, const state::runs_now& runs,
                                  const std::string& data_dir, const volume& v) {
   const auto before = now();
-  if (!before) return fail(errc::unavailable, "this server does not act as a member now");
+  if (!before)
+    return fail(errc::unavailable, "this server is not currently an active cluster member");
   const place where{data_dir, state::pool_name(*before, v), v.uuid};
   auto held = volume_lock::take(where.directory());
   if (!held) return held;
@@ -77,7 +78,10 @@ result<std::unique_lock<std::timed_mutex>> take_turn(object_id of) {
   constexpr auto wait_max = std::chrono::seconds(10);
   static std::array<std::timed_mutex, 64> turns;
   std::unique_lock turn(turns[of.value % turns.size()], wait_max);
-  if (!turn) return fail(errc::busy, "its limits are being changed; the disk may hang");
+  if (!turn)
+    return fail(
+        errc::busy,
+        "timed out waiting for another change of the volume's limits; the disk may be stalled");
   return turn;
 }
 

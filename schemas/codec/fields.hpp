@@ -86,7 +86,7 @@ struct source {
     requires std::is_enum_v<T>
   void get(T& to, std::uint8_t from) const {
     if (from > static_cast<std::uint8_t>(T::last))
-      throw unreadable("a value beyond what this version knows");
+      throw unreadable("a value that this version does not support");
     to = static_cast<T>(from);
   }
   template <class Tag>
@@ -116,7 +116,7 @@ struct source {
     object row;
     get(row, from);
     if (!std::holds_alternative<T>(row))
-      throw unreadable("a command holds a row of the wrong kind");
+      throw unreadable("a command contains a row of the wrong kind");
     to = std::get<T>(std::move(row));
   }
   template <class T, class From>

@@ -123,7 +123,7 @@ result<json_object> json_object::parse(std::string_view text, std::size_t bytes_
     return bad_json(text, "the body is empty");
   dom::element root;
   if (i->parser->allocate(text.size(), depth_max) != simdjson::SUCCESS)
-    return fail(errc::busy, "no memory for the body");
+    return fail(errc::busy, "out of memory while parsing the request body");
   if (const auto e = i->parser->parse(text.data(), text.size()).get(root); e != simdjson::SUCCESS)
     return bad_json(text, simdjson::error_message(e));
   if (root.get(i->object) != simdjson::SUCCESS)

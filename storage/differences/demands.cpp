@@ -58,10 +58,10 @@ status check_demands(frame_reader& steps, const std::string& folder) {
     if (what == step::new_file || what == step::folder || what == step::other) ++inodes;
     if ((what == step::done || what == step::other) && !can_have(read_facts(steps), folder))
       return fail(errc::refused, "the file system of " + folder +
-                                     " cannot have the size, attributes or link of " + name +
+                                     " does not support the size, attributes or link of " + name +
                                      ": give the pool the same file system on all members");
   }
-  if (!steps.is_good()) return fail(errc::corrupt, "what has changed in the files is damaged");
+  if (!steps.is_good()) return fail(errc::corrupt, "the stream of file changes is damaged");
   struct statvfs disk{};
   if (::statvfs(folder.c_str(), &disk) == 0 && disk.f_files != 0 && disk.f_favail < 2 * inodes)
     return fail(errc::unavailable, "the disk of " + folder + " has too few inodes left");

@@ -35,7 +35,7 @@ bool shares_blocks(const std::string& folder) {
 }
 
 failure too_busy(const std::string& what) {
-  return fail(errc::refused, "it would stand still for too long, as " + what +
+  return fail(errc::refused, "the instance would be paused for too long, because " + what +
                                  ": move it to a storage pool of type btrfs");
 }
 
@@ -61,8 +61,7 @@ public:
     scan_wish how{&steps_, list.seed};
     how.is_hurried = true;
     how.goes_on = [&]() -> status {
-      if (!steps_.is_good())
-        return fail(errc::unavailable, "nothing can be written to " + scratch_);
+      if (!steps_.is_good()) return fail(errc::unavailable, "cannot write to " + scratch_);
       return steady_clock::now() < end ? ok() : too_busy("its changes were not read within 3 s");
     };
     if (shares) how.put_off = [this](int fd, listed_file& listed) { return share(fd, listed); };
@@ -109,7 +108,7 @@ private:
     for (std::string piece; told_ < end; told_ += piece.size()) {
       piece.resize(std::min(piece_bytes, end - told_));
       if (read_at(kept_.fd, told_, piece.data(), piece.size()) != piece.size())
-        return fail(errc::refused, "cannot read what was kept in " + scratch_);
+        return fail(errc::refused, "cannot read the temporary data in " + scratch_);
       to.pass_on(piece);
     }
     return ok();
@@ -164,8 +163,10 @@ result<bool> write_difference(const std::vector<tree_place>& trees, tree_list& l
                           say(to, step::nothing).flush();
                           next_sign = now + sign_of_life_every;
                         }
-                        return to.is_good() ? ok()
-                                            : fail(errc::unavailable, "nobody takes the files");
+                        return to.is_good()
+                                   ? ok()
+                                   : fail(errc::unavailable,
+                                          "Failed to send the files: the output stream was closed");
                       }};
   const auto read = scan_all(trees, list, how);
   if (!read) return read;

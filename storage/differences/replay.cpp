@@ -52,7 +52,7 @@ private:
   [[nodiscard]] failure failed() const {
     const int why = errno;
     if (why == EBADMSG || !steps_.is_good())
-      return fail(errc::corrupt, "what has changed in the files has not come whole");
+      return fail(errc::corrupt, "the stream of file changes is incomplete");
     const bool is_the_disk = why == ENOSPC || why == EDQUOT || why == EIO || why == EROFS;
     return fail(is_the_disk ? errc::unavailable : errc::refused,
                 "cannot write the file " + name_ + ": " + std::strerror(why));

@@ -76,7 +76,7 @@ public:
   result<bool> run(listed_file& listed) {
     const descriptor root(::open(tree_.folder.c_str(), only_its_place | O_DIRECTORY));
     struct stat about{};
-    if (::fstat(root.fd, &about) != 0) return fail(errc::changed, tree_.folder + " is not there");
+    if (::fstat(root.fd, &about) != 0) return fail(errc::changed, tree_.folder + " does not exist");
     way_.push_back({step::tree, tree_.name});
     const auto done = scan_folder(root.fd, about, listed);
     return done ? result<bool>(has_read_) : done.error();
@@ -129,8 +129,8 @@ private:
 
   status scan_folder(int fd, const struct stat& about, listed_file& listed) {
     if (way_.size() > folder_depth_max)
-      return fail(errc::refused, "folders below /" + way_[1].name + " lie more than " +
-                                     std::to_string(folder_depth_max) + " deep in each other");
+      return fail(errc::refused, "directories below /" + way_[1].name + " are nested more than " +
+                                     std::to_string(folder_depth_max) + " levels deep");
     const auto stamp = lasting_stamp(about);
     const auto names = names_now(fd, about, listed);
     if (!names) return unreadable("");

@@ -24,7 +24,7 @@ status check_room(const std::string& path, std::uint64_t bytes) {
   return fail(errc::unavailable,
               "No space left on the disk of " + path + ": " + std::to_string(free >> 20) +
                   " MiB are free, of which " + std::to_string(reserve >> 20) +
-                  " MiB are kept for the cluster's log; free some space and try again");
+                  " MiB are reserved for the cluster's Raft log; free some space and try again");
 }
 
 std::optional<disk_space> space_of(const std::string& path) {

@@ -27,7 +27,7 @@ status compressed_pieces::begin() {
   auto* a = piece_.get();
   archive_write_set_format_raw(a);
   if (archive_write_add_filter(a, filter_) != ARCHIVE_OK)
-    return fail(errc::refused, "this server has no such compression");
+    return fail(errc::refused, "this server does not support the compression algorithm");
   archive_write_set_bytes_in_last_block(a, 1);
   archive_write_set_options(a, "gzip:!timestamp");
   set_level(a, level_);

@@ -62,8 +62,8 @@ using writer = std::unique_ptr<archive, writer_free>;
 
 failure write_failure(archive* a, const std::string& name) {
   const char* why = archive_error_string(a);
-  return fail(errc::bad_request, "the image holds a file that cannot be unpacked: " + name + ": " +
-                                     (why ? why : "damaged"));
+  return fail(errc::bad_request, "the image contains a file that cannot be unpacked: " + name +
+                                     ": " + (why ? why : "damaged"));
 }
 
 /// A tarball of an image. That of the root has the names that the root sees.
@@ -89,7 +89,7 @@ result<std::vector<part>> parts_of(const std::string& path, std::uint64_t root_a
   const std::uint64_t bytes = std::filesystem::file_size(path, failed);
   if (failed) return fail(errc::unavailable, path + ": " + failed.message());
   if (root_at == 0) return std::vector<part>{{{path, 0, bytes}}};
-  if (root_at >= bytes) return fail(errc::bad_request, "the image has no root");
+  if (root_at >= bytes) return fail(errc::bad_request, "the image has no root file system");
   const file_part root{path, root_at, bytes - root_at};
   return std::vector<part>{{{path, 0, root_at}},
                            {root, true, false, head_of(root).starts_with(disk_mark)}};
@@ -120,7 +120,8 @@ result<bool> is_wanted(const part& of, archive_entry* e) {
     auto target = place_of(of, link);
     if (!target) return target.error();
     if (!target->starts_with("rootfs/") && !target->starts_with("templates/"))
-      return fail(errc::bad_request, "the image holds a link that must not be unpacked: " + *name);
+      return fail(errc::bad_request,
+                  "the image contains a link that must not be unpacked: " + *name);
     archive_entry_set_hardlink(e, target->c_str());
   }
   // Devices come from the container's own /dev. The one without a number is none: overlayfs notes
@@ -184,12 +185,12 @@ status check_disk_head(std::string_view head) {
   constexpr char data_elsewhere = 4;
   if (head.size() < disk_head_bytes || !head.starts_with(disk_mark))
     return fail(errc::bad_request,
-                "the image's disk is no qcow2 file: convert it with qemu-img convert -O qcow2");
+                "the image's disk is not a qcow2 file: convert it with qemu-img convert -O qcow2");
   if (head.substr(backing_at, 8).find_first_not_of('\0') != std::string_view::npos ||
       (head[version_end] > 2 && (head[features_end] & data_elsewhere) != 0))
     return fail(
         errc::bad_request,
-        "the image's disk needs another file: make it whole with qemu-img convert -O qcow2");
+        "the image's disk depends on another file: flatten it with qemu-img convert -O qcow2");
   return ok();
 }
 

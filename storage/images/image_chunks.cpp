@@ -66,7 +66,8 @@ std::string to_text(const image_chunks& chunks) {
 }
 
 result<image_chunks> parse_chunks(std::string_view text) {
-  const auto bad = fail(errc::corrupt, "what a member says of an image file is damaged");
+  const auto bad =
+      fail(errc::corrupt, "the chunk list of the image file from another member is damaged");
   const auto end = text.find('\n');
   if (end == std::string_view::npos) return bad;
   const auto size = units::number(text.substr(0, end), size_bytes_max);
@@ -96,14 +97,14 @@ void note_chunks(const std::string& data_dir, const std::string& fingerprint,
 }
 
 result<image_chunks> noted_chunks(const std::string& data_dir, const std::string& fingerprint) {
-  struct stat about {};
+  struct stat about{};
   if (::stat(image_path(data_dir, fingerprint).c_str(), &about) != 0)
     return fail(errc::not_found, "no such image file");
   auto text = read_file(notes_of(data_dir) + "/" + fingerprint, text_max);
   if (!text) return text.error();
   auto how = parse_chunks(*text);
   if (how && how->size_bytes != static_cast<std::uint64_t>(about.st_size))
-    return fail(errc::corrupt, "it was cut short");
+    return fail(errc::corrupt, "the image file is truncated");
   return how;
 }
 

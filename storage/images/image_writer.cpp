@@ -231,7 +231,8 @@ result<image_writer> image_writer::begin(int out, const std::string& compression
     return w;
   }
   if (archive_write_add_filter(w.a_.get(), how->filter) != ARCHIVE_OK)
-    return fail(errc::refused, "this server has no " + compression);
+    return fail(errc::refused,
+                "this server does not support the compression algorithm " + compression);
   set_level(w.a_.get(), how->level);
   if (archive_write_open_fd(w.a_.get(), out) != ARCHIVE_OK) return not_written(w.a_.get());
   return w;

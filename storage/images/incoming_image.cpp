@@ -71,14 +71,15 @@ std::uint64_t incoming_image::here() const {
 
 status incoming_image::take(std::string_view part) {
   while (!part.empty()) {
-    if (next_ == what_.all.size()) return fail(errc::corrupt, "more comes than the file has");
+    if (next_ == what_.all.size())
+      return fail(errc::corrupt, "received more data than the image file contains");
     const auto& chunk = what_.all[next_];
     const auto taken = std::min(part.size(), chunk.bytes - part_.size());
     part_ += part.substr(0, taken);
     part.remove_prefix(taken);
     if (part_.size() < chunk.bytes) continue;
     if (sha256(part_) != chunk.digest)
-      return fail(errc::corrupt, "a chunk of the image came damaged");
+      return fail(errc::corrupt, "a received chunk of the image is damaged");
     if (auto written = write_chunk(); !written) return written;
   }
   return ok();
@@ -112,11 +113,12 @@ status incoming_image::write_chunk() {
 }
 
 status incoming_image::keep() {
-  if (here() != what_.size_bytes) return fail(errc::unavailable, "not all of the image has come");
+  if (here() != what_.size_bytes)
+    return fail(errc::unavailable, "the image was received incompletely");
   if (hex(digest_.finish()) != fingerprint_) {
     ::unlink(file_.path().c_str());
     give_up();
-    return fail(errc::corrupt, "what came is another file than the image");
+    return fail(errc::corrupt, "the received file does not match the image's fingerprint");
   }
   if (auto synced = file_.sync(); !synced) return synced;
   const incoming_mark mark(data_dir_, fingerprint_);
@@ -134,7 +136,8 @@ result<std::string> incoming_image::read(std::uint64_t from, std::size_t most,
     changed_.wait_until(guard, until, [&] { return here_ > from || is_over_; });
     here = here_;
   }
-  if (here <= from) return fail(errc::unavailable, "the image does not come here any more");
+  if (here <= from)
+    return fail(errc::unavailable, "the transfer of the image to this member has stopped");
   std::string part(static_cast<std::size_t>(std::min<std::uint64_t>(most, here - from)), '\0');
   if (read_at(file_.fd(), from, part.data(), part.size()) != part.size())
     return fail(errc::unavailable, "the image cannot be read");

@@ -8,7 +8,9 @@ namespace muster::storage {
 
 namespace {
 
-status too_large() { return fail(errc::too_large, "the image holds more than an image may"); }
+status too_large() {
+  return fail(errc::too_large, "the contents of the image exceed the limits for an image");
+}
 
 la_ssize_t give(archive* to, void* from, const void** block) {
   const auto part = static_cast<tar_bytes*>(from)->next();
@@ -33,7 +35,8 @@ result<tarball> tarball::open(const file_part& file, const unpack_budget& budget
                              archive_read_support_filter_xz, archive_read_support_filter_lzma,
                              archive_read_support_filter_zstd, archive_read_support_filter_lz4})
     if (support(t.a_.get()) != ARCHIVE_OK)  // else it would run a program
-      return fail(errc::bad_request, "a compression is not built into libarchive");
+      return fail(errc::bad_request,
+                  "libarchive was built without a required compression algorithm");
   t.budget_.bytes = std::min(budget.bytes, (std::uint64_t{1} << 30) + file.bytes * budget.times);
   if (archive_read_open(t.a_.get(), t.bytes_.get(), nullptr, give, nullptr) != ARCHIVE_OK)
     return archive_errno(t.a_.get()) == EIO ? t.damaged()
@@ -125,7 +128,7 @@ result<std::string> clean_name(const char* name) {
     left.remove_prefix(std::min(end + 1, left.size()));
     if (part.empty() || part == ".") continue;
     if (part == "..")
-      return fail(errc::bad_request, "the image holds a file that must not be unpacked: " +
+      return fail(errc::bad_request, "the image contains a file that must not be unpacked: " +
                                          std::string(name).substr(0, 200));
     clean += (clean.empty() ? "" : "/") + std::string(part);
   }

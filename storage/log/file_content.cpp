@@ -14,7 +14,7 @@ file_content file_content::of_size(std::size_t size_bytes) {
   if (size_bytes == 0) return {nullptr, 0};
   void* memory =
       ::mmap(nullptr, size_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  MUSTER_ENSURE(memory != MAP_FAILED, "there is memory for a file of the log");
+  MUSTER_ENSURE(memory != MAP_FAILED, "failed to allocate memory for a log file");
   return {static_cast<char*>(memory), size_bytes};
 }
 
@@ -26,7 +26,7 @@ file_content file_content::copy_of(std::string_view bytes) {
 
 result<file_content> file_content::open(const std::string& path) {
   const descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  struct stat is {};
+  struct stat is{};
   if (file.fd < 0 || ::fstat(file.fd, &is) != 0)
     return fail(errc::corrupt, "cannot read " + path + ": " + std::strerror(errno));
   const auto size_bytes = static_cast<std::size_t>(is.st_size);

@@ -20,14 +20,14 @@ log_disk& log_disk::here() {
 result<int> log_disk::take(const std::string& folder) {
   std::error_code failed;
   fs::create_directories(folder, failed);
-  if (failed) return fail(errc::refused, "cannot make " + folder + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot create " + folder + ": " + failed.message());
   const int fd = ::open((folder + "/LOCK").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (fd < 0) return fail(errc::refused, "cannot open " + folder + ": " + std::strerror(errno));
-  struct flock wanted {};
+  struct flock wanted{};
   wanted.l_type = F_WRLCK;
   if (::fcntl(fd, F_OFD_SETLK, &wanted) == 0) return fd;
   ::close(fd);
-  return fail(errc::refused, "another musterd already runs on " + folder);
+  return fail(errc::refused, "another musterd is already running on " + folder);
 }
 
 std::vector<std::string> log_disk::names_in(const std::string& folder) {

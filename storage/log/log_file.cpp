@@ -15,7 +15,7 @@ namespace {
 constexpr int buffered = O_WRONLY | O_DSYNC;
 
 failure refused(const std::string& path) {
-  return fail(errc::corrupt, "the disk refused a write to " + path + ": " + std::strerror(errno));
+  return fail(errc::corrupt, "failed to write to " + path + ": " + std::strerror(errno));
 }
 
 std::size_t block_of(std::size_t offset) {
@@ -105,7 +105,7 @@ void log_file::make_room(std::size_t bytes) {
   if (bytes <= blocks_bytes_) return;
   const auto wanted = whole_blocks(std::max(bytes, 2 * blocks_bytes_));
   std::unique_ptr<char, release> next(static_cast<char*>(std::aligned_alloc(block_bytes, wanted)));
-  MUSTER_ENSURE(next != nullptr, "there is memory for a record");
+  MUSTER_ENSURE(next != nullptr, "failed to allocate memory for a log record");
   if (blocks_) std::memcpy(next.get(), blocks_.get(), end_ - block_of(synced_));
   blocks_ = std::move(next);
   blocks_bytes_ = wanted;
@@ -121,7 +121,7 @@ void log_file::append(std::string_view bytes) {
 
 void log_file::write(std::string& record) {
   end_record(record, number_, end_);
-  MUSTER_ENSURE(record.size() <= room_bytes(), "a record fits its file");
+  MUSTER_ENSURE(record.size() <= room_bytes(), "a log record must fit into its file");
   append(record);
 }
 

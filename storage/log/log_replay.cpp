@@ -31,10 +31,11 @@ void add_item(std::string& record, log_item kind, std::string_view bytes) {
 status log_replay::take(std::string_view payload) {
   while (!payload.empty()) {
     item_head h{};
-    if (payload.size() < sizeof h) return fail(errc::corrupt, "an item is cut short");
+    if (payload.size() < sizeof h) return fail(errc::corrupt, "a Raft log record is truncated");
     std::memcpy(&h, payload.data(), sizeof h);
     payload.remove_prefix(sizeof h);
-    if (payload.size() < padded(h.size_bytes)) return fail(errc::corrupt, "an item is cut short");
+    if (payload.size() < padded(h.size_bytes))
+      return fail(errc::corrupt, "a Raft log record is truncated");
     if (auto taken = take_one(static_cast<log_item>(h.kind), payload.substr(0, h.size_bytes));
         !taken)
       return taken;
@@ -63,7 +64,7 @@ status log_replay::take_one(log_item kind, std::string_view bytes) {
     case log_item::entry:
       return take_entry(bytes);
   }
-  return fail(errc::corrupt, "an item of an unknown kind");
+  return fail(errc::corrupt, "a Raft log record has an unknown type");
 }
 
 /// It replaces what is at its index and behind. A gap may come between files, where others were

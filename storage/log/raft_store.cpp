@@ -11,10 +11,9 @@ namespace muster::storage {
 namespace {
 
 failure damaged(const std::string& what) {
-  return fail(errc::corrupt,
-              "the raft store is damaged (" + what +
-                  "); this member must not go on with it: remove its data directory and let it "
-                  "join again with a new token");
+  return fail(errc::corrupt, "the raft store is damaged (" + what +
+                                 "); this member cannot continue with it: remove its data "
+                                 "directory and let it join again with a new token");
 }
 
 }  // namespace
@@ -88,8 +87,7 @@ status raft_store::load_file(std::uint64_t number, bool is_last, log_replay& int
   }
   const auto behind = judge_end(bytes, number, end);
   if (behind == log_end::damaged || (behind == log_end::torn && !is_last))
-    return damaged("a record in " + log_file::path_of(folder_, number) +
-                   " is not what was written");
+    return damaged("a record in " + log_file::path_of(folder_, number) + " is corrupt");
   if (current_) ended_[current_->number()] = highest_;
   if (behind == log_end::torn)
     if (auto cut = log_file::cut(disk_, folder_, number, end, bytes.size()); !cut) return cut;
@@ -110,7 +108,8 @@ status raft_store::write(const std::optional<raft::hard_state>& hard,
     add_item(record_, log_item::begins_behind, codec::encode(*begins_behind).bytes());
     last_ = begins_behind->index;
   }
-  MUSTER_ENSURE(entries.empty() || entries.front().index <= last_ + 1, "the log has no hole");
+  MUSTER_ENSURE(entries.empty() || entries.front().index <= last_ + 1,
+                "the log must not have a gap");
   for (const auto& e : entries) add_item(record_, log_item::entry, codec::encode(e).bytes());
   if (auto done = put(record_); !done) return done;
   if (hard) hard_ = *hard;

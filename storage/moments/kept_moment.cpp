@@ -55,9 +55,10 @@ status keep_moment(const std::string& folder, const std::string& as) {
   const descriptor from(open_subvolume(folder));
   if (from.fd < 0) return cannot("open", folder);
   btrfs_ioctl_get_subvol_rootref_args within{};
-  if (::ioctl(from.fd, BTRFS_IOC_GET_SUBVOL_ROOTREF, &within) < 0) return cannot("look at", folder);
+  if (::ioctl(from.fd, BTRFS_IOC_GET_SUBVOL_ROOTREF, &within) < 0) return cannot("inspect", folder);
   if (within.num_items != 0)
-    return fail(errc::refused, "subvolumes lie in " + folder + ", and would be missing in a copy");
+    return fail(errc::refused,
+                "there are nested subvolumes in " + folder + ", which a copy would not include");
   const descriptor above(open_subvolume(to.parent_path()));
   if (above.fd < 0) return cannot("open", to.parent_path());
   btrfs_ioctl_vol_args_v2 args{};

@@ -121,7 +121,7 @@ void note_old_beginnings(const std::string& data_dir, const std::vector<std::str
 
 status note_arrival(const std::string& data_dir, const std::string& folder) {
   auto was = load_beginning(data_dir, folder);
-  if (!was) return fail(errc::not_found, folder + " was not begun here");
+  if (!was) return fail(errc::not_found, folder + " has no record of being created on this server");
   was->arrival = fresh_word();
   return store_beginning(data_dir, folder, *was);
 }

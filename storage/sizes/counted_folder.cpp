@@ -84,7 +84,7 @@ std::uint64_t bytes_needed(const std::string& folder) {
   std::error_code failed;
   std::filesystem::recursive_directory_iterator at(folder, failed);
   for (; !failed && at != std::filesystem::recursive_directory_iterator(); at.increment(failed)) {
-    struct stat about {};
+    struct stat about{};
     if (::lstat(at->path().c_str(), &about) == 0)
       blocks += static_cast<std::uint64_t>(about.st_blocks);
   }
@@ -98,7 +98,8 @@ status hold_to_size(const std::string& counted, std::uint64_t size_bytes) {
   const auto it = open_folder(counted);
   if (it.fd < 0) return system_refuses("cannot open " + counted);
   const auto* way = way_of(it.fd);
-  return way ? way->hold(it.fd, bytes_most) : system_refuses("the file system takes no size");
+  return way ? way->hold(it.fd, bytes_most)
+             : system_refuses("cannot set a quota on the file system");
 }
 
 std::optional<counted_bytes> bytes_in(const std::string& folder) {

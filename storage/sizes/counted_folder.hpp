@@ -12,8 +12,8 @@ namespace muster::storage {
 
 /// Why a folder is not.
 inline constexpr const char* not_counted =
-    "its file system does not count it by itself: btrfs does, and ext4 and XFS that are mounted "
-    "with prjquota; what was made before that is counted once it is copied";
+    "the file system has no quota for this directory: quotas need btrfs, or ext4 or XFS mounted "
+    "with prjquota; a directory created before quotas were enabled gets one when it is copied";
 
 /// @return false: the file system counts no folders, and none was made. @errors errc::refused
 result<bool> make_counted(const std::string& folder);

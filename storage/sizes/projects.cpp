@@ -47,7 +47,7 @@ result<std::uint32_t> free_id(int folder) {
     const auto id = (chance & ~quarter) | ours;
     if (is_free(folder, id)) return id;
   }
-  return fail(errc::refused, "the file system has no project that is free");
+  return fail(errc::refused, "the file system has no free project quota ID");
 }
 
 /// Not in a folder that counts for a project already: it would leave that one.
@@ -61,7 +61,7 @@ bool is_possible(int above) {
 
 /// What comes into it belongs to the same project.
 status make(int above, const std::string& name) {
-  if (::mkdirat(above, name.c_str(), 0755) != 0) return system_refuses("cannot make " + name);
+  if (::mkdirat(above, name.c_str(), 0755) != 0) return system_refuses("cannot create " + name);
   const descriptor it(::openat(above, name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   const auto id = free_id(above);
   if (!id) return id.error();
@@ -69,7 +69,7 @@ status make(int above, const std::string& name) {
   a.fsx_projid = *id;
   a.fsx_xflags |= FS_XFLAG_PROJINHERIT;
   if (::ioctl(it.fd, FS_IOC_FSSETXATTR, &a) == 0) return ok();
-  return system_refuses(name + " gets no project");
+  return system_refuses(name + " could not be assigned a project quota ID");
 }
 
 bool is_one(int folder) {
@@ -87,7 +87,7 @@ status hold(int folder, std::uint64_t bytes_most) {
   bound.dqb_valid = QIF_BLIMITS;
   const auto a = about(folder);
   if (a && quota(folder, Q_SETQUOTA, a->fsx_projid, &bound) == 0) return ok();
-  return system_refuses("the file system takes no size");
+  return system_refuses("cannot set a quota on the file system");
 }
 
 std::optional<counted_bytes> bytes_in(int folder) {

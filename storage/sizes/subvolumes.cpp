@@ -30,7 +30,7 @@ std::optional<Record> record_of(int folder, std::uint64_t group, std::uint32_t t
 }
 
 bool is_possible(int above) {
-  struct statfs on {};
+  struct statfs on{};
   return ::fstatfs(above, &on) == 0 && static_cast<std::uint64_t>(on.f_type) == BTRFS_SUPER_MAGIC;
 }
 
@@ -38,22 +38,22 @@ status make(int above, const std::string& name) {
   btrfs_ioctl_vol_args args{};
   name.copy(args.name, BTRFS_PATH_NAME_MAX);
   if (::ioctl(above, BTRFS_IOC_SUBVOL_CREATE, &args) == 0) return ok();
-  return system_refuses("cannot make the subvolume " + name);
+  return system_refuses("cannot create the subvolume " + name);
 }
 
 status make_like(int other, int above, const std::string& name) {
   btrfs_ioctl_get_subvol_rootref_args within{};
   if (::ioctl(other, BTRFS_IOC_GET_SUBVOL_ROOTREF, &within) != 0 || within.num_items != 0)
-    return fail(errc::refused, "subvolumes in it would stay behind");
+    return fail(errc::refused, "its nested subvolumes would not be copied");
   btrfs_ioctl_vol_args_v2 args{};
   args.fd = other;
   name.copy(args.name, BTRFS_SUBVOL_NAME_MAX);
   if (::ioctl(above, BTRFS_IOC_SNAP_CREATE_V2, &args) == 0) return ok();
-  return system_refuses("cannot make the subvolume " + name);
+  return system_refuses("cannot create the subvolume " + name);
 }
 
 bool is_one(int folder) {
-  struct stat about {};
+  struct stat about{};
   return is_possible(folder) && ::fstat(folder, &about) == 0 &&
          about.st_ino == BTRFS_FIRST_FREE_OBJECTID;
 }
@@ -68,9 +68,9 @@ status hold(int folder, std::uint64_t bytes_most) {
   btrfs_ioctl_quota_ctl_args begin{};
   begin.cmd = BTRFS_QUOTA_CTL_ENABLE;
   if (::ioctl(folder, BTRFS_IOC_QUOTA_CTL, &begin) != 0)
-    return system_refuses("btrfs does not count");
+    return system_refuses("cannot enable btrfs quotas");
   if (::ioctl(folder, BTRFS_IOC_QGROUP_LIMIT, &args) == 0) return ok();
-  return system_refuses("btrfs takes no size");
+  return system_refuses("cannot set the btrfs quota");
 }
 
 std::optional<counted_bytes> bytes_in(int folder) {

@@ -17,7 +17,7 @@ constexpr std::size_t line_bytes_max = 128;
 constexpr std::size_t pair_bytes_max = 256u << 10;
 
 failure damaged(const std::string& path, const std::string& why) {
-  return fail(errc::corrupt, path + " is no whole backup: " + why);
+  return fail(errc::corrupt, path + " is not a complete backup: " + why);
 }
 
 std::string head_of(const snapshot_manifest& what, const std::string& pair) {
@@ -33,7 +33,7 @@ status write_parts(steady_file& file, const snapshot_manifest& what, const std::
     auto content = chunk(n);
     if (!content) return content.error();
     if (!what.is_chunk(n, *content))
-      return fail(errc::corrupt, "a part of the state came damaged; nothing was kept");
+      return fail(errc::corrupt, "a received chunk of the state is damaged; no backup was saved");
     if (auto written = file.append(*content); !written) return written;
   }
   return file.sync();
@@ -46,7 +46,7 @@ status backup_file::write(const std::string& path, const snapshot_manifest& what
                           const std::function<result<std::string>(std::size_t n)>& chunk) {
   const auto making = path + ".new";
   const int fd = ::open(making.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) return fail(errc::refused, "cannot make " + making + ": " + std::strerror(errno));
+  if (fd < 0) return fail(errc::refused, "cannot create " + making + ": " + std::strerror(errno));
   steady_file file(making, fd);
   auto done = write_parts(file, what, pair, chunk);
   if (done && ::rename(making.c_str(), path.c_str()) != 0)
@@ -70,18 +70,18 @@ result<backup_file> backup_file::open(const std::string& path) {
   line >> said >> manifest_bytes >> pair_bytes >> digest;
   if (!line || said != title || line_bytes == 0 || manifest_bytes > limits::snapshot_manifest_max ||
       pair_bytes > pair_bytes_max)
-    return damaged(path, "it does not begin like one");
+    return damaged(path, "its header is invalid");
   std::string bytes(manifest_bytes + pair_bytes, '\0');
   if (read_at(file.fd, line_bytes, bytes.data(), bytes.size()) != bytes.size() ||
       sha256_hex(bytes) != digest)
-    return damaged(path, "its first part is not what was written");
+    return damaged(path, "the checksum of its first section does not match");
   auto manifest = snapshot_manifest::read(bytes.substr(0, manifest_bytes));
   if (!manifest) return damaged(path, manifest.error().detail);
   backup_file backup(path, *std::move(manifest), bytes.substr(manifest_bytes));
   backup.head_bytes_ = line_bytes + bytes.size();
   std::error_code failed;
   if (std::filesystem::file_size(path, failed) != backup.begin_of(backup.manifest_.files().size()))
-    return damaged(path, "it has not the length that it had");
+    return damaged(path, "its length is wrong");
   return backup;
 }
 
@@ -97,7 +97,7 @@ result<std::string> backup_file::chunk(std::size_t n) const {
   std::string content(c.bytes, '\0');
   if (read_at(file.fd, begin_of(c.file) + c.offset, content.data(), c.bytes) != c.bytes ||
       !manifest_.is_chunk(n, content))
-    return damaged(path_, "a part of the state is not what was written");
+    return damaged(path_, "the checksum of a chunk of the state does not match");
   return content;
 }
 

@@ -53,11 +53,12 @@ result<incoming_snapshot> incoming_snapshot::begin(const std::string& data_dir,
   incoming_snapshot in(incoming_directory(data_dir), std::move(what));
   std::error_code failed;
   fs::create_directories(in.directory_, failed);
-  if (failed) return fail(errc::refused, "cannot make " + in.directory_ + ": " + failed.message());
+  if (failed)
+    return fail(errc::refused, "cannot create " + in.directory_ + ": " + failed.message());
   for (std::size_t i = 0; i < in.manifest_.files().size(); ++i) {
     const descriptor file(
         ::open(in.path_of(i).c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-    if (file.fd < 0) return fail(errc::refused, "cannot make a file of the snapshot");
+    if (file.fd < 0) return fail(errc::refused, "cannot create a file of the snapshot");
   }
   if (auto written = write_file_durably(incoming_manifest(data_dir), in.manifest_.bytes());
       !written)
@@ -67,7 +68,7 @@ result<incoming_snapshot> incoming_snapshot::begin(const std::string& data_dir,
 
 status incoming_snapshot::keep(std::size_t n, std::string_view content) {
   if (!manifest_.is_chunk(n, content))
-    return fail(errc::corrupt, "the checksum of a chunk does not hold");
+    return fail(errc::corrupt, "the checksum of a snapshot chunk does not match");
   const auto& chunk = manifest_.chunks()[n];
   const descriptor file(::open(path_of(chunk.file).c_str(), O_WRONLY | O_CLOEXEC));
   for (auto at = static_cast<off_t>(chunk.offset); !content.empty();) {
@@ -81,7 +82,7 @@ status incoming_snapshot::keep(std::size_t n, std::string_view content) {
 }
 
 status incoming_snapshot::finish() {
-  if (next_missing()) return fail(errc::corrupt, "the snapshot is not whole");
+  if (next_missing()) return fail(errc::corrupt, "the snapshot is incomplete");
   for (std::size_t i = 0; i < manifest_.files().size(); ++i) {
     const descriptor file(::open(path_of(i).c_str(), O_RDONLY | O_CLOEXEC));
     if (file.fd < 0 || ::fsync(file.fd) != 0)

@@ -27,7 +27,7 @@ result<std::string> outgoing_snapshots::offer(state_store& store, log_index at_l
   std::unique_lock guard(lock_);
   if (!made_one_.wait_for(guard, limits::snapshot_manifest_deadline / 2,
                           [&] { return !is_making_; }))
-    return fail(errc::busy, "another snapshot is being made");
+    return fail(errc::busy, "another snapshot is being created");
   if (const auto one = find(at_least, now)) return one->manifest.bytes();
   auto old = make_room(now);
   if (!old) return old.error();
@@ -48,7 +48,8 @@ result<std::shared_ptr<outgoing_snapshots::snapshot>> outgoing_snapshots::make(
     state_store& store, const std::string& directory, log_index at_least,
     clock::time_point now) const {
   const auto index = store.view()->applied();  // the checkpoint holds this, perhaps more
-  if (index < at_least) return fail(errc::unavailable, "the state here is not as new as wanted");
+  if (index < at_least)
+    return fail(errc::unavailable, "this member's state is older than the requested index");
   const auto describe = [&]() -> result<snapshot_manifest> {
     if (auto made = store.checkpoint(directory); !made) return made.error();
     try {
@@ -74,7 +75,7 @@ result<std::string> outgoing_snapshots::chunk(const std::string& id, std::size_t
     for (const auto& s : kept_)
       if (s->manifest.id() == id) one = s;
     if (!one || n >= one->manifest.chunks().size())
-      return fail(errc::not_found, "no such chunk of a snapshot is kept here");
+      return fail(errc::not_found, "this member does not have the requested snapshot chunk");
     one->asked = std::max(one->asked, now);
   }
   counts().snapshot_chunks_sent.fetch_add(1, std::memory_order_relaxed);
@@ -112,7 +113,7 @@ result<std::shared_ptr<outgoing_snapshots::snapshot>> outgoing_snapshots::make_r
   const auto oldest = std::min_element(
       kept_.begin(), kept_.end(), [](const auto& a, const auto& b) { return a->asked < b->asked; });
   if (now - (*oldest)->asked < limits::snapshot_in_use_time)
-    return fail(errc::busy, "as many snapshots as are kept are being sent");
+    return fail(errc::busy, "too many snapshots are being sent");
   auto old = *oldest;
   kept_.erase(oldest);
   return old;

@@ -65,7 +65,7 @@ status install_snapshot(const std::string& data_dir) {
   std::error_code failed;
   const auto place = numbered(data_dir, std::max<std::uint64_t>(state_number(data_dir), 1) + 1);
   fs::rename(incoming_directory(data_dir), place, failed);
-  if (failed) return fail(errc::refused, "cannot put the snapshot in place: " + failed.message());
+  if (failed) return fail(errc::refused, "cannot install the snapshot: " + failed.message());
   fs::remove(incoming_manifest(data_dir), failed);
   return sync_directory(state_root(data_dir));
 }

@@ -32,7 +32,7 @@ result<std::string> read_part(const std::string& path, std::uint64_t offset, std
   for (std::size_t have = 0; have < bytes;) {
     const auto n =
         ::pread(file.fd, part.data() + have, bytes - have, static_cast<off_t>(offset + have));
-    if (n <= 0) return fail(errc::corrupt, "a file of the snapshot is shorter than it was");
+    if (n <= 0) return fail(errc::corrupt, "a file of the snapshot is truncated");
     have += static_cast<std::size_t>(n);
   }
   return part;
@@ -80,7 +80,7 @@ result<snapshot_manifest> snapshot_manifest::read(std::string bytes) {
   if (!content) return content.error();
   const std::uint64_t chunk_bytes = content->chunk_bytes;
   if (chunk_bytes == 0 || chunk_bytes > limits::snapshot_chunk_bytes_max)
-    return fail(errc::corrupt, "the chunks of a snapshot have a size that is not allowed");
+    return fail(errc::corrupt, "the snapshot has an invalid chunk size");
   snapshot_manifest m;
   m.content_ = *std::move(content);
   for (std::size_t i = 0; i < m.content_.files.size(); ++i) {
@@ -92,7 +92,7 @@ result<snapshot_manifest> snapshot_manifest::read(std::string bytes) {
     // The digests are here: that bounds the size.
     if (f.digests.size() % digest_bytes != 0 ||
         f.digests.size() / digest_bytes != chunks_in(f.size_bytes, chunk_bytes))
-      return fail(errc::corrupt, "a file of a snapshot has not as many digests as chunks");
+      return fail(errc::corrupt, "the numbers of digests and chunks of a snapshot file differ");
     for (std::uint64_t at = 0; at < f.size_bytes; at += chunk_bytes)
       m.chunks_.push_back(
           {i, at, static_cast<std::size_t>(std::min(chunk_bytes, f.size_bytes - at)),

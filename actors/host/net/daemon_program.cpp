@@ -45,7 +45,7 @@ status daemon_program::start(const netns& where, const arguments& command) const
   while (pid() == 0) {
     if (std::chrono::steady_clock::now() > deadline)
       return fail(errc::refused,
-                  command.front() + " ended right after its start: see the system log");
+                  command.front() + " exited right after its start: see the system log");
     std::this_thread::sleep_for(pid_file_poll);
   }
   return ok();
@@ -65,7 +65,7 @@ status daemon_program::stop() const {
     pollfd ended{handle.fd, POLLIN, 0};
     if (::poll(&ended, 1, stop_timeout_ms) > 0) return ok();
   }
-  return fail(errc::timed_out, "Process " + std::to_string(process) + " does not end");
+  return fail(errc::timed_out, "Process " + std::to_string(process) + " did not exit");
 }
 
 }  // namespace muster::host_net

@@ -124,8 +124,11 @@ status add_configured_files(const container& c, const id_range& ids, lxc_lines& 
   std::error_code failed;
   std::filesystem::create_directories(place, failed);
   if (::mount("tmpfs", place.c_str(), "tmpfs", MS_NODEV | MS_NOSUID, "mode=711") != 0)
-    return fail(errc::refused,
-                std::string("Failed to mount a tmpfs for oci.files: ") + std::strerror(errno));
+    return fail(
+        errc::refused,
+        std::string(
+            " would affect the nvidia.runtime or raw.lxc hooks that run on the host: unset it") +
+            std::strerror(errno));
   const auto owner = [&](const char* key) {
     const auto id = static_cast<unsigned>(units::number(value_in(c.config, key)).value_or(0));
     return ids.base + (ids.count == 0 || id < ids.count ? id : 0);
@@ -152,7 +155,8 @@ status add_configured_files(const container& c, const id_range& ids, lxc_lines& 
 result<std::vector<std::string>> first_process_of(const container& c) {
   auto words = split_command(value_in(c.config, "oci.entrypoint"));
   if (!words || words->empty())
-    return fail(errc::refused, "it names no program to run: set oci.entrypoint");
+    return fail(errc::refused,
+                "the application container has no command to run: set oci.entrypoint");
   if (auto harmless = check_environment(c.config); !harmless) return harmless.error();
   if (!is_init_system(words->front())) {
     if (::access(tini_here, X_OK) != 0)

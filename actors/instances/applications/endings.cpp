@@ -12,9 +12,10 @@ namespace {
 /// As liblxc has logged it; empty: with code 0.
 std::string failure_in(const std::string& directory) {
   const auto log = storage::read_file(directory + "/lxc.log");
-  if (!log) return "it has ended";
-  for (const auto& [logged, told] : {std::pair{"> ended on error (", "it has ended with code "},
-                                     {"> ended on signal ", "it was ended by signal "}})
+  if (!log) return "the application exited";
+  for (const auto& [logged, told] :
+       {std::pair{"> ended on error (", "the application exited with code "},
+        {"> ended on signal ", "the application was killed by signal "}})
     if (const auto at = log->rfind(logged); at != std::string::npos) {
       const auto from = log->find_first_of("0123456789", at);
       return told + log->substr(from, log->find(')', from) - from);
@@ -34,10 +35,10 @@ bool pause_application(const instances_settings& with, const acting_member& me, 
   const auto failure = failure_in(container_directory(with.data_dir, row.head.id));
   if (!is_to_restart(row, expand(*me.view, row).config, !failure.empty())) return false;
   const auto pause_s = note_pause(known, now_ms) / 1000;
-  const auto text = (failure.empty() ? "it has ended with code 0" : failure) +
-                    ", and is started again " +
-                    (pause_s == 0 ? "at once" : "in " + std::to_string(pause_s) + " s") +
-                    "; muster logs " + row.name + " shows what it has said";
+  const auto text = (failure.empty() ? "the application exited with code 0" : failure) +
+                    " and will be restarted " +
+                    (pause_s == 0 ? "immediately" : "in " + std::to_string(pause_s) + " s") +
+                    "; muster logs " + row.name + " shows its output";
   with.log("instance " + row.name + ": " + text);
   (void)with
       .write(raise_warning{application_ends, me.self, key_of(row), text, severity::moderate}, {},

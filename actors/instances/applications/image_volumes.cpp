@@ -151,8 +151,8 @@ status carry_image_volumes(const helper_wish& w, layout how, const std::function
     if (!path.has_relative_path()) continue;  // the root directory is what a rebuild replaces
     if (const auto carried = carry_volume(old_root.fd, new_root.fd, path, tell); !carried)
       return fail(carried.error().code,
-                  "Failed to carry the image's volume " + path.string() +
-                      " over, so nothing was rebuilt: " + carried.error().detail);
+                  "Failed to preserve the image's volume " + path.string() +
+                      ", so the instance was not rebuilt: " + carried.error().detail);
   }
   return ok();
 }

@@ -21,7 +21,8 @@ status probe_port(pid_t init, const health_check& how, in_addr address) {
   const auto port = "port " + std::to_string(how.port);
   const storage::descriptor network(
       ::open(("/proc/" + std::to_string(init) + "/ns/net").c_str(), O_RDONLY | O_CLOEXEC));
-  if (::setns(network.fd, CLONE_NEWNET) != 0) return fail(errc::refused, "it does not run");
+  if (::setns(network.fd, CLONE_NEWNET) != 0)
+    return fail(errc::refused, "the container is not running");
   const storage::descriptor to(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   const timeval patience{static_cast<time_t>(how.patience_s), 0};
   for (const int way : {SO_SNDTIMEO, SO_RCVTIMEO})
@@ -35,10 +36,10 @@ status probe_port(pid_t init, const health_check& how, in_addr address) {
   std::array<char, 12> head{};  // HTTP/1.1 200
   if (::send(to.fd, ask.data(), ask.size(), MSG_NOSIGNAL) < 0 ||
       ::recv(to.fd, head.data(), head.size(), MSG_WAITALL) != std::ssize(head))
-    return fail(errc::refused, port + " gives no answer");
+    return fail(errc::refused, port + " does not respond");
   const auto code = units::number({head.data() + 9, 3}).value_or(0);
   if (code >= 200 && code < 400) return ok();
-  return fail(errc::refused, how.path + " is answered with " + std::to_string(code));
+  return fail(errc::refused, how.path + " returned HTTP status " + std::to_string(code));
 }
 
 status probe_by_command(const instance_driver& driver, const container& c,
@@ -66,9 +67,10 @@ status probe_by_command(const instance_driver& driver, const container& c,
   }
   const int code = wait_for_end(*helper);
   if (code == 0) return ok();
-  return fail(errc::refused,
-              is_late ? "its check takes more than " + std::to_string(how.patience_s) + " s"
-                      : "its check ends with code " + std::to_string(code));
+  return fail(
+      errc::refused,
+      is_late ? "the health check command timed out after " + std::to_string(how.patience_s) + " s"
+              : "the health check command exited with code " + std::to_string(code));
 }
 
 }  // namespace
@@ -82,7 +84,7 @@ status probe_health(const instance_driver& driver, const container& c, const hea
 status probe_tcp(pid_t init, const std::string& address, unsigned port) {
   in_addr parsed{};
   if (::inet_pton(AF_INET, address.c_str(), &parsed) != 1)
-    return fail(errc::bad_request, address + " is no IPv4 address");
+    return fail(errc::bad_request, address + " is not an IPv4 address");
   return probe_port(init, {.by = health_check::way::tcp, .port = port, .patience_s = 1}, parsed);
 }
 

@@ -76,7 +76,7 @@ status resize_console(const winsize& size) {
   const storage::descriptor console(
       ::open("/dev/console", O_RDONLY | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC));
   if (console.fd >= 0 && ::ioctl(console.fd, TIOCSWINSZ, &size) == 0) return ok();
-  return fail(errc::refused, std::string("the console keeps its size: ") + std::strerror(errno));
+  return fail(errc::refused, std::string("failed to resize the console: ") + std::strerror(errno));
 }
 
 /// liblxc gives the size of this terminal only to one of its own that lies before the console. A
@@ -157,7 +157,7 @@ int be_console(const helper_wish& w) {
   if (!lxc || !lxc->is_running(lxc.get())) return report_not_runnable("Instance is not running");
   pass_sizes_on(*lxc);
   if (lxc->console(lxc.get(), of_init, 0, 1, 2, no_escape) == 0) return 0;
-  return report_not_runnable("the console is not to be had: somebody else has it");
+  return report_not_runnable("cannot attach to the console: another client is using it");
 }
 
 }  // namespace muster::instances

@@ -132,7 +132,7 @@ status end_processes(const container& c, const standing& s) {
     begin_kill(left, SIGKILL);
     if (!wait_until_ended(left, end_time_ms))
       return fail(errc::refused, "process " + std::to_string(left.pid) +
-                                     ", left behind by the instance, does not end");
+                                     ", left behind by the instance, did not exit");
   }
   return ok();
 }
@@ -161,7 +161,7 @@ struct opened {
 
 result<opened> open_and_look(const container& c) {
   opened o{open_container(c), {}};
-  if (!o.lxc) return fail(errc::refused, "liblxc gives no container");
+  if (!o.lxc) return fail(errc::refused, "liblxc failed to create the container object");
   o.is = standing_of(o.lxc.get(), container_directory(c.data_dir, c.id));
   return o;
 }
@@ -361,7 +361,7 @@ status keep(const wish& w) {
   if (!from) return from.error();
   const auto into = w.option("into");
   const auto to = (into.empty() ? directory : into) + "/" + w.option("to");
-  if (::access(to.c_str(), F_OK) == 0) return fail(errc::refused, to + " is there already");
+  if (::access(to.c_str(), F_OK) == 0) return fail(errc::refused, to + " already exists");
   std::error_code failed;
   std::filesystem::create_directory(std::filesystem::path(to).parent_path(), failed);
   if (storage::make_like(directory + "/" + tree_name(c, who->how), to)) return ok();
@@ -374,7 +374,7 @@ status keep(const wish& w) {
   const auto files = begin_files(to);
   auto copied = files ? copy_tree(*from, *files, tell) : status(files.error());
   if (freezes && !lxc->unfreeze(lxc) && !has_ended())
-    return fail(errc::refused, "the container stays frozen");
+    return fail(errc::refused, "the container could not be unfrozen after its files were copied");
   return copied;
 }
 
@@ -483,7 +483,7 @@ void be_killable() { std::ofstream("/proc/self/oom_score_adj") << 0; }
 }  // namespace
 
 int helper_main(int argc, char** argv) {
-  if (argc < 1) return complain("a verb is missing");
+  if (argc < 1) return complain("a subcommand is missing");
   const std::string verb = argv[0];
   lower_descriptor_limit();
   be_killable();
@@ -543,7 +543,7 @@ int helper_main(int argc, char** argv) {
     const auto begun = verb == "files" ? serve_files(w) : serve_folder(w.option("folder"));
     return begun ? 0 : complain(begun.error().detail);
   }
-  return complain("unknown verb " + verb);
+  return complain("unknown subcommand " + verb);
 }
 
 }  // namespace muster::instances

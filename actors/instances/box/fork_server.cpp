@@ -127,16 +127,16 @@ result<pid_t> ask_for_child(int server, const std::vector<std::string>& argument
     std::memcpy(CMSG_DATA(head), given.data(), count * sizeof(int));
   }
   if (::sendmsg(server, &m, MSG_NOSIGNAL) < 0)
-    return fail(errc::unavailable, "muster-box does not wait any more");
+    return fail(errc::unavailable, "the muster-box fork server no longer accepts requests");
   pid_t child = -1;
   ssize_t n = 0;
   while ((n = ::recv(server, &child, sizeof child, 0)) < 0 && errno == EINTR) {
   }
   if (n != sizeof child)
-    return fail(errc::unknown_outcome, "muster-box has not said whether it has begun");
+    return fail(errc::unknown_outcome, "muster-box did not confirm that the process was started");
   if (child < 0)
     return fail(errc::unavailable,
-                std::string("no process could be started: ") + std::strerror(-child));
+                std::string("failed to start a process: ") + std::strerror(-child));
   if (in_own_group) ::setpgid(child, child);  // it does, too: whoever comes first
   return child;
 }

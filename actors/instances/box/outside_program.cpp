@@ -42,12 +42,14 @@ status watch_outside(int processes, pid_t child, const outside_program& what) {
     std::array<pollfd, 2> both{{{ended.fd, POLLIN, 0}, {STDOUT_FILENO, 0, 0}}};
     ::poll(both.data(), both.size(), between_looks_ms);
     if (both[0].revents != 0) break;
-    if (both[1].revents != 0) return fail(errc::refused, "nobody waits for it any more");
+    if (both[1].revents != 0)
+      return fail(errc::refused, "the command was cancelled: its caller has exited");
     for (const auto& folder : what.written)
       if (auto room = storage::check_room(folder, 0); !room) return room;
     if (const auto now = bytes_moved_by(processes, child); now >= told + step_bytes) {
       if (what.bytes_max != 0 && now > what.bytes_max)
-        return fail(errc::too_large, "it holds too much for its size");
+        return fail(errc::too_large,
+                    "the unpacked data exceeds the limit for an input of this size");
       told = now;
       (void)storage::write_all(STDOUT_FILENO, ".");
     } else {
@@ -78,7 +80,9 @@ status run_outside(outside_program what) {
   const storage::descriptor output(what.discards_output ? ::open("/dev/null", O_RDWR | O_CLOEXEC)
                                                         : ::memfd_create("output", MFD_CLOEXEC));
   const pid_t child = output.fd < 0 ? -1 : ::fork();
-  if (child < 0) return fail(errc::unavailable, std::string("fork: ") + std::strerror(errno));
+  if (child < 0)
+    return fail(errc::unavailable,
+                std::string("failed to fork a process: ") + std::strerror(errno));
   if (child == 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     ::setpriority(PRIO_PROCESS, 0, behind_instances);
@@ -120,15 +124,17 @@ result<std::string> ask_outside(const std::string& verb, const helper_wish& w,
       part.remove_prefix(has_begun ? dots + 1 : part.size());
     }
     output += part;
-    if (output.size() > output_bytes_max) return fail(errc::too_large, verb + " says too much");
+    if (output.size() > output_bytes_max)
+      return fail(errc::too_large, verb + " produced more output than the limit allows");
     if (std::chrono::steady_clock::now() < end) return goes_on ? goes_on() : ok();
-    return fail(errc::unavailable, verb + " has worked for two days, and was ended");
+    return fail(errc::unavailable, verb + " timed out after two days and was terminated");
   };
   auto done = ended_well(run_box_into({verb, helper_message_word}, silence, encode(w), take));
   if (said) *said = output;
   if (!done && done.error().code == errc::timed_out)
-    return fail(errc::timed_out, verb + " has not got on for " +
-                                     std::to_string(silence.count() / 1000) + " s, and was ended");
+    return fail(errc::timed_out, verb + " made no progress for " +
+                                     std::to_string(silence.count() / 1000) +
+                                     " s and was terminated");
   return done ? result<std::string>(std::move(output)) : done.error();
 }
 

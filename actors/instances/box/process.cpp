@@ -72,7 +72,8 @@ std::string beside_this(const std::string& name) {
 }
 
 failure missing(const std::string& program) {
-  return fail(errc::unavailable, program + " is missing: it is installed beside musterd");
+  return fail(errc::unavailable,
+              program + " is missing: it must be installed in the same directory as musterd");
 }
 
 /// Opened once: an upgrade puts another in its place, and this build goes on with its own. A build
@@ -121,20 +122,25 @@ result<pid_t> spawn(const std::string& program, const char* shown,
                                    environment.data());
       code != 0)
     return fail(errc::unavailable,
-                std::string("no process could be started: ") + std::strerror(code));
+                std::string("failed to start a process: ") + std::strerror(code));
   return child;
 }
 
 /// Only in memory, and only for the child.
 result<int> file_of(const std::string& message) {
   const int fd = ::memfd_create("message", MFD_CLOEXEC);
-  if (fd < 0) return fail(errc::unavailable, std::string("no message: ") + std::strerror(errno));
+  if (fd < 0)
+    return fail(errc::unavailable,
+                std::string("failed to create the request for the helper process: ") +
+                    std::strerror(errno));
   for (std::size_t at = 0; at < message.size();) {
     const auto n = ::write(fd, message.data() + at, message.size() - at);
     if (n < 0 && errno == EINTR) continue;
     if (n <= 0) {
       ::close(fd);
-      return fail(errc::unavailable, std::string("no message: ") + std::strerror(errno));
+      return fail(errc::unavailable,
+                  std::string("failed to write the request for the helper process: ") +
+                      std::strerror(errno));
     }
     at += static_cast<std::size_t>(n);
   }
@@ -165,7 +171,8 @@ private:
     if (::access(program.c_str(), X_OK) != 0) return missing(program);
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
-      return fail(errc::unavailable, std::string("no socket: ") + std::strerror(errno));
+      return fail(errc::unavailable,
+                  std::string("failed to create a socket: ") + std::strerror(errno));
     const storage::descriptor theirs(ends[1]);
     asked_ = ends[0];
     const timeval patience{10, 0};
@@ -226,7 +233,7 @@ status pass_on(pid_t child, std::vector<channel>& from, std::chrono::millisecond
         end - std::chrono::steady_clock::now());
     if (left.count() <= 0)
       return fail(errc::timed_out,
-                  "it took longer than " + std::to_string(deadline.count()) + " ms");
+                  "the helper process timed out after " + std::to_string(deadline.count()) + " ms");
     std::vector<pollfd> p{{exited.fd, POLLIN, 0}};
     for (const auto& c : from) p.push_back({c.is_open ? c.fd : -1, POLLIN, 0});
     ::poll(p.data(), p.size(), static_cast<int>(left.count()));
@@ -292,9 +299,10 @@ result<std::string> take_message() {
   for (;;) {
     const auto n = ::read(message_fd, part.data(), part.size());
     if (n < 0 && errno == EINTR) continue;
-    if (n < 0) return fail(errc::corrupt, "the helper has no message");
+    if (n < 0) return fail(errc::corrupt, "the helper process failed to read its request");
     if (n == 0) break;
-    if (all.size() > bytes_max) return fail(errc::too_large, "the helper's message is too large");
+    if (all.size() > bytes_max)
+      return fail(errc::too_large, "the request to the helper process is too large");
     all.append(part.data(), static_cast<std::size_t>(n));
   }
   ::close(message_fd);
@@ -314,7 +322,7 @@ result<process_end> run_box(const std::vector<std::string>& arguments,
                             std::chrono::milliseconds deadline, const std::string& message,
                             int in) {
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return fail(errc::unavailable, "no pipe");
+  if (::pipe2(ends, O_CLOEXEC) != 0) return fail(errc::unavailable, "failed to create a pipe");
   auto child = spawn_helper(arguments, {in, -1, ends[1]}, message, group::own);
   ::close(ends[1]);
   if (child) return follow(*child, ends[0], deadline);
@@ -325,7 +333,8 @@ result<process_end> run_box(const std::vector<std::string>& arguments,
 status ended_well(const result<process_end>& ended) {
   if (!ended) return ended.error();
   if (ended->code == 0) return ok();
-  return fail(errc::refused, ended->text.empty() ? "the helper was ended" : ended->text);
+  return fail(errc::refused,
+              ended->text.empty() ? "the helper process was terminated" : ended->text);
 }
 
 result<process_end> run_box_into(const std::vector<std::string>& arguments,
@@ -333,11 +342,11 @@ result<process_end> run_box_into(const std::vector<std::string>& arguments,
                                  const sink& take) {
   int errors[2];
   int content[2];
-  if (::pipe2(errors, O_CLOEXEC) != 0) return fail(errc::unavailable, "no pipe");
+  if (::pipe2(errors, O_CLOEXEC) != 0) return fail(errc::unavailable, "failed to create a pipe");
   if (::pipe2(content, O_CLOEXEC) != 0) {
     ::close(errors[0]);
     ::close(errors[1]);
-    return fail(errc::unavailable, "no pipe");
+    return fail(errc::unavailable, "failed to create a pipe");
   }
   auto child = spawn_helper(arguments, {-1, content[1], errors[1]}, message, group::own);
   ::close(errors[1]);
@@ -356,10 +365,12 @@ status feed(int pipe, std::string_view part, std::chrono::milliseconds patience)
     pollfd p{pipe, POLLOUT, 0};
     const int ready = ::poll(&p, 1, static_cast<int>(patience.count()));
     if (ready < 0 && errno == EINTR) continue;
-    if (ready == 0) return fail(errc::timed_out, "the disk takes no more");
+    if (ready == 0)
+      return fail(errc::timed_out,
+                  "timed out writing to the helper process: the disk may be stalled");
     const auto n = ::write(pipe, part.data(), part.size());
     if (n < 0 && (errno == EINTR || errno == EAGAIN)) continue;
-    if (n < 0) return fail(errc::refused, "the helper takes no more");
+    if (n < 0) return fail(errc::refused, "the helper process stopped reading its input");
     part.remove_prefix(static_cast<std::size_t>(n));
   }
   return ok();
@@ -372,11 +383,11 @@ result<process_end> run_box_from(const std::vector<std::string>& arguments,
                                  const part_source& give) {
   int errors[2];
   int content[2];
-  if (::pipe2(errors, O_CLOEXEC) != 0) return fail(errc::unavailable, "no pipe");
+  if (::pipe2(errors, O_CLOEXEC) != 0) return fail(errc::unavailable, "failed to create a pipe");
   const storage::descriptor heard(errors[0]);
   if (::pipe2(content, O_CLOEXEC) != 0) {
     ::close(errors[1]);
-    return fail(errc::unavailable, "no pipe");
+    return fail(errc::unavailable, "failed to create a pipe");
   }
   ::fcntl(content[1], F_SETFL, O_NONBLOCK);
   auto child = spawn_helper(arguments, {content[0], -1, errors[1]}, message, group::own);
@@ -399,16 +410,16 @@ result<process_end> run_box_with(const std::vector<std::string>& arguments,
   int errors[2];
   int in[2];
   int out[2];
-  if (::pipe2(errors, O_CLOEXEC) != 0) return fail(errc::unavailable, "no pipe");
+  if (::pipe2(errors, O_CLOEXEC) != 0) return fail(errc::unavailable, "failed to create a pipe");
   const storage::descriptor heard(errors[0]);
   const storage::descriptor said(errors[1]);
   // Nobody reads it before the end: a helper that complains without end is not to wait for that.
   ::fcntl(errors[1], F_SETFL, O_NONBLOCK);
-  if (::pipe2(in, O_CLOEXEC) != 0) return fail(errc::unavailable, "no pipe");
+  if (::pipe2(in, O_CLOEXEC) != 0) return fail(errc::unavailable, "failed to create a pipe");
   if (::pipe2(out, O_CLOEXEC) != 0) {
     ::close(in[0]);
     ::close(in[1]);
-    return fail(errc::unavailable, "no pipe");
+    return fail(errc::unavailable, "failed to create a pipe");
   }
   const storage::descriptor from(out[0]);
   auto child = spawn_helper(arguments, {in[0], out[1], errors[1]}, message, group::own);
@@ -442,7 +453,7 @@ result<std::string> run_program(const std::vector<std::string>& command,
     return fail(errc::refused, "the program " + name + " is missing: install the Debian package " +
                                    (package ? package : package_of(name)));
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return fail(errc::unavailable, "no pipe");
+  if (::pipe2(ends, O_CLOEXEC) != 0) return fail(errc::unavailable, "failed to create a pipe");
   std::vector<char*> environment = helper_environment();
   auto child = spawn(program, name.c_str(), {command.begin() + 1, command.end()},
                      {-1, ends[1], ends[1]}, std::move(environment), group::own);
@@ -457,7 +468,7 @@ result<std::string> run_program(const std::vector<std::string>& command,
   if (ended->code != 0)
     return fail(errc::refused,
                 name + ": " +
-                    (ended->text.empty() ? "it ended with code " + std::to_string(ended->code)
+                    (ended->text.empty() ? "exited with code " + std::to_string(ended->code)
                                          : ended->text));
   return std::move(ended->text);
 }

@@ -40,13 +40,12 @@ std::string escaped(const std::string& path) {
 }
 
 failure not_here(const disk& d) {
-  return fail(
-      errc::refused,
-      "Failed to start device \"" + d.device + "\": " +
-          (d.host_path.empty()
-               ? "it is no storage volume on this member, and no path that its project "
-                 "may see"
-               : "Missing source path \"" + d.host_path + "\" for disk \"" + d.device + "\""));
+  return fail(errc::refused,
+              "Failed to start device \"" + d.device + "\": " +
+                  (d.host_path.empty() ? "its source is neither a storage volume on this member "
+                                         "nor a host path that the project may access"
+                                       : "Missing source path \"" + d.host_path + "\" for disk \"" +
+                                             d.device + "\""));
 }
 
 std::string mounted_in(const container& c) {
@@ -128,8 +127,8 @@ status make_part(const disk& d) {
         is_new ? ::openat(above.fd, name.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
                : -1);
     if (made.fd < 0 || ::fchown(made.fd, uid, gid) != 0 || ::fchmod(made.fd, mode) != 0)
-      return fail(errc::refused, "Failed to start device \"" + d.device + "\": cannot make " + way +
-                                     ": " + std::strerror(errno));
+      return fail(errc::refused, "Failed to start device \"" + d.device + "\": cannot create " +
+                                     way + ": " + std::strerror(errno));
   }
   return ok();
 }
@@ -173,8 +172,8 @@ result<node_wish> read_node(const disk& d) {
   struct stat about{};
   if (::stat(d.host_path.c_str(), &about) != 0 || (about.st_mode & S_IFMT) != w.kind)
     return fail(errc::refused, "Failed to start device \"" + d.device + "\": " + d.host_path +
-                                   " is no " + (kind == 'b' ? "block" : "character") +
-                                   " device of this server");
+                                   " is not a " + (kind == 'b' ? "block" : "character") +
+                                   " device on this server");
   w.number = about.st_rdev;
   return w;
 }
@@ -204,7 +203,7 @@ result<std::string> make_node(const container& c, const disk& d, const id_range&
            ::chmod(path.c_str(), w->mode) == 0;
   };
   if (!make(place))
-    return fail(errc::refused, "cannot make " + place + ": " + std::strerror(errno));
+    return fail(errc::refused, "cannot create " + place + ": " + std::strerror(errno));
   if (!c.shown_name.empty()) make(shown_node(c, d));
   return place;
 }
@@ -231,10 +230,10 @@ result<std::string> share_owners(const container& c, const disk& d, const std::s
   if (source != place) make_place(place, is_folder(source));
   auto shown = show_shared(source, place, d.is_recursive, *all, ids);
   if (shown) return place;
-  return fail(errc::refused, "Failed to start device \"" + d.device +
-                                 "\": raw.idmap needs a file system whose mounts can have other "
-                                 "owners: " +
-                                 shown.error().detail);
+  return fail(errc::refused,
+              "Failed to start device \"" + d.device +
+                  "\": raw.idmap needs a file system that supports idmapped mounts: " +
+                  shown.error().detail);
 }
 
 /// A folder of the server without what is mounted below it, now or later: a container cannot leave
@@ -352,7 +351,8 @@ status plug(const container& c, const disk& d, pid_t init, const id_range& ids, 
   if (!d.node.empty() && ids.count == 0) {
     const auto lxc = open_container(c);
     if (!lxc || !lxc->set_cgroup_item(lxc.get(), "devices.allow", rule_of(d).c_str()))
-      return fail(errc::refused, "the container may not use " + d.path + " before its next start");
+      return fail(errc::refused,
+                  "the container cannot be given access to " + d.path + " until it is restarted");
   }
   const auto tree = copy_mount(*source, {d.is_recursive, d.is_read_only, owners.fd, d.propagation});
   if (!tree) return tree.error();
@@ -393,7 +393,7 @@ status unplug(const disk& d, pid_t init, const id_range& ids) {
       return ok();
     }
     if (errno == EINVAL || errno == ENOENT) return ok();  // somebody inside has done it
-    return fail(errc::refused, d.path + " is not given back: " + std::strerror(errno));
+    return fail(errc::refused, d.path + " could not be unmounted: " + std::strerror(errno));
   });
 }
 

@@ -181,7 +181,8 @@ nic as_begun(const container& c, nic n) {
 
 status tune(const container& c, const nic& was, const nic& n, pid_t init) {
   if (n.type == "veth" && !is_own_end(c.uuid, was))
-    return fail(errc::refused, "its end on the server is gone: restart the instance");
+    return fail(errc::refused,
+                "the NIC's host-side interface no longer exists: restart the instance");
   const bool is_renamed = was.host_name != n.host_name;
   if (n.type == "veth" &&
       (is_renamed || was.filter != n.filter || was.filter_label != n.filter_label))

@@ -122,7 +122,7 @@ int make_socket(const proxy_address& a, const socket_name& n) {
 
 /// A socket file that nobody listens at any more is in nobody's way.
 void remove_left(const proxy_address& a, const socket_name& n) {
-  struct stat there {};
+  struct stat there{};
   if (a.how != kind::unix || a.host[0] == '@' || ::lstat(a.host.c_str(), &there) != 0 ||
       !S_ISSOCK(there.st_mode))
     return;
@@ -148,7 +148,7 @@ void set_mode(const proxy& p, int fd) {
 void give(const proxy& p, const std::string& path, unsigned base) {
   if (p.uid.empty() && p.gid.empty() && base == 0) return;
   const storage::descriptor file(::open(path.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
-  struct stat about {};
+  struct stat about{};
   if (::fstat(file.fd, &about) == 0 && S_ISSOCK(about.st_mode))
     (void)!::fchownat(file.fd, "", id_of(p.uid, base), id_of(p.gid, base), AT_EMPTY_PATH);
 }
@@ -162,7 +162,7 @@ struct made_file {
 
 void note_made(const std::string& path) {
   const auto slash = path.rfind('/');
-  struct stat about {};
+  struct stat about{};
   std::strncpy(made.name, path.c_str() + slash + 1, sizeof made.name - 1);
   made.folder = ::open(path.substr(0, slash + 1).c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
   if (::fstatat(made.folder, made.name, &about, AT_SYMLINK_NOFOLLOW) == 0)
@@ -171,7 +171,7 @@ void note_made(const std::string& path) {
 
 /// Also for whoever handles a signal.
 void remove_made() {
-  struct stat about {};
+  struct stat about{};
   if (made.number != 0 && ::fstatat(made.folder, made.name, &about, AT_SYMLINK_NOFOLLOW) == 0 &&
       S_ISSOCK(about.st_mode) && about.st_ino == made.number)
     ::unlinkat(made.folder, made.name, 0);
@@ -283,7 +283,7 @@ public:
       listeners_.push_back({listen_at(what_, from_, i, listens_inside_ ? base_ : 0), POLLIN, 0});
       if (listeners_.back().fd < 0)
         return fail(errc::refused,
-                    "cannot listen at " + what_.listen + ": " + std::strerror(errno));
+                    "cannot listen on " + what_.listen + ": " + std::strerror(errno));
     }
     return ok();
   }
@@ -411,7 +411,8 @@ void end_group(int) {
 status plug(const container& c, const proxy& p, pid_t init, const id_range& ids) {
   if (!p.nat.empty()) return apply_forward(c, p);
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return fail(errc::unavailable, "no pipe for a proxy");
+  if (::pipe2(ends, O_CLOEXEC) != 0)
+    return fail(errc::unavailable, "failed to create a pipe for the proxy");
   const auto child = ::fork();
   if (child == 0) serve(p, init, ids, ends[1]);
   ::close(ends[1]);
@@ -419,10 +420,10 @@ status plug(const container& c, const proxy& p, pid_t init, const id_range& ids)
   std::array<char, 1000> text{};
   const auto size = child < 0 ? -1 : ::read(told.fd, text.data(), text.size());
   if (size != 0)
-    return fail(errc::refused, size < 0 ? "no process for a proxy"
+    return fail(errc::refused, size < 0 ? "failed to start the proxy process"
                                         : std::string(text.data(), static_cast<std::size_t>(size)));
   const auto mark = mark_of(child);
-  if (!mark) return fail(errc::refused, "the proxy has ended at once");
+  if (!mark) return fail(errc::refused, "the proxy process exited immediately after starting");
   return storage::write_passing_file(mark_path(c, p),
                                      std::to_string(mark->pid) + " " + mark->since + "\n");
 }
@@ -437,7 +438,7 @@ status unplug(const container& c, const proxy& p) {
   return mark.pid == 0 || wait_until_ended(mark, end_ms)
              ? ok()
              : status(fail(errc::refused,
-                           "its process " + std::to_string(mark.pid) + " does not end"));
+                           "proxy process " + std::to_string(mark.pid) + " did not exit"));
 }
 
 bool is_served(const container& c, const proxy& p) {

@@ -83,7 +83,7 @@ result<routed_nic> parse_routed_nic(const container& c, const nic& n) {
                                        in_quotes(*invalid) + ": correct the device or its network");
   if (!r.host_side.exists())
     return fail(errc::unavailable,
-                "the network " + in_quotes(n.link) + " is not there yet on this member");
+                "the network " + in_quotes(n.link) + " has not been created on this member yet");
   return r;
 }
 

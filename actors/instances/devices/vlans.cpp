@@ -19,8 +19,8 @@ status have_bridge_filter(const std::string& name) {
   if (!bridge) return bridge.error();
   if (bridge->filters_vlans) return ok();
   if (!bridge->alias.starts_with("muster:"))
-    return fail(errc::refused, "the bridge does not keep VLANs apart: `ip link set dev " + name +
-                                   " type bridge vlan_filtering 1`");
+    return fail(errc::refused, "VLAN filtering is disabled on the bridge: run `ip link set dev " +
+                                   name + " type bridge vlan_filtering 1`");
   return set_interface({}, name, {"type", "bridge", "vlan_filtering", "1"});
 }
 
@@ -63,8 +63,8 @@ status prepare_vlan(const nic& n) {
   if (vlan_number(n) == "0") return fail(errc::bad_request, "Invalid \"vlan\": use 1 to 4094");
   const auto there = n.type == "veth" ? have_bridge_filter(n.link) : have_vlan_link(n);
   if (there) return ok();
-  return fail(errc::refused, "no VLAN " + vlan_number(n) + " on " + vlan_parent(n) +
-                                 " (it needs a kernel with 8021q): " + there.error().detail);
+  return fail(errc::refused, "cannot create VLAN " + vlan_number(n) + " on " + vlan_parent(n) +
+                                 " (the kernel module 8021q is required): " + there.error().detail);
 }
 
 status join_vlan(const nic& n) {

@@ -44,7 +44,7 @@ int open_lock(const std::string& directory) {
 }
 
 struct flock byte_of(const std::string& tree, short type) {
-  struct flock one {};
+  struct flock one{};
   one.l_type = type;
   one.l_whence = SEEK_SET;
   one.l_start = static_cast<off_t>(std::hash<std::string>{}(tree) >> 2);
@@ -58,7 +58,7 @@ pid_t holder_of(int lock_file, struct flock what) {
 }
 
 status end_all(int lock_file) {
-  struct flock whole {};
+  struct flock whole{};
   whole.l_type = F_WRLCK;
   for (pid_t pid = 0; (pid = holder_of(lock_file, whole)) > 0;) {
     const storage::descriptor held(open_process(pid));
@@ -67,7 +67,7 @@ status end_all(int lock_file) {
     pollfd ended{held.fd, POLLIN, 0};
     if (::poll(&ended, 1, end_time_ms_max) == 0)
       return fail(errc::refused, "process " + std::to_string(pid) +
-                                     ", which serves files of the instance, does not end");
+                                     ", which serves the instance's files, did not exit");
   }
   return ok();
 }
@@ -101,7 +101,7 @@ status mount_stopped(const place& p) {
   }
   if (auto ended = end_all(p.lock_file); !ended) return ended;  // of what it was before a restore
   if (::unshare(CLONE_NEWNS) != 0 || ::mount("", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)
-    return cannot("no mount namespace");
+    return cannot("failed to create a mount namespace");
   auto root = lay_out(p.what, p.how, p.ids);
   if (!root) return root.error();
   if (p.how == layout::copy) {  // a folder, which has to be a mount
@@ -140,7 +140,7 @@ status enter_running(const place& p) {
   const int own = p.ids.count != 0 ? CLONE_NEWUSER : 0;
   if (init.fd < 0 || ::setns(init.fd, CLONE_NEWNS | own) != 0 || ::setgroups(0, nullptr) != 0 ||
       ::setresgid(0, 0, 0) != 0 || ::setresuid(0, 0, 0) != 0 || ::unshare(CLONE_NEWNS) != 0)
-    return cannot("the container cannot be entered");
+    return cannot("cannot enter the container's namespaces");
   return close_devices();
 }
 
@@ -212,7 +212,7 @@ status begin_server(const std::function<status()>& enter) {
   const auto n = ::read(here.fd, text, sizeof text);
   if (n == 1 && text[0] == '.') return ok();
   return fail(errc::refused, n > 0 ? std::string(text, static_cast<std::size_t>(n))
-                                   : "the process that was to serve the files has ended");
+                                   : "the file server process of the instance exited unexpectedly");
 }
 
 /// With the lock that it is known by.
@@ -232,7 +232,7 @@ status enter_folder(const std::string& folder) {
   if (::fcntl(open_lock(folder + "/.."), F_SETLK, &mine) != 0)
     return cannot("cannot lock " + folder);
   if (::unshare(CLONE_NEWNS) != 0 || ::mount("", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)
-    return cannot("no mount namespace");
+    return cannot("failed to create a mount namespace");
   if (::mount(folder.c_str(), folder.c_str(), nullptr, MS_BIND, nullptr) != 0)
     return cannot("cannot bind " + folder);
   if (auto entered = make_root(folder); !entered) return entered;
@@ -265,15 +265,16 @@ status in_own_process(const std::function<status()>& work) {
   const auto n = ::read(here.fd, text, sizeof text);
   ::waitpid(child, nullptr, 0);
   if (n == 1 && text[0] == '.') return ok();
-  return fail(errc::refused, n > 0 ? std::string(text, static_cast<std::size_t>(n))
-                                   : "the process in the container's root has ended");
+  return fail(errc::refused,
+              n > 0 ? std::string(text, static_cast<std::size_t>(n))
+                    : "the helper process in the container's root file system exited unexpectedly");
 }
 
 }  // namespace
 
 status serve_files(const helper_wish& w) {
   if (::geteuid() != 0)
-    return fail(errc::refused, "only a server that runs as root shows the files of instances");
+    return fail(errc::refused, "access to instance files requires a server that runs as root");
   const auto directory = container_directory(w.what.data_dir, w.what.id);
   const auto who = load_container_identity(directory);
   if (!who) return who.error();

@@ -42,14 +42,14 @@ result<id_range> choose_range(const range_wish& wish, const id_range& shared,
   const auto none = [&](const std::string& why) {
     return fail(errc::refused, "Not enough uid/gid available for the container: " + why +
                                    "; /etc/subuid and /etc/subgid give root " +
-                                   std::to_string(shared.count) + " from " +
-                                   std::to_string(shared.base) + " on");
+                                   std::to_string(shared.count) + " IDs starting at " +
+                                   std::to_string(shared.base));
   };
   if (wish.base) {
     const id_range wanted{*wish.base, wish.count};
     return holds(shared, wanted) ? result<id_range>(wanted)
-                                 : none("it wants " + std::to_string(wish.count) + " from " +
-                                        std::to_string(*wish.base) + " on");
+                                 : none("it needs " + std::to_string(wish.count) +
+                                        " IDs starting at " + std::to_string(*wish.base));
   }
   std::sort(taken.begin(), taken.end(), [](auto& a, auto& b) { return a.base < b.base; });
   const auto first_free = [&](std::uint64_t from) {
@@ -63,7 +63,7 @@ result<id_range> choose_range(const range_wish& wish, const id_range& shared,
   if (can_stay) return before;
   const auto from = first_free(lowest);
   if (from + wish.count > end_of(shared))
-    return none("it wants " + std::to_string(wish.count) + " of its own");
+    return none("it needs " + std::to_string(wish.count) + " isolated IDs");
   return id_range{static_cast<unsigned>(from), wish.count};
 }
 

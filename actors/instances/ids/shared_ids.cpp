@@ -70,7 +70,7 @@ result<std::vector<shared_ids>> read_shared_ids(std::string_view text) {
       return fail(errc::bad_request, "Invalid raw.idmap line: " + line.substr(0, 100));
     all.push_back(*one);
   }
-  if (all.empty() && !text.empty()) return fail(errc::bad_request, "raw.idmap has no line");
+  if (all.empty() && !text.empty()) return fail(errc::bad_request, "raw.idmap contains no mapping");
   return all;
 }
 

@@ -69,7 +69,7 @@ result<id_range> granted_range(const std::string& user) {
   if (both.count >= usual_ids && uids.base == gids.base) return both;
   return fail(
       errc::refused,
-      "no user ids are set aside for unprivileged containers: add the line \"" + user +
+      "no subordinate user IDs are allocated for unprivileged containers: add the line \"" + user +
           ":1000000:1000000000\" to /etc/subuid and /etc/subgid, or set security.privileged=true");
 }
 
@@ -80,7 +80,7 @@ result<id_range> file_ids_of(const container& c) {
 }
 
 id_range ids_on_disk(const std::string& root) {
-  struct stat s {};
+  struct stat s{};
   const auto shared = granted_range("root");
   return ::stat(root.c_str(), &s) == 0 ? range_on_disk(s.st_uid, shared ? *shared : id_range{})
                                        : id_range{};

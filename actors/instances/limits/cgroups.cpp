@@ -239,7 +239,8 @@ status hold_to(const std::string& data_dir, object_id id, const std::vector<grou
           refused += (refused.empty() ? "" : ", ") + name + " = " + value + " (" +
                      std::strerror(errno) + ")";
       }
-  if (!refused.empty()) return fail(errc::refused, "the kernel does not take " + refused);
+  if (!refused.empty())
+    return fail(errc::refused, "the kernel rejected the cgroup settings " + refused);
   return ok();
 }
 
@@ -288,7 +289,8 @@ result<standstill> standstill::begin(const std::string& data_dir, object_id id) 
   constexpr auto frozen_within = 2s;
   constexpr auto ask_every = 1ms;
   const auto found = find_freezer(cgroup_tree(data_dir, id));
-  if (!found) return fail(errc::refused, "the container cannot be paused: it has no freezer");
+  if (!found)
+    return fail(errc::refused, "the container cannot be paused: it has no freezer cgroup");
   const auto& [group, way] = *found;
   standstill still(data_dir, id);
   std::ofstream(group / way.order_file) << way.order << std::flush;
@@ -298,7 +300,7 @@ result<standstill> standstill::begin(const std::string& data_dir, object_id id) 
     if (now && now->find(way.answer) != std::string::npos) return still;
     std::this_thread::sleep_for(ask_every);
   }
-  return fail(errc::timed_out, "the container did not stand still for the moment of its copy");
+  return fail(errc::timed_out, "timed out freezing the container in order to copy it");
 }
 
 std::uint64_t cpu_ns_in(const std::string& cpu_stat) {

@@ -35,7 +35,7 @@ constexpr kept_key kept[]{{"lxc.log", ""},
                           {"lxc.cgroup.relative", ""},
                           {"lxc.idmap", "security.privileged"},
                           {"lxc.id_map", "security.privileged"},
-                          {"lxc.include", "the lines of the file"},
+                          {"lxc.include", "the contents of that file"},
                           {"lxc.net", "a device of type nic"},
                           {"lxc.network", "a device of type nic"},
                           {"lxc.prlimit", "limits.kernel.*"}};

@@ -40,10 +40,10 @@ result<std::vector<object>> rows_in(std::string_view text) {
   std::vector<object> all;
   while (!text.empty()) {
     std::uint32_t size = 0;
-    if (text.size() < sizeof size) return fail(errc::corrupt, "a record is cut off");
+    if (text.size() < sizeof size) return fail(errc::corrupt, "a recovery record is truncated");
     std::memcpy(&size, text.data(), sizeof size);
     text.remove_prefix(sizeof size);
-    if (text.size() < size) return fail(errc::corrupt, "a record is cut off");
+    if (text.size() < size) return fail(errc::corrupt, "a recovery record is truncated");
     auto row = codec::decode_row(text.substr(0, size));
     if (!row) return row.error();
     all.push_back(*std::move(row));
@@ -162,7 +162,7 @@ void each_storage_directory(
 }
 
 failure cannot_take_up(const std::string& folder) {
-  return fail(errc::refused, "cannot take up " + folder + ": " + std::strerror(errno));
+  return fail(errc::refused, "cannot recover " + folder + ": " + std::strerror(errno));
 }
 
 }  // namespace
@@ -379,7 +379,8 @@ status take_up(const lost_one& lost, const container& next) {
   const auto held = container_lock::take(lost.folder);
   if (!held) return held.error();
   if (const auto run = load_run_mark(lost.folder); run && life_of(*run) != life::ended)
-    return fail(errc::refused, "its container runs from " + lost.folder);
+    return fail(errc::refused,
+                "cannot recover the instance: its container is still running from " + lost.folder);
   const auto own = lost.folder + "/" + next.tree;
   if (::access(own.c_str(), F_OK) != 0 &&
       ::rename((lost.folder + "/" + tree_name({}, lost.who.how)).c_str(), own.c_str()) != 0)

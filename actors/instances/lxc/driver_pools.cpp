@@ -33,7 +33,7 @@ std::vector<std::string> names_in(const std::string& folder) {
 /// What an instance without an image is laid over.
 status make_empty(const std::string& folder) {
   if (::mkdir((folder + "/rootfs").c_str(), 0755) != 0)
-    return fail(errc::refused, "cannot make " + folder + "/rootfs");
+    return fail(errc::refused, "cannot create " + folder + "/rootfs");
   return storage::sync_directory(folder);
 }
 
@@ -70,14 +70,14 @@ status lxc_driver::make_unpacked(const std::string& pool, const std::string& ima
   std::filesystem::remove_all(unfinished, failed);
   std::filesystem::create_directories(unfinished, failed);
   auto done =
-      failed ? status(fail(errc::refused, "cannot make " + unfinished + ": " + failed.message()))
+      failed ? status(fail(errc::refused, "cannot create " + unfinished + ": " + failed.message()))
              : fill(unfinished);
   if (done && ::access((unfinished + "/rootfs").c_str(), F_OK) != 0)
-    done = fail(errc::refused, "the image holds no rootfs directory");
+    done = fail(errc::refused, "the image contains no rootfs directory");
   if (done) {
     std::filesystem::rename(unfinished, place, failed);
     if (!failed) return storage::sync_directory(std::filesystem::path(place).parent_path());
-    done = fail(errc::refused, "cannot make " + place + ": " + failed.message());
+    done = fail(errc::refused, "cannot create " + place + ": " + failed.message());
   }
   std::filesystem::remove_all(unfinished, failed);
   return done;
@@ -136,7 +136,7 @@ status lxc_driver::check_pool(const std::string& pool) {
     why = "its disk is not mounted any more";
   if (why.empty()) return ok();
   return fail(errc::unavailable,
-              "the storage pool \"" + pool + "\" is not in its place on this member: " + why);
+              "the storage pool \"" + pool + "\" is unavailable on this member: " + why);
 }
 
 /// What lies in those of others is theirs.

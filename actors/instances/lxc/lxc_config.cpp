@@ -47,7 +47,9 @@ public:
     lxc_->set_config_item(lxc_, key.c_str(), value.c_str());
   }
   [[nodiscard]] status result() const {
-    return refused_.empty() ? ok() : status(fail(errc::refused, "liblxc refuses " + refused_));
+    return refused_.empty()
+               ? ok()
+               : status(fail(errc::refused, "liblxc rejected the setting " + refused_));
   }
 
   /// Of a key that can be set several times, all values, a line each.
@@ -181,8 +183,8 @@ status check_passage(const std::string& directory) {
        p != p.root_path(); p = p.parent_path()) {
     struct stat s{};
     if (::stat(p.c_str(), &s) == 0 && !(s.st_mode & S_IXOTH))
-      return fail(errc::refused, "unprivileged containers cannot pass through " + p.string() +
-                                     ": allow it with chmod o+x " + p.string());
+      return fail(errc::refused, "unprivileged containers cannot traverse the directory " +
+                                     p.string() + ": allow it with chmod o+x " + p.string());
   }
   return ok();
 }
@@ -239,7 +241,7 @@ status begin_upper(const container& c, const std::string& tree) {
   if ((is_new && ::chown(files->c_str(), ids->base, ids->base) == 0) ||
       (!is_new && errno == EEXIST))
     return ok();
-  return fail(errc::refused, "cannot make " + *files + ": " + std::strerror(errno));
+  return fail(errc::refused, "cannot create " + *files + ": " + std::strerror(errno));
 }
 
 }  // namespace
@@ -251,7 +253,7 @@ result<std::string> find_tree(const container& c, layout how) {
     if (auto begun = begin_upper(c, place); !begun) return begun.error();
   const auto files = files_in(place);
   if (::access(files.c_str(), F_OK) == 0) return files;
-  return fail(errc::refused, "its files are not on this member: there is no " + files);
+  return fail(errc::refused, "the instance's files are not on this member: missing " + files);
 }
 
 result<std::string> lay_out(const container& c, layout how, const id_range& ids) {
@@ -382,7 +384,7 @@ status copy_image(const container& c, const std::string& name, const std::functi
   if (!files) return files.error();
   if (auto copied = copy_tree(lower_of(c), *files, tell); !copied) return copied;
   std::filesystem::rename(unfinished, place, failed);
-  if (failed) return fail(errc::refused, "cannot make " + place + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot create " + place + ": " + failed.message());
   return storage::sync_directory(directory);
 }
 

@@ -51,7 +51,7 @@ std::vector<std::string> arguments_of(const std::string& verb, const container& 
 status outcome_of(const process_end& end) {
   if (end.code == 0) return ok();
   return fail(errc::refused,
-              end.text.empty() ? "the container helper ended with code " + std::to_string(end.code)
+              end.text.empty() ? "the container helper exited with code " + std::to_string(end.code)
                                : end.text);
 }
 
@@ -115,7 +115,7 @@ status lxc_driver::make_directory(const container& c) const {
                       !std::filesystem::exists(directory, failed);
   if (is_new && c.pool != "default") {
     std::filesystem::create_directories(there, failed);
-    if (failed) return fail(errc::refused, "cannot make " + there + ": " + failed.message());
+    if (failed) return fail(errc::refused, "cannot create " + there + ": " + failed.message());
     ::chmod(std::filesystem::path(there).parent_path().c_str(), 0711);
     std::filesystem::create_directory_symlink(link_to_pool(c.pool, c.id), directory, failed);
     // What is synced later is on the disk of the pool.
@@ -125,7 +125,7 @@ status lxc_driver::make_directory(const container& c) const {
   } else if (is_new) {
     std::filesystem::create_directory(directory, failed);
   }
-  if (failed) return fail(errc::refused, "cannot make " + directory + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot create " + directory + ": " + failed.message());
   if (is_new) storage::close_container(directory, 0);  // the start says whose it is
   return ok();
 }
@@ -136,8 +136,9 @@ status lxc_driver::set_strangers_aside(const container& c) const {
   const auto who = load_container_identity(directory);
   if (!who || who->cluster.empty() || who->cluster == c.cluster) return ok();
   if (const auto pid = pid_of(c.id); pid != 0)
-    return fail(errc::refused, "a container of another cluster, " + who->cluster + ", runs from " +
-                                   directory + " as process " + std::to_string(pid));
+    return fail(errc::refused, "a container of another cluster, " + who->cluster +
+                                   ", is running from " + directory + " as process " +
+                                   std::to_string(pid));
   std::error_code failed;
   const auto real = std::filesystem::canonical(directory, failed);
   if (!failed) std::filesystem::rename(real, real.string() + ".of-" + who->cluster, failed);
@@ -156,7 +157,8 @@ result<container_identity> lxc_driver::identify(const container& c) {
   }
   if (who.error().code != errc::not_found) return who;
   if (!holds_nothing_own(directory))
-    return fail(errc::refused, directory + " holds files, and nothing says whose: move them away");
+    return fail(errc::refused,
+                directory + " contains files of an unknown instance: move them elsewhere");
   auto how = layout_on(c, pool_of(data_dir_, c.id), directory);
   if (!how) return how.error();
   const container_identity fresh{c.cluster, c.uuid, c.generation, *how,
@@ -224,8 +226,9 @@ status lxc_driver::start(const container& c) {
   if (auto there = check_pool(pool); !there) return there;
   auto who = load_container_identity(container_directory(data_dir_, c.id));
   if (!who && who.error().code == errc::not_found)
-    return fail(errc::refused, "its files are not on this member: there is nothing in " +
-                                   container_directory(data_dir_, c.id));
+    return fail(errc::refused,
+                "the instance's files are not on this member: nothing was found in " +
+                    container_directory(data_dir_, c.id));
   if (!who) return who.error();
   if (auto ours = check_container_identity(*who, c); !ours) return ours;
   if (who->how == layout::overlay)
@@ -258,7 +261,7 @@ status lxc_driver::end_now(object_id id) const {
     if (!wait_until_ended(*init, end_time_max_ms)) break;
   }
   return init_of(id) ? status(fail(errc::refused,
-                                   "the instance's first process was killed and does not end"))
+                                   "the instance's init process was killed but did not exit"))
                      : ok();
 }
 
@@ -443,8 +446,10 @@ status lxc_driver::take(const container& c, layout how, std::uint64_t carried,
     return linked.error();  // the pool may have older files
   const auto who = load_container_identity(directory);
   if (who && (carried == 0 || who->generation < carried))
-    return fail(errc::refused,
-                directory + " holds files that nobody has taken over: move them away");
+    return fail(
+        errc::refused,
+        directory +
+            " contains instance files that no other member has taken over: move them elsewhere");
   if (who)
     if (auto left = leave(c); !left) return left;
   auto can = layout_for(c);
@@ -513,7 +518,8 @@ std::shared_ptr<void> lxc_driver::shut_files(object_id id) {
 result<int> lxc_driver::begin_file_server(const std::string& verb, const helper_wish& w) {
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-    return fail(errc::unavailable, std::string("no socket: ") + std::strerror(errno));
+    return fail(errc::unavailable,
+                std::string("failed to create a socket: ") + std::strerror(errno));
   const storage::descriptor theirs(ends[1]);
   auto begun = run_box(arguments_of(verb, w.what), quick_time_max, encode(w), theirs.fd);
   if (auto good = begun ? outcome_of(*begun) : status(begun.error()); !good) {
@@ -540,7 +546,7 @@ result<int> lxc_driver::files(const container& c) {
   if (auto there = check_pool(pool); !there) return there.error();
   const auto who = load_container_identity(container_directory(data_dir_, c.id));
   if (!who)  // they are to come, or have just gone
-    return fail(errc::unavailable, "its files are not on this member; try again");
+    return fail(errc::unavailable, "the instance's files are not on this member; try again");
   if (who->how == layout::overlay)
     if (auto unpacked = unpack(pool, c); !unpacked) return unpacked.error();
   auto begun = begin_file_server("files", {c, {}, {}, {}});

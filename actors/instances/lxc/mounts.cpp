@@ -62,11 +62,11 @@ result<int> make_user_namespace(const std::string& users, const std::string& gro
   };
   const pid_t child =
       ::clone(wait, stack.data() + stack.size(), CLONE_VM | CLONE_NEWUSER | SIGCHLD, &self);
-  if (child < 0) return system_failure("no user namespace could be made");
+  if (child < 0) return system_failure("failed to create a user namespace");
   int fd = -1;
   if (write_map(child, "uid_map", users) && write_map(child, "gid_map", groups))
     fd = ::open(("/proc/" + std::to_string(child) + "/ns/user").c_str(), O_RDONLY | O_CLOEXEC);
-  const auto made = fd < 0 ? result<int>(system_failure("no user namespace could be made")) : fd;
+  const auto made = fd < 0 ? result<int>(system_failure("failed to create a user namespace")) : fd;
   ::kill(child, SIGKILL);
   while (::waitpid(child, nullptr, 0) < 0 && errno == EINTR) continue;  // its stack is here
   return made;
@@ -146,8 +146,9 @@ status enter(pid_t init, bool is_privileged) {
   const storage::descriptor mounts(open("mnt"));
   if (!is_privileged && (::setns(user.fd, CLONE_NEWUSER) != 0 || ::setgroups(0, nullptr) != 0 ||
                          ::setresgid(0, 0, 0) != 0 || ::setresuid(0, 0, 0) != 0))
-    return system_failure("its user namespace cannot be entered");
-  if (::setns(mounts.fd, CLONE_NEWNS) != 0) return system_failure("its files cannot be entered");
+    return system_failure("cannot enter the container's user namespace");
+  if (::setns(mounts.fd, CLONE_NEWNS) != 0)
+    return system_failure("cannot enter the container's mount namespace");
   return ok();
 }
 
@@ -212,7 +213,9 @@ status run_inside(pid_t init, bool is_privileged, const std::function<status()>&
     why.append(part, static_cast<std::size_t>(n));
   int state = 0;
   if (child < 0 || ::waitpid(child, &state, 0) < 0) return system_failure("fork");
-  return state == 0 ? ok() : status(fail(errc::refused, why.empty() ? "it was killed" : why));
+  return state == 0
+             ? ok()
+             : status(fail(errc::refused, why.empty() ? "the helper process was killed" : why));
 }
 
 status mount_rootfs(const std::string& lower, const std::string& directory,
@@ -221,16 +224,17 @@ status mount_rootfs(const std::string& lower, const std::string& directory,
   const auto work = std::filesystem::path(upper).parent_path().string() + "/work";
   for (const auto& part : {directory + "/rootfs", work})
     if (::mkdir(part.c_str(), 0755) != 0 && errno != EEXIST)
-      return system_failure("cannot make " + part);
+      return system_failure("cannot create " + part);
   auto mounted = mount_layers(lower, directory, upper, ids, false);
   if (mounted) return mounted;
-  return fail(errc::refused, "its root file system cannot be mounted: " + mounted.error().detail);
+  return fail(errc::refused,
+              "the container's root file system cannot be mounted: " + mounted.error().detail);
 }
 
 status mount_view(const std::string& lower, const std::string& directory, const std::string& upper,
                   const id_range& ids) {
   if (::mkdir((directory + "/rootfs").c_str(), 0755) != 0 && errno != EEXIST)
-    return system_failure("cannot make " + directory + "/rootfs");
+    return system_failure("cannot create " + directory + "/rootfs");
   return mount_layers(lower, directory, upper, ids, true);
 }
 
@@ -296,7 +300,7 @@ result<bool> try_overlay(const std::string& scratch, const id_range& ids) {
   fs::remove_all(scratch, failed);
   for (const char* part : {"/image", "/upper"})
     if (!failed) fs::create_directories(scratch + part, failed);
-  if (failed) return fail(errc::refused, "cannot make " + scratch + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot create " + scratch + ": " + failed.message());
   errno = 0;
   auto mounted = mount_rootfs(scratch + "/image", scratch, scratch + "/upper", ids);
   const int code = errno;

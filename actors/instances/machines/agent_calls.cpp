@@ -170,8 +170,9 @@ int run_in_machine(const helper_wish& w) {
     if (all[0].revents == 0) continue;
     const auto heard = next_message(*line);
     if (!heard)
-      return tell_client("the agent has gone: the machine was stopped, restarted or moved",
-                         end_unknown);
+      return tell_client(
+          "lost the connection to the VM agent: the VM was stopped, restarted or moved",
+          end_unknown);
     if (heard->what == said::taken) --untaken;
     if (heard->what == said::output) (void)storage::write_all(STDOUT_FILENO, heard->content);
     if (heard->what == said::errors) (void)storage::write_all(STDERR_FILENO, heard->content);

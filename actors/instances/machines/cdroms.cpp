@@ -33,7 +33,7 @@ status write_cdrom(const std::string& path, const char* label, const string_map&
   }
   if (is_good && archive_write_close(out.get()) == ARCHIVE_OK) return ok();
   const char* why = archive_error_string(out.get());
-  return fail(errc::refused, "cannot write " + path + ": " + (why ? why : "no reason is known"));
+  return fail(errc::refused, "cannot write " + path + ": " + (why ? why : "unknown error"));
 }
 
 status make_agent_cdrom(const container& c, const std::string& path) {

@@ -134,13 +134,14 @@ std::string live_move_obstacle(const hardware& has, const container& c) {
       return "the guest was asked to release " + device + " and has not done so";
     for (const auto& key : next_start_keys(c, name, one, next->second))
       if (key == "type" || key == "source" || key == "hwaddr")
-        return "a new " + key + " of " + device + " waits for its next start";
-    if (value_in(one.fixed, "bus") == "nvme") return "QEMU moves no disks of type nvme";
+        return "a new " + key + " of " + device + " is pending until the next start";
+    if (value_in(one.fixed, "bus") == "nvme") return "QEMU cannot live-migrate NVMe disks";
     if (one.kind() == "disk" && !one.is_read_only() && value_in(one.fixed, "volume").empty())
       return device + " is a writable file or block device of this server";
   }
   if (has.base.processor == "host" && std::ranges::count(has.base.raw, "-cpu") == 0)
-    return "it has booted without migration.stateful, with all that this processor has: restart it";
+    return "it was started without migration.stateful and uses all features of the host CPU: "
+           "restart it";
   return {};
 }
 

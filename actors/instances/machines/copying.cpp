@@ -19,8 +19,9 @@ public:
   status check(std::int64_t now) {
     const auto at = std::chrono::steady_clock::now();
     if (std::exchange(last_, now) != now) since_ = at;
-    return at - since_ < copy_silence_max ? ok()
-                                          : fail(errc::timed_out, "the copy does not get on");
+    return at - since_ < copy_silence_max
+               ? ok()
+               : fail(errc::timed_out, "timed out: the copy of the VM makes no progress");
   }
 
 private:
@@ -43,13 +44,13 @@ result<json_object> look_at_mirror(qmp& of, const std::string& node) {
   if (!all) return all;
   for (const auto& job : list_of(all))
     if (job.text("id") == job_of(node)) return job;
-  return fail(errc::not_found, "the copy of its disk has gone");
+  return fail(errc::not_found, "the QEMU job that copies the VM's disk no longer exists");
 }
 
 result<bool> is_mirror(const result<json_object>& job, const char* wanted) {
   if (!job) return job.error();
   if (job->has("error"))
-    return fail(errc::refused, "its disk was not copied: " + job->text("error"));
+    return fail(errc::refused, "failed to copy the VM's disk: " + job->text("error"));
   return job->text("status") == wanted;
 }
 
@@ -72,15 +73,15 @@ status wait_for_memory(qmp& of, const char* wanted, const progress& goes_on) {
         if (now.text("status") == wanted) return true;
         if (now.text("status") == "failed" || now.text("status") == "cancelled")
           return fail(errc::refused,
-                      "its memory was not copied: " + now.text("error-desc", "cancelled"));
+                      "failed to copy the VM's memory: " + now.text("error-desc", "cancelled"));
         const auto ram = now.object("ram");
         if (ram.number("transferred") > ram.number("total") * memory_passes_max)
-          return fail(errc::timed_out, "it changes its memory faster than that is copied");
+          return fail(errc::timed_out, "the VM changes its memory faster than it can be copied");
         auto may = sent.check(ram.number("transferred"));
         if (may) may = goes_on();
         return may ? result<bool>(false) : may.error();
       },
-      copy_time_max, "its memory was not copied in a day");
+      copy_time_max, "copying the VM's memory timed out after one day");
 }
 
 }  // namespace
@@ -115,7 +116,8 @@ status begin_mirrors(qmp& to, const std::vector<std::string>& nodes, const progr
       if (may) may = goes_on();
       return may ? result<bool>(false) : may.error();
     };
-    if (done) done = wait_until(is_in_sync, copy_time_max, "its disk was not copied in a day");
+    if (done)
+      done = wait_until(is_in_sync, copy_time_max, "copying the VM's disk timed out after one day");
     if (!done) return done;
   }
   return ok();
@@ -128,8 +130,9 @@ status end_mirrors(qmp& to, const std::vector<std::string>& nodes) {
     // Cancelling a job that is ready completes it.
     auto ended = to.tell("block-job-cancel", {{"device", job_of(node)}});
     if (ended)
-      ended = wait_until([&] { return is_mirror(look_at_mirror(to, node), "concluded"); },
-                         copy_silence_max, "the copy of its disk does not end");
+      ended =
+          wait_until([&] { return is_mirror(look_at_mirror(to, node), "concluded"); },
+                     copy_silence_max, "timed out waiting for the copy of the VM's disk to finish");
     if (ended) ended = to.tell("job-dismiss", {{"id", job_of(node)}});
     if (ended) ended = to.tell("blockdev-del", {{"node-name", copy_node_of(node)}});
     if (!ended) return ended;

@@ -54,7 +54,7 @@ status convert_disk(int from, const char* from_format, int to, const char* to_fo
   if (auto there = check_qemu(); !there) return there;
   const auto user = user_of({});
   if (::fchmod(from, 0644) != 0 || ::fchown(to, user, 0) != 0)
-    return cannot("lend a disk in " + folder);
+    return cannot("give qemu-img access to a disk in " + folder);
   const storage::written_disk disk(folder);
   const pid_t child = ::fork();
   if (child == 0)
@@ -63,7 +63,7 @@ status convert_disk(int from, const char* from_format, int to, const char* to_fo
            user, {from, to});
   auto done = follow_writer(disk, child, folder, [] {});
   if (::fchown(to, 0, 0) != 0 || ::fchmod(from, 0600) != 0)
-    return cannot("take a disk back in " + folder);
+    return cannot("restore the ownership of a disk in " + folder);
   return done;
 }
 
@@ -84,7 +84,7 @@ status take_disk(storage::tarball& from, la_int64_t size, const std::string& tre
   constexpr std::uint64_t piece_bytes = 64U << 20;
   const storage::descriptor to(
       ::open((tree + root_name).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (to.fd < 0 || ::ftruncate(to.fd, size) != 0) return cannot("make " + tree + root_name);
+  if (to.fd < 0 || ::ftruncate(to.fd, size) != 0) return cannot("create " + tree + root_name);
   std::uint64_t since = piece_bytes;
   auto taken = from.blocks([&](std::string_view block, la_int64_t at) -> status {
     since += block.size();
@@ -149,7 +149,7 @@ status settle_image() {
   std::string head(512, '\0');
   head.resize(storage::read_at(from.fd, 0, head.data(), head.size()).value_or(0));
   if (auto good = storage::check_disk_head(head); !good) return good;
-  if (::mkdir("rootfs", 0700) != 0) return cannot("make a tree of the image");
+  if (::mkdir("rootfs", 0700) != 0) return cannot("create the rootfs directory for the image");
   const auto path = std::string("rootfs") + root_name;
   const storage::descriptor to(::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (auto made = convert_disk(from.fd, "qcow2", to.fd, "raw", "."); !made) return made;
@@ -161,7 +161,8 @@ status grow_root(const std::string& tree, std::uint64_t bytes) {
   const storage::descriptor disk(
       ::open((tree + root_name).c_str(), O_WRONLY | O_NOFOLLOW | O_CLOEXEC));
   if (disk.fd < 0)
-    return fail(errc::refused, "its files are not on this member: there is no " + tree + root_name);
+    return fail(errc::refused,
+                "the instance's files are not on this member: missing " + tree + root_name);
   if (static_cast<std::uint64_t>(::lseek(disk.fd, 0, SEEK_END)) >= bytes) return ok();
   if (::ftruncate(disk.fd, static_cast<off_t>(bytes)) == 0 && ::fsync(disk.fd) == 0) return ok();
   return cannot("resize " + tree + root_name);
@@ -212,7 +213,7 @@ status take_machine_backup(const helper_wish& w, const teller& tell) {
     fs::create_directories(fs::path(unfinished).parent_path(), failed);
     const auto files = begin_files(unfinished);
     if (!files) return files.error();
-    if (::mkdir(files->c_str(), 0700) != 0) return cannot("make " + *files);
+    if (::mkdir(files->c_str(), 0700) != 0) return cannot("create " + *files);
     trees[w.command[i]] = *files;
   }
   const storage::written_disk disk(directory);
@@ -220,9 +221,9 @@ status take_machine_backup(const helper_wish& w, const teller& tell) {
   for (std::size_t i = 0; i + 1 < w.command.size(); i += 2) {  // its own is the last
     const auto to = directory + w.command[i + 1];
     if (!is_there(trees[w.command[i]] + root_name))
-      return fail(errc::bad_request, "the backup holds no " + w.command[i] +
+      return fail(errc::bad_request, "the backup contains no " + w.command[i] +
                                          ".img: export it without --optimized-storage");
-    if (::rename((to + ".new").c_str(), to.c_str()) != 0) return cannot("make " + to);
+    if (::rename((to + ".new").c_str(), to.c_str()) != 0) return cannot("create " + to);
   }
   return disk.sync();
 }

@@ -43,7 +43,8 @@ public:
 
   status take() {
     const auto me = of_.with.acting();
-    if (!me) return fail(errc::unavailable, "this server does not act as a member now");
+    if (!me)
+      return fail(errc::unavailable, "this server is not currently an active cluster member");
     auto done = of_.with.driver->check_pool(of_.box.pool);
     for (const auto& v : volumes_in_use(*me->view, of_))
       if (done && v.row.content == "block" && !v.is_shared) done = add_volume(*me->view, v);
@@ -117,7 +118,7 @@ status snapshot_disks(const subject& of, instance_snapshot made) {
 
 status drop_volume_snapshots(const subject& of, const instance_snapshot& gone) {
   const auto me = of.with.acting();
-  if (!me) return fail(errc::unavailable, "this server does not act as a member now");
+  if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
   for (const auto& v : volumes_in_use(*me->view, of))
     for (const auto& one : me->view->all<volume_snapshot>(project_id{v.row.head.id.value})) {
       if (gone.uuid.empty() || one.description != description_for(gone)) continue;

@@ -91,7 +91,7 @@ status drop_backing(qmp& to, const std::string& name, const part& one) {
       [&]() -> result<bool> {
         return to.tell("blockdev-del", {{"node-name", node_of_part(name, one)}}).ok();
       },
-      5s, "QEMU keeps its disk");
+      5s, "timed out waiting for QEMU to release the disk");
 }
 
 result<bool> has_device(qmp& to, const std::string& id) {
@@ -110,7 +110,8 @@ status take_out(qmp& to, const std::string& id, std::chrono::seconds timeout) {
     const auto there = has_device(to, id);
     return there ? result<bool>(!*there) : there;
   };
-  return wait_until(is_gone, timeout, "the guest does not let go of it: stop the instance first");
+  return wait_until(is_gone, timeout,
+                    "the guest did not release the device: stop the instance first");
 }
 
 status add_memory(qmp& to, std::size_t number, std::uint64_t mib) {
@@ -157,7 +158,7 @@ result<int> open_disk(const container& c, const std::string& name, const part& o
   const auto* d = device_called(c.disks, name);
   const auto volume = value_in(one.fixed, "volume");
   if (d && volume.empty() && d->host_path.empty())
-    return fail(errc::not_found, "its volume is not on this member");
+    return fail(errc::not_found, "the device's storage volume is not on this member");
   const auto path = !d ? own_file : d->host_path.empty() ? volume + "/files/disk" : d->host_path;
   storage::descriptor file(d && !d->host_path.empty() ? open_of_server(*d, flags)
                                                       : ::open(path.c_str(), flags | O_NOFOLLOW));
@@ -193,8 +194,8 @@ status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::
   if (!places) return places.error();
   const auto all = places->objects("return").value_or(std::vector<json_object>{});
   if (wanted > all.size())
-    return fail(errc::refused,
-                "it has room for " + std::to_string(all.size()) + " processors: stop it first");
+    return fail(errc::refused, "the running VM supports at most " + std::to_string(all.size()) +
+                                   " vCPUs: stop it first");
   const std::uint64_t first = 0;
   for (; has < wanted; ++has)
     if (auto added = to.tell("device_add", {{"driver", all.front().text("type")},
@@ -213,7 +214,7 @@ status set_memory(qmp& to, board& has, std::uint64_t mib) {
   if (mib > there) {
     const auto more = (mib - there + module_mib - 1) / module_mib * module_mib;
     if (there + more > has.most_mib || has.added_mib.size() == memory_slots)
-      return fail(errc::refused, "it has no room for more memory: stop it first");
+      return fail(errc::refused, "the running VM has no free memory slot: stop it first");
     if (auto added = add_memory(to, has.added_mib.size(), more); !added) return added;
     has.added_mib.push_back(more);
   }
@@ -236,8 +237,8 @@ std::map<std::string, failure> apply_forwards(const container& c) {
   remove_all_device_rules(directory, device_rules::kind::forward);
   std::map<std::string, failure> failed;
   for (const auto& p : c.proxies)
-    if (const auto set =
-            p.nat.empty() ? fail(errc::refused, "it needs \"nat\"") : apply_forward(c, p);
+    if (const auto set = p.nat.empty() ? fail(errc::refused, "a proxy device of a VM needs \"nat\"")
+                                       : apply_forward(c, p);
         !set)
       failed.emplace(p.device, set.error());
   // Without this file, the forwards are applied again at the next change.
@@ -252,11 +253,12 @@ result<bool> is_plugged(qmp& to, const std::string& name, const part& one) {
 status unplug_part(const workshop& w, const std::string& name, part& one,
                    std::chrono::seconds timeout) {
   if (one.kind() == "root")
-    return fail(errc::refused, "the root disk changes while the instance is stopped only");
+    return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
   // A request cannot be withdrawn, and a paused guest would follow it when it resumes.
   if (value_in(one.fixed, "bus") != "virtio-scsi" &&
       is_halted(container_directory(w.c.data_dir, w.c.id)))
-    return fail(errc::refused, "a paused guest cannot release it: resume the instance first");
+    return fail(errc::refused,
+                "a paused guest cannot release the device: resume the instance first");
   const auto out = take_out(w.to, "dev-" + node_of_part(name, one), timeout);
   if (!out && out.error().code == errc::timed_out) one.is_leaving = true;
   return out ? release_backing(w, name, one) : out;

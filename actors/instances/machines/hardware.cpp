@@ -117,7 +117,7 @@ result<board> plan_board(const container& c, const host_facts& on) {
   constexpr std::uint64_t room_mib_min = 2U << 10;
   board b;
   auto raw = words_in(value_in(c.config, "raw.qemu"));
-  if (!raw) return fail(errc::bad_request, "raw.qemu has a quote that does not end");
+  if (!raw) return fail(errc::bad_request, "raw.qemu has an unterminated quote");
   b.raw = *std::move(raw);
   auto firmware = firmware_of(c, b.raw);
   if (!firmware) return firmware.error();
@@ -185,7 +185,8 @@ status find_slot(const hardware& there, part& one) {
     one.slot = !is_port ? n : one.kind() == "nic" ? first_free_port + n : there.base.ports - n;
     if (is_slot_free(there, one) && (is_port || (n == 0) == (one.kind() == "root"))) return ok();
   }
-  return fail(errc::refused, "the machine has no free slot: it gets more at its next start");
+  return fail(errc::refused,
+              "the VM has no free slot for the device: restart it to get more slots");
 }
 
 result<hardware> plan_hardware(const container& c, const host_facts& on, bool has_agent) {
@@ -200,7 +201,7 @@ result<hardware> plan_hardware(const container& c, const host_facts& on, bool ha
       parts.begin(), parts.end(), [](const auto& p) { return takes_port(p.second); }));
   all.base.ports = std::min(ports_max, first_free_port - 1 + on_ports + spare_ports);
   for (auto& [name, one] : parts) {
-    if (!find_slot(all, one)) return fail(errc::bad_request, "it has too many devices");
+    if (!find_slot(all, one)) return fail(errc::bad_request, "the VM has too many devices");
     all.parts[name] = one;
   }
   return all;

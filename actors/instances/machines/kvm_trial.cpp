@@ -53,7 +53,7 @@ std::string watch_firmware(int from) {
   }
   if (has_booted()) return {};
   const auto first_line = said.substr(0, said.find('\n'));
-  return first_line.empty() ? "firmware does not boot with it" : first_line;
+  return first_line.empty() ? "the firmware does not boot with KVM" : first_line;
 }
 
 /// Returns why the firmware does not boot, or nothing.
@@ -61,11 +61,11 @@ std::string boot_with_kvm(const board& like) {
   constexpr std::size_t variables_bytes_max = 4U << 20;
   const auto first = storage::read_file(firmware_folder + firmware_variables(trial_board(like)),
                                         variables_bytes_max);
-  if (!first) return "UEFI is missing: install the Debian package ovmf";
+  if (!first) return "UEFI firmware is missing: install the Debian package ovmf";
   const storage::descriptor variables(::memfd_create("variables", MFD_CLOEXEC));
   int ends[2];
   if (!storage::write_all(variables.fd, *first) || ::pipe2(ends, O_CLOEXEC) != 0)
-    return cannot("prepare the trial").detail;
+    return cannot("prepare the KVM test").detail;
   const storage::descriptor from(ends[0]);
   const pid_t child = ::fork();
   if (child == 0) {
@@ -73,7 +73,7 @@ std::string boot_with_kvm(const board& like) {
     become(trial_arguments(like), user_of({}), {variables.fd});
   }
   ::close(ends[1]);
-  if (child < 0) return "no process could be started";
+  if (child < 0) return "failed to start a process";
   auto why = watch_firmware(from.fd);
   ::kill(child, SIGKILL);
   wait_for_end(child);
@@ -135,9 +135,9 @@ std::vector<std::string> trial_arguments(const board& like) {
 
 status try_kvm(const board& like, const std::string& data_dir) {
   struct stat node{};
-  if (::stat("/dev/kvm", &node) != 0) return fail(errc::refused, "there is no /dev/kvm");
+  if (::stat("/dev/kvm", &node) != 0) return fail(errc::refused, "/dev/kvm does not exist");
   if ((node.st_mode & (S_IWGRP | S_IWOTH)) == 0)
-    return fail(errc::refused, "only root may open /dev/kvm: give it a group, and the mode 660");
+    return fail(errc::refused, "only root may open /dev/kvm: assign it a group and mode 660");
   const bool has_worked = !data_dir.empty() && is_there(data_dir + kvm_worked_name);
   if (const auto why = cached_trial(like, has_worked); !why.empty())
     return fail(errc::refused, "KVM does not work: " + why);
@@ -150,7 +150,7 @@ status try_kvm(const board& like, const std::string& data_dir) {
 result<bool> choose_kvm(const board& like, const std::string& data_dir) {
   const auto works = try_kvm(like, data_dir);
   if (works || !is_there(data_dir + kvm_worked_name)) return works.ok();
-  return fail(errc::refused, "KVM has worked on this member before, and now " +
+  return fail(errc::refused, "KVM has worked on this member before, but now " +
                                  works.error().detail + ". Repair KVM, or remove " + data_dir +
                                  kvm_worked_name + " to allow slow emulation");
 }

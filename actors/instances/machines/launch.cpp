@@ -37,7 +37,7 @@ status add_sockets(handed& to, const std::string& folder) {
   for (const std::string name : {"console", "agent", "events"}) {
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-      return cannot("make a socket");
+      return cannot("create a socket");
     to.monitor.push_back(to.held.emplace_back(ends[0]).fd);
     to.add("-chardev", "socket,id=" + name + ",fd=" + to.to_qemu(ends[1]));
   }
@@ -62,7 +62,8 @@ status add_firmware(handed& to, const board& of, const std::string& tree) {
   const auto own = tree + "/" + firmware_variables(of);
   const auto first =
       storage::read_file(firmware_folder + firmware_variables(of), variables_bytes_max);
-  if (!first) return fail(errc::refused, "UEFI is missing: install the Debian package ovmf");
+  if (!first)
+    return fail(errc::refused, "UEFI firmware is missing: install the Debian package ovmf");
   if (std::error_code none; std::filesystem::file_size(own, none) != first->size())
     if (auto made = storage::write_file_durably(own, *first); !made) return made;
   const int fd = ::open(own.c_str(), O_RDWR | O_NOFOLLOW | O_CLOEXEC);
@@ -144,7 +145,7 @@ result<pid_t> launch(const container& c, const board& of, const std::string& fol
   ::close(ends[1]);
   pid_t qemu = 0;
   if (::read(heard.fd, &qemu, sizeof qemu) != sizeof qemu)
-    return fail(errc::unavailable, "no process could be started for the machine");
+    return fail(errc::unavailable, "failed to start a process for the VM");
   return qemu;
 }
 

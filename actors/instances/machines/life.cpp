@@ -47,7 +47,7 @@ status end_process(const process_mark& one) {
   begin_kill(one, SIGKILL);
   if (wait_until_ended(one, killed_within_ms)) return ok();
   return fail(errc::refused,
-              "process " + std::to_string(one.pid) + " of the machine was killed and does not end");
+              "process " + std::to_string(one.pid) + " of the VM was killed but did not exit");
 }
 
 /// Whatever is left of its last run ends.
@@ -77,8 +77,8 @@ status check_root_size(const container& c) {
     return !value_in(drive.second, "size").empty();
   });
   if (none || !is_set || has <= root_bytes_of(c.drives) + rounded_by) return ok();
-  return fail(errc::bad_request, "its disk has " + std::to_string(has >> 20) +
-                                     " MiB: give its root disk at least that size");
+  return fail(errc::bad_request, "the VM's disk has " + std::to_string(has >> 20) +
+                                     " MiB: set the root disk to at least that size");
 }
 
 status boot(const container& c) {
@@ -96,7 +96,7 @@ status boot(const container& c) {
   if (auto fits = check_root_size(c); !fits) return fits;
   if (auto grown = grow_root(tree, root_bytes_of(c.drives)); !grown) return grown;
   remove_folder(folder);
-  if (::mkdir(folder.c_str(), 0700) != 0) return cannot("make " + folder);
+  if (::mkdir(folder.c_str(), 0700) != 0) return cannot("create " + folder);
   for (const char* log : {"/console.log", "/console.log.1"}) ::unlink((directory + log).c_str());
   auto done =
       store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
@@ -154,7 +154,7 @@ status take_over(const container& c, const process_mark& qemu) {
   if (!done) return done;
   remove_folder(folder);
   if (::rename((directory + incoming_name).c_str(), folder.c_str()) != 0)
-    return cannot("make " + folder);
+    return cannot("create " + folder);
   if (auto runs = qmp(folder).tell("cont"); !runs) return runs;
   // The guest has no other home any more, so nothing below may end it.
   if (auto has = load_hardware(folder)) {
@@ -192,12 +192,13 @@ status localize(const container& c, const std::string& name, part& one, const pa
     return ok();
   }
   if (one.kind() == "disk" && !one.is_read_only())
-    return fail(errc::refused, "the disk of the device " + in_quotes(name) + " was not sent");
+    return fail(errc::refused,
+                "the disk of the device " + in_quotes(name) + " was not transferred");
   if (mark.empty()) return ok();
   const auto own = content_mark(c, name, one);
   if (!own || *own == mark) return own ? ok() : status(own.error());
   return fail(errc::refused, "the source of the device " + in_quotes(name) +
-                                 " has other contents on this member: rename or detach it");
+                                 " has different contents on this member: rename or detach it");
 }
 
 /// Connects the NICs and forwards once, so that a failure refuses the move while the source still
@@ -215,12 +216,12 @@ result<hardware> take_ahead(const container& c, const std::string& tree,
                             const std::string& folder) {
   std::error_code failed;
   std::filesystem::copy(tree + ahead_name, folder, failed);
-  if (failed) return fail(errc::refused, "cannot make " + folder + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot create " + folder + ": " + failed.message());
   remove_folder(tree + ahead_name);
   auto all = load_hardware(folder);
   if (!all) return all;
   if (const auto kvm = all->base.has_kvm ? try_kvm(all->base, c.data_dir) : ok(); !kvm)
-    return fail(errc::refused, "it runs with KVM, and here " + kvm.error().detail);
+    return fail(errc::refused, "the VM runs with KVM, but on this member " + kvm.error().detail);
   const auto here = parts_of(c);
   const auto moved = moved_volumes_in(folder);
   all->failed.clear();
@@ -228,7 +229,7 @@ result<hardware> take_ahead(const container& c, const std::string& tree,
     const auto at = here.find(name);
     if (name.starts_with('/')) continue;
     if (at == here.end())
-      return fail(errc::refused, "device \"" + name + "\" is not to be had here");
+      return fail(errc::refused, "device \"" + name + "\" is not available on this member");
     if (auto found = localize(c, name, one, at->second, moved); !found) return found.error();
   }
   return all;
@@ -298,8 +299,7 @@ status tidy_machine(const helper_wish& w) { return qemu_of(w.what) ? ok() : end_
 status pause_machine(const helper_wish& w) {
   const auto directory = directory_of(w.what);
   if (const auto why = storage::read_file(directory + halted_name); why && *why != halted_by_pause)
-    return fail(errc::busy,
-                "a move of the instance was cut short, and is being taken back; try again");
+    return fail(errc::busy, "an interrupted move of the instance is being rolled back; try again");
   const auto noted = storage::write_passing_file(directory + halted_name, halted_by_pause);
   return noted ? qmp(directory + run_name).tell("stop") : noted;
 }
@@ -381,7 +381,7 @@ result<int> incoming_line(const std::string& directory, bool for_memory) {
   if (!for_memory) return connect_in(directory + incoming_name, "disk");
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-    return cannot("make a socket");
+    return cannot("create a socket");
   storage::descriptor ours(ends[0]);
   const storage::descriptor theirs(ends[1]);
   qmp to(directory + incoming_name);
@@ -397,7 +397,7 @@ status confirm_incoming(const std::string& directory) {
     const auto now = to.status_in("query-status");
     return now ? result<bool>(*now == "paused") : now.error();
   };
-  auto done = wait_until(has_all, 20s, "its memory has not come whole");
+  auto done = wait_until(has_all, 20s, "timed out waiting for the rest of the VM's memory");
   if (done) done = to.tell("nbd-server-stop");  // a disk has one writer
   return done ? storage::write_passing_file(folder + whole_name, "") : done;
 }

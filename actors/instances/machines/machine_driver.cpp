@@ -67,8 +67,9 @@ status machine_driver::bring_unpacked(const container& c, object_id from) {
 result<int> machine_driver::files(const container& c) {
   if (!c.is_machine) return lxc_driver::files(c);
   if (pid_of(c.id) == 0)
-    return fail(errc::bad_request,
-                "Instance is not running: files of a virtual machine are shown by its agent");
+    return fail(
+        errc::bad_request,
+        "Instance is not running: access to the files of a virtual machine needs its agent");
   if (is_halted(container_directory(c.data_dir, c.id)))
     return fail(errc::busy, "the instance is paused, or being moved; try again");
   if (auto answers = check_agent(c); !answers) return answers.error();

@@ -38,8 +38,8 @@ status make_first_tree(const helper_wish& w) {
   const bool is_set = std::any_of(c.drives.begin(), c.drives.end(),
                                   [](const auto& d) { return d.second.contains("size"); });
   if (!none && is_set && has > bytes)
-    return fail(errc::bad_request, "the disk of its image has " + std::to_string(has >> 20) +
-                                       " MiB: give its root disk at least that size");
+    return fail(errc::bad_request, "the disk of the image has " + std::to_string(has >> 20) +
+                                       " MiB: set the root disk to at least that size");
   auto made =
       c.tree.empty() ? copy_files(c, tell_progress) : begin_tree(c, layout::copy, tell_progress);
   if (made && c.image == no_image && !is_there(files_of(c) + root_name))
@@ -54,7 +54,7 @@ status keep_tree(const helper_wish& w) {
   const auto directory = container_directory(c.data_dir, c.id);
   const auto above = w.option("into").empty() ? directory : w.option("into");
   const auto to = w.option("to").empty() ? "" : above + "/" + w.option("to");
-  if (is_there(to)) return fail(errc::refused, to + " is there already");
+  if (is_there(to)) return fail(errc::refused, to + " already exists");
   std::error_code failed;
   std::filesystem::create_directory(std::filesystem::path(to).parent_path(), failed);
   volume_copies volumes;
@@ -78,12 +78,12 @@ status keep_ahead(const helper_wish& w) {
   if (!files) return files.error();
   const auto ahead = *files + ahead_name;
   std::error_code failed;
-  if (::mkdir(ahead.c_str(), 0700) != 0) return cannot("make " + ahead);
+  if (::mkdir(ahead.c_str(), 0700) != 0) return cannot("create " + ahead);
   for (const auto& [name, one] : has->parts)
     if (name.starts_with('/') && !failed)
       std::filesystem::copy_file(cdrom_in(directory + run_name, name), cdrom_in(ahead, name),
                                  failed);
-  if (failed) return fail(errc::refused, "cannot fill " + ahead + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot populate " + ahead + ": " + failed.message());
   auto done = mark_read_only_disks(w.what, *has);
   if (done) done = storage::write_passing_file(ahead + moved_volumes_name, w.option("volumes"));
   return done ? store_hardware(ahead, *has) : done;

@@ -115,7 +115,8 @@ private:
         (void)storage::write_passing_file(directory_ + run_name + unplugged_name, "").ok();
       if (event == "BLOCK_IO_ERROR" && said->object("data").text("action") == "stop" &&
           !std::exchange(waits_for_room_, true))
-        (void)storage::write_all(STDERR_FILENO, "it stands still until its pool has room again\n");
+        (void)storage::write_all(STDERR_FILENO,
+                                 "the VM is paused until its storage pool has free space again\n");
       if (event == "SHUTDOWN" || event == "GUEST_PANICKED")
         (void)storage::write_all(STDERR_FILENO,
                                  event + " " + said->object("data").text("reason") + "\n");

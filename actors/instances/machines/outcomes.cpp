@@ -21,7 +21,8 @@ void report_outcomes(const instances_settings& with, const instance& row, const 
   if (!copy) return;
   ::unlink((directory + run_name + last_copy_name).c_str());
   const auto text =
-      "The disks of " + row.name + " were copied as after a power cut: " + copy->reason;
+      "The disks of " + row.name +
+      " were copied without a file system freeze, as after a power cut: " + copy->reason;
   if (!copy->is_frozen) with.log(text);
   // A guest without an agent is never frozen, which is no fault of the cluster.
   if (copy->is_frozen || copy->is_fault)

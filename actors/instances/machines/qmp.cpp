@@ -60,7 +60,7 @@ failure qmp::gone() const {
   auto log = storage::read_file(folder_ + "/qemu.log");
   auto last = log ? log->substr(log->size() - std::min(log->size(), words_max)) : "";
   while (last.ends_with('\n')) last.pop_back();
-  return fail(errc::unavailable, "QEMU has ended" + (last.empty() ? "" : ": " + last));
+  return fail(errc::unavailable, "QEMU has exited" + (last.empty() ? "" : ": " + last));
 }
 
 /// Its greeting and events are passed over.
@@ -80,7 +80,7 @@ result<json_object> qmp::next_answer() {
     if (n > 0) heard_.append(part, static_cast<std::size_t>(n));
     if (n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR))) continue;
     ::close(std::exchange(line_.fd, -1));  // a late answer would be taken for the next
-    return has_more ? gone() : fail(errc::unavailable, "QEMU does not answer");
+    return has_more ? gone() : fail(errc::unavailable, "QEMU does not respond");
   }
 }
 
@@ -108,7 +108,7 @@ result<std::string> qmp::status_in(const char* query) {
 
 status qmp::add_file(const std::string& node, int fd, const std::string& cache) {
   struct stat about{};
-  if (::fstat(fd, &about) != 0) return cannot("look at a disk");
+  if (::fstat(fd, &about) != 0) return cannot("stat a disk");
   const auto added = ask("add-fd", {}, fd);
   if (!added) return added.error();
   const auto set = static_cast<std::uint64_t>(added->object("return").number("fdset-id"));

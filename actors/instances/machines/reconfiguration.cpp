@@ -118,7 +118,7 @@ private:
 
   status add(const std::string& name, part one) {
     if (one.kind() == "root")
-      return fail(errc::refused, "the root disk changes while the instance is stopped only");
+      return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
     if (auto found = find_slot(has_, one); !found) return found;
     const auto old = released_.find(name);
     if (old != released_.end() && old->second.fixed == one.fixed && is_slot_free(has_, old->second))
@@ -145,12 +145,11 @@ private:
     if (cpus == base.cpus) return ok();
     if (cpus < base.cpus && !base.has_kvm)  // QEMU 7.2 may hang then
       return fail(errc::refused,
-                  "an emulated machine gives no processor back while it runs: stop it first");
+                  "vCPUs cannot be removed from a running emulated VM: stop it first");
     // Its firmware greets a new processor in SMM, and waits for ever if QEMU 7.2 emulates that.
     if (cpus > base.cpus && !base.has_kvm && base.firmware == "secure")
       return fail(errc::refused,
-                  "an emulated machine with secure boot takes no further processor "
-                  "while it runs: stop it first");
+                  "vCPUs cannot be added to a running emulated VM with secure boot: stop it first");
     return set_cpus(w_.to, base.cpus, cpus, release_timeout("limits.cpu"));
   }
 

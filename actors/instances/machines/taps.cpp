@@ -57,7 +57,7 @@ status connect_to_bridge(const container& c, const nic& n) {
 
 result<int> open_tap(const container& c, const nic& n) {
   if (n.type != "veth" && !is_routed_nic(n))
-    return fail(errc::refused, "virtual machines have no interfaces of type " + n.type + " yet");
+    return fail(errc::refused, "virtual machines do not support NICs of type " + n.type + " yet");
   if (auto free = check_name_is_free(c.uuid, n); !free) return free.error();
   if (auto valid = is_routed_nic(n) ? check_routed_nic(c, n) : ok(); !valid) return valid.error();
   // A tap belongs to the namespace in which its descriptor was opened.
@@ -68,7 +68,7 @@ result<int> open_tap(const container& c, const nic& n) {
     n.host_name.copy(wish.ifr_name, sizeof wish.ifr_name - 1);
     wish.ifr_flags = static_cast<short>(IFF_TAP | IFF_NO_PI | IFF_VNET_HDR | IFF_TUN_EXCL);
     if (tap.fd >= 0 && ::ioctl(tap.fd, TUNSETIFF, &wish) == 0) return ok();
-    return cannot("make the interface " + n.host_name + " with /dev/net/tun");
+    return cannot("create the interface " + n.host_name + " with /dev/net/tun");
   });
   return made ? result<int>(std::exchange(tap.fd, -1)) : made.error();
 }

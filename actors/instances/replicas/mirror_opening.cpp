@@ -21,14 +21,15 @@ result<round_note> begin_going(const std::string& store) {
   if (const auto round = load_round(store, round_name)) {
     const auto opened = load_round(store, opened_name);
     if (!opened || opened->of != round->of)
-      return fail(errc::refused, "its replica in " + store + " is of other files by now");
+      return fail(errc::refused, "the replica in " + store +
+                                     " now belongs to a different version of the instance's files");
     if (std::rename((store + round_name).c_str(), (store + going_name).c_str()) != 0)
       return cannot_make_part(store + going_name);
   }
   ::unlink((store + mirror_mark_name).c_str());
   if (auto synced = storage::sync_directory(store); !synced) return synced.error();
   if (::access((store + going_name).c_str(), F_OK) != 0)
-    return fail(errc::refused, "its replica in " + store + " is not whole any more");
+    return fail(errc::refused, "the replica in " + store + " is no longer complete");
   return load_round(store, opened_name);
 }
 
@@ -77,7 +78,7 @@ status open_mirror(const std::string& store, const std::string& directory,
   if (auto finished = finish_journal(store); !finished) return finished;
   const auto note = load_round(store, round_name);
   if (!note || std::to_string(note->number) != number)
-    return fail(errc::changed, "the replica has another round by now");
+    return fail(errc::changed, "the replica was updated by another sync in the meantime");
   if (auto noted = storage::write_file_durably(store + opened_name, text_of(*note)); !noted)
     return noted;
   const auto whole = directory + "/" + arrived_name;

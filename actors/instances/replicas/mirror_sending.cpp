@@ -111,7 +111,9 @@ status send_changes(const std::string& store, const std::string& directory,
   if (!has_begun && !has_other_parts) return *has_read ? keep_list(*list, list_path) : ok();
   list->mark = note->mark;
   (void)keep_list(*list, list_path + next_list).ok();  // a full disk keeps nobody from leaving it
-  return steps.end() ? ok() : fail(errc::unavailable, "nobody takes the round");
+  return steps.end()
+             ? ok()
+             : fail(errc::unavailable, "Failed to send replica data: the output stream was closed");
 }
 
 }  // namespace muster::instances

@@ -48,7 +48,8 @@ status replay_round(const std::string& store, const round_note& note, int from, 
     if (!is_part(name) && !storage::remove_below(AT_FDCWD, store + "/" + name))
       return fail(errc::unavailable, "cannot remove " + store + "/" + name);
   const auto folder_of = [&](const std::string& name) -> result<std::string> {
-    if (!is_part(name)) return fail(errc::corrupt, "the round has a part that it does not name");
+    if (!is_part(name))
+      return fail(errc::corrupt, "the replica sync contains a part that its header does not list");
     return begin_part(store, name);
   };
   const auto goes_on = [&] {  // a journal has asked for its room before
@@ -61,7 +62,7 @@ status replay_round(const std::string& store, const round_note& note, int from, 
   note_waiting(store, false);
   for (const auto& part : parts)
     if (!is_in_store(store + "/" + part.name + "/files"))
-      return fail(errc::refused, "the round has come without its part " + part.name);
+      return fail(errc::refused, "the replica sync is missing its part " + part.name);
   if (auto synced = disk.sync(); !synced) return synced;
   if (!note.is_ahead)
     if (auto noted = storage::write_file_durably(store + round_name, text_of(note)); !noted)
@@ -106,7 +107,8 @@ status keep_journal(const std::string& store, const round_note& note) {
     return kept.ok();
   });
   note_waiting(store, false);
-  if (kept) kept = is_whole ? settle() : fail(errc::corrupt, "the round has not come whole");
+  if (kept)
+    kept = is_whole ? settle() : fail(errc::corrupt, "the replica sync was received incompletely");
   if (!kept) return kept;
   ::lseek(file.fd, static_cast<off_t>(text_of(note).size()), SEEK_SET);
   storage::frame_reader steps(file.fd);
@@ -234,7 +236,8 @@ status list_mirror(const std::string& store, const std::string& directory) {
     return noted;
   return storage::write_list(storage::sink_of(STDOUT_FILENO), *list, storage::list_for::another)
              ? ok()
-             : fail(errc::unavailable, "nobody takes the list");
+             : fail(errc::unavailable,
+                    "Failed to send the file list: the output stream was closed");
 }
 
 status take_changes(const std::string& store, const std::string& came_ms) {
@@ -245,7 +248,7 @@ status take_changes(const std::string& store, const std::string& came_ms) {
   if (!note) return note.error();
   const bool is_whole = is_in_store(store + round_name);
   if (note->base.empty() || note->base != mirror_mark(store) || (is_whole && note->is_ahead))
-    return fail(errc::changed, "the replica is not what the round was made for");
+    return fail(errc::changed, "the replica does not match the base of this sync");
   if (!is_whole) return replay_round(store, *note, STDIN_FILENO, false);
   const auto kept = keep_journal(store, *note);
   return kept ? replay_journal(store, false) : kept;

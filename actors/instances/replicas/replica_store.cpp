@@ -45,7 +45,7 @@ status claim_store(const std::string& data_dir, const std::string& store,
   constexpr mode_t ours = 0700;
   std::error_code failed;
   std::filesystem::create_directories(store, failed);
-  if (failed) return fail(errc::refused, "cannot make " + store + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot create " + store + ": " + failed.message());
   ::chmod(std::filesystem::path(store).parent_path().c_str(), ours);
   return storage::write_file_durably(store + whose_name, text);
 }
@@ -62,7 +62,7 @@ status empty_replicas(const std::string& data_dir, const std::string& folder) {
   std::vector<std::string> own;
   for (const auto& entry : std::filesystem::directory_iterator(folder, failed)) {
     if (!is_own_store(data_dir, entry.path()))
-      return fail(errc::refused, entry.path().string() + " is a replica that may be wanted");
+      return fail(errc::refused, entry.path().string() + " is a replica that may still be needed");
     own.push_back(entry.path());
   }
   for (const auto& store : own) {

@@ -119,7 +119,7 @@ result<round_note> read_round(std::string_view text) {
         !take_line(note, line.substr(0, colon), line.substr(colon + 2)))
       break;
   }
-  return fail(errc::corrupt, "the note of a replica's round is damaged");
+  return fail(errc::corrupt, "the sync record of a replica is damaged");
 }
 
 namespace {

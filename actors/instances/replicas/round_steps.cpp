@@ -32,7 +32,7 @@ std::string data_dir_above(const std::string& directory) {
 }
 
 failure cannot_make_part(const std::string& what) {
-  return fail(errc::refused, "cannot make " + what + ": " + std::strerror(errno));
+  return fail(errc::refused, "cannot create " + what + ": " + std::strerror(errno));
 }
 
 result<round_note> note_in_message() {
@@ -48,7 +48,7 @@ result<round_note> read_note_from(int fd) {
     const auto n = ::read(fd, &c, 1);
     if (n < 0 && errno == EINTR) continue;
     if (n <= 0 || text.size() == bytes_max)
-      return fail(errc::corrupt, "what comes is no round of a replica");
+      return fail(errc::corrupt, "the received data is not a replica sync");
     text += c;
   }
   return read_round(text);
@@ -116,7 +116,7 @@ result<round_note> accept_round(const std::string& store, const std::string& cam
   if (before && (before->cluster != note->cluster || before->instance != note->instance))
     return fail(errc::refused, store + " holds the replica of another instance: move it away");
   if (!may_follow(before, *note))
-    return fail(errc::changed, "a later round of the replica has come already");
+    return fail(errc::changed, "the replica has already received a later sync");
   if (auto room = storage::check_room(store, 0); !room) return room.error();
   note->came_ms = std::strtoull(came_ms.c_str(), nullptr, 10);
   return note;

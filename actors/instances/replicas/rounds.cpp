@@ -32,7 +32,9 @@ using names = std::vector<std::string>;
 /// It says what is wrong itself.
 status run_btrfs(names words) {
   const pid_t child = ::fork();
-  if (child < 0) return fail(errc::unavailable, std::string("fork: ") + std::strerror(errno));
+  if (child < 0)
+    return fail(errc::unavailable,
+                std::string("failed to fork a process: ") + std::strerror(errno));
   if (child == 0) {
     std::vector<char*> argv;
     for (auto& word : words) argv.push_back(word.data());
@@ -47,7 +49,7 @@ status run_btrfs(names words) {
   return fail(errc::refused, WIFEXITED(state) && WEXITSTATUS(state) == 127
                                  ? "the program btrfs is missing: install the Debian package "
                                    "btrfs-progs"
-                                 : "btrfs could not copy what has changed");
+                                 : "btrfs failed to transfer the changes");
 }
 
 /// What the holder has, by name.
@@ -108,7 +110,7 @@ struct send_plan {
     for (const auto& name : all) {
       const auto part = store + "/" + name;
       if (!storage::look_at_subvolume(part))
-        return fail(errc::changed, part + " has gone meanwhile");
+        return fail(errc::changed, part + " was deleted in the meantime");
       // A snapshot never changes, so one that came there by another path is as good.
       const bool is_sent = !held.contains(name);
       if (is_sent) {
@@ -172,7 +174,7 @@ status settle_round(const std::string& store, const round_note& note,
                     const storage::written_disk& disk) {
   for (const auto& name : parts_of(note))
     if (const auto part = storage::look_at_subvolume(store + "/" + name); !part || !part->is_kept)
-      return fail(errc::refused, "the round has come without its part " + name);
+      return fail(errc::refused, "the replica sync is missing its part " + name);
   if (auto synced = disk.sync(); !synced) return synced;
   if (auto noted = storage::write_file_durably(store + round_name, text_of(note)); !noted)
     return noted;
@@ -304,7 +306,7 @@ status open_round(const std::string& store, const std::string& directory,
   const auto note = load_round(store, round_name);
   if (!note) return note.error();
   if (std::to_string(note->number) != number)
-    return fail(errc::changed, "the replica has another round by now");
+    return fail(errc::changed, "the replica was updated by another sync in the meantime");
   const auto data_dir = data_dir_above(directory);
   if (auto laid = lay_volumes(store, *note, data_dir); !laid) return laid;
   const auto whole = directory + "/" + arrived_name;

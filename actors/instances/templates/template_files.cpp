@@ -53,7 +53,7 @@ result<std::vector<wanted_file>> files_for(const std::string& metadata,
     }
   return all;
 } catch (const std::exception& e) {  // of YAML, or of a number
-  return fail(errc::refused, std::string("the templates in metadata.yaml: ") + e.what());
+  return fail(errc::refused, std::string("invalid templates in metadata.yaml: ") + e.what());
 }
 
 template_values values_for(const container& c, const wanted_file& f) {
@@ -94,7 +94,7 @@ result<std::string> text_for(const container& c, const wanted_file& f, const str
 /// What is there keeps its owner and mode. The container's root is all there is.
 status write_file(const wanted_file& f, const std::string& text) {
   const auto path = "/" + f.path;
-  struct stat about {};
+  struct stat about{};
   const bool is_new = ::stat(path.c_str(), &about) != 0;
   if (!is_new && f.create_only) return ok();
   std::error_code failed;
@@ -102,7 +102,8 @@ status write_file(const wanted_file& f, const std::string& text) {
   const storage::descriptor file(
       ::open(path.c_str(), O_WRONLY | O_CREAT | O_NONBLOCK | O_CLOEXEC, 0600));
   if (file.fd < 0) return cannot(f, std::strerror(errno));
-  if (::fstat(file.fd, &about) != 0 || !S_ISREG(about.st_mode)) return cannot(f, "it is no file");
+  if (::fstat(file.fd, &about) != 0 || !S_ISREG(about.st_mode))
+    return cannot(f, "not a regular file");
   if (::ftruncate(file.fd, 0) != 0) return cannot(f, std::strerror(errno));
   for (std::string_view left = text; !left.empty();) {
     const auto n = ::write(file.fd, left.data(), left.size());

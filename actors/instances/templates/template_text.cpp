@@ -62,7 +62,7 @@ private:
     return one;
   }
   value maybe_not(int depth) {
-    if (depth > depth_max) blame("it is too deep");
+    if (depth > depth_max) blame("the expression is nested too deeply");
     if (!wrong_.empty()) return {};
     if (word("not")) return of_flag(!maybe_not(depth + 1).is_true);
     auto one = filtered(depth);
@@ -115,7 +115,7 @@ private:
       given.push_back(either(depth));
     }
     if (name != "config_get" || given.size() != 2) {
-      blame("the function \"" + name + "\" is not known, or wants other values");
+      blame("the function \"" + name + "\" is not known, or has the wrong arguments");
       return {};
     }
     const auto at = values_.config.find(given[0].text);
@@ -131,7 +131,7 @@ private:
       text += left_.front();
     }
     if (left_.empty())
-      blame("a text is not closed");
+      blame("a string is not closed");
     else
       left_.remove_prefix(1);
     return text;
@@ -188,7 +188,8 @@ public:
       const auto plain = *close != '\0' ? at : std::min(at + 1, text.size());
       add_plain(text.substr(0, plain), *close != '\0' && text.substr(at + 2, 1) == "-");
       text.remove_prefix(plain);
-      if (out_.size() > text_bytes_max) return fail(errc::too_large, "it becomes too long");
+      if (out_.size() > text_bytes_max)
+        return fail(errc::too_large, "the rendered template is too long");
       if (*close == '\0') continue;
       const auto end = text.find(close);
       if (end == std::string_view::npos) return wrong(std::string(kind) + " is not closed");
@@ -231,13 +232,13 @@ private:
     const auto name = inner.substr(0, inner.find_first_of(" \t\r\n("));
     inner.remove_prefix(name.size());
     if (name == "if") {
-      if (open_.size() >= depth_max) return wrong("too many ifs within each other");
+      if (open_.size() >= depth_max) return wrong("if tags are nested too deeply");
       open_.push_back({false, false, is_shown()});
       return show_if(inner);
     }
     if (name != "elif" && name != "else" && name != "endif")
       return wrong("the tag \"" + std::string(name.substr(0, 40)) + "\" is not known");
-    if (open_.empty()) return wrong("\"" + std::string(name) + "\" stands without an if");
+    if (open_.empty()) return wrong("\"" + std::string(name) + "\" has no matching if");
     if (name == "endif") {
       open_.pop_back();
       return ok();

@@ -27,7 +27,7 @@ status hand_over(const subject& of, const parcel_wish& parcel, const string_map&
                         : std::optional<instance>{};
     if (!row) return fail(errc::not_found, "Instance not found");
     if (row->generation != of.row.generation || row->tree != of.row.tree)
-      return fail(errc::changed, "the instance was changed while its files were on their way");
+      return fail(errc::changed, "the instance was changed while its files were being transferred");
     // Who throws them away changes the record first, so the entry below would be refused.
     if (auto there = parcel.is_there(); !there) return there;
     const auto done =
@@ -93,7 +93,7 @@ result<std::vector<std::pair<std::string, std::string>>> trees_of(const subject&
   const auto who = load_container_identity(container_directory(of.with.data_dir, of.row.head.id));
   if (!who) return who.error();
   const auto me = of.with.acting();
-  if (!me) return fail(errc::unavailable, "this server does not act as a member now");
+  if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
   const auto own = tree_name(of.box, who->how);
   std::vector<std::pair<std::string, std::string>> all{
       {own, parcel.own_tree.empty() ? own : parcel.own_tree}};
@@ -146,7 +146,7 @@ status send_away(const subject& of, const parcel_wish& parcel) {
   if (of.row.status == instance_status::creating)
     return fail(errc::busy, "The instance is being created");
   if (!has_same_files(of.row, parcel.of))
-    return fail(errc::changed, "the instance was changed before its turn had come: try again");
+    return fail(errc::changed, "the instance was changed while the request was queued: try again");
   if (parcel.live) return parcel.live();
   if (parcel.owner == member_id{}) return send_copy(of, parcel);
   if (of.row.wanted != power::stopped || of.with.driver->pid_of(of.row.head.id) != 0)
@@ -173,7 +173,8 @@ status check_arrived(const subject& of) {
   if (::access(arrived.c_str(), F_OK) == 0 ||
       (who && ::access((directory + "/" + tree_name(of.box, who->how)).c_str(), F_OK) == 0))
     return ok();
-  return fail(errc::refused, "its files have not come to this member: there is no " + arrived);
+  return fail(errc::refused,
+              "the instance's files have not arrived on this member: missing " + arrived);
 }
 
 void drop_left_arrivals(const instances_settings& with, const acting_member& me) {

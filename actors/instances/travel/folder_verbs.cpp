@@ -113,7 +113,8 @@ std::optional<status> run_folder_verb(const std::string& verb, const texts& name
                                       const teller& tell) {
   const auto at = folder_verbs().find(verb);
   if (at == folder_verbs().end()) return std::nullopt;
-  if (names.size() < at->second.names_min) return fail(errc::bad_request, "a folder is missing");
+  if (names.size() < at->second.names_min)
+    return fail(errc::bad_request, "a directory argument is missing");
   return at->second.run(names, tell);
 }
 

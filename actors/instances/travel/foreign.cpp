@@ -103,7 +103,7 @@ std::string gathered_in(const container& c) {
 
 /// The one without a number is none: overlayfs notes so that a file was deleted.
 bool is_device(const fs::path& path) {
-  struct stat about {};
+  struct stat about{};
   return ::lstat(path.c_str(), &about) == 0 &&
          (S_ISBLK(about.st_mode) || (S_ISCHR(about.st_mode) && about.st_rdev != 0));
 }
@@ -116,9 +116,8 @@ status drop_devices(const std::string& below) {
     if (is_device(at->path())) fs::remove(at->path(), failed);
     if (failed) break;
   }
-  return failed
-             ? fail(errc::refused, "the files that have come cannot be read: " + failed.message())
-             : ok();
+  return failed ? fail(errc::refused, "the received files cannot be read: " + failed.message())
+                : ok();
 }
 
 /// @param files a mount without a place @param stage a folder that this process can do without
@@ -207,7 +206,7 @@ status copy_to_tree(const std::string& root, const std::string& to,
   const auto files = begin_files(whole);
   if (!files) return files.error();
   if (auto copied = copy_tree(root, *files, tell); !copied) return copied;
-  return ::rename(whole.c_str(), to.c_str()) == 0 ? ok() : not_done("cannot make " + to);
+  return ::rename(whole.c_str(), to.c_str()) == 0 ? ok() : not_done("cannot create " + to);
 }
 
 }  // namespace
@@ -220,7 +219,7 @@ status keep_rsynced(const helper_wish& w, const std::function<void()>& tell) {
   const storage::written_disk disk(directory);
   std::error_code failed;
   if (!fs::is_directory(fs::symlink_status(root, failed)))
-    return fail(errc::bad_request, "the other server has sent no rootfs");
+    return fail(errc::bad_request, "the remote server sent no rootfs");
   fs::create_directories(fs::path(to).parent_path(), failed);
   auto settled =
       w.option("last").empty() ? copy_to_tree(root, to, tell) : settle_root(gathered, to);

@@ -29,7 +29,7 @@ namespace {
 namespace fs = std::filesystem;
 
 failure cannot_make(const std::string& place) {
-  return fail(errc::refused, "cannot make " + place + ": " + std::strerror(errno));
+  return fail(errc::refused, "cannot create " + place + ": " + std::strerror(errno));
 }
 
 pid_t begin_tar(const std::string& folder, std::vector<std::string> arguments) {
@@ -60,7 +60,7 @@ status lay_beside(const helper_wish& w, const std::string& directory, const std:
     const auto to = stage + "/" + w.command[i + 1];
     std::error_code failed;
     fs::create_directories(to, failed);
-    if (failed) return fail(errc::refused, "cannot make " + to + ": " + failed.message());
+    if (failed) return fail(errc::refused, "cannot create " + to + ": " + failed.message());
     const auto files = files_in(directory + "/" + w.command[i]);
     if (auto bound = bind_unshifted(files, to, ids_on_disk(files)); !bound) return bound;
   }
@@ -204,7 +204,7 @@ status unpack_root(const std::string& file, const std::string& below, const std:
     return storage::check_room(".", bytes);
   });
   if (done && ::access((seen + "/rootfs").c_str(), F_OK) != 0)
-    done = fail(errc::bad_request, "the backup holds no " + below + "/rootfs");
+    done = fail(errc::bad_request, "the backup contains no " + below + "/rootfs");
   return ::chdir("/") == 0 ? done : cannot_make("/");
 }
 
@@ -280,7 +280,8 @@ status open_parcel(const container& c) {
   for (const auto& tree : trees_in(whole)) {
     fs::rename(whole + "/" + tree, directory + "/" + tree, failed);
     if (failed)
-      return fail(errc::refused, "cannot make " + directory + "/" + tree + ": " + failed.message());
+      return fail(errc::refused,
+                  "cannot create " + directory + "/" + tree + ": " + failed.message());
   }
   if (auto synced = storage::sync_directory(directory + "/snapshots"); !synced) return synced;
   if (auto synced = storage::sync_directory(directory); !synced) return synced;

@@ -53,7 +53,8 @@ status offer_trees(const std::string& directory, const std::vector<std::string>&
     return noted;
   return storage::write_list(storage::sink_of(STDOUT_FILENO), *list, storage::list_for::another)
              ? ok()
-             : fail(errc::unavailable, "nobody takes the list");
+             : fail(errc::unavailable,
+                    "Failed to send the file list: the output stream was closed");
 }
 
 status send_tree_changes(const std::string& directory, const std::string& list_path,
@@ -68,12 +69,14 @@ status send_tree_changes(const std::string& directory, const std::string& list_p
     trees.push_back({pairs[i + 1], files_in(directory + "/" + pairs[i])});
   const auto is_offered = [&](const auto& tree) { return list->trees.contains(tree.name); };
   if (trees.size() != list->trees.size() || !std::all_of(trees.begin(), trees.end(), is_offered))
-    return fail(errc::changed, "its snapshots were changed meanwhile: try again");
+    return fail(errc::changed, "the snapshots were changed during the refresh: try again");
   storage::frame_writer steps(storage::sink_of(STDOUT_FILENO));
   steps.text(list->mark).flush();
   if (const auto sent = storage::write_difference(trees, *list, steps, std::nullopt); !sent)
     return sent.error();
-  return steps.end() ? ok() : fail(errc::unavailable, "nobody takes the files");
+  return steps.end()
+             ? ok()
+             : fail(errc::unavailable, "Failed to send the files: the output stream was closed");
 }
 
 status take_tree_changes(const std::string& directory) {
@@ -83,12 +86,12 @@ status take_tree_changes(const std::string& directory) {
   storage::frame_reader steps(STDIN_FILENO);
   const auto mark = storage::read_file(offered + offered_mark);
   if (!mark || *mark != steps.text() || ::unlink((offered + offered_mark).c_str()) != 0)
-    return fail(errc::changed, "another refresh of it has begun meanwhile: try again");
+    return fail(errc::changed, "another refresh of the same target has started: try again");
   const storage::written_disk disk(directory);
   const auto trees = trees_in(offered);
   const auto folder_of = [&](const std::string& name) -> result<std::string> {
     if (std::find(trees.begin(), trees.end(), name) == trees.end())
-      return fail(errc::corrupt, "files have come that nobody has asked for");
+      return fail(errc::corrupt, "received files that were not requested");
     return files_in(offered + "/" + name);
   };
   const auto goes_on = [&] {

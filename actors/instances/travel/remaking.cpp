@@ -39,7 +39,7 @@ status settle_trees(const subject& of, const remake_wish& wish) {
   std::filesystem::create_directory(here + "/snapshots", failed);
   for (const auto& [from, to] : wish.trees)
     if (::rename((came + "/" + from).c_str(), (here + "/" + to).c_str()) != 0)
-      return fail(errc::changed, "its source was changed, or sent anew, meanwhile");
+      return fail(errc::changed, "the source was changed or sent again during the refresh");
   std::filesystem::remove_all(came, failed);
   if (auto synced = storage::sync_directory(here + "/snapshots"); !synced) return synced;
   return storage::sync_directory(here);
@@ -90,7 +90,7 @@ status remake(const subject& of, const remake_wish& wish) {
   if (of.row.wanted != power::stopped || driver.pid_of(of.row.head.id) != 0)
     return fail(errc::bad_request, "Instance must be stopped");
   const auto me = of.with.acting();
-  if (!me) return fail(errc::unavailable, "this server does not act as a member now");
+  if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
   const auto shut = driver.shut_files(of.row.head.id);  // what came later would be lost
   if (auto ended = end_file_servers(container_directory(of.with.data_dir, of.row.head.id)); !ended)
     return ended;  // so would the writes of sessions that are open

@@ -41,7 +41,8 @@ status discard(const container& c, const std::string& old) {
     return fs::exists(old, failed) ? move_into(c.data_dir, c.data_dir + "/trash", old) : ok();
   const auto place = fs::read_symlink(old, failed);  // ../storage-pools/POOL/containers/iN
   const auto pool = place.parent_path().parent_path().filename().string();
-  if (pool == pool_of(c.data_dir, c.id)) return fail(errc::corrupt, old + " leads to its files");
+  if (pool == pool_of(c.data_dir, c.id))
+    return fail(errc::corrupt, old + " still links to the instance's current files");
   if (auto moved = move_to_pool_trash(c.data_dir, pool, pool_directory(c.data_dir, pool, c.id));
       !moved)
     return moved;
@@ -60,9 +61,9 @@ bool is_left(const state_view& s, member_id self, object_id id, const std::strin
 }  // namespace
 
 failure different_layouts() {
-  return fail(errc::refused,
-              "the two storage pools hold containers in different ways: only one of them can lay "
-              "them over their image");
+  return fail(
+      errc::refused,
+      "the two storage pools store containers differently: only one of them supports overlayfs");
 }
 
 result<std::string> begin_gathering(const container& next) {
@@ -71,7 +72,7 @@ result<std::string> begin_gathering(const container& next) {
     return cleared.error();
   std::error_code failed;
   fs::create_directories(place, failed);
-  if (failed) return fail(errc::refused, "cannot make " + place + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot create " + place + ": " + failed.message());
   ::chmod(fs::path(place).parent_path().c_str(), 0711);
   ::chmod(place.c_str(), 0700);
   return place;
@@ -116,7 +117,8 @@ void drop_left_gatherings(const instances_settings& with,
         continue;
       const auto me = with.acting();
       if (!me || !is_left(*me->view, me->self, id, entry.path())) continue;
-      with.log(entry.path().string() + " goes to the trash: the container did not follow");
+      with.log(entry.path().string() +
+               " is moved to the trash: the move of its container to this pool was not completed");
       if (auto moved = move_to_pool_trash(with.data_dir, pool, entry.path()); !moved)
         with.log(moved.error().detail);
     }

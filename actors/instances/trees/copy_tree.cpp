@@ -48,7 +48,9 @@ status end_of(pid_t child, const std::string& what) {
 
 status follow_writer(const storage::written_disk& disk, pid_t child, const std::string& folder,
                      const std::function<void()>& tell) {
-  if (child < 0) return fail(errc::unavailable, std::string("fork: ") + std::strerror(errno));
+  if (child < 0)
+    return fail(errc::unavailable,
+                std::string("failed to fork a process: ") + std::strerror(errno));
   const storage::descriptor ended(static_cast<int>(::syscall(SYS_pidfd_open, child, 0)));
   for (std::string done; ended.fd >= 0;) {
     pollfd p{ended.fd, POLLIN, 0};

@@ -20,7 +20,7 @@ namespace muster::instances {
 
 namespace {
 
-constexpr const char* not_acting = "this server does not act as a member now";
+constexpr const char* not_acting = "this server is not currently an active cluster member";
 
 /// Whether the files that a record was to name are nobody's: not when it may yet come.
 bool is_refused(const result<outcome>& written) {
@@ -49,13 +49,14 @@ status start_again(const subject& of) {
 status end_copy(const subject& of) {
   constexpr std::uint64_t order_comes_within_ms = 20'000;
   if (!of.what.is_own || of.what.failing_for_ms < order_comes_within_ms)
-    return fail(errc::busy, "its files are still to be copied");
+    return fail(errc::busy, "the instance's files have not been copied yet");
   // What is on a disk that is not there now is not missing.
   if (auto there = of.with.driver->check_pool(of.box.pool); !there) return there;
   auto done = of.with.write(erase_object{key_of(of.row), {}}, of.what.who, of.what.trace);
   if (!done) return done.error();
   if (auto gone = of.with.driver->remove(of.box); !gone) return gone;
-  return fail(errc::refused, "its creation was cut short, and is taken back");
+  return fail(errc::refused,
+              "the creation of the instance was interrupted and is being rolled back");
 }
 
 /// The file of a backup on its way.
@@ -63,7 +64,7 @@ result<std::unique_ptr<storage::steady_file>> begin_file(const std::string& path
   std::error_code failed;
   std::filesystem::create_directories(std::filesystem::path(path).parent_path(), failed);
   const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-  if (fd < 0) return fail(errc::unavailable, "cannot make " + path + ": " + std::strerror(errno));
+  if (fd < 0) return fail(errc::unavailable, "cannot create " + path + ": " + std::strerror(errno));
   return std::make_unique<storage::steady_file>(path, fd);
 }
 
@@ -93,7 +94,7 @@ result<instance> source_now(const subject& of, const instance& asked, bool takes
   const bool is_here = now && now->generation == asked.generation;
   if (is_here && (!takes_own || has_same_files(*now, asked))) return *std::move(now);
   return fail(errc::changed,
-              "\"" + asked.name + "\", which is copied, was changed meanwhile: try again");
+              "\"" + asked.name + "\" was changed while it was being copied: try again");
 }
 
 status take_snapshot(const subject& of, instance_snapshot made) {
@@ -204,7 +205,7 @@ status take_copy(const subject& of, const orders::create& how) {
     const auto unfinished = name + ".new";
     if (auto copied = of.with.driver->keep(source, unfinished, old, to); !copied) return copied;
     if (::rename((to + "/" + unfinished).c_str(), (to + "/" + name).c_str()) != 0)
-      return fail(errc::refused, "cannot make " + name + ": " + std::strerror(errno));
+      return fail(errc::refused, "cannot create " + name + ": " + std::strerror(errno));
     fault_point("copy.between_files");
   }
   fault_point("copy.after_files");

@@ -65,9 +65,10 @@ result<int> open_root(container c, const std::string& tree, layout how, const id
 
 status begin_alone() {
   if (::geteuid() != 0)
-    return fail(errc::refused, "only a server that runs as root packs the files of instances");
+    return fail(errc::refused, "packing instance files requires a server that runs as root");
   if (::unshare(CLONE_NEWNS) != 0 || ::mount("", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)
-    return fail(errc::refused, std::string("no mount namespace: ") + std::strerror(errno));
+    return fail(errc::refused,
+                std::string("failed to create a mount namespace: ") + std::strerror(errno));
   return ok();
 }
 

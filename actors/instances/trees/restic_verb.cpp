@@ -61,7 +61,7 @@ status show_new_root(const container& c, const std::string& folder) {
   const auto root = folder + "/rootfs";
   if ((::mkdir(root.c_str(), 0755) != 0 && errno != EEXIST) ||
       ::chown(root.c_str(), owners->base, owners->base) != 0)
-    return fail(errc::refused, "cannot make " + root + ": " + std::strerror(errno));
+    return fail(errc::refused, "cannot create " + root + ": " + std::strerror(errno));
   return show_to_restic(root, "rootfs", *owners);
 }
 
@@ -90,7 +90,7 @@ status run_restic(const helper_wish& w) {
     restic.written.push_back(value);
     disks.emplace_back(value);
   }
-  if (::chdir(restic_files) != 0) return fail(errc::refused, "restic has no folder to work in");
+  if (::chdir(restic_files) != 0) return fail(errc::refused, "restic has no working directory");
   restic.discards_output = w.options.contains("discard");
   std::optional<sparse_writes> sparse;
   if (w.options.contains("sparse")) sparse.emplace();

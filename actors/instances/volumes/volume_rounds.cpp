@@ -90,7 +90,8 @@ std::optional<volume> holder_of(const state_view& s, const std::string& uuid) {
 void keep_for_good(const instances_settings& with, const volumes::place& files) {
   storage::forget_beginning(with.data_dir, files.directory());
   with.log(files.directory() +
-           " stays: its volume moved away and was lost. `incus admin recover` takes it up");
+           " is kept: its volume was moved to another member and lost there. Use `incus admin "
+           "recover` to recover it");
 }
 
 /// What has moved away from here goes once its new owner says that it has the files.
@@ -112,8 +113,9 @@ void drop_moved(const instances_settings& with, const std::vector<volumes::moved
     const auto there = with.has_files(*me->view, *now, one.uuid);
     auto& of_all = told.try_emplace(now->head.id, key_of(*now), ok()).first->second.second;
     if (!there)
-      of_all = fail(there.error().code,
-                    there.error().detail + ". Here they are in " + one.from.directory());
+      of_all = fail(
+          there.error().code,
+          there.error().detail + ". This member keeps the former files in " + one.from.directory());
     else if (auto gone = volumes::throw_replaced(one.from); !gone)
       with.log(gone.error().detail);
   }
@@ -195,7 +197,8 @@ void tend_volumes(const std::shared_ptr<const instances_settings>& with, const a
     if (made)
       begin([with, v, made = *std::move(made), self = me.self, owed = is_owed(me, v)] {
         if (auto done = with->snapshot_volume(v, made); !done)
-          with->log("the volume " + v.name + " gets no snapshot: " + done.error().detail);
+          with->log("Failed to create a snapshot of storage volume " + v.name + ": " +
+                    done.error().detail);
         else if (owed)
           settle(*with, self, v);
       });

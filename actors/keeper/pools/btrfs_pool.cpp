@@ -73,10 +73,11 @@ result<bool> find_pool(const wish& w, const std::string& what, bool is_there) {
   const auto label = is_there ? label_of(what) : std::nullopt;
   if (label && *label == w.name) return true;
   if (w.before || w.was_made)
-    return fail(errc::refused, what +
-                                   (is_there ? " does not hold the btrfs of this pool any more"
-                                             : " is gone, and the pool with it") +
-                                   ": bring it back, or delete the pool");
+    return fail(errc::refused,
+                what +
+                    (is_there ? " no longer contains the btrfs file system of this pool"
+                              : ", which contains the pool, is missing") +
+                    ": restore it, or delete the pool");
   return false;
 }
 
@@ -93,7 +94,7 @@ status make_file(const wish& w, const std::string& size) {
   const storage::descriptor made(
       ::open(unfinished.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (made.fd < 0 || ::ftruncate(made.fd, static_cast<off_t>(bytes)) != 0)
-    return fail(errc::refused, "cannot make " + unfinished + ": " + std::strerror(errno));
+    return fail(errc::refused, "cannot create " + unfinished + ": " + std::strerror(errno));
   auto formatted =
       run_program({"mkfs.btrfs", "-q", "-L", w.name, unfinished}, make_time_max, btrfs_package);
   if (!formatted) {
@@ -102,7 +103,7 @@ status make_file(const wish& w, const std::string& size) {
   }
   if (::fsync(made.fd) != 0 ||
       ::renameat2(AT_FDCWD, unfinished.c_str(), AT_FDCWD, file.c_str(), RENAME_NOREPLACE) != 0)
-    return fail(errc::refused, "cannot make " + file + ": " + std::strerror(errno));
+    return fail(errc::refused, "cannot create " + file + ": " + std::strerror(errno));
   return ok();
 }
 
@@ -123,7 +124,7 @@ status make_on_device(const wish& w, const std::string& device) {
 status mount(const std::string& what, const std::string& place, bool is_file) {
   std::error_code failed;
   fs::create_directories(place, failed);
-  if (failed) return fail(errc::refused, "cannot make " + place + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot create " + place + ": " + failed.message());
   auto done = run_program(
       {"mount", "-t", "btrfs", "-o", is_file ? "loop" : "defaults", what, place}, mount_time_max);
   return done ? ok() : status(done.error());
@@ -167,8 +168,9 @@ result<string_map> make_on_file(const wish& w) {
     auto found = find_pool(w, file_of(w), is_file);
     if (!found) return found.error();
     if (!*found && is_file)
-      return fail(errc::refused, file_of(w) + " is there, and is no btrfs of a pool \"" + w.name +
-                                     "\": move it away");
+      return fail(errc::refused, file_of(w) +
+                                     " already exists and is not the btrfs file system of pool \"" +
+                                     w.name + "\": move it away");
     if (!*found)
       if (auto made = make_file(w, size); !made) return made.error();
   }
@@ -178,7 +180,7 @@ result<string_map> make_on_file(const wish& w) {
 }
 
 bool is_on_btrfs(const std::string& folder) {
-  struct statfs s {};
+  struct statfs s{};
   return ::statfs(folder.c_str(), &s) == 0 &&
          static_cast<std::uint64_t>(s.f_type) == BTRFS_SUPER_MAGIC;
 }
@@ -201,7 +203,7 @@ result<string_map> make_btrfs_pool(const wish& w) {
   if (source == file_of(w)) return make_on_file(w);
   if (!fs::is_block_file(source, failed))
     return fail(errc::refused, "Invalid \"source\" property: \"" + source +
-                                   "\" is neither a block device nor a folder on btrfs");
+                                   "\" is neither a block device nor a directory on btrfs");
   if (mounted_at(place).empty()) {
     auto found = is_to_be_wiped(w) ? result<bool>(false) : find_pool(w, source, true);
     if (!found) return found.error();

@@ -35,7 +35,7 @@ result<string_map> make_dir_pool(const wish& w) {
     if (auto linked = link_place(place, source); !linked) return linked.error();
   } else {
     fs::create_directories(place, failed);
-    if (failed) return fail(errc::refused, "cannot make " + place + ": " + failed.message());
+    if (failed) return fail(errc::refused, "cannot create " + place + ": " + failed.message());
     if (auto claimed = claim_pool(w, place, true); !claimed) return claimed.error();
   }
   return string_map{{"source", source}};
@@ -45,8 +45,8 @@ status remove_dir_pool(const wish& w) {
   const auto place = pool_place(w.data_dir, w.name);
   const auto other = shares_with(w, place);
   if (!other.empty() && !is_apart(place))
-    return fail(errc::refused, place + " is the folder of the storage pool \"" + other +
-                                   "\", too: delete that one first");
+    return fail(errc::refused, place + " is also the directory of the storage pool \"" + other +
+                                   "\": delete that pool first");
   // Of a folder that is another's, or whose disk is away, only the link goes.
   const bool is_own = storage::is_own_pool(w.data_dir, w.name) || !is_apart(place);
   if (other.empty() && is_own)

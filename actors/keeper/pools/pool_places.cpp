@@ -67,7 +67,7 @@ bool is_name_of_pool(const fs::path& path) {
 
 /// How somebody decides what no mark can tell.
 std::string by_word(const std::string& folder) {
-  return "make an empty file " + folder + "/" + storage::pool_mark_name + " and try again";
+  return "create an empty file " + folder + "/" + storage::pool_mark_name + " and try again";
 }
 
 /// It came along when the data directory was copied, and is not the folder that was copied.
@@ -84,21 +84,23 @@ status may_keep(const wish& w, const std::string& folder, const std::string& num
                 const storage::pool_mark& mark, bool is_own) {
   if (is_own && came_along(w, folder, mark.data_dir)) return ok();
   if (storage::is_used_elsewhere(mark, w.data_dir))
-    return fail(errc::refused, folder + " is the storage pool of another server here, that of " +
-                                   mark.data_dir + ". If that one does not use it any more, " +
-                                   by_word(folder) + "; else choose another source");
+    return fail(
+        errc::refused,
+        folder + " is the storage pool of another server on this host, with the data directory " +
+            mark.data_dir + ". If that server no longer uses it, " + by_word(folder) +
+            "; otherwise choose another source");
   // Who takes the place of a server, by a restore or a token, gets its pools.
   const bool is_successor = mark.cluster == w.cluster && mark.server == w.server;
   if (is_own || mark.number == number || is_successor) return ok();
   return fail(errc::refused, folder + " is the storage pool of the server \"" + mark.server +
                                  "\" (cluster " + mark.cluster +
-                                 "). If that one does not use it any more, " + by_word(folder));
+                                 "). If that server no longer uses it, " + by_word(folder));
 }
 
 failure not_there(const std::string& folder) {
   return fail(errc::refused, folder +
-                                 " does not bear the mark of this storage pool: is its disk "
-                                 "mounted? If another one has taken its place, " +
+                                 " does not contain the marker file of this storage pool: is its "
+                                 "disk mounted? If the disk was replaced, " +
                                  by_word(folder));
 }
 
@@ -114,7 +116,7 @@ status may_begin(const wish& w, const std::string& folder, bool is_own) {
   if (all.empty() || is_own || is_a_pool) return ok();
   const bool is_device = w.value("source") != folder && !w.value("source").empty();
   return fail(errc::refused, "Source path \"" + w.value("source", folder) + "\" isn't empty" +
-                                 (is_device ? "; say source.wipe=true to wipe it" : ""));
+                                 (is_device ? "; set source.wipe=true to wipe it" : ""));
 }
 
 }  // namespace
@@ -129,7 +131,7 @@ std::string shares_with(const wish& w, const std::string& folder) {
 status claim_pool(const wish& w, const std::string& folder, bool is_own) {
   // Earlier versions made such pools: they go on.
   if (const auto other = shares_with(w, folder); !other.empty() && !w.before && !w.was_made)
-    return fail(errc::refused, folder + " is the storage pool \"" + other + "\" already");
+    return fail(errc::refused, folder + " is already used by the storage pool \"" + other + "\"");
   const auto number = storage::number_of(w.data_dir);
   if (!number) return number.error();
   const auto mark = storage::load_pool_mark(folder);
@@ -146,8 +148,8 @@ status check_no_strangers(const std::string& place) {
   for (const auto& path : names_below(place))
     if (!is_name_of_pool(path) && path.filename() != storage::pool_mark_name)
       return fail(errc::refused, path.string() +
-                                     " is not the storage pool's, and would go with its file "
-                                     "system: move it away first");
+                                     " does not belong to the storage pool and would be deleted "
+                                     "with its file system: move it away first");
   return ok();
 }
 
@@ -160,7 +162,7 @@ status empty_pool(const std::string& data_dir, const std::string& place) {
   std::error_code failed;
   for (const auto& [folder, what] : {std::pair{"/containers", "instances"}, {"/custom", "volumes"}})
     if (fs::exists(place + folder, failed) && !fs::is_empty(place + folder, failed))
-      return fail(errc::refused, place + " still holds " + what);
+      return fail(errc::refused, place + " still contains " + what);
   if (auto emptied = instances::empty_replicas(data_dir, place + "/replicas"); !emptied)
     return emptied;
   for (const auto& image : names_below(place + "/images"))
@@ -174,8 +176,8 @@ status empty_pool(const std::string& data_dir, const std::string& place) {
 }
 
 bool is_mount_point(const std::string& place) {
-  struct stat here {};
-  struct stat above {};
+  struct stat here{};
+  struct stat above{};
   return ::lstat(place.c_str(), &here) == 0 && S_ISDIR(here.st_mode) &&
          ::stat(fs::path(place).parent_path().c_str(), &above) == 0 && here.st_dev != above.st_dev;
 }

@@ -41,9 +41,9 @@ status mount_memory(const std::string& options, const std::string& place) {
 status begin_in_memory(const wish& w, const std::string& place) {
   std::error_code failed;
   fs::create_directories(place, failed);
-  if (failed) return fail(errc::refused, "cannot make " + place + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot create " + place + ": " + failed.message());
   if (!fs::is_empty(place, failed))
-    return fail(errc::refused, place + " holds files, which would be hidden: move them away");
+    return fail(errc::refused, place + " holds files that the mount would hide: move them away");
   return mount_memory("mode=0711," + size_option(w, 0), place);
 }
 
@@ -51,7 +51,7 @@ status begin_in_memory(const wish& w, const std::string& place) {
 status resize_memory(const wish& w, const std::string& place) {
   struct statfs on{};
   if (::statfs(place.c_str(), &on) != 0 || on.f_type != TMPFS_MAGIC)
-    return fail(errc::refused, "something else is mounted on " + place);
+    return fail(errc::refused, "another file system is mounted on " + place);
   const auto held = (on.f_blocks - on.f_bfree) * static_cast<std::uint64_t>(on.f_bsize);
   return mount_memory("remount," + size_option(w, held), place);
 }

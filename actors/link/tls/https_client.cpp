@@ -37,7 +37,7 @@ public:
         return text;
       }
       if (buffer_.size() > head_bytes_max)
-        return fail(errc::corrupt, "an answer's head is too long");
+        return fail(errc::corrupt, "the HTTP response headers are too long");
       if (auto got = more(); !got) return got.error();
     }
   }
@@ -75,14 +75,15 @@ result<http_response> read_one_head(reader& in) {
   auto first = in.line();
   if (!first) return first.error();
   if (!first->starts_with("HTTP/1.") || first->size() < 12)
-    return fail(errc::corrupt, "the answer is not HTTP");
+    return fail(errc::corrupt, "the response is not HTTP");
   std::from_chars(first->data() + 9, first->data() + 12, r.status);
   for (;;) {
     auto line = in.line();
     if (!line) return line.error();
     if (line->empty()) return r;
     const auto colon = line->find(':');
-    if (colon == std::string::npos) return fail(errc::corrupt, "a header of the answer is damaged");
+    if (colon == std::string::npos)
+      return fail(errc::corrupt, "an HTTP response header is malformed");
     auto value = line->substr(colon + 1);
     value.erase(0, value.find_first_not_of(' '));
     r.headers[text_rules::lower(line->substr(0, colon))] = std::move(value);
@@ -104,7 +105,7 @@ status pass(reader& in, std::uint64_t size, const sink& give) {
   while (size > 0) {
     auto part = in.some(static_cast<std::size_t>(std::min<std::uint64_t>(size, 1u << 18)));
     if (!part) return part.error();
-    if (part->empty()) return fail(errc::unavailable, "the answer ended early");
+    if (part->empty()) return fail(errc::unavailable, "the HTTP response is truncated");
     size -= part->size();
     if (auto given = give(*part); !given) return given;
   }
@@ -117,7 +118,7 @@ status pass_chunks(reader& in, const sink& give) {
     if (!line) return line.error();
     std::uint64_t size = 0;
     if (std::from_chars(line->data(), line->data() + line->size(), size, 16).ec != std::errc{})
-      return fail(errc::corrupt, "a chunk of the answer is damaged");
+      return fail(errc::corrupt, "a chunk of the HTTP response is malformed");
     if (auto passed = pass(in, size, give); !passed) return passed;
     if (auto end = in.line(); !end) return end.error();
     if (size == 0) return ok();
@@ -169,7 +170,7 @@ result<http_response> take_answer(stream& on, const http_request& request,
   const auto give = [&](std::string_view part) -> status {
     if (!keep) return with.take(part);
     if (r.body.size() + part.size() > with.body_bytes_max)
-      return fail(errc::too_large, "the answer is too long");
+      return fail(errc::too_large, "the HTTP response is too large");
     r.body += part;
     return ok();
   };

@@ -61,7 +61,7 @@ std::shared_future<looked_up> begin(book& all, const std::string& host_port) {
     std::thread(ask).detach();
   } catch (const std::system_error&) {
     all.asking.erase(host_port);
-    said->set_value(fail(errc::busy, "no thread can be had to look up " + host_port));
+    said->set_value(fail(errc::busy, "failed to start a thread to resolve " + host_port));
   }
   return future;
 }
@@ -84,8 +84,7 @@ result<address_list> addresses_of(const std::string& host_port, clock::time_poin
     if (found || !before) return found;
   }
   if (before) return before;
-  return fail(errc::unavailable,
-              "cannot resolve " + host_port + ": no name server answers in time");
+  return fail(errc::unavailable, "cannot resolve " + host_port + ": the DNS lookup timed out");
 }
 
 }  // namespace muster::tls

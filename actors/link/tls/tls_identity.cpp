@@ -56,7 +56,7 @@ void add_extension(X509* certificate, int nid, const std::string& value) {
   X509V3_set_ctx_nodb(&context);
   X509V3_set_ctx(&context, certificate, certificate, nullptr, nullptr, 0);
   X509_EXTENSION* extension = X509V3_EXT_conf_nid(nullptr, &context, nid, value.c_str());
-  MUSTER_ENSURE(extension != nullptr, "a certificate extension cannot be made");
+  MUSTER_ENSURE(extension != nullptr, "failed to create a certificate extension");
   X509_add_ext(certificate, extension, -1);
   X509_EXTENSION_free(extension);
 }
@@ -72,7 +72,7 @@ bool is_dns_name(const std::string& host) {
 pem_pair make_certificate(const std::string& host) {
   const owned<EVP_PKEY> key(EVP_EC_gen("P-256"));
   const owned<X509> certificate(X509_new());
-  MUSTER_ENSURE(key && certificate, "a key cannot be made");
+  MUSTER_ENSURE(key && certificate, "failed to generate a key");
   X509_set_version(certificate.get(), 2);
   std::uint64_t serial = 0;
   RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial);
@@ -117,7 +117,7 @@ result<validity> validity_of(std::string_view certificate_pem) {
   std::tm until{};
   if (ASN1_TIME_to_tm(X509_get0_notBefore(certificate.get()), &from) != 1 ||
       ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &until) != 1)
-    return fail(errc::bad_request, "the certificate's time is damaged");
+    return fail(errc::bad_request, "the certificate's validity period is malformed");
   return validity{::timegm(&from), ::timegm(&until)};
 }
 
@@ -155,8 +155,7 @@ result<pem_pair> load(const std::string& directory, const std::string& name) {
   auto key = storage::read_file(directory + "/" + name + ".key");
   if (!key) return key.error();
   pem_pair pair{*std::move(certificate), *std::move(key)};
-  if (!is_pair(pair))
-    return fail(errc::corrupt, name + ".crt and " + name + ".key don't belong together");
+  if (!is_pair(pair)) return fail(errc::corrupt, name + ".crt and " + name + ".key do not match");
   return pair;
 }
 
@@ -172,7 +171,7 @@ result<pem_pair> load_or_make(const std::string& directory, const std::string& n
   auto pair = load(directory, name);
   if (pair || pair.error().code != errc::not_found) return pair;
   if (storage::read_file(directory + "/" + name + ".crt"))
-    return fail(errc::corrupt, name + ".crt is there, but " + name + ".key is missing");
+    return fail(errc::corrupt, name + ".crt exists, but " + name + ".key is missing");
   auto fresh = make_certificate(host);
   if (auto stored = store(directory, name, fresh); !stored) return stored.error();
   return fresh;

@@ -63,7 +63,7 @@ int accept_any(int, X509_STORE_CTX*) { return 1; }
 
 context_ptr make_context(const SSL_METHOD* method) {
   context_ptr context(SSL_CTX_new(method), free_context{});
-  MUSTER_ENSURE(context != nullptr, "no TLS context");
+  MUSTER_ENSURE(context != nullptr, "failed to create a TLS context");
   SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
   SSL_CTX_set_mode(context.get(), SSL_MODE_ENABLE_PARTIAL_WRITE |
                                       SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
@@ -227,7 +227,7 @@ status stream::handshake(clock::time_point deadline) {
     const io got = try_handshake();
     if (got == io::done) return ok();
     if (got == io::closed) return fail(errc::unavailable, "the TLS handshake failed");
-    if (!wait(got, deadline)) return fail(errc::timed_out, "the TLS handshake took too long");
+    if (!wait(got, deadline)) return fail(errc::timed_out, "the TLS handshake timed out");
   }
 }
 
@@ -237,7 +237,7 @@ result<std::size_t> stream::read(char* to, std::size_t size, clock::time_point d
     const io got = try_read(to, size, taken);
     if (got == io::done) return taken;
     if (got == io::closed) return std::size_t{0};
-    if (!wait(got, deadline)) return fail(errc::timed_out, "no answer in time");
+    if (!wait(got, deadline)) return fail(errc::timed_out, "timed out waiting for a response");
   }
 }
 
@@ -249,7 +249,7 @@ status stream::write_all(std::string_view bytes, clock::time_point deadline) {
     bytes.remove_prefix(given);
     if (got == io::done) continue;
     if (got == io::closed) return fail(errc::unavailable, "the connection was closed");
-    if (!wait(got, deadline)) return fail(errc::timed_out, "the peer takes no more bytes");
+    if (!wait(got, deadline)) return fail(errc::timed_out, "timed out sending data to the peer");
   }
   return ok();
 }
@@ -394,11 +394,12 @@ status ask_to_connect(stream& on, const dial_options& with) {
   while (answer.find("\r\n\r\n") == std::string::npos && answer.size() < answer_bytes_max) {
     const auto n = on.read(part, sizeof part, with.deadline);
     if (!n || *n == 0)
-      return fail(errc::unavailable, "the proxy " + with.by->host_port + " does not answer");
+      return fail(errc::unavailable, "the proxy " + with.by->host_port + " does not respond");
     answer.append(part, *n);
   }
   if (answer.starts_with("HTTP/1.") && answer.substr(8, 4) == " 200") return ok();
-  return fail(errc::unavailable, "the proxy " + with.by->host_port + " does not connect to " + to);
+  return fail(errc::unavailable,
+              "the proxy " + with.by->host_port + " refused to connect to " + to);
 }
 
 result<std::shared_ptr<stream>> reach(const dial_options& with) {
@@ -441,7 +442,7 @@ context_ptr context_for(const dial_options& with) {
 
 result<std::shared_ptr<stream>> dial(const dial_options& with) {
   const auto context = context_for(with);
-  if (!context) return fail(errc::corrupt, "the own certificate cannot be used");
+  if (!context) return fail(errc::corrupt, "the local certificate cannot be used");
   const auto connected = reach(with);
   if (!connected) return connected.error();
   const auto& made = *connected;
@@ -457,11 +458,12 @@ result<std::shared_ptr<stream>> dial(const dial_options& with) {
   const std::stop_callback cut_off(with.stop, [&] { made->shutdown(); });
   auto shaken = made->handshake(with.deadline);
   if (const auto why = SSL_get_verify_result(ssl); with.by_authority && !shaken && why != X509_V_OK)
-    return fail(errc::forbidden, std::string("its certificate is not trusted: ") +
+    return fail(errc::forbidden, std::string("the server's certificate is not trusted: ") +
                                      X509_verify_cert_error_string(why));
   if (!shaken) return fail(shaken.error().code, with.host_port + ": " + shaken.error().detail);
   if (!with.pinned_fingerprint.empty() && made->fingerprint() != with.pinned_fingerprint)
-    return fail(errc::forbidden, with.host_port + " shows another certificate than expected");
+    return fail(errc::forbidden,
+                with.host_port + " presented a different certificate than expected");
   return made;
 }
 

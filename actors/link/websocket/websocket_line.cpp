@@ -16,7 +16,7 @@ status websocket_line::fill(char* to, std::size_t size, deadline_at deadline) {
   while (size > 0) {
     const auto n = on_->read(to, size, deadline);
     if (!n) return n.error();
-    if (*n == 0) return fail(errc::unavailable, "the other server has ended the connection");
+    if (*n == 0) return fail(errc::unavailable, "the remote server closed the connection");
     to += *n;
     size -= *n;
   }
@@ -37,7 +37,7 @@ result<websocket_line::frame> websocket_line::next_frame(deadline_at deadline) {
     for (std::size_t i = 0; i < bytes; ++i) size = size << 8 | more[i];
   }
   if (size > limits::websocket_message_bytes_max)
-    return fail(errc::too_large, "the other server sends too much at once");
+    return fail(errc::too_large, "a message from the remote server exceeds the size limit");
   char mask[4]{};
   if ((head[1] & 0x80) != 0)
     if (auto got = fill(mask, sizeof mask, deadline); !got) return got.error();
@@ -54,13 +54,13 @@ result<websocket_line::message> websocket_line::receive(deadline_at deadline) {
     auto f = next_frame(deadline);
     if (!f) return f.error();
     if (f->op == ws_op::close)
-      return fail(errc::unavailable, "the other server has ended the connection");
+      return fail(errc::unavailable, "the remote server closed the connection");
     if (f->op == ws_op::ping)
       if (auto answered = send(ws_op::pong, f->data, deadline); !answered) return answered.error();
     if (f->op == ws_op::ping || f->op == ws_op::pong) continue;
     if (f->op != ws_op::more) whole.op = f->op;
     if (whole.data.size() + f->data.size() > limits::websocket_message_bytes_max)
-      return fail(errc::too_large, "the other server sends too much at once");
+      return fail(errc::too_large, "a message from the remote server exceeds the size limit");
     whole.data += f->data;
     if (f->is_last) return whole;
   }

@@ -34,8 +34,8 @@ result<std::string> blocking_chain(const std::string& bridge) {
     if (!is_named) return is_named.error();
     if (!*is_named)
       return "The chain " + chain.name + " of the firewall (table " + chain.table.family + " " +
-             chain.table.name + ") drops what it does not know, and no rule there names " + bridge +
-             ": containers on it may get no address, or reach nobody";
+             chain.table.name + ") drops packets by default, and none of its rules names " +
+             bridge + ": containers on this bridge may get no address or have no connectivity";
   }
   return std::string{};
 }
@@ -54,7 +54,8 @@ public:
       return {fail(errc::refused, "a bridge needs root: this server runs as an ordinary user")};
     const auto& row = task.model.row;
     const auto name = net::interface_name::parse(row.name);
-    if (!name) return {fail(errc::refused, "The name of the network is no interface name")};
+    if (!name)
+      return {fail(errc::refused, "The name of the network is not a valid interface name")};
     const bridge_link link(data_dir_, row.name);
     if (auto renamed = follow_rename(task, link); !renamed) return {renamed};
     const auto before = link.find();
@@ -115,7 +116,7 @@ private:
     const dhcp_server dhcp(data_dir_, name.text());
     const auto arguments = bridge_dnsmasq_arguments(name, config);
     if (missing.empty() && !arguments.empty() && !dhcp.is_running())
-      missing = "its DHCP server had ended";
+      missing = "its DHCP server had exited";
     return dhcp.reconcile({}, arguments, config.raw_dnsmasq);
   }
 

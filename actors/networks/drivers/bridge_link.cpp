@@ -174,7 +174,7 @@ status bridge_link::set_addresses(const network_task& task, const host_net::link
     host_net::arguments add{"addr", "add", address.text(), "dev", name_};
     if (!address.host.is_v4()) add.emplace_back("nodad");  // a bridge without ports hears no answer
     new_addresses.add(add);
-    if (missing.empty()) missing = "its address " + address.text() + " was gone";
+    if (missing.empty()) missing = "its address " + address.text() + " was missing";
   }
   auto removed = commands.run({});
   return removed ? new_addresses.run({}) : removed;
@@ -207,13 +207,13 @@ status bridge_link::reconcile(const network_task& task, std::string& missing) co
   auto bridge = find();
   const bool is_new = bridge && !*bridge;
   if (is_new) {
-    missing = "it was gone";
+    missing = "the bridge was missing";
     if (auto created = create(task); !created) return created;
     bridge = find();
   }
   if (!bridge) return bridge.error();
   if (!*bridge) return fail(errc::refused, "The bridge " + name_ + " was deleted meanwhile");
-  if (!is_new && !(*bridge)->is_up) missing = "it was down";
+  if (!is_new && !(*bridge)->is_up) missing = "the bridge was down";
   const auto additions_of = [](const net::network_config& config, additions to) {
     for (const auto* one : {&config.ipv4, &config.ipv6})
       if (one->gateway) to.addresses.insert(*one->gateway);
@@ -237,8 +237,8 @@ status bridge_link::rename_to(const bridge_link& next) const {
   if (renamed) renamed = host_net::run({}, {"ip", "link", "set", "dev", name_, "name", next.name_});
   if (renamed) return next.record(recorded());
   if (auto up = host_net::run({}, {"ip", "link", "set", "dev", name_, "up"}); !up) return up;
-  return fail(errc::refused, "the bridge is still called " + name_ + " (" + renamed.error().detail +
-                                 "): choose another name");
+  return fail(errc::refused, "failed to rename the bridge " + name_ + " (" +
+                                 renamed.error().detail + "): choose another name");
 }
 
 status bridge_link::remove() const {

@@ -47,7 +47,7 @@ public:
     const overlay_router router{data_dir_, task.model, space_of(task.model.row)};
     network_outcome outcome;
     if (!router.space.exists()) {
-      outcome.missing = "its router was gone";
+      outcome.missing = "its router was missing";
       routes_.clear();
       if (auto created = router.space.create(); !created) return {created};
     }
@@ -118,7 +118,7 @@ private:
     const auto& model = router.model;
     const auto place = place_name(model.row);
     const dhcp_server dhcp(data_dir_, place);
-    if (missing.empty() && !dhcp.is_running()) missing = "its DHCP server had ended";
+    if (missing.empty() && !dhcp.is_running()) missing = "its DHCP server had exited";
     if (auto written = dhcp.set_names(overlay_names(model)); !written) return written;
     const auto link =
         model.config.has_uplink ? std::optional(uplink_of(data_dir_, model.row)) : std::nullopt;

@@ -184,7 +184,7 @@ status check_all_have_addresses(const network_model& model) {
     if (!host.tunnel_address && model.hosts.size() > 1)
       return fail(
           errc::refused,
-          "No tunnel leads to member " + in_quotes(host.name) +
+          "Cannot create a tunnel to member " + in_quotes(host.name) +
               ": its address is a host name that it has not resolved to one of its own IP "
               "addresses. Check the name on that member, and that all members are upgraded");
   return ok();

@@ -25,7 +25,7 @@ std::string key_text(const key_bytes& key) {
 result<key_pair> key_pair_of(const std::string& data_dir, const std::string& cluster) {
   const auto own = storage::read_file(data_dir + "/server.key");
   if (!own || own->empty())
-    return fail(errc::refused, "cannot read " + data_dir + "/server.key: put it back");
+    return fail(errc::refused, "cannot read " + data_dir + "/server.key: restore the file");
   const auto purpose = "muster wireguard " + cluster;
   key_bytes secret{};
   key_bytes shown{};
@@ -37,7 +37,8 @@ result<key_pair> key_pair_of(const std::string& data_dir, const std::string& clu
       ::EVP_PKEY_free);
   auto size = shown.size();
   if (!derived || !pair || ::EVP_PKEY_get_raw_public_key(pair.get(), shown.data(), &size) != 1)
-    return fail(errc::refused, "OpenSSL makes no X25519 key here: allow that in its configuration");
+    return fail(errc::refused,
+                "OpenSSL cannot generate an X25519 key: enable X25519 in its configuration");
   return key_pair{key_text(secret), key_text(shown)};
 }
 

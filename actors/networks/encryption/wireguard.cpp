@@ -34,7 +34,8 @@ status wireguard::create_interface() const {
     if (auto started = instances::run_program({"wireguard-go", name_}, std::chrono::seconds(10),
                                               "wireguard-go");
         !started)
-      return fail(errc::refused, "the kernel has no WireGuard, and " + started.error().detail);
+      return fail(errc::refused,
+                  "the kernel does not support WireGuard, and " + started.error().detail);
   // The program answers once it has found its interface, which must not move before that.
   if (auto runs = host_net::run({}, {"wg", "show", name_, "listen-port"}); !runs) return runs;
   return host_net::run({}, {"ip", "link", "set", "dev", name_, "netns", space().file()});
@@ -47,9 +48,9 @@ status wireguard::configure(const std::string& text, const state::member_host& s
   auto done = commands.run(space());
   if (done) done = host_net::run_with_file(space(), {"wg", "syncconf", name_}, text);
   if (done) return done;
-  return fail(errc::refused, "WireGuard, which needs UDP port " +
-                                 std::to_string(self.wireguard_port()) +
-                                 " for itself: " + done.error().detail);
+  return fail(errc::refused,
+              "Failed to configure WireGuard, which needs exclusive use of UDP port " +
+                  std::to_string(self.wireguard_port()) + ": " + done.error().detail);
 }
 
 status wireguard::open(const std::string& cluster, const network_model& model) {

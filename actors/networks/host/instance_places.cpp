@@ -94,7 +94,7 @@ status instance_places::reconcile_routes() const {
     command.insert(command.begin(), "ip");
     if (auto done = host_net::run({}, command); !done)
       all = fail(errc::refused, std::string("Failed to ") + action + " the route to " +
-                                    route.destination.text() + " by " + link + ": " +
+                                    route.destination.text() + " via " + link + ": " +
                                     done.error().detail);
   };
   auto missing = routes_;

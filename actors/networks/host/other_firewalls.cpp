@@ -51,7 +51,7 @@ result<std::string> other_firewalls::changes_to(const host_net::firewall_chain& 
   }
   if (is_last && present == wanted) return std::string{};
   if (!is_nft_identifier(chain.table.name) || !is_nft_identifier(chain.name))
-    return fail(errc::refused, "nft cannot name the chain");
+    return fail(errc::refused, "the chain's name cannot be used in an nft command");
   return commands;
 }
 

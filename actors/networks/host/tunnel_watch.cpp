@@ -30,11 +30,11 @@ std::string wrong_with(const tunnel_probe& by, const state::member_host& p, bool
   if (takes_small && is_answered(router, address, mtu - headers)) return {};  // it has just come
   if (takes_small)
     return "packets of " + std::to_string(mtu) +
-           " bytes are lost on the way: set bridge.mtu of the networks to " +
+           " bytes are dropped between the members: set bridge.mtu of the networks to " +
            (is_within ? "150" : "70") + " less than the MTU of the links between members";
-  return "no answer comes by UDP from " + p.tunnel_address->text() + ", port " +
+  return "no UDP response from " + p.tunnel_address->text() + ", port " +
          std::to_string(is_within ? p.wireguard_port() : p.port) +
-         ": a firewall between the members has to let it pass, in both directions";
+         ": firewalls between the members must allow this port in both directions";
 }
 
 }  // namespace

@@ -125,7 +125,7 @@ result<std::string> nsd_server_clauses(const std::string& address, const std::st
                                        const std::string& control_socket) {
   const auto listen = nsd_listen_address(address);
   if (!listen)
-    return fail(errc::bad_request, "The DNS server cannot listen at " + in_quotes(address) +
+    return fail(errc::bad_request, "The DNS server cannot listen on " + in_quotes(address) +
                                        ": set core.dns_address to an IP address and a port");
   return "server:\nip-address: " + *listen +
          "\nusername: nsd\nchroot: \"\"\nzonesdir: \"\"\ndatabase: \"\"\nserver-count: 1\n"

@@ -159,8 +159,9 @@ status node::replace_certificate(const tls::pem_pair& next, const std::set<membe
   if (done) await_shown(next, others);
   if (done)
     for (const auto id : absent)
-      begin_write(raise_warning{state::certificate_missed, id, {}, "it is offline", severity::low},
-                  who, trace, clock::now() + limits::write_deadline, [](const result<outcome>&) {});
+      begin_write(
+          raise_warning{state::certificate_missed, id, {}, "the member is offline", severity::low},
+          who, trace, clock::now() + limits::write_deadline, [](const result<outcome>&) {});
   return done;
 }
 
@@ -194,7 +195,8 @@ void node::show_certificate(const tls::pem_pair& pair) {
   auto done = tls::store(with_.data_dir, "cluster", pair);
   fault_point("certificate.before_drop");
   if (done) done = load_certificates();
-  if (!done) return with_.log("the new cluster certificate is not shown: " + done.error().detail);
+  if (!done)
+    return with_.log("Failed to activate the new cluster certificate: " + done.error().detail);
   drop_ready();
 }
 

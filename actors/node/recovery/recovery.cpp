@@ -76,7 +76,7 @@ status back_up(const std::string& data_dir, const std::string& into) {
     fs::copy(data_dir + "/" + name, into + "/" + name,
              fs::copy_options::recursive | fs::copy_options::overwrite_existing, failed);
   }
-  if (failed) return fail(errc::refused, "cannot keep a copy in " + into + ": " + failed.message());
+  if (failed) return fail(errc::refused, "cannot save a copy in " + into + ": " + failed.message());
   return storage::sync_directory(into);
 }
 
@@ -88,7 +88,7 @@ result<std::vector<member_id>> ids_of(const offline_view& here,
                                  [&](const offline_member& m) { return m.name == name; });
     if (at == here.all.end()) return fail(errc::not_found, "there is no member named " + name);
     if (at->id == here.who.member)
-      return fail(errc::bad_request, name + " is this member: it is not dead");
+      return fail(errc::bad_request, name + " is this member and cannot be declared dead");
     ids.push_back(at->id);
   }
   return ids;
@@ -104,7 +104,7 @@ result<offline_view> look_offline(const std::string& data_dir) {
   if (is_running(data_dir)) return fail(errc::busy, "The daemon is running, please stop it first.");
   auto who = find_identity(data_dir);
   if (!who) return who.error();
-  if (!*who) return fail(errc::not_found, data_dir + " holds no member");
+  if (!*who) return fail(errc::not_found, data_dir + " contains no cluster member");
   auto s = open_stores(data_dir);
   if (!s) return s.error();
   offline_view view;
@@ -152,7 +152,7 @@ std::optional<failure> why_not_recover(const offline_view& here,
                                    "): nothing has to be recovered. Start this member as it is");
   for (const auto& r : reached) {
     if (r.role == "leader")
-      return fail(errc::refused, r.name + " leads: nothing has to be recovered");
+      return fail(errc::refused, r.name + " is the leader: nothing has to be recovered");
     if (std::pair(r.last_term, r.last) > std::pair(here.last_term, here.last))
       return fail(errc::refused, r.name + " has a newer log (term " +
                                      std::to_string(r.last_term.value) + ", index " +
@@ -182,7 +182,8 @@ result<std::uint64_t> recover(const std::string& data_dir, const offline_view& h
   if (!s) return s.error();
   const auto& start = s->plan.start;
   if (last_of(start) != here.last)
-    return fail(errc::conflict, "the member has run meanwhile; look again");
+    return fail(errc::conflict,
+                "the member has run since its log was inspected; run the recovery again");
   if (s->plan.log_begins_anew)
     if (auto begun = s->log->write(std::nullopt, start.snapshot, {}); !begun) return begun.error();
   raft::hard_state hard = start.hard;

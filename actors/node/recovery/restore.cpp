@@ -41,7 +41,7 @@ result<member> member_named(const state_view& state, const std::string& name) {
   std::string names;
   for (const auto& m : state.all<member>()) names += (names.empty() ? "" : ", ") + m.name;
   return fail(errc::not_found, "the backup has no member " + name +
-                                   "; say with --name which of them this is: " + names);
+                                   "; choose one of these members with --name: " + names);
 }
 
 /// Whether a pool lay in the data directory of that time, as it will in this one.
@@ -164,7 +164,10 @@ result<std::uint64_t> restore(const std::string& data_dir, const storage::backup
   auto found = find_identity(data_dir);
   if (!found) return found.error();
   if (*found)
-    return fail(errc::refused, data_dir + " holds a member: `muster reset` keeps it aside first");
+    return fail(
+        errc::refused,
+        data_dir +
+            " already contains a cluster member: run `muster reset` first, which keeps a copy");
   const auto pair = unpack_pair(from.pair());
   if (!pair) return pair.error();
   auto store = put_state(data_dir, from);

@@ -53,7 +53,7 @@ void node::tell_removed(const member& gone) const {
 std::optional<std::string> node::why_removed() const {
   const std::lock_guard guard(removed_lock_);
   if (!removed_) return std::nullopt;
-  return removed_->text + ". This server serves nothing as its member" +
+  return removed_->text + ". This server no longer serves requests as a cluster member" +
          (removed_->forced
               ? ": stop it, run `muster reset --data-dir " + with_.data_dir +
                     " --yes`, then it is a new empty server and can join with a new token"
@@ -105,7 +105,7 @@ void node::reset() {
   if (stopping_) return;
   fault_point("reset.before_stop");
   if (const auto running = instances::running_in(with_.data_dir); !running.empty()) {
-    with_.log("containers still run here: " + instances::names_of(running));
+    with_.log("containers are still running on this server: " + instances::names_of(running));
     {
       const std::lock_guard guard(removed_lock_);
       removed_->forced = true;
@@ -125,7 +125,7 @@ void node::reset() {
     removed_.reset();
     is_removed_ = false;
   }
-  with_.log("this server is empty and stands alone now; its old state is kept in " +
+  with_.log("this server is now empty and standalone; its old state is kept in " +
             kept_last(with_.data_dir));
 }
 

@@ -77,16 +77,16 @@ status keep(const std::string& data_dir) {
     fs::remove(made, failed);
   else
     fs::rename(made, kept_place(data_dir, last_kept(data_dir) + 1), failed);
-  if (failed) return fail(errc::refused, "cannot keep the old state: " + failed.message());
+  if (failed) return fail(errc::refused, "cannot save the old state: " + failed.message());
   return storage::sync_directory(data_dir);
 }
 
 /// Nothing is moved away below a container, nor together with a mount.
 status let_go(const std::string& data_dir, aside what) {
   if (const auto running = instances::running_in(data_dir); !running.empty())
-    return fail(errc::refused, "containers run from " + data_dir + ": " +
-                                   instances::names_of(running) +
-                                   ". Their files would be moved away below them: stop them first");
+    return fail(errc::refused,
+                "containers are running from " + data_dir + ": " + instances::names_of(running) +
+                    ". The reset would move their files while they run: stop them first");
   // The members that remain take over the shared addresses.
   if (auto stopped = host_net::daemon_program(networks::keepalived_pid_file(data_dir)).stop();
       !stopped)
@@ -143,7 +143,8 @@ status finish_put_aside(const std::string& data_dir) {
   }
   if (auto synced = storage::sync_directory(data_dir); !synced) return synced;
   fs::remove(at(data_dir, mark_file), failed);
-  if (failed) return fail(errc::refused, "cannot remove the mark: " + failed.message());
+  if (failed)
+    return fail(errc::refused, "cannot remove the reset marker file: " + failed.message());
   fault_point("reset.before_swap");
   return keep(data_dir);
 }

@@ -160,7 +160,7 @@ void core::tick_follower(output& out) {
     if (++ticks > 2 * with_.election_ticks) old.push_back(tag);
   for (const auto tag : old) {
     forwarded_.erase(tag);
-    out.reads_refused.push_back({{tag}, fail(errc::no_quorum, "the leader does not answer")});
+    out.reads_refused.push_back({{tag}, fail(errc::no_quorum, "the leader does not respond")});
   }
   if (!may_campaign()) return;
   const bool alone =
@@ -169,7 +169,7 @@ void core::tick_follower(output& out) {
   if (ticks_ >= timeout_) {
     if (leader_) {
       leader_ = {};
-      refuse_reads(fail(errc::not_leader, "the leader is silent"), out);
+      refuse_reads(fail(errc::not_leader, "no heartbeat was received from the leader"), out);
     }
     campaign(true, false, out);
   }

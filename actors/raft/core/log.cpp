@@ -65,7 +65,7 @@ configuration log::members_before(log_index i) const {
 }
 
 void log::append(entry e) {
-  MUSTER_ENSURE(e.index == last() + 1, "an entry is appended behind the last one");
+  MUSTER_ENSURE(e.index == last() + 1, "an entry must be appended directly after the last entry");
   entries_.push_back(std::move(e));
 }
 
@@ -75,7 +75,7 @@ void log::truncate(log_index from) {
 
 void log::compact(const snapshot_meta& start) {
   if (start.index <= start_.index) return;
-  MUSTER_ENSURE(start.index <= last(), "the log is cut inside itself");
+  MUSTER_ENSURE(start.index <= last(), "the log must not be compacted beyond its last entry");
   while (!entries_.empty() && entries_.front().index <= start.index) entries_.pop_front();
   start_ = start;
 }

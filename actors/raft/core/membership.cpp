@@ -27,9 +27,9 @@ void core::sync_progress() {
 std::optional<failure> core::why_not(const configuration& target) const {
   if (role_ != role::leader) return fail(errc::not_leader, "only the leader changes membership");
   if (target.voters.empty() || target.is_joint())
-    return fail(errc::bad_request, "a configuration has voters and no outgoing set");
+    return fail(errc::bad_request, "a configuration must have voters and no outgoing set");
   if (members_.is_joint() || members_index_ > commit_)
-    return fail(errc::busy, "a membership change is under way");
+    return fail(errc::busy, "a membership change is in progress");
   if (!has_committed_in_term())
     return fail(errc::busy, "the leader has not committed an entry of its term yet");
   const auto is_wrong = [&](member_id id) {
@@ -37,7 +37,7 @@ std::optional<failure> core::why_not(const configuration& target) const {
     return id == with_.self ? condemned_ : p != progress_.end() && p->second.is_condemned;
   };
   if (std::all_of(target.voters.begin(), target.voters.end(), is_wrong))
-    return fail(errc::busy, "none of the voters would have a right state");
+    return fail(errc::busy, "all voters of the new configuration would have a diverged state");
   for (const auto id : target.voters) {
     if (is_voter(members_, id) || id == with_.self) continue;
     const auto p = progress_.find(id);

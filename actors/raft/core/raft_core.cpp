@@ -10,9 +10,9 @@ core::core(settings with, start_state start)
       hard_(start.hard),
       chance_(with.seed ^ (with.self.value * 0x9e3779b97f4a7c15ULL)),
       condemned_(start.condemned) {
-  MUSTER_ENSURE(with_.self, "a member has an id");
+  MUSTER_ENSURE(with_.self, "a member must have an id");
   MUSTER_ENSURE(start.applied >= log_.start().index && start.applied <= log_.last(),
-                "what is applied lies inside the log");
+                "the applied index must be within the log");
   applied_ = given_ = start.applied;
   commit_ = std::clamp(start.committed, start.applied, log_.last());
   durable_ = log_.last();
@@ -86,12 +86,13 @@ void core::on(const propose& p, output& out) {
     return;
   }
   if (transfer_to_) {
-    out.refused.push_back({p.tag, fail(errc::not_leader, "leadership is being handed over")});
+    out.refused.push_back({p.tag, fail(errc::not_leader, "a leadership transfer is in progress")});
     return;
   }
   if (uncommitted_bytes_ + p.command.size_bytes() > with_.uncommitted_bytes_max &&
       uncommitted_bytes_ != 0) {
-    out.refused.push_back({p.tag, fail(errc::busy, "too much waits to be committed")});
+    out.refused.push_back(
+        {p.tag, fail(errc::busy, "too many entries are waiting to be committed")});
     return;
   }
   entry e;
@@ -168,7 +169,8 @@ void core::on(const snapshot_installed& s, output& out) {
     set_commit(s.meta.index, out);
     given_ = std::max(given_, s.meta.index);
   } else {
-    MUSTER_ENSURE(role_ != role::leader, "a leader's log holds what is committed (Raft §5.4.3)");
+    MUSTER_ENSURE(role_ != role::leader,
+                  "a leader's log must contain all committed entries (Raft §5.4.3)");
     log_.reset(s.meta);
     commit_ = durable_ = given_ = s.meta.index;
     out.begins_behind = s.meta;

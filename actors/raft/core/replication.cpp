@@ -101,7 +101,8 @@ void core::take(const message& m, const append_request& b, output& out) {
     stale.rejected_at = b.previous_index;
     return send(m.from, stale, out);
   }
-  MUSTER_ENSURE(role_ != role::leader || m.term > hard_.term, "one leader a term (Raft §5.2)");
+  MUSTER_ENSURE(role_ != role::leader || m.term > hard_.term,
+                "at most one leader per term (Raft §5.2)");
   hear_leader(m, out);
   take_entries(m, b, out);
 }
@@ -188,7 +189,8 @@ void core::take(const message& m, const heartbeat& b, output& out) {
     stale.rejected = true;
     return send(m.from, stale, out);
   }
-  MUSTER_ENSURE(role_ != role::leader || m.term > hard_.term, "one leader a term (Raft §5.2)");
+  MUSTER_ENSURE(role_ != role::leader || m.term > hard_.term,
+                "at most one leader per term (Raft §5.2)");
   hear_leader(m, out);
   set_commit(std::min(b.commit, log_.last()), out);
   hear_verdict(b.condemned, out);
@@ -229,7 +231,7 @@ void core::advance_commit(output& out) {
 
 void core::set_commit(log_index to, output& out) {
   if (to <= commit_) return;
-  MUSTER_ENSURE(to <= log_.last(), "only what is in the log is committed");
+  MUSTER_ENSURE(to <= log_.last(), "the commit index must be within the log");
   if (role_ == role::leader)
     for (auto i = commit_ + 1; i <= to; i = i + 1) {
       const auto& e = log_.at(i);

@@ -49,8 +49,8 @@ failure no_quorum(const reach& r, const std::function<std::string(member_id)>& n
 failure condemned_failure() {
   return fail(
       errc::unavailable,
-      "The state of this member differs from the one of most voters. It serves nothing until "
-      "the leader's state has taken its place, which happens by itself. Ask another member");
+      "The state of this member differs from that of most voters. It serves no requests until its "
+      "state has been replaced with the leader's, which happens automatically. Use another member");
 }
 
 outlook look_out(const core& c, const std::set<member_id>& sessions,

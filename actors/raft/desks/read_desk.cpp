@@ -42,7 +42,7 @@ void read_desk::look(clock::time_point time, const outlook& now, std::vector<rea
   const auto ended = [&](const read_ptr& read) {
     if (now.is == quorum::heard && time < read->deadline) return false;
     read->answer(now.why.detail.empty()
-                     ? fail(errc::no_quorum, "the leader has not answered in time; try again")
+                     ? fail(errc::no_quorum, "timed out waiting for the leader; try again")
                      : now.why);
     return true;
   };

@@ -11,8 +11,8 @@ failure unknown(const failure& why) {
   if (why.code != errc::no_quorum)
     return fail(errc::unknown_outcome, "The write may or may not have happened. " + why.detail);
   return fail(errc::unknown_outcome,
-              "the quorum was lost while the write was under way; it may or may not have happened: "
-              "look before you repeat it");
+              "the quorum was lost while the write was in progress; it may or may not have "
+              "happened: check before you retry");
 }
 
 }  // namespace
@@ -48,9 +48,10 @@ void write_desk::not_sent(proposal_tag tag, bool is_full, write_orders& out) {
   w.is_under_way = false;
   --w.copies;
   if (!is_full || w.may_be_in_a_log()) return;
-  out.answers.push_back({at->first, fail(errc::busy,
-                                         "too much is on its way to the leader; nothing was "
-                                         "changed, try again")});
+  out.answers.push_back(
+      {at->first,
+       fail(errc::busy,
+            "too many writes are being forwarded to the leader; nothing was changed, try again")});
   own_.erase(at);
 }
 
@@ -80,13 +81,13 @@ std::optional<failure> write_desk::why_ended(const open_write& w, clock::time_po
   if (!w.may_be_in_a_log()) {
     if (now.is != quorum::heard) return now.why;
     if (!is_late) return std::nullopt;
-    return fail(errc::no_quorum, "no leader was found in time; nothing was changed, try again");
+    return fail(errc::no_quorum, "timed out waiting for a leader; nothing was changed, try again");
   }
   if (now.is == quorum::gone) return unknown(now.why);
   if (!is_late) return std::nullopt;
   return fail(errc::unknown_outcome,
-              "no answer in time: the write may or may not have happened; look before you repeat "
-              "it");
+              "timed out waiting for the commit: the write may or may not have happened; check "
+              "before you retry");
 }
 
 void write_desk::look(clock::time_point time, const outlook& now, write_orders& out) {
@@ -104,7 +105,10 @@ void write_desk::look(clock::time_point time, const outlook& now, write_orders& 
 std::optional<proposal_tag> write_desk::take_over(member_id peer, std::uint64_t tag,
                                                   const outlook& now, write_orders& out) {
   if (now.leader != self_) {
-    out.refusals.push_back({peer, tag, fail(errc::not_leader, "asked of who reaches no quorum")});
+    out.refusals.push_back(
+        {peer, tag,
+         fail(errc::not_leader,
+              "the write was forwarded to a member that is not a leader with a quorum")});
     return std::nullopt;
   }
   const proposal_tag own{others_bit + numbers_ + ++last_other_};

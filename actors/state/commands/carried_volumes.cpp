@@ -21,14 +21,14 @@ bool take_folder(Row& row, const string_map& folders) {
 status plan_volume(const transaction& tx, const attached_volume& v, member_id to,
                    const string_map& folders, std::vector<object>& next) {
   const auto its = "its storage volume \"" + v.row.name + "\" ";
-  if (v.is_shared) return fail(errc::changed, its + "is also another instance's by now");
+  if (v.is_shared) return fail(errc::changed, its + "is now also attached to another instance");
   auto row = v.row;
   if (!take_folder(row, folders))
-    return fail(errc::changed, its + "was attached or restored meanwhile");
+    return fail(errc::changed, its + "was attached or restored in the meantime");
   row.owner = to;
   for (auto& one : tx.all<volume_snapshot>(project_id{row.head.id.value})) {
     if (!take_folder(one, folders))
-      return fail(errc::changed, its + "got the snapshot \"" + one.name + "\" meanwhile");
+      return fail(errc::changed, its + "got the snapshot \"" + one.name + "\" in the meantime");
     next.emplace_back(std::move(one));
   }
   next.emplace_back(std::move(row));
@@ -46,7 +46,7 @@ status carry_volumes(transaction& tx, const requestor& who, const instance& i, m
     if (is_taken && !must_go && !folders.contains(v.row.uuid)) continue;
     if (is_taken)
       return fail(errc::conflict,
-                  "that member has another storage volume \"" + v.row.name + "\": rename it");
+                  "the target member has another storage volume \"" + v.row.name + "\": rename it");
     if (auto may = plan_volume(tx, v, to, folders, next); !may) return may;
   }
   for (auto& row : next) {

@@ -59,7 +59,7 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
     return refuse(lost.error());
   if (!may_receive(*target)) return refuse(errc::unavailable, "Cluster member is evacuated");
   if (std::ranges::count(row->holders, b.owner) == 0)
-    return refuse(errc::changed, "the member has no replica of the instance any more");
+    return refuse(errc::changed, "the member no longer has a replica of the instance");
   const auto detached =
       is_requested ? detach_missing_volumes(tx, *row, b.volumes) : std::vector<volume>{};
   if (auto go = carry_volumes(tx, who, *row, b.owner, b.volumes, true); !go)
@@ -89,7 +89,7 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
 
 outcome handle(transaction& tx, const requestor& who, const plan_evacuation& b) {
   const auto* plan = std::get_if<evacuation_plan>(&b.value);
-  if (!plan) return refuse(errc::bad_request, "The command holds no evacuation plan");
+  if (!plan) return refuse(errc::bad_request, "The command contains no evacuation plan");
   const auto m = tx.row<member>({}, plan->head.id);
   if (!m) return refuse(errc::not_found, "Cluster member not found");
   if (m->state != member_state::evacuating) {

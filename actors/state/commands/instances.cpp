@@ -61,7 +61,7 @@ outcome handle(transaction& tx, const requestor& who, const carry_instance& b) {
   const bool may_run = tx.level() >= levels::fifth && is_machine(*row);  // its memory goes along
   if (row->head.modified != b.expected || row->owner == b.owner ||
       (row->wanted != power::stopped && !may_run))
-    return refuse(errc::changed, "the instance was changed while its files were on their way");
+    return refuse(errc::changed, "the instance was changed while its files were being transferred");
   if (auto go = carry_volumes(tx, who, *row, b.owner, b.volumes, false); !go)
     return refuse(go.error());
   if (row->carried == 0) row->carried = row->generation;
@@ -82,7 +82,8 @@ outcome handle(transaction& tx, const requestor&, const place_replicas& b) {
     return refuse(errc::changed, "the instance has gone to another member meanwhile");
   for (const auto id : b.holders)
     if (id == row->owner || !tx.row<member>({}, {id.value}))
-      return refuse(errc::bad_request, "an instance has its replicas on other members");
+      return refuse(errc::bad_request,
+                    "the replicas of an instance must be on other cluster members");
   row->holders = b.holders;
   std::erase_if(row->seeded, [&](member_id id) { return !is_among(b.holders, id); });
   tx.put(*row);
@@ -93,7 +94,7 @@ outcome handle(transaction& tx, const requestor&, const seed_replica& b) {
   auto row = find_instance(tx, b.key);
   if (!row) return no_instance();
   if (row->generation != b.generation || row->tree != b.tree || !is_among(row->holders, b.on))
-    return refuse(errc::changed, "the instance was changed while its replica was made");
+    return refuse(errc::changed, "the instance was changed while its replica was being created");
   if (is_among(row->seeded, b.on)) return done(row->head.id);
   row->seeded.push_back(b.on);
   tx.put(*row);
@@ -133,7 +134,7 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
   if (row->generation != b.generation)
     return refuse(errc::changed, "the instance has gone to another member meanwhile");
   if (tx.level() >= levels::third && row->tree != b.replaces)
-    return refuse(errc::changed, "the instance was restored or refreshed meanwhile");
+    return refuse(errc::changed, "the instance was restored or refreshed in the meantime");
   const auto from = tx.row<instance_snapshot>({b.key.id.value}, b.from);
   if (!from) return refuse(errc::not_found, "Instance snapshot not found");
   const object before = *row;

@@ -81,7 +81,7 @@ status check(const transaction& tx, const requestor& who, const object& old, con
   const auto where = head_of(next).project;
   const auto* before = where == head_of(old).project ? &old : nullptr;
   if (next.index() != old.index() || !rules.may_remake)
-    return fail(errc::bad_request, "objects of this kind do not become others");
+    return fail(errc::bad_request, "objects of this kind cannot be replaced by another object");
   if (where && !tx.row<project>({}, {where.value}))
     return fail(errc::not_found, "Project not found");
   if (auto good = check_texts(next, name_of(old) != name_of(next),
@@ -111,12 +111,14 @@ outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
     return made;
   }
   const auto old = tx.get(b.key);
-  if (!old) return refuse(errc::not_found, "it has gone meanwhile");
+  if (!old) return refuse(errc::not_found, "the object was deleted in the meantime");
   if (head_of(*old).modified != b.expected)
-    return refuse(errc::changed, "it was changed meanwhile; nothing was done, try again");
-  if (b.replaces_kept && tx.level() >= levels::third && !are_all(tx, *old, b.value, b.kept))
     return refuse(errc::changed,
-                  "its snapshots were changed meanwhile; nothing was done, try again");
+                  "the object was changed in the meantime; nothing was done, try again");
+  if (b.replaces_kept && tx.level() >= levels::third && !are_all(tx, *old, b.value, b.kept))
+    return refuse(
+        errc::changed,
+        "the object's snapshots were changed in the meantime; nothing was done, try again");
   object next = b.value;
   const auto where = head_of(next).project;
   head_of(next) = head_of(*old);

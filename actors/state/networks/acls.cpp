@@ -118,7 +118,7 @@ struct rule_check {
     if (!r.protocol.starts_with("icmp"))
       return wrong(std::string(name) + " cannot be used with non-ICMP protocol");
     if (!units::number(value, 255))
-      return wrong("Invalid " + std::string(name) + ": it is a number from 0 to 255");
+      return wrong("Invalid " + std::string(name) + ": must be a number from 0 to 255");
     return ok();
   }
 

@@ -231,7 +231,7 @@ void keep_place_of_forward(const object& old, object& next) {
 }
 
 status refuse_new_address(const state_view&, const object&, std::string_view) {
-  return unfit("A listen address is not changed: make another one");
+  return unfit("The listen address cannot be changed: create a new forward or load balancer");
 }
 
 failure taken_forward(std::string_view) {

@@ -40,7 +40,7 @@ status check_publisher(const state_view& s, const requestor& who, const object& 
                 "A restricted client cannot change forwards and load balancers of shared networks");
   const auto listen = ip_text::parse_one(name_of(row));
   if (listen && may_have_outside(*owner, *listen)) return ok();
-  return fail(errc::forbidden, "Project " + in_quotes(owner->name) + " may not listen at " +
+  return fail(errc::forbidden, "Project " + in_quotes(owner->name) + " may not listen on " +
                                    in_quotes(name_of(row)) +
                                    ": choose an address within its restricted.networks.subnets");
 }

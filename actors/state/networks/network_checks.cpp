@@ -55,7 +55,7 @@ status check_ranges_outside(const state_view& s, const project& in, const networ
   if (is_bound && value_in(in.config, "restricted.networks.uplinks").empty() &&
       value_in(n.config, "network") != "none")
     return fail(errc::forbidden, "Project " + in_quotes(in.name) +
-                                     " allows no way out (restricted.networks.uplinks): create the "
+                                     " allows no uplink (restricted.networks.uplinks): create the "
                                      "network with network=none");
   for (const auto& range : own) {
     for (const auto& other : s.all<network>())

@@ -120,8 +120,8 @@ result<std::string> entry_text(const zone_entry& e) {
                                   [&](const entry_form& f) { return f.type == e.type; });
   if (form == std::end(forms)) return bad("unknown type " + in_quotes(e.type));
   const auto words = words_in(e.value);
-  const auto unfit =
-      bad(in_quotes(e.value.substr(0, 200)) + " is no value of type " + std::string(e.type));
+  const auto unfit = bad(in_quotes(e.value.substr(0, 200)) + " is not a valid value of type " +
+                         std::string(e.type));
   if (!words || words->size() < form->parts.size()) return unfit;
   std::string text;
   for (std::size_t i = 0; i < words->size(); ++i) {

@@ -90,7 +90,7 @@ status check_zone_config(const string_map& config) {
       if (!ip_text::parse_one(value)) return bad_zone("Invalid value for " + in_quotes(key));
     } else if (is_peer && key.ends_with(".key")) {
       if (!is_base64(value))
-        return bad_zone("Invalid value for " + in_quotes(key) + ": it is a secret in Base64");
+        return bad_zone("Invalid value for " + in_quotes(key) + ": must be a secret in Base64");
     } else if (key == "dns.nameservers" || key == "dns.contact") {
       if (!all_are(key == "dns.contact" ? is_contact : is_domain_name))
         return bad_zone("Invalid value for " + in_quotes(key));
@@ -176,7 +176,7 @@ status may_erase_zone(const state_view& s, const object& row) {
   return bad_zone("Cannot delete a zone that is in use");
 }
 status refuse_other_name(const state_view&, const object&, std::string_view) {
-  return bad_zone("Zones and their records are not renamed");
+  return bad_zone("Network zones and their records cannot be renamed");
 }
 
 status check_entry(const zone_entry& e) {

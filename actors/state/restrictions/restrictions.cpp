@@ -111,14 +111,14 @@ std::string refused_nic(const state_view& s, const project& p, const string_map&
   if (rule == "managed" && (network.empty() || (names_link && level >= levels::third)))
     return "Only managed network devices are allowed";
   if (rule == "managed" && level >= levels::third && !value_in(device, "host_name").empty())
-    return "Names on the server are not the project's to choose (\"host_name\")";
+    return "The project may not choose host interface names (\"host_name\")";
   const bool has_routes = std::any_of(device.begin(), device.end(), [](const auto& item) {
     return item.first.find(".routes") != std::string::npos && !item.second.empty();
   });
   if (rule == "managed" && level >= levels::fourth && has_routes)
-    return "Ranges that lead to it are not the project's to choose";
+    return "The project may not set routes on a NIC";
   if (rule == "managed" && level >= levels::fourth && !value_in(device, "vlan").empty())
-    return "VLANs are not the project's to choose";
+    return "The project may not choose VLANs";
   const bool is_own = level >= levels::fourth && s.find(table::network, {p.head.id.value}, network);
   return is_own || may_use_network(p, network) ? "" : "Network is not allowed in project";
 }
@@ -138,8 +138,8 @@ std::string refused_disk(const project& p, const string_map& device, std::uint32
     return "Use of low-level config is forbidden";
   if (level >= levels::third && value_in(device, "pool").empty() &&
       (!seen_below(p, value_in(device, "source")) || units::is_true(value_in(device, "shift"))))
-    return "Restricted projects see no paths of the server but those of "
-           "restricted.devices.disk.paths, without \"shift\"";
+    return "Restricted projects may only use the host paths in restricted.devices.disk.paths, and "
+           "not with \"shift\"";
   return {};
 }
 
@@ -152,7 +152,7 @@ std::string refused_proxy(const project& p, const string_map& device) {
   const auto bind = value_in(device, "bind");
   if ((bind.empty() || bind == "host") && !value_in(device, "listen").starts_with("unix:"))
     return {};
-  return "Proxy devices may only listen at TCP and UDP ports of the server";
+  return "Proxy devices may only listen on TCP and UDP ports of the host";
 }
 
 /// @param level at which the cluster acts
@@ -501,7 +501,7 @@ status check_place(const state_view& s, const object* old, const volume& next) {
       }))
     return ok();
   return fail(errc::forbidden, "Project " + in_quotes(in->name) +
-                                   " may use no member but those of " +
+                                   " may only use members of the cluster groups " +
                                    value_in(in->config, "restricted.cluster.groups") +
                                    ": name one of them as the target");
 }
@@ -543,9 +543,9 @@ status check_author(const state_view& s, const requestor& who, const object* old
     if (key == patience && (level < levels::third || !in || may_hold_back(*in))) continue;
     if (key == "raw.idmap" && (level < levels::fourth || !in || !is_restricted(*in))) continue;
     if (level >= levels::sixth ? is_restricted_client(s, who) : has_restricted_fingerprint(s, who))
-      return fail(
-          errc::forbidden,
-          key + " is set by who has all rights: this certificate is restricted to projects");
+      return fail(errc::forbidden, key +
+                                       " can only be set by an unrestricted client: this "
+                                       "certificate is restricted to projects");
   }
   return ok();
 }

@@ -159,8 +159,7 @@ status check_rules_of(const state_view& s, const tied& i, const std::string& nam
   if (!on || !kind_of_network(on->type).is_cluster_wide)
     return bad_device(
         name,
-        "\"security.acls\" is a key of interfaces on networks of type ovn: set it for "
-        "the whole network");
+        "\"security.acls\" can only be set on NICs of ovn networks: set it for the whole network");
   const auto there = check_acl_names(s, home_of(s, i.row.head.project, "networks"), acls);
   return there ? ok() : status(bad_device(name, there.error().detail));
 }
@@ -174,16 +173,16 @@ status check_vlan_of(const state_view& s, const tied& i, const std::string& name
   const auto on = find_network(s, i.row.head.project, value_in(device, "network"));
   if (link_of(device).empty() || value_in(device, "nictype") == "p2p" ||
       (on && kind_of_network(on->type).is_cluster_wide))
-    return bad_device(name, "\"vlan\" needs a bridge or a parent: leave it out");
+    return bad_device(name, "\"vlan\" needs a bridge or a parent: remove the key");
   if (on && !value_in(on->config, "vlan").empty())
-    return bad_device(name, "its network sets \"vlan\": leave it out");
+    return bad_device(name, "its network sets \"vlan\": remove the key from the device");
   return ok();
 }
 
 /// Why a virtual machine cannot have it; empty: it can.
 std::string not_for_machines(const state_view& s, const instance& i, const string_map& device) {
   const auto type = value_in(device, "type");
-  if (type.starts_with("unix-")) return "Virtual machines have no devices of type " + type;
+  if (type.starts_with("unix-")) return "Virtual machines do not support devices of type " + type;
   if (type == "proxy" && !units::is_true(value_in(device, "nat")))
     return "Proxy devices of virtual machines need \"nat\"";
   if (type == "nic") {
@@ -191,7 +190,7 @@ std::string not_for_machines(const state_view& s, const instance& i, const strin
     const auto how =
         on ? std::string(kind_of_network(on->type).nictype) : value_in(device, "nictype");
     if (how == "macvlan" || how == "physical")
-      return "Virtual machines have no interfaces of type " + how + " yet: use a bridge";
+      return "Virtual machines do not support NICs of type " + how + " yet: use a bridge";
   }
   const auto source = value_in(device, "source");
   if (type != "disk" || source.empty()) return {};
@@ -201,8 +200,8 @@ std::string not_for_machines(const state_view& s, const instance& i, const strin
     return v.content.empty() && (!i.owner || v.owner == i.owner);
   });
   if (!is_folder && value_in(device, "path").empty()) return {};
-  return "Folders are not shared with virtual machines yet: attach a volume of type block or iso, "
-         "without a \"path\"";
+  return "Directories cannot be shared with virtual machines yet: attach a volume of type block or "
+         "iso, without a \"path\"";
 }
 
 status check_devices(const state_view& s, const tied& i) {
@@ -263,7 +262,7 @@ status check_kind_has(const state_view& s, const instance& i, const std::string&
   if (const auto why = is_machine(i) ? not_for_machines(s, i, device) : ""; !why.empty())
     return bad_device(name, why);
   if (!is_machine(i) && value_in(device, "type") == "disk" && value_in(device, "path").empty())
-    return bad_device(name, "containers have folders only, each at a \"path\"");
+    return bad_device(name, "containers only support file system disks, each with a \"path\"");
   return ok();
 }
 

@@ -22,7 +22,7 @@ void prune_revisions(transaction& tx, const profile& application) {
 
 outcome handle(transaction& tx, const requestor&, const record_revision& b) {
   const auto* given = std::get_if<application_revision>(&b.value);
-  if (!given) return refuse(errc::bad_request, "The command holds no application revision");
+  if (!given) return refuse(errc::bad_request, "The command contains no application revision");
   const auto application = tx.row<profile>(given->home, {given->head.project.value});
   if (!application) return refuse(errc::not_found, "Profile not found");
   const auto all = revisions_of(tx, *application);
@@ -39,7 +39,7 @@ outcome handle(transaction& tx, const requestor&, const record_revision& b) {
   }
   if (given->number() != latest + 1)
     return refuse(errc::changed, "Application " + in_quotes(application->name) +
-                                     " has got another revision meanwhile");
+                                     " received another revision in the meantime");
   auto row = *given;
   row.head = {given->head.id, given->head.project, {}, {}};
   tx.put(std::move(row));

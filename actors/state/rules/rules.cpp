@@ -54,8 +54,9 @@ failure taken_certificate(std::string_view) {
 /// The client is the same, with another certificate.
 status may_remake_certificate(const state_view& s, const object&, const object& next) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::fourth)
-    return fail(errc::unavailable,
-                "members of an earlier version keep the certificate: upgrade them first");
+    return fail(
+        errc::unavailable,
+        "members of an earlier version cannot replace a trusted certificate: upgrade them first");
   if (s.find(table::certificate, {}, name_of(next))) return taken_certificate({});
   return ok();
 }
@@ -540,8 +541,8 @@ status check_first_letter(const state_view& s, std::string_view name) {
   const bool has_digit = !name.empty() && name.front() >= '0' && name.front() <= '9';
   if (!has_digit || s.only<cluster>().value_or(cluster{}).level >= levels::fourth) return ok();
   return fail(errc::unavailable,
-              "members of an earlier version take no instance whose name begins with a digit: "
-              "upgrade them first");
+              "members of an earlier version do not support instance names that begin with a "
+              "digit: upgrade them first");
 }
 
 }  // namespace muster::state

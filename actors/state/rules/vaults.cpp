@@ -13,13 +13,14 @@ namespace {
 /// It is a tag to restic, which takes commas apart.
 status check_vault_name(std::string_view name) {
   if (is_valid_instance_name(name)) return ok();
-  return fail(errc::bad_request, "The name of a vault has letters, digits and hyphens only");
+  return fail(errc::bad_request,
+              "The name of a vault may only contain letters, digits and hyphens");
 }
 
 status check_vault(const state_view& s, const object& row) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::fifth)
     return fail(errc::unavailable,
-                "members of an earlier version know no vaults: upgrade them first");
+                "members of an earlier version do not support vaults: upgrade them first");
   for (const char* key : newer_vault_keys)
     if (std::get<vault>(row).config.contains(key) &&
         s.only<cluster>().value_or(cluster{}).level < levels::sixth)

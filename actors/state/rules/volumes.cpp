@@ -131,7 +131,7 @@ status may_snapshot_volume(const state_view& s, const object& row) {
   if (v && !server_key_of(s, *v).empty())
     return fail(errc::bad_request, "Volumes used by Incus itself cannot have snapshots");
   if (v && v->content == "iso")
-    return fail(errc::bad_request, "ISO volumes never change: they have no snapshots");
+    return fail(errc::bad_request, "ISO volumes are read-only and cannot have snapshots");
   return ok();
 }
 

@@ -31,7 +31,7 @@ result<std::string_view> gzip_reader::next() {
     const int code = ::inflate(&z, Z_NO_FLUSH);
     if (code != Z_OK && code != Z_STREAM_END)
       return fail(errc::bad_request,
-                  std::string("its gzip data is damaged: ") + (z.msg ? z.msg : "it is cut off"));
+                  std::string("the gzip data is damaged: ") + (z.msg ? z.msg : "it is truncated"));
     is_between_members_ = code == Z_STREAM_END;
   }
   return std::string_view(block_.data(), block_.size() - z.avail_out);

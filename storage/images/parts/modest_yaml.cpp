@@ -18,7 +18,7 @@ public:
   void OnDocumentEnd() override {}
   void OnNull(const YAML::Mark& at, YAML::anchor_t) override { count(at); }
   void OnAlias(const YAML::Mark& at, YAML::anchor_t) override {
-    throw YAML::ParserException(at, "aliases are not taken");
+    throw YAML::ParserException(at, "aliases are not supported");
   }
   void OnScalar(const YAML::Mark& at, const std::string&, YAML::anchor_t,
                 const std::string&) override {
@@ -43,7 +43,7 @@ private:
   }
   void enter(const YAML::Mark& at) {
     count(at);
-    if (++depth_ > depth_max) throw YAML::ParserException(at, "too deep");
+    if (++depth_ > depth_max) throw YAML::ParserException(at, "nested too deeply");
   }
   int values_ = 0;
   int depth_ = 0;
@@ -74,13 +74,13 @@ YAML::Node load_modest_yaml(const std::string& saved) {
     if (!line) throw;
     YAML::Mark at;
     at.line = *line;
-    throw YAML::ParserException(at, "it begins with a tab: only blanks can be there");
+    throw YAML::ParserException(at, "the line begins with a tab: indent with spaces");
   }
 }
 
 std::string yaml_fault(const YAML::Exception& e) {
   const bool is_of_another_kind = dynamic_cast<const YAML::BadConversion*>(&e) != nullptr;
-  const std::string why = is_of_another_kind ? "the value is of another kind" : e.msg;
+  const std::string why = is_of_another_kind ? "the value has the wrong type" : e.msg;
   return e.mark.is_null() ? why : "line " + std::to_string(e.mark.line + 1) + ": " + why;
 }
 

@@ -68,7 +68,7 @@ result<pid_t> begin(int squashfs, int out) {
   posix_spawn_file_actions_destroy(&files);
   if (code != 0)
     return fail(errc::unavailable,
-                std::string("no process could be started: ") + std::strerror(code));
+                std::string("failed to start a process: ") + std::strerror(code));
   return child;
 }
 
@@ -95,7 +95,7 @@ result<std::unique_ptr<tar_bytes>> tar_bytes::open_squashfs(const file_part& of,
   if (!copied) return copied.error();
   const descriptor copy(*copied);
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return fail(errc::unavailable, "no pipe");
+  if (::pipe2(ends, O_CLOEXEC) != 0) return fail(errc::unavailable, "failed to create a pipe");
   auto child = begin(copy.fd, ends[1]);
   ::close(ends[1]);
   if (child)
@@ -130,7 +130,7 @@ result<std::string_view> tar_bytes::read_block() {
     return fail(errc::unavailable,
                 std::string("the image cannot be read: ") + std::strerror(errno));
   if (n == 0 && wait_for_teller() != 0)
-    return fail(errc::bad_request, "the squashfs is damaged, or of a kind that is not read");
+    return fail(errc::bad_request, "the squashfs is damaged or has an unsupported format");
   left_ -= static_cast<std::uint64_t>(n);
   return std::string_view(block_.data(), static_cast<std::size_t>(n));
 }

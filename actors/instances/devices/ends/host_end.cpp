@@ -78,8 +78,8 @@ status check_name_is_free(const std::string& uuid, const nic& n) {
     const auto there = read_interface({}, n.host_name);
     if (!there) return there.error().code == errc::not_found ? ok() : status(there.error());
     if (!there->alias.starts_with("muster ") || std::chrono::steady_clock::now() > end)
-      return fail(errc::refused, "device \"" + n.device + "\": this server has an interface " +
-                                     n.host_name + " already: choose another host_name");
+      return fail(errc::refused, "device \"" + n.device + "\": an interface named " + n.host_name +
+                                     " already exists on this server: choose another host_name");
     if (there->alias == end_alias(uuid, n))  // it was in a container that has ended
       return delete_interface({}, n.host_name);
     std::this_thread::sleep_for(try_every);

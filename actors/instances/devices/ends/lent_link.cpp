@@ -53,8 +53,9 @@ result<std::string> name_inside(const lent_link& link, const netns& network) {
   if (!all) return all.error();
   for (const auto& one : *all)  // only what somebody has made is of a kind
     if (one.index == link.inside && (!link.is_hardware || one.kind.empty())) return one.name;
-  return fail(errc::refused, "the instance has not left " + link.name +
-                                 " where it was: it comes back when the instance stops");
+  return fail(errc::refused,
+              "cannot find the interface " + link.name +
+                  " in the instance: it returns to the host when the instance stops");
 }
 
 /// By what it is called there.

@@ -7,7 +7,7 @@ muster_library(muster_daemon
   LINKS muster_http muster_node PkgConfig::SPDLOG PkgConfig::SYSTEMD PkgConfig::YAML)
 
 muster_library(muster_offline
-  SOURCES offline/recover.cpp offline/show.cpp offline/edit.cpp offline/activate.cpp offline/backup.cpp own_member.cpp init.cpp service/own_address.cpp placement/placement.cpp events/events.cpp
+  SOURCES offline/recover.cpp offline/show.cpp offline/edit.cpp offline/activate.cpp offline/backup.cpp own_member.cpp incus_remote.cpp init.cpp service/own_address.cpp placement/placement.cpp events/events.cpp
   LINKS muster_http muster_node PkgConfig::YAML)
 
 muster_library(muster_daemon_main SOURCES musterd.cpp LINKS muster_daemon muster_offline)

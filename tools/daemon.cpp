@@ -251,7 +251,7 @@ status daemon::wait_for_rules() {
   if (has_rules_) return ok();
   if (auto current = node_->wait_readable(); !current) return current;
   if (!follow_networks({}, false) || !node_->acting())
-    return fail(errc::unavailable, "the networks of this member are not in their places yet");
+    return fail(errc::unavailable, "the networks of this member are not set up yet");
   has_rules_ = true;
   return ok();
 }
@@ -304,7 +304,7 @@ void daemon::spawn_keepers() {
     if (!rows_.wait_until(node::clock::now() + std::chrono::seconds(1),
                           [this] { return is_in_place_.load(); }))
       return fail(errc::unavailable,
-                  "the storage pools and networks of this member are not in their places yet");
+                  "the storage pools and networks of this member are not set up yet");
     auto ruled = wait_for_rules();
     return ruled ? node_->wait_readable() : ruled;
   };
@@ -466,7 +466,7 @@ status daemon::start() {
   if (auto listening = front_->listen_unix(socket); !listening) return listening;
   if (auto given = is_socket_kept_ ? ok() : give_to_group(socket); !given) return given;
   if (auto served = serve_guests(); !served)
-    log_error("instances are not told about themselves: " + served.error().detail);
+    log_error("Failed to start the guest API: " + served.error().detail);
   if (auto stored = storage::write_file_durably(with_.data_dir + "/incus.pid",
                                                 std::to_string(::getpid()) + "\n", 0644);
       !stored)

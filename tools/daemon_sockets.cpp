@@ -28,7 +28,7 @@ void daemon::make_listeners() {
 
 void daemon::listen_at_own_addresses(const string_map& own_config) {
   if (auto heard = addresses_->serve_metrics(value_in(own_config, "core.metrics_address")); !heard)
-    log_error("metrics are not served: " + heard.error().detail);
+    log_error("Failed to serve metrics: " + heard.error().detail);
   if (auto heard = addresses_->serve_transfers(value_in(own_config, "cluster.transfer_address"));
       !heard)
     log_error("Failed to listen at cluster.transfer_address: " + heard.error().detail);
@@ -44,7 +44,7 @@ void daemon::follow_address() {
 
 /// A name that stays may mean another place, which is opened anew.
 status daemon::move_to(const std::string& address) {
-  if (is_stopping_) return fail(errc::unavailable, "this server ends");
+  if (is_stopping_) return fail(errc::unavailable, "This server is shutting down");
   if (address != node_->address()) return addresses_->set({address, address});
   const auto heard = http::listeners_of(addresses_->now());
   if (std::find(heard.begin(), heard.end(), address) == heard.end()) return ok();
@@ -85,7 +85,7 @@ status daemon::serve_guests() {
   constexpr mode_t for_all = 0666;
   return ::chmod((folder + "/sock").c_str(), for_all) == 0
              ? ok()
-             : status(fail(errc::unavailable, "nobody but root may ask at " + folder));
+             : status(fail(errc::unavailable, "Only root may connect to " + folder));
 }
 
 void daemon::settle_syslog() {

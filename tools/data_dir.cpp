@@ -18,7 +18,7 @@ namespace muster::tools {
 result<std::string> enter_data_dir(const std::string& as_typed) {
   const bool is_new = ::mkdir(as_typed.c_str(), 0711) == 0;
   if (!is_new && errno != EEXIST)
-    return fail(errc::bad_request, "cannot make " + as_typed + ": " + std::strerror(errno));
+    return fail(errc::bad_request, "cannot create " + as_typed + ": " + std::strerror(errno));
   if (is_new) ::chmod(as_typed.c_str(), 0711);  // whatever the umask says
   std::error_code failed;
   const auto name = std::filesystem::canonical(as_typed, failed).string();
@@ -48,7 +48,7 @@ namespace {
 bool has_room(const std::string& data_dir) {
   constexpr std::uint64_t bytes = 32u << 20;
   constexpr std::uint64_t files = 100;
-  struct statvfs disk {};
+  struct statvfs disk{};
   if (::statvfs(data_dir.c_str(), &disk) != 0) return true;  // whoever writes there finds out
   return std::uint64_t{disk.f_bfree} * disk.f_frsize >= bytes &&
          (disk.f_files == 0 || disk.f_ffree >= files);

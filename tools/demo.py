@@ -99,8 +99,8 @@ def open_door(member):
 def hints(cluster, client):
     b = os.path.relpath(loopback.BIN)
     incus = os.path.relpath(client) if client else "incus"
-    say(f"In a browser here: {open_door(cluster[0])}")
-    say("Try, in another terminal of this folder:")
+    say(f"Web UI: {open_door(cluster[0])}")
+    say("Try these commands in another terminal, from this directory:")
     if not client:
         say("  (the stock client could not be fetched: any incus 6.x client will do)")
     say(f"""  export INCUS_DIR={FOLDER}/n1
@@ -110,7 +110,7 @@ def hints(cluster, client):
   {incus} launch tiny another
   {b}/muster status
   {b}/muster probe {cluster[1].address}
-On real servers: docs/start/install.md. Ctrl-C ends everything and removes {FOLDER}.""")
+On real servers: docs/start/install.md. Ctrl-C stops everything and removes {FOLDER}.""")
 
 
 def main():

@@ -68,7 +68,8 @@ private:
         text += lines_.front();
       bytes_ -= text.size();
       if (lines_.empty() && lost_ != 0)
-        text += std::to_string(std::exchange(lost_, 0)) + " lines were lost: nobody took them\n";
+        text += std::to_string(std::exchange(lost_, 0)) +
+                " lines were lost: the reader of the log was too slow\n";
       is_writing_ = true;
       guard.unlock();
       write_whole(text);

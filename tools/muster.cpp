@@ -13,12 +13,13 @@ namespace muster::tools {
 namespace {
 
 int main_of(int argc, char** argv) {
-  CLI::App app{"muster: what the incus client has no word for"};
+  CLI::App app{"Set up, monitor and recover a muster cluster"};
   app.set_version_flag("--version", build_version);
   app.require_subcommand(1);
   ended how = 0;
 #define MUSTER_ADD_COMMAND(name) add_##name(app, how);
   MUSTER_COMMANDS(MUSTER_ADD_COMMAND)
+  complete_help(app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {

@@ -131,8 +131,8 @@ int run(muster::tools::daemon_settings with, const muster::tools::invitation& by
   }
   if (d.wants_init())
     if (auto done = tools::init_storage(data_dir); !done)
-      std::cerr << "musterd: no first storage pool: " << done.error().detail
-                << "; `muster init` tries again\n";
+      std::cerr << "musterd: failed to create the first storage pool: " << done.error().detail
+                << "; run `muster init` to try again\n";
   d.ready();
   serve(d, ends);
   end(d);
@@ -154,24 +154,25 @@ std::string incus_dir() {
 /// `musterd cluster …`, `incusd admin cluster …` as the stock client calls it: what can be done to
 /// a server's disk.
 int cluster_main(int argc, char** argv, std::string data_dir) {
-  CLI::App app{"the cluster as this server's disk has it"};
+  CLI::App app{"Inspect or repair the cluster configuration on this stopped server"};
   app.require_subcommand(1);
   muster::tools::recover_options with;
   std::string format = "table";
   with.data_dir = std::move(data_dir);
-  app.add_option("--data-dir", with.data_dir, "where the member keeps everything")
+  app.add_option("--data-dir", with.data_dir, "Keep the server's state in this directory")
       ->envname("INCUS_DIR")
       ->required(with.data_dir.empty());
-  auto* list = app.add_subcommand("list-database", "addresses of the voters")->alias("ls");
-  list->add_option("-f,--format", format)
+  auto* list = app.add_subcommand("list-database", "List the addresses of the voters")->alias("ls");
+  list->add_option("-f,--format", format, "Print in this format")
       ->check(CLI::IsMember({"table", "csv", "json", "yaml", "compact"}));
-  auto* show = app.add_subcommand("show", "the configuration as YAML");
-  auto* edit = app.add_subcommand("edit", "addresses of members that have moved");
-  auto* remove = app.add_subcommand("remove-raft-node", "take its role from a member");
+  auto* show = app.add_subcommand("show", "Print the cluster configuration as YAML");
+  auto* edit = app.add_subcommand("edit", "Edit the addresses of members");
+  auto* remove = app.add_subcommand("remove-raft-node", "Remove the Raft role of a member");
   std::string address;
   remove->add_option("ADDRESS", address, "HOST:PORT of the member")->required();
-  auto* recover = app.add_subcommand("recover-from-quorum-loss", "go on from this member alone");
-  for (auto* word : {remove, recover}) word->add_flag("-q,--quiet", with.is_sure, "do not ask");
+  auto* recover = app.add_subcommand("recover-from-quorum-loss", "Make this member the only voter");
+  for (auto* word : {remove, recover})
+    word->add_flag("-q,--quiet", with.is_sure, "Do not ask for confirmation");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {
@@ -189,8 +190,8 @@ int cluster_main(int argc, char** argv, std::string data_dir) {
 }
 
 int activate_main(int argc, char** argv, std::string data_dir) {
-  CLI::App app{"starts this server if it has something to do before a client calls it"};
-  app.add_option("--data-dir", data_dir, "where the member keeps everything")
+  CLI::App app{"Start this server if it has instances to start or an address to listen at"};
+  app.add_option("--data-dir", data_dir, "Keep the server's state in this directory")
       ->envname("INCUS_DIR")
       ->required(data_dir.empty());
   for (const char* taken : {"-d,--debug", "-v,--verbose"}) app.add_flag(taken);
@@ -207,7 +208,7 @@ int activate_main(int argc, char** argv, std::string data_dir) {
 /// Called as `incusd`: the options of Incus's daemon. A standalone server on the unix socket; what
 /// else it is becomes by its configuration.
 int incusd_main(int argc, char** argv) {
-  CLI::App app{"incusd: one server that runs containers, alone or in a cluster"};
+  CLI::App app{"Run a muster server with the options of Incus's daemon"};
   muster::tools::daemon_settings with;
   with.data_dir = incus_dir();
   with.name = host_name();
@@ -215,10 +216,10 @@ int incusd_main(int argc, char** argv) {
   bool is_debug = false;
   bool is_verbose = false;
   app.set_version_flag("--version", muster::build_version);
-  app.add_option("--logfile", log_file, "where it writes its log");
-  app.add_option("--group", with.group, "that may use the unix socket");
-  app.add_flag("-d,--debug", is_debug, "write everything");
-  app.add_flag("-v,--verbose", is_verbose, "write what happens");
+  app.add_option("--logfile", log_file, "Write the log to this file");
+  app.add_option("--group", with.group, "Let this group use the unix socket");
+  app.add_flag("-d,--debug", is_debug, "Log debug messages");
+  app.add_flag("-v,--verbose", is_verbose, "Log informational messages");
   add_test_hooks(app);
   try {
     app.parse(argc, argv);
@@ -237,32 +238,36 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string(argv[1]) == "activateifneeded")
     return activate_main(argc - 1, argv + 1, is_called_incusd(argv) ? incus_dir() : "");
   if (is_called_incusd(argv)) return incusd_main(argc, argv);
-  CLI::App app{"musterd: one server of a cluster that runs containers"};
+  CLI::App app{"Run a member of a muster cluster, or a standalone server"};
   muster::tools::daemon_settings with;
   std::string log_format = "text";
   std::string log_level = "info";
   with.name = host_name();
   app.set_version_flag("--version", muster::build_version);
-  app.footer("After an emergency, with the server stopped: musterd cluster --help");
+  app.footer(
+      "To repair a stopped server, see: musterd cluster --help\n\nExample:\n  musterd --data-dir "
+      "/var/lib/muster --address eth0:8443");
   muster::tools::add_config_file(app);
   add_test_hooks(app);
-  app.add_option("--data-dir", with.data_dir, "where the member keeps everything")
+  app.add_option("--data-dir", with.data_dir, "Keep the server's state in this directory")
       ->envname("INCUS_DIR")
       ->required();
-  app.add_option("--name", with.name, "of this member; default: the host's name");
-  app.add_option("--address", with.address, "HOST:PORT of HTTPS; HOST may be an interface");
-  auto* bootstrap = app.add_flag("--bootstrap", with.bootstrap, "begin a new cluster here");
+  app.add_option("--name", with.name, "Name this member. Default: the host name");
+  app.add_option("--address", with.address, "Listen for HTTPS at this HOST:PORT or INTERFACE:PORT");
+  auto* bootstrap =
+      app.add_flag("--bootstrap", with.bootstrap, "Start a new cluster on this server");
   muster::tools::invitation by;
-  app.add_option("--join", by.token, "token of `muster token NAME` or `incus cluster add NAME`")
+  app.add_option("--join", by.token,
+                 "Join a cluster with a token from `muster token NAME` or `incus cluster add NAME`")
       ->excludes(bootstrap)
       ->envname("MUSTER_JOIN_TOKEN");
   app.add_option("--join-file", by.file,
-                 "file that holds the token, or will: other users can see arguments")
+                 "Wait for the join token in this file, which keeps it out of the process list")
       ->excludes(bootstrap);
-  app.add_option("--group", with.group, "that may use the unix socket");
-  app.add_option("--log-format", log_format, "form of the log lines")
+  app.add_option("--group", with.group, "Let this group use the unix socket");
+  app.add_option("--log-format", log_format, "Write the log in this format")
       ->transform(CLI::IsMember({"text", "json"}, CLI::ignore_case));
-  app.add_option("--log-level", log_level, "the least that is logged")
+  app.add_option("--log-level", log_level, "Log messages of this level and above")
       ->transform(CLI::IsMember({"debug", "info", "warn", "error"}, CLI::ignore_case));
   try {
     app.parse(argc, argv);

@@ -2,6 +2,7 @@
 
 #include "actors/link/tls/https_client.hpp"
 #include "schemas/json/json_reader.hpp"
+#include "tools/incus_remote.hpp"
 
 namespace muster::tools {
 
@@ -9,14 +10,40 @@ namespace {
 
 constexpr auto operation_within = std::chrono::minutes(2);
 
+std::optional<std::string> remote_in_use;
+
 }  // namespace
+
+void use_remote(const std::string& name) { remote_in_use = name; }
+
+bool uses_remote() { return remote_in_use.has_value(); }
+
+result<std::shared_ptr<tls::stream>> dial_member(const std::string& data_dir,
+                                                 tls::clock::time_point deadline) {
+  if (!remote_in_use) {
+    auto stream = tls::dial_unix(data_dir + "/unix.socket", deadline);
+    if (stream) return stream;
+    return fail(errc::unavailable,
+                "Failed to connect to musterd at " + data_dir +
+                    "/unix.socket. Check that it runs, and that you are root or in its group");
+  }
+  const auto remote = load_incus_remote(*remote_in_use);
+  if (!remote) return remote.error();
+  tls::dial_options to{remote->address, "", remote->fingerprint, &remote->client, deadline};
+  to.by_authority = remote->fingerprint.empty();
+  if (to.by_authority) to.server_name = remote->address.substr(0, remote->address.rfind(':'));
+  auto stream = tls::dial(to);
+  if (stream) return stream;
+  return fail(errc::unavailable,
+              "Failed to connect to the remote " + remote->name + ": " + stream.error().detail);
+}
 
 result<std::string> ask_member_text(const std::string& data_dir, const std::string& method,
                                     const std::string& target, const std::string& body,
                                     std::chrono::seconds within) {
   const auto deadline = tls::clock::now() + within;
-  auto stream = tls::dial_unix(data_dir + "/unix.socket", deadline);
-  if (!stream) return fail(errc::unavailable, "no member serves " + data_dir + "/unix.socket");
+  auto stream = dial_member(data_dir, deadline);
+  if (!stream) return stream.error();
   tls::http_request ask;
   ask.method = method;
   ask.target = target;
@@ -47,7 +74,10 @@ status have_member_do(const std::string& data_dir, const std::string& method,
     if (operation->text("status") != "Running") return ok();
     const auto id = operation->text("id");
     if (tls::clock::now() > end)
-      return fail(errc::unknown_outcome, "it takes long: `incus operation show " + id + "`");
+      return fail(errc::unknown_outcome,
+                  "The operation is still running after two minutes. Follow it with: incus "
+                  "operation show " +
+                      id);
     shown = ask_member(data_dir, "GET", "/1.0/operations/" + id + "/wait?timeout=5", "");
   }
   return shown.error();

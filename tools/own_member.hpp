@@ -1,4 +1,5 @@
 #pragma once
+#include "actors/link/tls/tls_stream.hpp"
 #include "schemas/basic/result.hpp"
 
 #include <chrono>
@@ -7,6 +8,13 @@
 namespace muster::tools {
 
 constexpr std::chrono::seconds answer_within{15};
+
+/// Sends all later requests of this process to a remote of the incus client, not to a unix socket.
+void use_remote(const std::string& name);
+bool uses_remote();
+/// Connects to the member in `data_dir`, or to the remote. @errors errc::unavailable
+result<std::shared_ptr<tls::stream>> dial_member(const std::string& data_dir,
+                                                 tls::clock::time_point deadline);
 
 /// Asks the member that runs in `data_dir`, by its unix socket; waits at most 15 s.
 /// @return the metadata of the answer, JSON. @errors errc::unavailable: none runs; errc::refused

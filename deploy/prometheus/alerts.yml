@@ -6,7 +6,7 @@ groups:
         expr: max(muster_log_has_leader) == 0
         for: 15s
         labels: {severity: critical}
-        annotations: {summary: "no member has a leader with a quorum: writes are refused"}
+        annotations: {summary: "The cluster has no quorum, and refuses writes: muster status"}
       - alert: MusterMemberDown
         expr: up{job="muster"} == 0
         for: 30s
@@ -21,22 +21,22 @@ groups:
         expr: muster_member_condemned == 1
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "the state of {{ $labels.instance }} is wrong, and was not replaced yet"}
+        annotations: {summary: "The state of {{ $labels.instance }} has diverged from the cluster, and has not been replaced yet"}
       - alert: MusterMemberBehind
         expr: max by (member) (muster_member_lag_entries) > 10000
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.member }} lacks {{ $value }} entries of the log"}
+        annotations: {summary: "{{ $labels.member }} is {{ $value }} Raft log entries behind the leader"}
       - alert: MusterSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(muster_log_write_seconds_bucket[5m]))) > 0.1
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "one write in a hundred to the log of {{ $labels.instance }} takes {{ $value | humanizeDuration }}"}
+        annotations: {summary: "The 99th percentile of Raft log writes on {{ $labels.instance }} is {{ $value | humanizeDuration }}"}
       - alert: MusterPoolFull
         expr: incus_storage_pool_used_bytes / incus_storage_pool_size_bytes > 0.9
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "the storage pool {{ $labels.pool }} of {{ $labels.instance }} is full to {{ $value | humanizePercentage }}"}
+        annotations: {summary: "Storage pool {{ $labels.pool }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"}
       - alert: MusterImageCopiesMissing
         expr: max(muster_image_copies_missing) > 0
         for: 30m
@@ -56,14 +56,14 @@ groups:
         expr: max by (vault) (muster_vault_failing) > 0
         for: 15m
         labels: {severity: warning}
-        annotations: {summary: "backups do not reach vault {{ $labels.vault }}: muster vault show {{ $labels.vault }}"}
+        annotations: {summary: "Backups to vault {{ $labels.vault }} are failing: muster vault show {{ $labels.vault }}"}
       - alert: MusterVaultUnrestorable
         expr: max by (vault) (muster_vault_unrestorable) > 0
         for: 15m
         labels: {severity: warning}
-        annotations: {summary: "a backup in vault {{ $labels.vault }} could not be restored: muster vault show {{ $labels.vault }}"}
+        annotations: {summary: "A backup in vault {{ $labels.vault }} has failed verification: muster vault show {{ $labels.vault }}"}
       - alert: MusterWarnings
         expr: max(incus_warnings_total) > 0
         for: 15m
         labels: {severity: info}
-        annotations: {summary: "{{ $value }} warnings wait for somebody"}
+        annotations: {summary: "{{ $value }} warnings are not acknowledged: incus warning list"}

@@ -4,10 +4,10 @@ muster_add_test(incus_client COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client 
 muster_add_test(incus_client_7 COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-client ${CMAKE_SOURCE_DIR}/build/incus-client-7 trixie-backports
   PROPERTIES FIXTURES_SETUP incus_client)
 
-set(extended abroad incusd refresh rogue_registry)
+set(extended abroad incusd refresh rogue_registry tutorial)
 set(core_of_applications Applications.test_keys_come_before_the_image_and_outlast_a_rebuild OnABridge)
 set(core_of_vaults Vaults.test_an_instance_comes_back_as_it_was)
-foreach(name abroad applications console incus incusd journeys projects refresh rogue_registry vaults)
+foreach(name abroad applications command_line console incus incusd journeys projects refresh rogue_registry tutorial vaults)
   set(tier cluster)
   set(client incus-client)
   set(properties)

@@ -254,7 +254,7 @@ class Restores(OnVaultedCluster):
         self.assertIn("with volume added since the backup; it is left out", c.vault("restore", "changed", "user", "--as", "user2"))
         self.incus("start", "user2")
         self.assertEqual(c.inside("user2", "cat /v/state; grep -c ' /w ' /proc/mounts; true"), "saved0\n")
-        self.assertIn("is no time", c.vault("restore", "changed", "user", "--as", "user3", "--at", "2026-02-30", fails=True))
+        self.assertIn("is not a valid time", c.vault("restore", "changed", "user", "--as", "user3", "--at", "2026-02-30", fails=True))
 
     def test_replaced_replica_does_not_get_the_volume_of_its_successor(self) -> None:
         c = self.c

@@ -176,7 +176,7 @@ class Vaults(unittest.TestCase):
                            (("--to", "s3:https://127.0.0.1:1/bucket"), "AWS_ACCESS_KEY_ID")):
             self.assertIn(why, self.c.vault("create", "odd", *words, fails=True))
         self.assertIn("letters, digits", self.c.vault("create", "a,b", "--to", "/x", fails=True))
-        self.assertIn("is no time", self.c.vault("restore", "odd", "web", "--at", "noon", fails=True))
+        self.assertIn("is not a valid time", self.c.vault("restore", "odd", "web", "--at", "noon", fails=True))
 
 
 class Sftp(unittest.TestCase):

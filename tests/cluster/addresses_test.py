@@ -71,7 +71,7 @@ class Addresses(unittest.TestCase):
     def test_it_is_said_what_to_do(self):
         with Apart(2) as c:
             sh(*c.members[1].prefix, "ip", "addr", "del", "10.77.0.2/24", "dev", "eth0")
-            wait_for(lambda: "start musterd with --address INTERFACE:PORT" in c.members[1].log_text(), 40)
+            wait_for(lambda: "or with --address INTERFACE:PORT" in c.members[1].log_text(), 40)
 
 
 if __name__ == "__main__":

@@ -85,7 +85,7 @@ class Backup(unittest.TestCase):
             m = Member(c.folder, "n1")
             c.members.append(m)
             m.start().wait_ready()
-            self.assertIn("in no cluster", m.muster("backup", os.path.join(c.folder, "backup")).stderr)
+            self.assertIn("is not clustered", m.muster("backup", os.path.join(c.folder, "backup")).stderr)
 
     def test_what_the_backup_does_not_know_is_taken_up(self):
         """A pool is left of a server. What was made there since the backup stays, and comes back as it was."""

@@ -50,8 +50,8 @@ class Edit(unittest.TestCase):
                             "Adding cluster members is not supported"),
                            (shown.replace("role: voter", "role: spare", 1), "the cluster chooses who votes"),
                            (shown.replace(c[1].address, c[0].address), "two members cannot have the address"),
-                           (shown.replace(c[1].address, "0.0.0.0:8443"), "no address that members can dial"),
-                           ("members: [{id: x}]", "that is no list of members"), ("]", "that is no list of members")):
+                           (shown.replace(c[1].address, "0.0.0.0:8443"), "not an address that members can connect to"),
+                           ("members: [{id: x}]", "Failed to parse the list of members"), ("]", "Failed to parse the list of members")):
             refused = tool(c[0], "edit", text=text)
             self.assertEqual(refused.returncode, 1, text)
             self.assertIn(said, refused.stderr)

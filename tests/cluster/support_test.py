@@ -64,7 +64,7 @@ class Support(unittest.TestCase):
             self.assertEqual(os.stat(path).st_mode & 0o777, 0o600)
             again = c[0].muster("support", path)
             self.assertEqual(again.returncode, 1)
-            self.assertIn("is there already", again.stderr)
+            self.assertIn("already exists", again.stderr)
 
     def test_a_member_that_does_not_run_is_of_help_too(self):
         with Cluster(1) as c:
@@ -72,7 +72,7 @@ class Support(unittest.TestCase):
             path = os.path.join(c.folder, "help.tar.gz")
             self.assertEqual(c[0].muster("support", path).returncode, 0)
             files = self.unpack(path)
-            self.assertIn("not told: no member serves", files["status.json"])
+            self.assertIn("not told: Failed to connect to musterd", files["status.json"])
             self.assertIn("bytes free", files["system.txt"])
 
 

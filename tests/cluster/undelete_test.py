@@ -51,7 +51,7 @@ class Undelete(Holding):
         for path in ("/1.0/instances/c1", f"{VOLUMES}/v"):
             self.assertEqual(len(client.get(path + "/backups").metadata), 1, path)
             self.assertEqual(client.get(path + "/backups/b/export").status, 200)
-        self.assertIn("muster undelete lists", self.member.muster("undelete", "c9").stderr)
+        self.assertIn("Run muster undelete for a list", self.member.muster("undelete", "c9").stderr)
 
     def test_one_that_ends_with_its_stop(self) -> None:
         for name, end in (("e1", {"force": True}), ("e2", {"timeout": 30})):

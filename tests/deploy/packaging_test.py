@@ -94,6 +94,8 @@ class Packaging(unittest.TestCase):
             return subprocess.run(["bash", "-c", script], capture_output=True, text=True, check=True).stdout.split()
         self.assertEqual(completed("muster", "jo"), ["join"])
         self.assertEqual(completed("muster", "join", "--ad"), ["--address"])
+        self.assertEqual(completed("muster", "vault", "r"), ["run", "rotate-key", "restore"])
+        self.assertEqual(completed("muster", "vault", "restore", "nas", "--dry"), ["--dry-run"])
         self.assertEqual(completed("musterd", "--join"), ["--join", "--join-file"])
 
 

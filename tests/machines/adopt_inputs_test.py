@@ -100,7 +100,7 @@ class AdoptInputs(unittest.TestCase):
         for file, named in ((self.write("a.zip", packed.getvalue()), "ZIP archive"), (tar.name, "tar archive"),
                             (self.write("a.iso", (bytes(0x8001) + b"CD001").ljust(1 << 17, b"\0")), "ISO image"),
                             (self.write("a.vma.lzo", b"\x89LZO\0\r\n\x1a\n".ljust(1024, b"\1")), "lzop"),
-                            (self.write("cut.raw.xz", lzma.compress(DISK)[:-40]), "damaged"), (self.write("a.txt", b"text"), "no multiple of 512")):
+                            (self.write("cut.raw.xz", lzma.compress(DISK)[:-40]), "damaged"), (self.write("a.txt", b"text"), "not a multiple of 512")):
             self.assertIn(named, self.adopt(file, "--firmware", "bios", "--yes", fails=True))
 
     def test_truncated_disks_and_wrong_checksums_are_refused(self) -> None:

@@ -126,7 +126,7 @@ class Adopt(unittest.TestCase):
             self.assertNotIn("security.csm", self.yard.shown(f"old-{form}")["config"], "it has a partition for UEFI")
             self.assertEqual(os.stat(file).st_ctime_ns, before.st_ctime_ns)
         self.assertIn("choose another --name", self.adopt(file, fails=True))
-        self.assertIn("is no disk that boots", self.adopt(__file__, fails=True))
+        self.assertIn("is neither a disk", self.adopt(__file__, fails=True))
 
     def test_a_machine_of_proxmox(self) -> None:
         with open(f"{GUEST}/guest.raw", "rb") as f:
@@ -140,7 +140,7 @@ class Adopt(unittest.TestCase):
         self.assertIsNone(self.yard.shown("shop"))
         with gzip.open(file, "wb", 1) as f:
             f.write(whole)
-        self.assertIn("its network vmbr0 is not here", self.adopt(file))
+        self.assertIn("its network vmbr0 does not exist", self.adopt(file))
         self.assertIn("left out: usb0: host=1234:5678", self.adopt(file, "--network", "lan", "--yes"))
         self.assert_disk("shop", f"{GUEST}/guest.raw")
         self.incus("start", "shop")

@@ -191,7 +191,7 @@ class Page(WithImage):
     def test_the_door_is_for_one(self) -> None:
         with Browser() as other:
             other.open(self.address)
-            other.wait_text("lets one browser in, once")
+            other.wait_text("has expired or was already used")
 
     def open_door(self, **env: str) -> str:
         """Another one; gives its address."""

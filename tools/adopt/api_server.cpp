@@ -70,7 +70,7 @@ status api_server::await(const result<json_object>& answer) const {
     if (still->text("status") == "Success") return ok();
     if (still->text("status") != "Running") return fail(errc::refused, still->text("err"));
   }
-  return fail(errc::unknown_outcome, "it goes on: see " + operation);
+  return fail(errc::unknown_outcome, "The operation is still running: see " + operation);
 }
 
 status api_server::carry_out(const std::string& method, const std::string& target,
@@ -86,7 +86,7 @@ status api_server::upload(const std::string& target,
       **way, {"POST", target, "muster", {{"Content-Type", "application/octet-stream"}}, {}}, 10min);
   int ends[2];
   if (!body || ::pipe2(ends, O_CLOEXEC) != 0)
-    return body ? fail(errc::unavailable, "no pipe") : body.error();
+    return body ? fail(errc::unavailable, "Failed to create a pipe") : body.error();
   auto written = std::async(std::launch::async,
                             [&write, to = ends[1]] { return write(storage::descriptor(to).fd); });
   auto given = ok();

@@ -72,7 +72,7 @@ std::vector<json_object> snapshots_in(const json_object& index) {
 
 failure archive_failure(archive* of) {
   const char* why = archive_error_string(of);
-  return fail(errc::bad_request, std::string("the archive is damaged, or cannot be passed on: ") +
+  return fail(errc::bad_request, std::string("the archive is damaged, or the upload has failed: ") +
                                      (why ? why : "cut"));
 }
 
@@ -144,11 +144,13 @@ status adopt_export(const wishes& with) {
   if (!index) return index.error();
   if (index->flag("optimized"))
     return fail(errc::bad_request,
-                "it has the form of its storage driver: export it without --optimized-storage");
+                "The export is in the format of its storage driver. Export the instance without "
+                "--optimized-storage");
   const auto shown = instance_in(*index);
   if (shown.text("name").empty())
-    return fail(errc::bad_request,
-                "it is no export of an instance: volumes come by incus storage volume import");
+    return fail(
+        errc::bad_request,
+        "The file is not the export of an instance. For a volume, use incus storage volume import");
   auto one = read_newcomer(shown, shown.text("type", "container"));
   // What a profile that is not here gave it becomes its own.
   for (const auto& p :

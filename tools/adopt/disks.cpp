@@ -141,8 +141,7 @@ result<disk_file> inspect_disk(const wishes& with, const std::string& file,
   if (!about) return about.error();
   if (about->has("backing-filename") ||
       about->object("format-specific").object("data").has("data-file"))
-    return fail(errc::bad_request,
-                "the disk needs another file: make it whole with qemu-img convert");
+    return fail(errc::bad_request, "the disk needs another file: merge them with qemu-img convert");
   if (auto near = check_extents(*about, disk.path); !near) return near.error();
   for (const auto& one : about->objects("snapshots").value_or(std::vector<json_object>{}))
     left_out.push_back("the disk's internal snapshot " + one.text("name"));
@@ -159,8 +158,8 @@ result<disk_file> inspect_disk(const wishes& with, const std::string& file,
   if (const auto size = std::filesystem::file_size(disk.path, is_device);
       is_raw && !is_device && (size == 0 || size % sector != 0))
     return fail(errc::bad_request, file +
-                                       " is no disk that boots and no archive of a known type: its "
-                                       "size is no multiple of 512 bytes");
+                                       " is neither a disk nor an archive of a known type: its "
+                                       "size is not a multiple of 512 bytes");
   return disk;
 }
 
@@ -171,8 +170,8 @@ status adopt_disk(const wishes& with) {
   if (!disk) return disk.error();
   if (!disk->has_efi && with.firmware.empty())
     return fail(errc::bad_request, with.what +
-                                       " is no disk that boots, no archive of Proxmox and no "
-                                       "export of Incus; if it is a disk, name its --firmware");
+                                       " is not a bootable disk, a Proxmox backup or an Incus "
+                                       "export. If it is a disk, add --firmware");
   one.name = instance_name_for(disk->unpacked ? name.stem() : name);
   set_firmware(with, disk->has_efi == true, one);
   if (!with.network.empty()) one.devices["eth0"] = {{"type", "nic"}};

@@ -106,7 +106,8 @@ void sift_keys(const std::string& of, const std::string& kind, string_map& confi
           t.of == of && (kind.empty() || t.kind == kind) ? http::find_key(t.keys, key) : nullptr;
       return known && known->does != effect::refused && known->takes.is_valid(item.second);
     });
-    if (!is_known) left_out.push_back(key + "=" + item.second + ": no such key or value here");
+    if (!is_known)
+      left_out.push_back(key + "=" + item.second + ": muster does not support this key or value");
     return !is_known;
   });
 }
@@ -146,7 +147,8 @@ void settle_alone(const wishes& with, newcomer& one) {
                            (uuid.empty() ? "" : " " + uuid);
   std::erase_if(one.profiles, [&](const std::string& name) {
     return !has(with, "profiles", name) &&
-           (one.left_out.push_back("profile " + name + ": it is not here"), true);
+           (one.left_out.push_back("profile " + name + ": it does not exist in this cluster"),
+            true);
   });
   const bool has_root = std::any_of(one.devices.begin(), one.devices.end(), [](const auto& d) {
     return value_in(d.second, "path") == "/";
@@ -159,7 +161,8 @@ void settle_alone(const wishes& with, newcomer& one) {
     const auto pool = value_in(item.second, "pool");
     std::string why;
     if (!network.empty() && !has(with, "networks", network))
-      why = "its network " + network + " is not here; --network names another";
+      why = "its network " + network +
+            " does not exist in this cluster; choose another with --network";
     if (!pool.empty() && !source.empty())
       why = has(with, "storage-pools/" + text_rules::percent_encode(pool) + "/volumes/custom",
                 source.substr(0, source.find('/')))

@@ -133,9 +133,10 @@ void add_interface(const wishes& with, newcomer& to, const std::string& key,
     nic["network"] = bridge;
   options.erase("type");
   for (const auto& [name, set] : options)
-    to.left_out.push_back(
-        "of " + key + ": " + name + "=" + set +
-        (name.starts_with("ip") || name.starts_with("gw") ? ": its own files say that" : ""));
+    to.left_out.push_back("of " + key + ": " + name + "=" + set +
+                          (name.starts_with("ip") || name.starts_with("gw")
+                               ? ": the container's own network configuration applies"
+                               : ""));
   to.devices["eth" + key.substr(3)] = nic;
 }
 
@@ -143,7 +144,7 @@ void add_interface(const wishes& with, newcomer& to, const std::string& key,
 void take_common(const wishes& with, string_map config, newcomer& to) {
   to.profiles = {"default"};
   if (const auto dot = to.name.find('.'); dot != std::string::npos) {
-    to.left_out.push_back("the domain of its name " + to.name);
+    to.left_out.push_back("the domain of its host name " + to.name);
     to.name.resize(dot);
   }
   auto memory = options_in(taken_from(config, "memory", "512"));
@@ -208,7 +209,7 @@ status adopt_proxmox_container(const wishes& with) {
   if (const auto cores = taken_from(config, "cores"); !cores.empty())
     one.config["limits.cpu"] = cores;
   if (taken_from(config, "unprivileged") != "1")
-    one.left_out.emplace_back("its privileges: -c security.privileged=true gives them");
+    one.left_out.emplace_back("its privileged mode: add -c security.privileged=true to keep it");
   auto features = options_in(taken_from(config, "features"));
   if (taken_from(features, "nesting") == "1") one.config["security.nesting"] = "true";
   note_options("features", features, one);

@@ -53,7 +53,7 @@ public:
     if (failed_ == 0) return ok();
     return fail(errc::refused,
                 std::to_string(failed_) +
-                    " could not be adopted, see above; the same command tries them again");
+                    " could not be adopted, see above. Repeat the command to retry them");
   }
 
 private:
@@ -150,7 +150,7 @@ private:
     for (const char* key : {"security.acls", "dns.zone.forward", "dns.zone.reverse.ipv4",
                             "dns.zone.reverse.ipv6", "network"})
       if (config.erase(key) != 0)
-        left_out.push_back(std::string(key) + ": what it names does not come along");
+        left_out.push_back(std::string(key) + ": the object that it refers to is not imported");
     for (const std::string what : {"forwards", "load-balancers"})
       if (const auto all =
               with_.there.list(path("networks/" + percent_encode(shown.text("name")) + "/" + what));
@@ -225,7 +225,7 @@ private:
     if (const auto content = shown.text("content_type", "filesystem"); content != "filesystem") {
       becomes = stays_there;
       return print("volume " + name, {"all of it: volumes of type " + content +
-                                      " do not go from server to server yet"});
+                                      " cannot be transferred from a server"});
     }
     auto config = config_of(shown);
     std::vector<std::string> left_out;
@@ -396,11 +396,11 @@ private:
     sift(with_, one);
     if (shown.text("status") != "Stopped")
       one.left_out.emplace_back(
-          "what it writes from now on: it runs; stop it there, and repeat this command");
+          "further writes, because it is running: stop it on the source, and repeat this command");
     print(one);
     if (one.type == machine_type)
       print(
-          "    by a backup that is made there, and deleted again; a restricted project needs "
+          "    transferred through a temporary backup on the source; a restricted project needs "
           "restricted.backups=allow",
           {});
     one.config[origin_key] = origin_on_server(server_, with_.project + "/" + one.name, shown);

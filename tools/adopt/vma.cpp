@@ -47,7 +47,8 @@ status write_cluster(archive* from, const vma_disk& disk, std::uint64_t cluster,
                      std::uint16_t mask) {
   const auto size = static_cast<std::size_t>(std::popcount(mask)) * block_bytes;
   const auto blocks = read_bytes(from, size);
-  if (!blocks || blocks->size() != size) return blocks ? damaged_vma("it is cut") : blocks.error();
+  if (!blocks || blocks->size() != size)
+    return blocks ? damaged_vma("it is truncated") : blocks.error();
   const char* next = blocks->data();
   for (auto at = cluster * cluster_bytes; mask != 0 && disk.to >= 0 && at < disk.bytes;
        mask >>= 1, at += block_bytes) {
@@ -80,7 +81,7 @@ result<vma_header> read_vma_header(archive* from) {
   *head += *rest;
   const auto blobs_at = big_endian(*head, 48, 4);
   if (!has_right_sum(*head, 32) || blobs_at > head->size())
-    return damaged_vma("the sum of its header is wrong");
+    return damaged_vma("the checksum of its header is wrong");
   const auto blobs = std::string_view(*head).substr(blobs_at, big_endian(*head, 52, 4));
   vma_header all{head->substr(8, sum_bytes), {}, {}};
   for (std::size_t n = 0; n < 256; ++n) {
@@ -96,19 +97,20 @@ status read_vma_disks(archive* from, const vma_header& of) {
   std::map<unsigned, std::uint64_t> clusters;
   for (const auto& [number, disk] : of.disks)
     if (disk.to >= 0 && ::ftruncate(disk.to, static_cast<off_t>(disk.bytes)) != 0)
-      return fail(errc::unavailable, "no file of the size of " + disk.name + " can be made");
+      return fail(errc::unavailable,
+                  "Cannot create a file as large as " + disk.name + ": choose another --work-dir");
   for (;;) {
     const auto head = read_bytes(from, extent_head_bytes);
     if (!head) return head.error();
     if (head->empty()) break;
     if (head->size() != extent_head_bytes || !head->starts_with("VMAE") ||
         head->substr(8, sum_bytes) != of.uuid || !has_right_sum(*head, 24))
-      return damaged_vma("the sum of an extent is wrong");
+      return damaged_vma("the checksum of an extent is wrong");
     for (std::size_t at = first_cluster_at; at < extent_head_bytes; at += 8) {
       const auto number = static_cast<unsigned>(big_endian(*head, at + 3, 1));
       if (number == 0) continue;
       const auto disk = of.disks.find(number);
-      if (disk == of.disks.end()) return damaged_vma("an extent is of no disk");
+      if (disk == of.disks.end()) return damaged_vma("an extent belongs to no disk");
       const auto mask = static_cast<std::uint16_t>(big_endian(*head, at, 2));
       if (auto written = write_cluster(from, disk->second, big_endian(*head, at + 4, 4), mask);
           !written)
@@ -118,7 +120,7 @@ status read_vma_disks(archive* from, const vma_header& of) {
   }
   for (const auto& [number, disk] : of.disks)  // empty clusters are listed, too
     if (disk.to >= 0 && clusters[number] * cluster_bytes < disk.bytes)
-      return damaged_vma("it is cut in " + disk.name);
+      return damaged_vma("it is truncated in " + disk.name);
   return ok();
 }
 

@@ -29,7 +29,7 @@ result<adopt::adopter> source_of(const std::string& what) {
     return adopt::adopt_server;
   if (!fs::is_regular_file(what, none) && !fs::is_block_file(what, none))
     return fail(errc::not_found,
-                what + " is no file, no socket of a server, and does not begin with https://");
+                what + " is not a file, not the socket of a server, and not an https:// address");
   return adopt::adopter_for_file(what);
 }
 
@@ -60,7 +60,7 @@ status adopt_it(const adopt_options& given) {
   (void)std::signal(SIGPIPE, SIG_IGN);
   auto done = (*source)(with);
   if (done)
-    std::cout << (with.does_it ? "adopted; what has come is stopped\n"
+    std::cout << (with.does_it ? "The import is complete. The new instances are stopped\n"
                                : "nothing was changed: --yes adopts it\n");
   return done;
 }
@@ -73,27 +73,28 @@ void add_adopt(CLI::App& app, ended& how) {
   w.project = "default";
   w.work_dir = "/var/tmp";
   auto* to = app.add_subcommand(
-      "adopt",
-      "make instances of a disk, an OVA, a Proxmox backup, an export, or an Incus or LXD server");
-  to->add_option("WHAT", w.what, "a file; or the socket, folder or https:// address of a server")
+      "adopt", "Import a disk, an OVA, a Proxmox backup, an export, or an Incus or LXD server");
+  to->add_option("WHAT", w.what,
+                 "A file, or the socket, data directory or https:// address of a server")
       ->required();
-  to->add_flag("--yes", w.does_it, "do it; else only show what would come");
-  to->add_option("--name", w.name, "of the instance");
-  to->add_option("--project", w.project, "that an instance from a file goes into")
-      ->capture_default_str();
-  to->add_option("--storage", w.pool, "the pool for all disks");
-  to->add_option("--network", w.network, "the network for all interfaces");
-  to->add_option("--firmware", w.firmware, "of a virtual machine, if not as it is found")
+  to->add_flag("--yes", w.does_it, "Import now. Without this flag, only show a preview");
+  to->add_option("--name", w.name, "Name the new instance");
+  to->add_option("--project", w.project, "Import a file into this project")->capture_default_str();
+  to->add_option("--storage", w.pool, "Put all disks into this pool");
+  to->add_option("--network", w.network, "Connect all NICs to this network");
+  to->add_option("--firmware", w.firmware, "Use this firmware for a VM, not the detected one")
       ->check(CLI::IsMember({"bios", "uefi"}));
-  to->add_option("--bus", w.bus, "of its disks: nvme for systems without virtio")
+  to->add_option("--bus", w.bus,
+                 "Attach a VM's disks to this bus. Use nvme if the guest lacks virtio drivers")
       ->check(CLI::IsMember({"virtio-scsi", "virtio-blk", "nvme"}));
-  to->add_option("-c,--config", with->config, "KEY=VALUE for each instance")
+  to->add_option("-c,--config", with->config, "Set KEY=VALUE on each instance")
       ->allow_extra_args(false);
-  to->add_option("--work-dir", w.work_dir, "where disks lie meanwhile")->capture_default_str();
+  to->add_option("--work-dir", w.work_dir, "Unpack disks in this directory")->capture_default_str();
   to->add_option("--certificate", with->certificate,
-                 "for an https:// server: a client certificate that it trusts");
-  to->add_option("--key", with->key, "its key");
-  to->add_option("--fingerprint", w.there.fingerprint, "of that server's certificate");
+                 "Authenticate to an https:// server with this client certificate");
+  to->add_option("--key", with->key, "Private key of that certificate");
+  to->add_option("--fingerprint", w.there.fingerprint,
+                 "Expect this fingerprint of the server's certificate");
   add_data_dir(to, with->data_dir);
   to->callback([with, &how] { how = end_of(adopt_it(*with)); });
 }

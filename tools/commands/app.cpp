@@ -175,12 +175,12 @@ void add_app(CLI::App& app, ended& how) {
       auto* wait =
           to->add_flag("--wait", with->waits, "Wait for the rollout, and fail unless it succeeds");
       wait->needs(named);
-      to->add_option("--timeout", with->timeout_s, "Seconds to wait at most")
+      to->add_option("--timeout", with->timeout_s, "Stop waiting after this many seconds")
           ->capture_default_str()
           ->needs(wait);
     }
-    if (act == show_status || act == show_history)
-      to->add_flag("--json", with->as_json, "Print JSON");
+    if (act == show_status || act == show_history) add_format(to, with->as_json);
+    add_remote(to);
     add_data_dir(to, with->data_dir);
     to->callback([with, act, &how] { how = end_of(act(*with)); });
     return to;

@@ -7,20 +7,20 @@ void add_backup(CLI::App& app, ended& how) {
   const auto data_dir = std::make_shared<std::string>();
   const auto file = std::make_shared<std::string>();
   auto* to = app.add_subcommand(
-      "backup", "all records of the cluster in one file, secrets too; no files of instances");
-  to->add_option("FILE", *file)->required();
+      "backup", "Save the cluster's records, with secrets but without instance files");
+  to->add_option("FILE", *file, "File to create")->required();
   add_data_dir(to, *data_dir);
   to->callback([data_dir, file, &how] { how = end_of(back_up(*data_dir, *file)); });
 }
 
 void add_restore(CLI::App& app, ended& how) {
   const auto with = std::make_shared<restore_options>();
-  auto* to = app.add_subcommand(
-      "restore", "everything is lost: let the cluster of a backup go on from this empty server");
-  to->add_option("FILE", with->file)->required();
+  auto* to =
+      app.add_subcommand("restore", "Restore the records of a lost cluster on this empty server");
+  to->add_option("FILE", with->file, "File that muster backup has created")->required();
   add_data_dir(to, with->data_dir);
-  to->add_option("--name", with->name, "which of its members this server is");
-  to->add_flag("--dry-run", with->is_dry_run, "only read all of the file, and say if it is whole");
+  to->add_option("--name", with->name, "Make this server the member of this name");
+  to->add_flag("--dry-run", with->is_dry_run, "Verify the file, and change nothing");
   to->callback([with, &how] { how = end_of(restore(*with)); });
 }
 

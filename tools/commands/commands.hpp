@@ -3,6 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include <array>
 #include <memory>
 #include <string>
 
@@ -17,9 +18,11 @@ inline ended end_of(const status& done) { return done ? ended(0) : ended(done.er
 /// one; the one that is chosen says in `how` what it has come to.
 // clang-format off
 #define MUSTER_COMMANDS(F) \
-  F(token) F(init) F(join) F(ready) F(shutdown) F(status) F(page) F(probe) F(recover) F(reset) \
-  F(explain) F(scriptlet) F(what_if) F(rebalance) F(events) F(history) F(logs) F(log_level) F(support) \
-  F(adopt) F(undelete) F(backup) F(restore) F(vault) F(replica) F(app) F(doctor)
+  F(doctor) F(init) F(token) F(join) F(adopt) \
+  F(status) F(history) F(events) F(logs) F(page) \
+  F(app) F(replica) F(explain) F(what_if) F(rebalance) F(scriptlet) \
+  F(vault) F(undelete) F(backup) F(restore) F(recover) F(reset) \
+  F(ready) F(shutdown) F(log_level) F(probe) F(support)
 // clang-format on
 #define MUSTER_DECLARE_COMMAND(name) void add_##name(CLI::App& app, ended& how);
 MUSTER_COMMANDS(MUSTER_DECLARE_COMMAND)
@@ -33,7 +36,15 @@ inline constexpr const char* default_data_dir = "/var/lib/muster";
 /// Of the member that is asked or worked on.
 inline CLI::Option* add_data_dir(CLI::App* to, std::string& data_dir) {
   data_dir = default_data_dir;
-  return to->add_option("--data-dir", data_dir)->envname("INCUS_DIR")->capture_default_str();
+  return to->add_option("--data-dir", data_dir, "Data directory of musterd on this server")
+      ->envname("INCUS_DIR")
+      ->capture_default_str();
 }
+/// Adds --format and its short form --json, which it returns as a pair.
+std::array<CLI::Option*, 2> add_format(CLI::App* to, bool& as_json);
+/// Adds --remote to a subcommand that needs nothing but the public API.
+CLI::Option* add_remote(CLI::App* to);
+/// Sorts the subcommands into the groups of the help, and gives each its example.
+void complete_help(CLI::App& app);
 
 }  // namespace muster::tools

@@ -18,9 +18,7 @@ void add_doctor(CLI::App& app, ended& how) {
       "Check this HOST:PORT or INTERFACE:PORT. Default: musterd's address, or port 8443");
   to->add_flag("--all", with->shows_all,
                "List the passed checks too, with the versions of programs");
-  auto* format = to->add_option("--format", with->format, "Print text or JSON")
-                     ->check(CLI::IsMember({"text", "json"}));
-  to->add_flag("--json", with->as_json, "Print JSON, as --format json does")->excludes(format);
+  add_format(to, with->as_json);
   to->callback([with, &how] { how = doctor::run(*with); });
 }
 

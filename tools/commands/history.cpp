@@ -1,6 +1,7 @@
 #include "actors/events/narration.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/events/event_reader.hpp"
+#include "tools/own_member.hpp"
 
 #include <deque>
 #include <iostream>
@@ -15,6 +16,7 @@ struct history_options {
   std::string project;
   std::size_t last = 0;  ///< 0: all
   bool only_warnings = false;
+  bool as_json = false;
 };
 
 event event_in(const json_object& json) {
@@ -44,9 +46,8 @@ std::string timeline_line(const history_options& with, const json_object& json) 
 
 /// Reads the kept events. The member sends a mark after the last one.
 status show_history(const history_options& with) {
-  const auto stream =
-      tls::dial_unix(with.data_dir + "/unix.socket", tls::clock::now() + std::chrono::seconds(1));
-  if (!stream) return fail(errc::unavailable, "no member runs in " + with.data_dir);
+  const auto stream = dial_member(with.data_dir, tls::clock::now() + answer_within);
+  if (!stream) return stream.error();
   event_reader from(*stream);
   if (auto begun = from.begin("/1.0/events?all-projects=true&type=lifecycle&since=0&partial=true");
       !begun)
@@ -57,8 +58,15 @@ status show_history(const history_options& with) {
     const auto json = text ? json_object::parse(*text) : text.error();
     if (!json) return fail(json.error().code, "Failed to read the history: " + json.error().detail);
     if (json->text("type") == "mark") break;
-    if (auto line = timeline_line(with, *json); !line.empty()) lines.push_back(std::move(line));
+    if (auto line = timeline_line(with, *json); !line.empty())
+      lines.push_back(with.as_json ? *text : std::move(line));
     if (with.last != 0 && lines.size() > with.last) lines.pop_front();
+  }
+  if (with.as_json) {
+    std::cout << "[";
+    for (const auto& line : lines) std::cout << (&line == &lines.front() ? "" : ",") << line;
+    std::cout << "]\n";
+    return ok();
   }
   for (const auto& line : lines) std::cout << line << "\n";
   if (lines.empty()) std::cerr << "The history has no such events\n";
@@ -77,6 +85,8 @@ void add_history(CLI::App& app, ended& how) {
   to->add_option("--project", with->project, "Show only events of this project");
   to->add_option("-n,--last", with->last, "Show only this many of the newest events");
   to->add_flag("--warnings", with->only_warnings, "Show only warnings and errors");
+  add_format(to, with->as_json);
+  add_remote(to);
   to->callback([with, &how] { how = end_of(show_history(*with)); });
 }
 

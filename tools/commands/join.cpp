@@ -1,4 +1,5 @@
 #include "actors/node/join_token.hpp"
+#include "schemas/applications.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/json/json_writer.hpp"
 #include "tools/commands/commands.hpp"
@@ -8,6 +9,7 @@
 #include "tools/service/own_address.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <iostream>
 #include <unistd.h>
 
@@ -49,17 +51,28 @@ status enable(const begin_options& with) {
   return have_member_do(with.data_dir, "PUT", cluster, w.take());
 }
 
+/// Prints the command that points the incus client at this server, unless it finds it already.
+void print_client_hint(const std::string& data_dir) {
+  const char* chosen = std::getenv("INCUS_DIR");
+  if (std::error_code none;
+      std::filesystem::equivalent(chosen ? chosen : "/var/lib/incus", data_dir, none))
+    return;
+  std::cout << "To use the incus client here, run: export INCUS_DIR="
+            << join_command({std::filesystem::absolute(data_dir)}) << "\n";
+}
+
 status init(const begin_options& with) {
   if (!with.address.empty())
     if (auto enabled = enable(with); !enabled) return enabled;
   if (auto made = init_storage(with.data_dir); !made) return made;
   std::cout
       << (with.address.empty()
-              ? "This server is ready. Next, a network for its containers: `incus network "
+              ? "This server is ready. Next, create a network for its instances: `incus network "
                 "create br0`, and `incus profile device add default eth0 nic network=br0 "
                 "name=eth0`.\n"
               : "The cluster has its first member. Next, for each other server: `muster token "
                 "NAME` here, and `muster join TOKEN` there.\n");
+  print_client_hint(with.data_dir);
   return ok();
 }
 
@@ -69,7 +82,8 @@ status write_own_keys(json_writer& w, const char* entity, const std::vector<std:
     const auto colon = one.find(':');
     const auto equals = one.find('=', std::min(colon, one.size()));
     if (equals == std::string::npos || colon == 0 || equals == colon + 1)
-      return fail(errc::bad_request, "\"" + one + "\" is not NAME:KEY=VALUE, as lan:parent=eth0");
+      return fail(errc::bad_request,
+                  "\"" + one + "\" is not NAME:KEY=VALUE, such as lan:parent=eth0");
     w.begin_object().field("entity", entity).field("name", one.substr(0, colon));
     w.field("key", one.substr(colon + 1, equals - colon - 1));
     w.field("value", one.substr(equals + 1)).end_object();
@@ -113,30 +127,32 @@ status join_with_keys(const std::string& data_dir, const std::string& token,
 
 void add_init(CLI::App& app, ended& how) {
   const auto with = std::make_shared<begin_options>();
-  auto* to = app.add_subcommand(
-      "init", "a first storage pool and a root disk in the default profile, if there are none");
+  auto* to = app.add_subcommand("init",
+                                "Create the first storage pool and, with --address, a new cluster");
   add_data_dir(to, with->data_dir);
   auto* address =
       to->add_option("--address", with->address,
-                     "HOST:PORT or INTERFACE:PORT: begin a cluster that is found there");
-  to->add_option("--name", with->name, "of its first member; default: as the server is called")
+                     "Start a cluster that listens at this HOST:PORT or INTERFACE:PORT");
+  to->add_option("--name", with->name, "Name the first member. Default: the server's name")
       ->needs(address);
   to->callback([with, &how] { how = end_of(init(*with)); });
 }
 
 void add_join(CLI::App& app, ended& how) {
   const auto with = std::make_shared<begin_options>();
-  auto* to = app.add_subcommand("join", "make this server a member of the cluster of a token");
-  to->add_option("TOKEN", with->token, "of `muster token NAME` or `incus cluster add NAME`")
+  auto* to = app.add_subcommand("join", "Join this server to a cluster");
+  to->add_option("TOKEN", with->token,
+                 "Join token from `muster token NAME` or `incus cluster add NAME`")
       ->required();
   add_data_dir(to, with->data_dir);
-  to->add_option("--address", with->address,
-                 "HOST:PORT or INTERFACE:PORT where others find it; default: as it reaches them");
+  to->add_option(
+      "--address", with->address,
+      "Listen at this HOST:PORT or INTERFACE:PORT. Default: the address that reaches the cluster");
   to->add_option("--network", with->networks,
-                 "NAME:KEY=VALUE, as lan:parent=eth0: what it has of its own for a network")
+                 "Set a member-specific key of a network, such as lan:parent=eth0")
       ->allow_extra_args(false);
   to->add_option("--pool", with->pools,
-                 "NAME:KEY=VALUE, as data:source=/dev/sdb: the same for a storage pool")
+                 "Set a member-specific key of a storage pool, such as data:source=/dev/sdb")
       ->allow_extra_args(false);
   to->callback([with, &how] { how = end_of(join(*with)); });
 }

@@ -12,6 +12,7 @@ namespace {
 struct log_level_options {
   std::string data_dir;
   std::vector<std::string> wanted;  ///< PART=LEVEL
+  bool as_json = false;
 };
 
 status set_log_levels(const log_level_options& with) {
@@ -20,7 +21,7 @@ status set_log_levels(const log_level_options& with) {
   for (const auto& one : with.wanted) {
     const auto at = one.find('=');
     if (at == std::string::npos)
-      return fail(errc::bad_request, one + " is no PART=LEVEL, as in http=debug");
+      return fail(errc::bad_request, one + " is not PART=LEVEL, such as http=debug");
     w.field(one.substr(0, at), one.substr(at + 1));
   }
   w.end_object();
@@ -28,6 +29,10 @@ status set_log_levels(const log_level_options& with) {
                        ? ask_member(with.data_dir, "GET", "/internal/log-levels", "")
                        : ask_member(with.data_dir, "PUT", "/internal/log-levels", w.take());
   if (!now) return now.error();
+  if (with.as_json) {
+    std::printf("%s\n", now->c_str());
+    return ok();
+  }
   const auto levels = json_object::parse(*now);
   if (!levels) return levels.error();
   for (const auto& part : levels->names())
@@ -39,11 +44,12 @@ status set_log_levels(const log_level_options& with) {
 
 void add_log_level(CLI::App& app, ended& how) {
   const auto with = std::make_shared<log_level_options>();
-  auto* to = app.add_subcommand(
-      "log-level", "how much each part of this member writes to its log, until it ends");
+  auto* to = app.add_subcommand("log-level",
+                                "Show or change the log levels of this member, until it restarts");
   add_data_dir(to, with->data_dir);
-  to->add_option("LEVELS", with->wanted, "debug, info, warning or error; none: shows all")
+  to->add_option("LEVELS", with->wanted, "Set a part to debug, info, warning or error")
       ->type_name("PART=LEVEL");
+  add_format(to, with->as_json);
   to->callback([with, &how] { how = end_of(set_log_levels(*with)); });
 }
 

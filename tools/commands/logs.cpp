@@ -153,12 +153,14 @@ status show_logs(const logs_options& with) {
 void add_logs(CLI::App& app, ended& how) {
   const auto with = std::make_shared<logs_options>();
   auto* to = app.add_subcommand(
-      "logs", "what an instance, or all replicas of an application, have printed");
-  to->add_option("NAME", with->name, "of an instance or a profile")->required();
-  to->add_option("--project", with->project)->capture_default_str();
-  to->add_flag("-f,--follow", with->follows, "and what comes, until it is ended");
+      "logs", "Print the output of an instance, or of all replicas of an application");
+  to->add_option("NAME", with->name, "Name of the instance, or of the application's profile")
+      ->required();
+  to->add_option("--project", with->project, "Project of the instance")->capture_default_str();
+  to->add_flag("-f,--follow", with->follows, "Keep printing new output until Ctrl-C");
   to->add_flag("-t,--timestamps", with->has_timestamps, "Begin each line with its time");
   add_data_dir(to, with->data_dir);
+  add_remote(to);
   to->callback([with, &how] { how = end_of(show_logs(*with)); });
 }
 

@@ -21,20 +21,19 @@ struct reset_options {
 
 status reset(const reset_options& with) {
   if (::access(with.data_dir.c_str(), W_OK) != 0)
-    return fail(errc::not_found, with.data_dir + " is not there or cannot be written");
+    return fail(errc::not_found, with.data_dir + " does not exist or is not writable");
   if (node::is_running(with.data_dir))
-    return fail(errc::refused, "a server runs in " + with.data_dir + ": stop it first");
+    return fail(errc::refused, "musterd is running in " + with.data_dir + ": stop it first");
   const auto running = instances::running_in(with.data_dir);
   if (!running.empty() && !with.stop_containers)
-    return fail(errc::refused, "containers run from " + with.data_dir + ": " +
-                                   instances::names_of(running) +
-                                   ". Nobody would look after them any more: say --stop-containers "
-                                   "to stop them, or let this server go on");
+    return fail(errc::refused,
+                "containers run from " + with.data_dir + ": " + instances::names_of(running) +
+                    ". After a reset they would be unmanaged. Add --stop-containers to stop them");
   if (!with.yes)
     return fail(errc::bad_request,
-                "what makes " + with.data_dir +
-                    " a member goes to before-reset/ there, with the containers of the default "
-                    "pool; pools, images and backups stay. Say --yes if this is wanted");
+                "A reset moves the cluster state in " + with.data_dir +
+                    " to before-reset/, with the instances of the default pool. Other pools, "
+                    "images and backups stay. Add --yes to confirm");
   if (auto ended = instances::end_running(with.data_dir, running); !ended) return ended;
   const auto before = node::kept_last(with.data_dir);
   auto done = node::put_aside(with.data_dir, node::aside::everything);
@@ -44,7 +43,7 @@ status reset(const reset_options& with) {
     std::cout << "nothing has changed: there was nothing to reset\n";
   else
     std::cout << "the old state is kept in " << kept
-              << "; the next start makes a new empty server\n";
+              << "; musterd will start as a new, empty server\n";
   return ok();
 }
 
@@ -52,25 +51,27 @@ status reset(const reset_options& with) {
 
 void add_reset(CLI::App& app, ended& how) {
   const auto with = std::make_shared<reset_options>();
-  auto* to = app.add_subcommand(
-      "reset", "make a stopped server a new empty one; its old state is kept in before-reset/");
+  auto* to =
+      app.add_subcommand("reset", "Empty this stopped server. Its state is kept in before-reset/");
   add_data_dir(to, with->data_dir);
-  to->add_flag("--yes", with->yes, "do it");
+  to->add_flag("--yes", with->yes, "Confirm the reset");
   to->add_flag("--stop-containers", with->stop_containers,
-               "containers that still run are shut down, or killed after ten seconds");
+               "Shut down running containers, and kill them after ten seconds");
   to->callback([with, &how] { how = end_of(reset(*with)); });
 }
 
 void add_recover(CLI::App& app, ended& how) {
   const auto with = std::make_shared<recover_options>();
   auto* to = app.add_subcommand(
-      "recover", "no quorum will come back: let the cluster go on from this stopped member");
+      "recover", "Recover from a lost quorum: make this stopped member the only voter");
   add_data_dir(to, with->data_dir);
-  to->add_option("--confirm-dead", with->dead,
-                 "members that are dead for certain: their containers stop counting")
+  to->add_option(
+        "--confirm-dead", with->dead,
+        "Confirm that these members are powered off, so that their instances count as stopped")
       ->delimiter(',');
-  to->add_flag("--dry-run", with->is_dry_run, "only show what is there");
-  to->add_flag("--yes", with->is_sure, "do not ask");
+  to->add_flag("--dry-run", with->is_dry_run,
+               "Show this member's state and the plan, and change nothing");
+  to->add_flag("--yes", with->is_sure, "Do not ask for confirmation");
   to->callback([with, &how] { how = end_of(recover(*with)); });
 }
 

@@ -19,7 +19,8 @@ status open_page(const page_options& with) {
     return there.error();
   (void)::signal(SIGPIPE, SIG_IGN);
   return keep_door(with.data_dir, with.port, [](const std::string& address) {
-    std::printf("Open this in a browser here; Ctrl-C ends it:\n  %s\n", address.c_str());
+    std::printf("Open this address in a browser on this server. Press Ctrl-C to stop:\n  %s\n",
+                address.c_str());
     (void)std::fflush(stdout);
   });
 }
@@ -28,11 +29,11 @@ status open_page(const page_options& with) {
 
 void add_page(CLI::App& app, ended& how) {
   const auto with = std::make_shared<page_options>();
-  auto* to = app.add_subcommand("page", "the cluster in a browser, for who has no certificate");
+  auto* to = app.add_subcommand("page", "Open the web UI without a client certificate");
   add_data_dir(to, with->data_dir);
   to->add_option(
       "--port", with->port,
-      "of 127.0.0.1, so that ssh -L PORT:127.0.0.1:PORT can lead there; any if not given");
+      "Listen at this port of 127.0.0.1, for example for ssh -L. Default: any free port");
   to->callback([with, &how] { how = end_of(open_page(*with)); });
 }
 

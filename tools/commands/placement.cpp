@@ -7,34 +7,41 @@ namespace muster::tools {
 
 void add_explain(CLI::App& app, ended& how) {
   const auto what = std::make_shared<explain_options>();
-  auto* to = app.add_subcommand("explain", "why an instance is where it is, or would be");
-  to->add_option("NAME", what->name);
+  auto* to =
+      app.add_subcommand("explain", "Explain on which member an instance was or would be placed");
+  to->add_option("NAME", what->name, "Name of the instance");
   add_data_dir(to, what->data_dir);
-  to->add_option("--project", what->project);
-  auto* dry = to->add_flag("--dry-run", what->is_dry_run, "of one that would be created");
-  dry->needs(to->add_option("--image", what->image, "its alias")->needs(dry));
-  to->add_option("--target", what->target, "MEMBER, or @GROUP")->needs(dry);
-  to->add_option("-p,--profile", what->profiles)->needs(dry);
-  to->add_option("-c,--config", what->config, "KEY=VALUE")->needs(dry);
+  to->add_option("--project", what->project, "Project of the instance");
+  auto* dry = to->add_flag("--dry-run", what->is_dry_run,
+                           "Explain the placement of a new instance, and create nothing");
+  dry->needs(to->add_option("--image", what->image, "Use the image with this alias")->needs(dry));
+  to->add_option("--target", what->target, "Ask for this MEMBER or @GROUP")->needs(dry);
+  to->add_option("-p,--profile", what->profiles, "Apply this profile")->needs(dry);
+  to->add_option("-c,--config", what->config, "Set KEY=VALUE on the instance")->needs(dry);
+  add_remote(to);
   to->callback([what, &how] { how = end_of(explain(*what)); });
 }
 
 void add_scriptlet(CLI::App& app, ended& how) {
   const auto what = std::make_shared<explain_options>();
   const auto tried = std::make_shared<scriptlet_options>();
-  auto* all = app.add_subcommand("scriptlet", "scriptlets that choose members for instances");
+  auto* all = app.add_subcommand("scriptlet", "Test placement scriptlets");
   all->require_subcommand(1);
-  auto* to = all->add_subcommand("try", "what one would do with an instance; nothing is created");
-  to->add_option("FILE", tried->file)->required()->check(CLI::ExistingFile);
+  auto* to =
+      all->add_subcommand("try", "Show which member a scriptlet would choose, and create nothing");
+  to->add_option("FILE", tried->file, "File with the Starlark scriptlet")
+      ->required()
+      ->check(CLI::ExistingFile);
   add_data_dir(to, what->data_dir);
-  to->add_option("--name", what->name, "of the instance that is thought of");
-  to->add_option("--project", what->project);
-  to->add_option("-p,--profile", what->profiles);
-  to->add_option("-c,--config", what->config, "KEY=VALUE");
-  to->add_option("--reason", tried->reason)
+  to->add_option("--name", what->name, "Give the instance this name");
+  to->add_option("--project", what->project, "Project of the instance");
+  to->add_option("-p,--profile", what->profiles, "Apply this profile");
+  to->add_option("-c,--config", what->config, "Set KEY=VALUE on the instance");
+  to->add_option("--reason", tried->reason, "Pass this reason to the scriptlet")
       ->check(CLI::IsMember({"new", "relocation", "evacuation", "rebalance"}));
   const auto all_there = std::make_shared<bool>();
-  to->add_flag("--all", *all_there, "where each instance would go if its member were evacuated")
+  to->add_flag("--all", *all_there,
+               "Show where each instance would go if its member were evacuated")
       ->excludes("--name", "--project", "--profile", "--config", "--reason");
   to->callback([=, &how] {
     how = end_of(*all_there ? try_on_all(*what, *tried) : try_scriptlet(*what, *tried));
@@ -50,12 +57,14 @@ void add_what_if(CLI::App& app, ended& how) {
       app.add_subcommand("what-if", "Show what the loss or the evacuation of members would do");
   add_data_dir(to, *data_dir);
   auto* lose =
-      to->add_option("--lose", *lost, "members, or domain=NAME for all of a failure domain")
+      to->add_option("--lose", *lost,
+                     "Simulate the loss of these members, or of a failure domain: domain=NAME")
           ->delimiter(',');
   auto* evacuate =
       to->add_option("--evacuate", *evacuated, "Show the evacuation plan of this member")
           ->excludes(lose);
-  to->add_option("--action", *mode, "As in incus cluster evacuate")->needs(evacuate);
+  to->add_option("--action", *mode, "Plan with this --action of incus cluster evacuate")
+      ->needs(evacuate);
   to->callback([data_dir, lost, evacuated, mode, &how] {
     if (lost->empty() && evacuated->empty()) throw CLI::RequiredError("--lose or --evacuate");
     how = evacuated->empty() ? what_if_lost(*data_dir, *lost)
@@ -67,9 +76,9 @@ void add_rebalance(CLI::App& app, ended& how) {
   const auto data_dir = std::make_shared<std::string>();
   const auto only_look = std::make_shared<bool>();
   auto* to = app.add_subcommand(
-      "rebalance", "instances with cluster.rebalance go from the fullest member to the emptiest");
+      "rebalance", "Move instances that have cluster.rebalance away from the fullest member");
   add_data_dir(to, *data_dir);
-  to->add_flag("--dry-run", *only_look, "only say which would");
+  to->add_flag("--dry-run", *only_look, "Show the moves, and change nothing");
   to->callback([=, &how] { how = end_of(rebalance(*data_dir, *only_look)); });
 }
 

@@ -64,11 +64,14 @@ status probe(const probe_options& with) {
 
 void add_probe(CLI::App& app, ended& how) {
   const auto with = std::make_shared<probe_options>();
-  auto* to = app.add_subcommand("probe", "ask a member as a CAF remote actor");
-  to->add_option("ADDRESS", with->address)->type_name("HOST:PORT")->required();
+  auto* to = app.add_subcommand("probe", "Ask a member directly for its role and log position");
+  to->add_option("ADDRESS", with->address, "Address of the member")
+      ->type_name("HOST:PORT")
+      ->required();
   add_data_dir(to, with->data_dir)->required(false);
-  auto* certificate = to->add_option("--cert", with->certificate);
-  to->add_option("--key", with->key)->needs(certificate);
+  auto* certificate = to->add_option("--cert", with->certificate,
+                                     "Authenticate with this certificate, not this server's");
+  to->add_option("--key", with->key, "Private key of that certificate")->needs(certificate);
   to->callback([with, &how] { how = end_of(probe(*with)); });
 }
 

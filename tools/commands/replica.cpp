@@ -10,7 +10,7 @@ void add_replica(CLI::App& app, ended& how) {
   const auto add_action = [&](const char* name, const char* about,
                               status (*act)(const replica_options&)) {
     auto* to = all->add_subcommand(name, about);
-    to->add_option("INSTANCE", with->name)->required(act != list_replicas);
+    to->add_option("INSTANCE", with->name, "Name of the instance")->required(act != list_replicas);
     to->add_option("--project", with->project, "Project of the instance")->capture_default_str();
     add_data_dir(to, with->data_dir);
     to->callback([with, act, &how] { how = end_of(act(*with)); });
@@ -18,7 +18,7 @@ void add_replica(CLI::App& app, ended& how) {
   };
   auto* list =
       add_action("list", "Show whether instances can fail over, and their replicas", list_replicas);
-  list->add_flag("--json", with->as_json, "Print one JSON object");
+  add_format(list, with->as_json);
   auto* sync = add_action("sync", "Sync the replicas of an instance now", sync_replicas);
   sync->add_option("--member", with->member, "Sync only the replica on this member");
   auto* promote = add_action(

@@ -45,9 +45,9 @@ status shut_down(const shutdown_options& with) {
 
 void add_ready(CLI::App& app, ended& how) {
   const auto with = std::make_shared<ready_options>();
-  auto* to = app.add_subcommand("ready", "whether the member here has started; for health checks");
+  auto* to = app.add_subcommand("ready", "Exit with 0 if musterd has started, for health checks");
   add_data_dir(to, with->data_dir);
-  to->add_option("--wait", with->wait_s, "so many seconds until it has")
+  to->add_option("--wait", with->wait_s, "Wait up to this many seconds for the start")
       ->check(CLI::NonNegativeNumber);
   to->callback([with, &how] { how = end_of(ready(*with)); });
 }
@@ -55,9 +55,9 @@ void add_ready(CLI::App& app, ended& how) {
 void add_shutdown(CLI::App& app, ended& how) {
   const auto with = std::make_shared<shutdown_options>();
   auto* to = app.add_subcommand(
-      "shutdown", "end this server's containers in order, then itself; its next start starts them");
+      "shutdown", "Stop all instances in order, then musterd. They start with it again");
   add_data_dir(to, with->data_dir);
-  to->add_option("--timeout", with->timeout_s, "seconds until it gives up")
+  to->add_option("--timeout", with->timeout_s, "Fail after this many seconds")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   to->callback([with, &how] { how = end_of(shut_down(*with)); });

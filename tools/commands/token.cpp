@@ -45,10 +45,12 @@ result<std::string> join_token_for(const std::string& data_dir, const std::strin
 
 void add_token(CLI::App& app, ended& how) {
   const auto with = std::make_shared<token_options>();
-  auto* to = app.add_subcommand("token", "print a join token for a new member");
-  to->add_option("NAME", with->name)->required();
-  to->add_flag("--replace", with->replace, "the member of that name has lost its disk");
+  auto* to = app.add_subcommand("token", "Print a join token for a new member");
+  to->add_option("NAME", with->name, "Name of the new member")->required();
+  to->add_flag("--replace", with->replace,
+               "Replace the existing member of that name, which has lost its disk");
   add_data_dir(to, with->data_dir);
+  add_remote(to);
   to->callback([with, &how] { how = end_of(token(*with)); });
 }
 

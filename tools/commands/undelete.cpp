@@ -15,6 +15,7 @@ struct undelete_options {
   std::string name;
   std::string project = "default";
   std::string type;
+  bool as_json = false;
 };
 
 std::string span_of(std::int64_t seconds) {
@@ -39,6 +40,10 @@ void print_one(const json_object& one) {
 status undelete(const undelete_options& with) {
   const auto json = ask_member(with.data_dir, "GET", "/internal/deleted", "");
   if (!json) return json.error();
+  if (with.as_json) {
+    std::cout << *json << "\n";
+    return ok();
+  }
   const auto answer = json_object::parse("{\"all\":" + *json + "}");
   if (!answer) return answer.error();
   const auto all = answer->objects("all").value_or(std::vector<json_object>{});
@@ -57,7 +62,7 @@ status undelete(const undelete_options& with) {
   if (!newest)
     return fail(errc::not_found, "no \"" + with.name + "\" was deleted in the project \"" +
                                      with.project +
-                                     "\" in the last hour; muster undelete lists what was. Files "
+                                     "\" in the last hour. Run muster undelete for a list. Files "
                                      "kept after a failover are called " +
                                      with.name + "-before-failover");
   if (newest->flag("replica"))
@@ -79,11 +84,14 @@ status undelete(const undelete_options& with) {
 
 void add_undelete(CLI::App& app, ended& how) {
   const auto with = std::make_shared<undelete_options>();
-  auto* to = app.add_subcommand(
-      "undelete", "bring back an instance or volume deleted in the last hour; without NAME: list");
-  to->add_option("NAME", with->name);
-  to->add_option("--project", with->project)->capture_default_str();
-  to->add_option("--type", with->type, "if both had that name")
+  auto* to = app.add_subcommand("undelete",
+                                "Restore an instance or volume that was deleted in the last hour");
+  auto* name =
+      to->add_option("NAME", with->name, "Name of the instance or volume. Without it, list all");
+  for (auto* format : add_format(to, with->as_json)) format->excludes(name);
+  to->add_option("--project", with->project, "Project of the instance or volume")
+      ->capture_default_str();
+  to->add_option("--type", with->type, "Choose the type, if an instance and a volume had that name")
       ->check(CLI::IsMember({"instance", "volume"}));
   add_data_dir(to, with->data_dir);
   to->callback([with, &how] { how = end_of(undelete(*with)); });

@@ -30,6 +30,7 @@ struct vault_options {
   string_map asked;                  ///< fields of a restore
   std::string token;
   bool shows_key = false;
+  bool as_json = false;
   bool everything = false;
   std::map<std::string, bool> flags;  ///< fields of the request
   bool is_confirmed = false;
@@ -109,8 +110,10 @@ status have_told(const vault_options& with, const char* method, const std::strin
     if (operation->text("status") != "Running" && operation->text("status") != "Cancelling")
       return fail(errc::refused, operation->text("err"));
   }
-  return fail(errc::unknown_outcome, "the member that does it answers no more; muster vault show " +
-                                         with.name + " and incus list say how far it has come");
+  return fail(errc::unknown_outcome,
+              "The member that runs the operation no longer answers. Check the result with: muster "
+              "vault show " +
+                  with.name);
 }
 
 result<std::string> key_of_vault(const vault_options& with) {
@@ -122,8 +125,8 @@ status print_key_of_vault(const vault_options& with) {
   const auto key = key_of_vault(with);
   if (!key) return key.error();
   std::cout << "The key of vault " << with.name << ":\n\n  " << *key
-            << "\n\nKeep it away from this cluster: without it, nothing comes back once the "
-               "cluster is lost.\n";
+            << "\n\nStore this key outside the cluster. If the cluster is lost, nothing can be "
+               "restored without it.\n";
   return ok();
 }
 
@@ -184,6 +187,10 @@ status list_vaults(const vault_options& with) {
       "", std::chrono::minutes(15));
   const auto answer = text ? json_object::parse(*text, text->size()) : text.error();
   if (!answer) return answer.error();
+  if (with.as_json) {
+    std::cout << json_at(*text, "metadata").value_or("[]") << "\n";
+    return ok();
+  }
   const auto all = answer->objects("metadata").value_or(std::vector<json_object>{});
   std::cout << (with.name.empty() ? vaults_screen(all)
                                   : backups_screen(all, with.asked.at("name")));
@@ -195,7 +202,7 @@ status show_vault(const vault_options& with) {
       with.shows_key ? key_of_vault(with) : ask_member(with.data_dir, "GET", with.url(), "");
   if (!text) return text.error();
   const auto one = json_object::parse(*text, text->size());
-  std::cout << (with.shows_key || !one ? *text + "\n" : vault_screen(*one));
+  std::cout << (with.shows_key || with.as_json || !one ? *text + "\n" : vault_screen(*one));
   return ok();
 }
 
@@ -204,7 +211,7 @@ status delete_vault(const vault_options& with) {
   const auto done = key ? ask_member(with.data_dir, "DELETE", with.url(), "") : key;
   if (!done) return done.error();
   std::cout << "Nothing goes to vault " << with.name
-            << " any more. What lies there stays, and this key opens it:\n\n  " << *key << "\n";
+            << " any more. Its repository is kept, and this key opens it:\n\n  " << *key << "\n";
   return ok();
 }
 
@@ -250,25 +257,32 @@ status restore_of_vault(const vault_options& with) {
 
 void add_place_options(CLI::App* to, vault_options& with) {
   to->add_option("--key-file", with.secret_files[vault_key],
-                 "what opens it; else a new key is made and printed");
-  to->add_option("--ssh-key", with.secret_files[ssh_key],
-                 "for sftp: a private key without a passphrase; else root's");
-  to->add_option("--known-hosts", with.secret_files[ssh_hosts],
-                 "for sftp: a file as ssh-keyscan writes it; else root's");
+                 "Read the repository's key from this file. Without it, create generates a key");
+  to->add_option(
+      "--ssh-key", with.secret_files[ssh_key],
+      "Log in to SFTP with this private key, which has no passphrase. Default: root's key");
+  to->add_option(
+      "--known-hosts", with.secret_files[ssh_hosts],
+      "Verify the SFTP server with this output of ssh-keyscan. Default: root's known hosts");
 }
 
 void add_create_options(CLI::App* to, vault_options& with) {
-  to->add_option("INSTANCE", with.lists["instances"]);
+  to->add_option("INSTANCE", with.lists["instances"],
+                 "Back up only these instances. Default: everything");
   to->add_option("--to", with.config["to"],
-                 "/FOLDER, sftp://USER@HOST[:PORT]/FOLDER or s3:https://HOST/BUCKET")
+                 "Store the backups in /DIRECTORY, sftp://USER@HOST[:PORT]/DIRECTORY or "
+                 "s3:https://HOST/BUCKET")
       ->required();
-  to->add_option("--every", with.config["every"], "6H, 1d, never; default: 1d");
-  to->add_option("--keep", with.config["keep"],
-                 "the last of so many hours, days, weeks, months, years; default: 7d,4w,12m");
-  to->add_option("--check", with.config["check"],
-                 "how often one is read and verified; default: 1w");
-  to->add_option("--project", with.lists["projects"], "only of these")->allow_extra_args(false);
-  to->add_option("--profile", with.lists["profiles"], "instances that have one of these")
+  to->add_option("--every", with.config["every"],
+                 "Run at this interval: 6H, 1d or never. Default: 1d");
+  to->add_option(
+      "--keep", with.config["keep"],
+      "Keep this many hourly, daily, weekly, monthly and yearly backups. Default: 7d,4w,12m");
+  to->add_option("--check", with.config["check"], "Verify a backup at this interval. Default: 1w");
+  to->add_option("--project", with.lists["projects"], "Back up only this project. May be repeated")
+      ->allow_extra_args(false);
+  to->add_option("--profile", with.lists["profiles"],
+                 "Back up only instances with this profile. May be repeated")
       ->allow_extra_args(false);
   to->add_option("--at", with.config["at"], "Run at this time of day, HH:MM in UTC");
   to->add_option(
@@ -304,37 +318,43 @@ std::vector<CLI::Option*> add_destination_options(CLI::App* to, vault_options& w
       to->add_option("--target-project", with.asked["target_project"], "Restore into this project"),
       to->add_flag("--copy-volumes", with.flags["copy_volumes"],
                    "Take volumes from the backup even if they still exist"),
-      to->add_option("--as", with.asked["as"], "under this name; with --path: into this instance"),
+      to->add_option("--as", with.asked["as"],
+                     "Restore under this name. With --path, restore into this instance"),
       to->add_option("--path", with.asked["path"],
-                     "only this folder or file, beside what the instance has there")};
+                     "Restore only this directory or file. Existing files are not replaced")};
 }
 
 void add_restore_options(CLI::App* to, vault_options& with) {
   auto* what =
-      to->add_option("WHAT", with.asked["name"],
-                     "INSTANCE, POOL/VOLUME or the id of a backup; none: all of --project");
-  to->add_option("--project", with.asked["project"]);
+      to->add_option("WHAT", with.asked["name"], "INSTANCE, POOL/VOLUME or the id of a backup");
+  to->add_option("--project", with.asked["project"],
+                 "Project of the backup. Without WHAT, restore all of it");
   to->add_option("--at", with.asked["at"],
-                 "the last backup by then: 2026-03-01, \"2026-03-01 14:30\", 3d, 6h");
-  to->add_option("--target", with.asked["target"], "on this member; else where it was");
+                 "Use the last backup before this time: 2026-03-01, \"2026-03-01 14:30\", 3d, 6h");
+  to->add_option("--target", with.asked["target"],
+                 "Restore on this member. Default: the original member");
   auto* dry_run =
       to->add_flag("--dry-run", with.flags["dry_run"], "Show the plan, and change nothing");
   auto* all = to->add_flag("--everything", with.everything,
-                           "the cluster is lost: this empty server takes a member's place")
-                  ->excludes(what);
+                           "Restore a lost cluster: make this empty server one of its members")
+                  ->excludes(what)
+                  ->excludes("--remote");
   for (auto* option : add_destination_options(to, with)) all->excludes(option);
-  auto* place = to->add_option("--to", with.config["to"], "on the first server: where the vault is")
+  auto* place = to->add_option("--to", with.config["to"],
+                               "On the first server: open the repository at this location")
                     ->needs(all);
-  to->add_option("--name", with.asked["member"], "there: which member it is; else as it is called")
+  to->add_option("--name", with.asked["member"],
+                 "On the first server: replace this member. Default: the server's name")
       ->needs(place);
   to->add_option("--cluster", with.asked["cluster"],
                  "Use the backups of the cluster with this uuid");
-  to->add_option("--token", with.token, "on the others: what the first one has printed")
+  to->add_option("--token", with.token,
+                 "On the other servers: join with the token that the first server has printed")
       ->needs(all)
       ->excludes(place)
       ->excludes(dry_run);
   to->add_option("--address", with.asked["address"],
-                 "HOST:PORT or INTERFACE:PORT where the others find it")
+                 "Listen for other members at this HOST:PORT or INTERFACE:PORT")
       ->needs(all);
   add_place_options(to, with);
 }
@@ -347,34 +367,41 @@ void add_vault(CLI::App& app, ended& how) {
   all->require_subcommand(1);
   const auto add = [&](const char* name, const char* text, status (*then)(const vault_options&)) {
     auto* to = all->add_subcommand(name, text);
-    to->add_option("VAULT", with->name)->required(then != list_vaults);
+    to->add_option("VAULT", with->name, "Name of the vault")->required(then != list_vaults);
     add_data_dir(to, with->data_dir);
+    add_remote(to);
     to->callback([with, then, &how] { how = end_of(then(*with)); });
     return to;
   };
-  auto* to =
-      add("create", "a place, and what goes there when; without names, everything", create_vault);
+  auto* to = add("create", "Create a vault: a backup repository with a schedule", create_vault);
   add_create_options(to, *with);
   to = add("set",
            "Change keys: to, every, at, keep, expire, check, bandwidth, projects, profiles, "
            "instances, exclude, records",
            set_vault);
-  to->add_option("SETTINGS", with->changes)->type_name("KEY=VALUE");
+  to->add_option("SETTINGS", with->changes, "Keys to change. An empty value restores the default")
+      ->type_name("KEY=VALUE");
   add_place_options(to, *with);
-  add("run", "save now", run_vault);
+  add("run", "Back up now", run_vault);
   add("check", "Read and verify one backup now", check_vault);
   add("cancel", "Cancel the runs, checks and restores that are under way", cancel_vault)
       ->add_flag("--forget", with->flags["forget"], "Also give up the outstanding restores");
   add("rotate-key", "Replace the key that opens the repository", rotate_key)
       ->add_option("--key-file", with->secret_files[vault_key],
                    "Use this key instead of a new random one");
-  add("list", "all vaults, or the backups in one", list_vaults)
-      ->add_option("WHAT", with->asked["name"], "only of this instance");
-  add("show", "what goes there, and how that stands", show_vault)
-      ->add_flag("--key", with->shows_key, "only its key");
-  add("delete", "nothing more goes there; what lies there stays", delete_vault);
+  to = add("list", "List all vaults, or the backups in one vault", list_vaults);
+  auto* only = to->add_option("WHAT", with->asked["name"],
+                              "List only the backups of this instance or volume");
+  for (auto* format : add_format(to, with->as_json)) format->excludes(only);
+  to =
+      add("show", "Show the settings of a vault, and the last backup of each instance", show_vault);
+  auto* key =
+      to->add_flag("--key", with->shows_key, "Print only the key that opens the repository");
+  for (auto* format : add_format(to, with->as_json)) format->excludes(key);
+  add("delete", "Delete a vault. Its repository and backups are kept", delete_vault);
   add_restore_options(
-      add("restore", "an instance, a volume, a folder, a project, or everything", restore_of_vault),
+      add("restore", "Restore an instance, a volume, a directory, a project or the whole cluster",
+          restore_of_vault),
       *with);
 }
 

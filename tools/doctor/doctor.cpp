@@ -63,7 +63,7 @@ int run(const options& with) {
   }
   auto all = evaluate_host(seen);
   std::ranges::move(evaluate_cluster(seen), std::back_inserter(all));
-  if (with.as_json || with.format == "json")
+  if (with.as_json)
     print_json(all);
   else
     print_text(all, with.shows_all);

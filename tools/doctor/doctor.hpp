@@ -7,7 +7,6 @@ struct options {
   std::string data_dir;
   std::string address;
   std::string token;
-  std::string format = "text";
   bool as_json = false;
   bool shows_all = false;
 };

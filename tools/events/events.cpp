@@ -3,6 +3,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "tools/events/event_reader.hpp"
+#include "tools/own_member.hpp"
 
 #include <iostream>
 #include <thread>
@@ -29,8 +30,8 @@ status follow_events(const events_options& with) {
   auto since = with.since.empty() ? "latest" : with.since;
   bool accepts_gaps = false;
   for (bool is_first = true;; is_first = false) {
-    auto stream = tls::dial_unix(with.data_dir + "/unix.socket", tls::clock::now() + 1s);
-    if (!stream && is_first) return fail(errc::unavailable, "no member runs in " + with.data_dir);
+    auto stream = dial_member(with.data_dir, tls::clock::now() + answer_within);
+    if (!stream && is_first) return stream.error();
     status begun = stream ? ok() : status(stream.error());
     if (stream) {
       event_reader from(*stream);

@@ -19,7 +19,7 @@ result<log_index> current_index(const std::string& data_dir) {
   if (!about) return about.error();
   if (json_at(*about, "enabled") != "true")
     return fail(errc::refused,
-                "this server is in no cluster: `incus cluster enable NAME` makes one");
+                "This server is not clustered. Run `incus cluster enable NAME` first");
   auto now = ask_member(data_dir, "GET", "/internal/status", "");
   if (!now) return now.error();
   auto said = json_object::parse(*now);
@@ -74,12 +74,11 @@ status restore(const restore_options& with) {
   if (::mkdir(with.data_dir.c_str(), 0700) == 0) ::chmod(with.data_dir.c_str(), 0711);
   auto epoch = node::restore(with.data_dir, *file, with.name);
   if (!epoch) return epoch.error();
-  std::cout
-      << "restored: " << with.name << " is the only voter of epoch " << *epoch
-      << ".\nStart it. For each other member that shall be there again: `muster token NAME "
-         "--replace` here, and let an empty server join with it. For each that shall not: "
-         "`incus cluster remove --force NAME`\nInstances and volumes on storage pools that are "
-         "left: `incus admin recover`\n";
+  std::cout << "restored: " << with.name << " is the only voter of epoch " << *epoch
+            << ".\nStart musterd. To replace another member, run `muster token NAME --replace` "
+               "here, and join an empty server with the token. To give a member up, run `incus "
+               "cluster remove --force NAME`.\nTo recover instances and volumes from surviving "
+               "storage pools, run `incus admin recover`\n";
   return ok();
 }
 

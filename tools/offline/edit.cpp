@@ -38,7 +38,7 @@ result<std::vector<offline_member>> members_in(const std::string& yaml) {
                      {},
                      m["role"].as<std::string>()});
   } catch (const YAML::Exception& e) {
-    return fail(errc::bad_request, std::string("that is no list of members: ") + e.what());
+    return fail(errc::bad_request, std::string("Failed to parse the list of members: ") + e.what());
   }
   return all;
 }
@@ -69,7 +69,7 @@ status run_editor(const std::string& path) {
 result<std::string> with_editor(const std::string& text) {
   auto path = (std::filesystem::temp_directory_path() / "muster-XXXXXX").string();
   const int fd = ::mkstemp(path.data());
-  if (fd < 0) return fail(errc::refused, "no file can be made for the editor");
+  if (fd < 0) return fail(errc::refused, "Failed to create a temporary file for the editor");
   ::close(fd);
   auto edited = [&]() -> result<std::string> {
     if (auto stored = storage::write_file_durably(path, text); !stored) return stored.error();
@@ -124,7 +124,7 @@ result<std::vector<moved_member>> moved_in(const offline_view& here, const std::
     auto address = http::checked_address(next.address);
     if (!address) return address.error();
     if (http::is_wildcard(*address))
-      return fail(errc::bad_request, *address + " is no address that members can dial");
+      return fail(errc::bad_request, *address + " is not an address that members can connect to");
     if (!addresses.insert(*address).second)
       return fail(errc::bad_request, "two members cannot have the address " + *address);
     if (*address != is.address) moved.push_back({is.id, is.name, is.address, *address});
@@ -155,7 +155,8 @@ status edit_cluster(const std::string& data_dir) {
   if (auto stored = node::store_edited(data_dir, here->edited); !stored) return stored;
   for (const auto& m : *moved)
     std::cout << m.name << ": " << m.from << " -> " << m.to
-              << (m.id == here->who.member ? " (this member; --address goes before it)\n" : "\n");
+              << (m.id == here->who.member ? " (this member; its --address option overrides this)\n"
+                                           : "\n");
   return ok();
 }
 

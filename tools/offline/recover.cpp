@@ -68,7 +68,8 @@ std::vector<reached_member> show_members(const std::string& data_dir, const offl
 }
 
 constexpr const char* what_is_lost =
-    "Whatever only the others hold is lost, and each of them must be reset and join again.";
+    "Changes that only the other members have are lost. Each of them must be reset, and join "
+    "again.";
 
 }  // namespace
 
@@ -93,12 +94,11 @@ status recover(const recover_options& with) {
     return fail(errc::refused, "nothing was changed");
   auto epoch = node::recover(with.data_dir, *here, with.dead);
   if (!epoch) return epoch.error();
-  std::cout << "recovered: epoch " << *epoch << "; what was here before is in " << with.data_dir
+  std::cout << "recovered: epoch " << *epoch << "; the previous state is kept in " << with.data_dir
             << "/before-recover-" << *epoch
-            << "\nStart this member. On each other one: `muster reset`; then `muster token NAME "
-               "--replace` here "
-               "and let it join again.\nThe containers of members that will not come back: `incus "
-               "cluster remove --force NAME`\n";
+            << "\nStart musterd on this member. For each other member, run `muster reset` there "
+               "and `muster token NAME --replace` here, and join it again.\nRemove members that "
+               "will not return with `incus cluster remove --force NAME`\n";
   return ok();
 }
 

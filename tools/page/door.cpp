@@ -98,9 +98,10 @@ std::string answer(const std::string& status, const std::string& headers, const 
 /// What the door itself says; empty: the member may be asked.
 std::string refusal(const knock& k, keys& of) {
   if (!is_this_computer(k.host))
-    return answer("403 Forbidden", "", "This door opens for 127.0.0.1 and localhost only.\n");
+    return answer("403 Forbidden", "",
+                  "The web UI accepts only the host names 127.0.0.1 and localhost.\n");
   if (!k.origin.empty() && k.origin != "http://" + k.host)  // cookies know no ports
-    return answer("403 Forbidden", "", "This door opens for its own page only.\n");
+    return answer("403 Forbidden", "", "Requests from other web sites are refused.\n");
   // Named by the port, or a second door would take the place of the first.
   const auto cookie = "muster-page-" + k.host.substr(k.host.rfind(':') + 1) + "=" + of.browser;
   if (k.target == std::string(key_in) + of.once && std::chrono::steady_clock::now() < of.until &&
@@ -109,9 +110,9 @@ std::string refusal(const knock& k, keys& of) {
         "303 See Other",
         "Location: /ui/\r\nSet-Cookie: " + cookie + "; Path=/; HttpOnly; SameSite=Strict\r\n", "");
   if (k.cookies.find(cookie) != std::string::npos) return {};
-  return answer("403 Forbidden", "",
-                "An address lets one browser in, once, within ten minutes: begin \"muster page\" "
-                "anew for another.\n");
+  return answer(
+      "403 Forbidden", "",
+      "This link has expired or was already used. Run \"muster page\" again for a new link.\n");
 }
 
 void serve(int browser, const std::string& data_dir, keys& of) {
@@ -126,7 +127,7 @@ void serve(int browser, const std::string& data_dir, keys& of) {
   const storage::descriptor member(dial(data_dir));
   if (member.fd < 0) {
     (void)storage::write_all(browser, answer("503 Service Unavailable", "Retry-After: 1\r\n",
-                                             "No member serves " + data_dir + ".\n"));
+                                             "musterd does not answer at " + data_dir + ".\n"));
     return;
   }
   if (storage::write_all(member.fd,

@@ -57,7 +57,7 @@ status explain_new(const explain_options& with) {
 
 status explain(const explain_options& with) {
   if (with.is_dry_run) return explain_new(with);
-  if (with.name.empty()) return fail(errc::bad_request, "which instance?");
+  if (with.name.empty()) return fail(errc::bad_request, "Name an instance, or use --dry-run");
   const auto answer = ask_member(with.data_dir, "GET",
                                  "/1.0/instances/" + http::percent_encode(with.name) +
                                      "?project=" + http::percent_encode(with.project),
@@ -69,7 +69,7 @@ status explain(const explain_options& with) {
   const auto location = i->text("location");
   std::printf("%s is on %s\n", with.name.c_str(), location.c_str());
   if (const auto group = value_in(config, "volatile.cluster.group"); !group.empty())
-    std::printf("  it was asked for in the cluster group %s\n", group.c_str());
+    std::printf("  it was requested in the cluster group %s\n", group.c_str());
   const auto why = value_in(config, "volatile.placement");
   if (!why.empty() && !why.starts_with(location + ":"))
     std::printf("  it was moved there; at its creation:\n");

@@ -21,7 +21,8 @@ public:
       std::ostringstream saved;
       saved << text.rdbuf();
       const auto file = YAML::Load(texts::as_saved(saved.str()));
-      if (!file.IsMap() && !file.IsNull()) throw CLI::ConfigError("it is no list of KEY: VALUE");
+      if (!file.IsMap() && !file.IsNull())
+        throw CLI::ConfigError("expected lines of the form KEY: VALUE");
       for (const auto& line : file)
         if (!line.second.IsNull())
           all.push_back({{}, line.first.as<std::string>(), {line.second.as<std::string>()}});
@@ -37,7 +38,8 @@ public:
 void add_config_file(CLI::App& app) {
   app.config_formatter(std::make_shared<yaml_file>());
   app.allow_config_extras(false);
-  app.set_config("--config", "", "file with these options, as YAML; what is typed wins")
+  app.set_config("--config", "",
+                 "Read options from this YAML file. The command line overrides them")
       ->type_name("FILE");
 }
 

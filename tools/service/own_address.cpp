@@ -82,8 +82,8 @@ void address_watch::look(const std::string& told,
   if (hosts_.empty() || has_any(hosts_)) return said_.clear();
   const auto now = look_up(as_given_.empty() ? told : as_given_);
   const auto hosts = now ? meaning_of(*now) : std::vector<std::string>{};
-  auto text =
-      hosts_.front() + " is no address of this server now: members and clients do not find it";
+  auto text = hosts_.front() +
+              " is no address of this server now: members and clients cannot reach the server";
   if (has_any(hosts)) {
     const auto moved = move(*now);
     if (moved) {
@@ -96,8 +96,8 @@ void address_watch::look(const std::string& told,
     text += "; " + moved.error().detail;
   } else if (as_given_.empty() || (now && *now == as_given_)) {
     text +=
-        ". If it is another for good, start musterd with --address INTERFACE:PORT, which it "
-        "follows, or --address HOST:PORT";
+        ". If the change is permanent, start musterd with the new --address HOST:PORT, or with "
+        "--address INTERFACE:PORT to follow changes";
   }
   if (said_ != text) log_error(said_ = text);
 }
@@ -124,7 +124,7 @@ result<std::string> address_towards(const std::vector<std::string>& others) {
     if (stream && ::getsockname((*stream)->fd(), reinterpret_cast<sockaddr*>(&own), &size) == 0)
       return tls::canonical_address(tls::split_address(http::address_of(own)).first);
   }
-  return fail(errc::unavailable, "no member of the cluster is reached: give --address HOST:PORT");
+  return fail(errc::unavailable, "no member of the cluster is reachable: give --address HOST:PORT");
 }
 
 }  // namespace muster::tools

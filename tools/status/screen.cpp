@@ -21,8 +21,8 @@ std::string quorum_sentence(const json_object& q, const std::string& state) {
                     " voters needed, " + std::to_string(q.number("reachable")) + " reachable: ";
   if (state == "no quorum")
     return text +
-           "writes are refused. Start the missing members; if they are gone for good, stop "
-           "this one, then: muster recover";
+           "writes are refused. Start the missing members; if they are lost permanently, stop "
+           "musterd on this member and run: muster recover";
   if (voters <= 1) return text + "none may fail, every write is durable on one server only";
   const auto may_fail = q.number("may_fail");
   return text + (may_fail == 0 ? "no more" : std::to_string(may_fail) + " more") + " may fail";
@@ -69,7 +69,7 @@ std::string work_of(const json_object& seen) {
             o.text("since").substr(0, 19) + "\n";
   for (const auto& i : list(seen, "image_copies"))
     text += "  " + one_line(i.text("member")) + ": image " + i.text("fingerprint").substr(0, 12) +
-            " comes, " +
+            " is being copied, " +
             std::to_string(i.number("here") * 100 / std::max<std::int64_t>(1, i.number("size"))) +
             "%\n";
   return text;
@@ -101,7 +101,7 @@ std::string replicas_line(const json_object& seen) {
       oldest = std::max(oldest, r.number("age_ms") / second_ms);
     }
   return count == 0 ? ""
-                    : "replicas " + std::to_string(count) + ", the oldest is of " +
+                    : "replicas " + std::to_string(count) + ", the oldest was synced " +
                           std::to_string(oldest) + " s ago: muster status replicas\n";
 }
 
@@ -151,7 +151,7 @@ std::string table_of(const std::vector<std::vector<std::string>>& rows) {
 
 std::string replicas_of(const json_object& seen) {
   constexpr std::int64_t second_ms = 1000;
-  std::vector<row> rows{{"INSTANCE", "ON", "REPLICA ON", "AGE", "LAST ROUND", "WHY"}};
+  std::vector<row> rows{{"INSTANCE", "ON", "REPLICA ON", "AGE", "LAST SYNC", "WHY"}};
   for (const auto& r : list(seen, "replicas")) {
     const auto age = r.has("age_ms") ? std::to_string(r.number("age_ms") / second_ms) + "s" : "-";
     const auto last = r.number("took_ms") == 0
@@ -163,8 +163,7 @@ std::string replicas_of(const json_object& seen) {
                     one_line(r.text("why"))});
   }
   const auto verdicts = list(seen, "failover");
-  return (rows.size() == 1 ? "no instance is to have replicas: cluster.replicas\n"
-                           : table_of(rows)) +
+  return (rows.size() == 1 ? "No instance has cluster.replicas set\n" : table_of(rows)) +
          (verdicts.empty() ? "" : "\n" + verdict_table(verdicts));
 }
 
@@ -174,7 +173,7 @@ std::string screen_of(const json_object& seen) {
   for (const auto& why : seen.list("reasons").value_or(std::vector<std::string>{}))
     text += "         " + one_line(why) + "\n";
   for (const auto& what : seen.list("mended").value_or(std::vector<std::string>{}))
-    text += "mended   " + one_line(what) + "\n";
+    text += "repaired " + one_line(what) + "\n";
   if (!seen.has("quorum")) return text;
   const auto leader = one_line(seen.text("leader"));
   text += "quorum   " + quorum_sentence(seen.object("quorum"), state) + "\n";
@@ -195,7 +194,7 @@ std::string screen_of(const json_object& seen) {
                "\n";
   }
   return text + table_of(rows) + part("OUT OF SERVICE", out_of_service(seen)) +
-         part("ROLES", roles) + part("UNDER WAY", work_of(seen)) +
+         part("ROLES", roles) + part("IN PROGRESS", work_of(seen)) +
          part("WARNINGS", warnings_of(seen));
 }
 

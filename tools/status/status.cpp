@@ -22,9 +22,15 @@ struct status_options {
 };
 
 /// Image by image: how many copies there are of how many wanted, and what each member has.
-status show_images(const std::string& data_dir) {
+status show_images(const std::string& data_dir, bool as_json) {
+  if (uses_remote())
+    return fail(errc::bad_request, "muster status images runs only on a member, without --remote");
   auto json = ask_member(data_dir, "GET", "/internal/images/status", "");
   if (!json) return json.error();
+  if (as_json) {
+    std::printf("%s\n", json->c_str());
+    return ok();
+  }
   auto answer = json_object::parse("{\"images\":" + *json + "}");
   if (!answer) return answer.error();
   for (const auto& i : answer->objects("images").value_or(std::vector<json_object>{})) {
@@ -38,10 +44,14 @@ status show_images(const std::string& data_dir) {
   return ok();
 }
 
+const char* overview_route() {
+  return uses_remote() ? "/1.0/cluster/overview" : "/internal/overview";
+}
+
 /// A member that serves nothing says why, and that is its answer.
 result<std::string> look(const std::string& data_dir) {
-  auto json = ask_member(data_dir, "GET", "/internal/overview", "");
-  if (json || json.error().code != errc::refused) return json;
+  auto json = ask_member(data_dir, "GET", overview_route(), "");
+  if (json || json.error().code != errc::refused || uses_remote()) return json;
   json_writer w;
   w.begin_object().field("state", "cut off");
   w.field("reasons", std::vector<std::string>{json.error().detail});
@@ -64,17 +74,18 @@ ended show_once(const status_options& with) {
 }
 
 /// Instance by instance: who has its replicas, and how old they are.
-status show_replicas(const std::string& data_dir) {
-  const auto json = ask_member(data_dir, "GET", "/internal/overview", "");
+status show_replicas(const std::string& data_dir, bool as_json) {
+  const auto json = ask_member(data_dir, "GET", overview_route(), "");
   const auto seen = json ? json_object::parse(*json, limits::answer_bytes_max) : json.error();
   if (!seen) return seen.error();
-  std::fputs(replicas_of(*seen).c_str(), stdout);
+  const auto text = as_json ? json_at(*json, "replicas").value_or("[]") + "\n" : replicas_of(*seen);
+  std::fputs(text.c_str(), stdout);
   return ok();
 }
 
 ended show(const status_options& with) {
-  if (with.what == "images") return end_of(show_images(with.data_dir));
-  if (with.what == "replicas") return end_of(show_replicas(with.data_dir));
+  if (with.what == "images") return end_of(show_images(with.data_dir, with.as_json));
+  if (with.what == "replicas") return end_of(show_replicas(with.data_dir, with.as_json));
   for (;; std::this_thread::sleep_for(std::chrono::seconds(1)))
     if (auto how = show_once(with); !with.watch) return how;
 }
@@ -83,13 +94,15 @@ ended show(const status_options& with) {
 
 void add_status(CLI::App& app, ended& how) {
   const auto with = std::make_shared<status_options>();
-  auto* to = app.add_subcommand("status", "the whole cluster on one screen, as its leader sees it");
-  to->footer("Ends with 0: well, 1: degraded, 2: no quorum, 3: no member could be asked.");
+  auto* to =
+      app.add_subcommand("status", "Show the state of the cluster, its members and its problems");
+  to->footer("Exits with 0: healthy, 1: degraded, 2: no quorum, 3: the member did not answer.");
   add_data_dir(to, with->data_dir);
-  to->add_option("what", with->what, "images: which member has which; replicas: how old they are")
+  to->add_option("what", with->what, "Show only the copies of images, or the replicas of instances")
       ->check(CLI::IsMember({"images", "replicas"}));
-  to->add_flag("--json", with->as_json, "one object, for programs");
-  to->add_flag("--watch", with->watch, "again each second, until it is ended");
+  add_format(to, with->as_json);
+  add_remote(to);
+  to->add_flag("--watch", with->watch, "Refresh every second until Ctrl-C");
   to->callback([with, &how] { how = show(*with); });
 }
 

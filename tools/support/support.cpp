@@ -74,7 +74,8 @@ public:
     is_good_ = archive_write_close(to_) == ARCHIVE_OK && is_good_;
     if (is_good_) return ok();
     const char* why = archive_error_string(to_);
-    return fail(errc::refused, std::string("the bundle cannot be written: ") + (why ? why : ""));
+    return fail(errc::refused,
+                std::string("Failed to write the support bundle: ") + (why ? why : ""));
   }
 
 private:
@@ -95,7 +96,7 @@ std::string system_of(const std::string& data_dir) {
   std::string text = std::string(kernel.sysname) + " " + kernel.release + " " + kernel.version +
                      " " + kernel.machine + "\n\n" + text_of_file("/etc/os-release") + "\n" +
                      text_of_file("/proc/meminfo");
-  struct statvfs disk {};
+  struct statvfs disk{};
   if (::statvfs(data_dir.c_str(), &disk) == 0)
     text += "\ndisk of the data directory: " + std::to_string(disk.f_bavail * disk.f_frsize) +
             " of " + std::to_string(disk.f_blocks * disk.f_frsize) + " bytes free, " +
@@ -128,7 +129,7 @@ void add_answers(bundle& to, const std::string& data_dir) {
 
 status make_bundle(const support_options& with) {
   const int fd = ::open(with.file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0) return fail(errc::refused, with.file + " is there already, or cannot be made");
+  if (fd < 0) return fail(errc::refused, with.file + " already exists, or cannot be created");
   bundle to(fd);
   add_answers(to, with.data_dir);
   to.add("system.txt", system_of(with.data_dir));
@@ -148,9 +149,9 @@ status make_bundle(const support_options& with) {
 void add_support(CLI::App& app, ended& how) {
   const auto with = std::make_shared<support_options>();
   auto* to =
-      app.add_subcommand("support", "one file with what somebody needs to help; without secrets");
+      app.add_subcommand("support", "Write a support bundle with state and logs, without secrets");
   add_data_dir(to, with->data_dir);
-  to->add_option("FILE", with->file, "that is made, a .tar.gz")->required();
+  to->add_option("FILE", with->file, "The .tar.gz file to create")->required();
   to->callback([with, &how] { how = end_of(make_bundle(*with)); });
 }
 

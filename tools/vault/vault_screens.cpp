@@ -24,7 +24,8 @@ std::string local_time(const json_object& of, const char* field) {
 }
 
 std::string trouble_of(const json_object& one) {
-  if (one.flag("resting")) return "it rests: muster vault run " + one.text("name");
+  if (one.flag("resting"))
+    return "paused after a recovery. Resume it with: muster vault run " + one.text("name");
   return one_line(one.text("error").empty() ? one.text("check_error") : one.text("error"));
 }
 
@@ -60,7 +61,8 @@ std::string vaults_screen(const std::vector<json_object>& all) {
   for (const auto& v : all)
     rows.push_back({v.text("name"), v.object("config").text("to"), local_time(v, "saved_at"),
                     local_time(v, "restorable_at"), trouble_of(v)});
-  return all.empty() ? "there is no vault: muster vault create NAME --to PLACE\n" : table_of(rows);
+  return all.empty() ? "No vault exists. Create one with: muster vault create NAME --to LOCATION\n"
+                     : table_of(rows);
 }
 
 std::string backups_screen(const std::vector<json_object>& all, const std::string& only) {
@@ -87,13 +89,14 @@ std::string backups_screen(const std::vector<json_object>& all, const std::strin
   if (std::all_of(all.begin(), all.end(), [](auto& b) { return b.flag("own_cluster", true); }))
     for (auto& row : rows) row.pop_back();
   std::sort(rows.begin() + 1, rows.end());
-  return rows.size() == 1 ? "it has no such backups\n" : table_of(rows);
+  return rows.size() == 1 ? "The vault has no such backups\n" : table_of(rows);
 }
 
 result<std::string> time_meant(const std::string& text) {
   if (text.empty() || node::ms_of_rfc3339(text)) return text;
   if (text.ends_with('m'))
-    return fail(errc::bad_request, "--at: m may be minutes or months: say 30M, or 30d");
+    return fail(errc::bad_request,
+                "--at: m may be minutes or months. Use 30M for minutes, or 30d for days");
   auto span = text;
   std::replace(span.begin(), span.end(), 'h', 'H');
   std::replace(span.begin(), span.end(), 'D', 'd');
@@ -110,9 +113,10 @@ result<std::string> time_meant(const std::string& text) {
         seconds > 0 && at.tm_mday == day)
       return node::rfc3339(static_cast<std::uint64_t>(seconds) * 1000 + 999);
   }
-  return fail(errc::bad_request,
-              "--at: \"" + text +
-                  "\" is no time: say 2026-03-01, \"2026-03-01 14:30\", or 3d for three days ago");
+  return fail(
+      errc::bad_request,
+      "--at: \"" + text +
+          "\" is not a valid time. Use 2026-03-01, \"2026-03-01 14:30\", or 3d for three days ago");
 }
 
 }  // namespace muster::tools

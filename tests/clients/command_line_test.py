@@ -1,0 +1,63 @@
+"""Conventions of the `muster` command: its help, its reference page, JSON output, and remotes of the incus client."""
+import json
+import os
+import re
+import subprocess
+import unittest
+
+from development.command_reference import help_pages, reference
+from incus_test import Incus
+from loopback import BIN, ROOT, Cluster
+
+MUSTER = f"{BIN}/muster"
+
+
+class Help(unittest.TestCase):
+    def test_reference_page_matches_the_help(self) -> None:
+        with open(f"{ROOT}/docs/reference/commands.md", encoding="utf-8") as f:
+            self.assertEqual(f.read(), reference(MUSTER), "run tools/development/command_reference.py")
+
+    def test_each_subcommand_has_a_group_and_an_example_with_its_own_options(self) -> None:
+        (_, overview), *pages = help_pages(MUSTER)
+        self.assertGreater(len(pages), 40)
+        self.assertNotIn("Subcommands:", overview)
+        for name, text in pages:
+            usage, _, examples = text.partition("\nExample:\n")
+            self.assertRegex(usage, r"^[A-Z]", name)
+            self.assertIn(f"  {name}", examples)
+            if "Subcommands:" not in usage:
+                self.assertLessEqual(set(re.findall(r"--[a-z-]+", examples)), set(re.findall(r"--[a-z-]+", usage)), name)
+
+
+class OnOneMember(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(1))
+        cls.local = Incus(cls.cluster.folder, cls.cluster[0].dir)
+
+    def test_lists_print_json(self) -> None:
+        for command, kind in (("status", dict), ("status images", list), ("status replicas", list), ("history", list), ("replica list", dict),
+                              ("app status", list), ("vault list", list), ("undelete", list), ("log-level", dict)):
+            done = self.cluster[0].muster(*command.split(), "--format", "json")
+            self.assertIsInstance(json.loads(done.stdout or "null"), kind, (command, done.stderr))
+
+    def test_remote_uses_the_certificates_of_the_incus_client(self) -> None:
+        workstation = Incus(self.cluster.folder)
+        workstation("remote", "add", "prod", self.local("config", "trust", "add", "laptop", "--quiet").split()[-1])
+
+        def remotely(*arguments: str, remote: str = "prod") -> subprocess.CompletedProcess[str]:
+            return subprocess.run([MUSTER, *arguments, "--remote", remote], env={**workstation.env, "INCUS_DIR": "/nonexistent"},
+                                  capture_output=True, text=True, timeout=60)
+        self.assertEqual(json.loads(remotely("status", "--json").stdout)["leader"], "n1")
+        workstation("profile", "create", "prod:from-laptop")
+        self.assertIn('Profile "from-laptop" created', remotely("history").stdout)
+        self.assertEqual(remotely("vault", "list", "--json").stdout, "[]\n")
+        self.assertIn('The remote "typo" is not in', remotely("status", remote="typo").stderr)
+        certificates = workstation.env["INCUS_CONF"]
+        os.replace(f"{certificates}/servercerts/prod.crt", f"{certificates}/right.crt")
+        os.link(f"{certificates}/client.crt", f"{certificates}/servercerts/prod.crt")
+        self.assertIn("Failed to connect to the remote prod", remotely("status").stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()

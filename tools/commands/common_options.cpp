@@ -1,0 +1,21 @@
+#include "tools/commands/commands.hpp"
+#include "tools/own_member.hpp"
+
+namespace muster::tools {
+
+std::array<CLI::Option*, 2> add_format(CLI::App* to, bool& as_json) {
+  auto* format =
+      to->add_option_function<std::string>(
+            "--format", [&as_json](const std::string& value) { as_json = value == "json"; },
+            "Print text or JSON")
+          ->check(CLI::IsMember({"text", "json"}));
+  return {format,
+          to->add_flag("--json", as_json, "Print JSON, as --format json does")->excludes(format)};
+}
+
+CLI::Option* add_remote(CLI::App* to) {
+  return to->add_option_function<std::string>(
+      "--remote", use_remote, "Connect to this remote of the incus client, not to this server");
+}
+
+}  // namespace muster::tools

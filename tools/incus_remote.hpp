@@ -1,0 +1,18 @@
+#pragma once
+#include "actors/link/tls/tls_identity.hpp"
+
+/// Reads the remotes of the incus client, so that `muster` can reach a cluster from a workstation.
+namespace muster::tools {
+
+struct incus_remote {
+  std::string name;
+  std::string address;      ///< HOST:PORT
+  std::string fingerprint;  ///< of the server's certificate; empty if a public CA has signed it
+  tls::pem_pair client;
+};
+
+/// Reads a remote from $INCUS_CONF, or else from the directory "incus" of the user's configuration.
+/// @errors errc::not_found, errc::bad_request: it is no Incus server with TLS authentication
+result<incus_remote> load_incus_remote(const std::string& name);
+
+}  // namespace muster::tools

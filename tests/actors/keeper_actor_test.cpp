@@ -257,7 +257,7 @@ BOOST_AUTO_TEST_CASE(a_driver_of_a_newer_build_is_refused_with_its_name) {
   s.want(a_pool("newer"));
   s.pass(seconds(1));
   BOOST_TEST(s.part_of<storage_pool>("p").reason ==
-             "this version of the server knows no storage driver \"newer\"");
+             "this version of the server does not support the storage driver \"newer\"");
   BOOST_TEST(s.pools.made.empty());
 }
 

@@ -123,7 +123,7 @@ class Applications(unittest.TestCase):
         self.launch("idle", "fails", "-c", "oci.entrypoint=sh -c 'echo try; exit 3'")
         self.launch("idle", "done", "-c", "oci.entrypoint=echo once")
         self.launch("idle", "gone", "-c", "oci.entrypoint=false", "--ephemeral")
-        wait_for(lambda: "code 3, and is started again in 4 s" in self.c.warnings(), 40)
+        wait_for(lambda: "code 3 and will be restarted in 4 s" in self.c.warnings(), 40)
         self.assertEqual((self.c.log_of("fails"), self.c.log_of("done")), ("try\n" * 4, "once\n"))
         self.assertEqual((self.c.shown("done")["status"], self.c.shown("gone")), ("Stopped", None))
         self.incus("stop", "fails")

@@ -100,7 +100,7 @@ class Rogue(unittest.TestCase):
                      for n, (url, alias) in enumerate(((silent.url, "base"), (halted.url, "base"), (self.registry.url, "pipe")))]
             self.assertEqual(self.pull(self.registry.url, "base", "beside"), "")
         for pull in pulls:
-            self.assertIn("has not got on for 15 s", pull.result())
+            self.assertIn("made no progress for 15 s", pull.result())
         wait_for(lambda: subprocess.run(["pgrep", "-f", f"skopeo .*{self.c.folder}"], capture_output=True).returncode == 1)
         self.assertEqual(self.pull(self.registry.url, "base", "stalls2"), "")
 
@@ -108,7 +108,7 @@ class Rogue(unittest.TestCase):
         for n, (why, server) in enumerate((
                 ("redirects", self.serve({"/latest": lambda a: a.say(b"", 307, Location=a.path)})),
                 ("maximum allowed size", self.serve({"/latest": Asked.say_without_end})),
-                ("too much for its size", self.offering(self.manifest, Asked.say_without_end)))):
+                ("exceeds the limit for an input of this size", self.offering(self.manifest, Asked.say_without_end)))):
             with self.subTest(why):
                 self.assertIn(why, self.pull(server.url, "base", f"endless{n}"))
 

@@ -49,7 +49,7 @@ class Vaults(unittest.TestCase):
         self.assertEqual(c.vault("list", "nas", "web").count("default/web"), 2)
 
         self.assertIn("--as", c.vault("restore", "nas", "web", fails=True))
-        self.assertIn("volume web-data-restored is back", c.vault("restore", "nas", "web", "--as", "then", "--at", then, "--target", "n2"))
+        self.assertIn("volume web-data-restored was restored", c.vault("restore", "nas", "web", "--as", "then", "--at", then, "--target", "n2"))
         self.assertEqual(c.files("then"), files)
         self.assertEqual(c.files("web"), later)
 
@@ -62,7 +62,7 @@ class Vaults(unittest.TestCase):
 
         self.incus("delete", "-f", "web")
         self.incus("storage", "volume", "delete", "default", "web-data")
-        self.assertIn("default/web is back on n2", c.vault("restore", "nas", "web"))
+        self.assertIn("default/web was restored on n2", c.vault("restore", "nas", "web"))
         self.assertEqual(c.files("web"), later)
         self.assertEqual(self.incus("config", "get", "web", "user.note"), "a secret of ours\n")
         self.assertEqual(glob.glob(f"{c.folder}/n?/stages"), [])
@@ -117,7 +117,7 @@ class Vaults(unittest.TestCase):
         self.assertEqual(os.listdir(disk), [])
         subprocess.run(["umount", disk], check=True)
 
-        for signal, why in ((9, "restic was killed"), (19, "has not got on for 20 s")):
+        for signal, why in ((9, "restic was killed"), (19, "made no progress for 20 s")):
             with ThreadPoolExecutor() as beside:
                 run = beside.submit(fails, why)
                 os.kill(wait_for(lambda: restics_of(place), 60, 0.01)[0], signal)
@@ -170,7 +170,7 @@ class Vaults(unittest.TestCase):
         self.assertNotIn("half", self.incus("list") + self.incus("storage", "volume", "list", "default"))
 
     def test_what_is_not_understood_is_refused_by_name(self) -> None:
-        for words, why in ((("--to", "nas"), "is no place"), (("--to", "sftp:-oProxyCommand=x:/y"), "is no place"),
+        for words, why in ((("--to", "nas"), "is not a valid vault location"), (("--to", "sftp:-oProxyCommand=x:/y"), "is not a valid vault location"),
                            (("--to", "/x", "--keep", "7x"), "keep: "), (("--to", "/x", "--every", "daily"), "every: "),
                            (("--to", "/x", "--keep", ","), "keep: "), (("--to", "/x", "--every", "30m"), "minutes or months"),
                            (("--to", "s3:https://127.0.0.1:1/bucket"), "AWS_ACCESS_KEY_ID")):
@@ -198,11 +198,11 @@ class Sftp(unittest.TestCase):
         c.vault("run", "far")
         c.incus("project", "delete", "shop", "--force", given="yes\n")
         self.assertIn("there is no project shop", c.vault("run", "far", fails=True))
-        self.assertIn("shop/gone had gone before", c.vault("restore", "far", *shop))
+        self.assertIn("shop/gone was deleted before", c.vault("restore", "far", *shop))
         self.assertEqual(c.files("db", *shop), files)
         self.assertEqual(c.incus("project", "get", "shop", "limits.instances"), "3\n")
         self.assertEqual(c.incus("storage", "volume", "get", "default", "alone", "size", *shop), "1GiB\n")
-        self.assertEqual(c.vault("restore", "far", *shop).count("is there, and stays"), 2)
+        self.assertEqual(c.vault("restore", "far", *shop).count("already exists, and stays"), 2)
 
 
 class Losses(unittest.TestCase):
@@ -227,7 +227,7 @@ class Losses(unittest.TestCase):
             self.assertIn("has no member", c.vault("restore", "nas", "--everything", "--to", place + "-moved", "--key-file", c.key_file("nas"), fails=True))
             began = time.time()
             said = c.bring_back("nas", place + "-moved")
-            self.assertIn("vault nas goes on", said)
+            self.assertIn("vault nas resumes its backups", said)
             self.assertEqual(c.incus.rows("list", "-c", "nsL"), [["c1", "RUNNING", "n1"], ["c2", "STOPPED", "n2"], ["c3", "RUNNING", "n3"]])
             self.assertEqual({name: c.files(name) for name in files}, files)
             self.assertIn("location: n2", c.incus("storage", "volume", "show", "default", "alone"))

@@ -39,7 +39,7 @@ class Backup(unittest.TestCase):
             self.restore(c[0], file, "n1")
             wait_for(lambda: seen(c[0]) == before)
             self.assertEqual(self.certificate_of(c[0]), shown)  # clients trust it as before
-            self.assertIn("holds a member", self.again(c[0], file))
+            self.assertIn("already contains a cluster member", self.again(c[0], file))
             for m in c.members[1:]:
                 self.join(m, c[0])
             wait_for(lambda: seen(c[2]) == before, 40)
@@ -75,7 +75,7 @@ class Backup(unittest.TestCase):
             for more in (["--dry-run"], ["--name", "n1"]):
                 refused = m.muster("restore", file + ".bad", *more)
                 self.assertEqual(refused.returncode, 1, refused.stdout)
-                self.assertIn("no whole backup", refused.stderr)
+                self.assertIn("not a complete backup", refused.stderr)
         self.assertEqual(m.muster("restore", file, "--dry-run").returncode, 0)
         self.assertIn("no member n9", m.muster("restore", file, "--name", "n9").stderr)
         self.assertFalse(os.path.exists(os.path.join(m.dir, "identity")))

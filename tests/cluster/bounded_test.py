@@ -156,7 +156,7 @@ class Bounded(unittest.TestCase):
         for place, at in (("", 1), (f"&target={self.cluster[1].name}", 0)):
             refused = self.client("red", at).ask("POST", f"{volumes}?project=red{place}", {"name": "v"})
             self.assertEqual(refused.status, 403, refused)
-            self.assertIn("no member but those of first", refused.json["error"])
+            self.assertIn("may only use members of the cluster groups first", refused.json["error"])
         c.done("POST", f"{volumes}?project=red&target={first}", {"name": "v"})
         c.done("DELETE", f"{volumes}/v?project=red")
         unix.done("PATCH", "/1.0/projects/red", {"config": {"restricted.cluster.groups": ""}})

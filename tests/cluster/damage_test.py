@@ -57,7 +57,7 @@ class Damage(unittest.TestCase):
         again = subprocess.run([os.path.join(BIN, "musterd"), "--data-dir", self.member.dir, "--name", "n1"],
                                capture_output=True, text=True, timeout=20)
         self.assertNotEqual(again.returncode, 0)
-        self.assertIn("another musterd already runs", again.stderr)
+        self.assertIn("another musterd is already running", again.stderr)
         self.assertEqual(self.member.unix().get("/1.0").status, 200)
 
     def test_a_log_without_identity(self):

@@ -205,7 +205,7 @@ class Devices(unittest.TestCase):
         subprocess.run(["umount", place], check=True)
         os.rename(disk, disk + ".away")
         self.cluster.restart(self.member)
-        self.assertIn("Is its storage pool in its place?", own("").json["error"])
+        self.assertIn("Is its storage pool mounted?", own("").json["error"])
         os.rename(disk + ".away", disk)
         wait_for(lambda: is_mounted(place), 30)
         self.assertTrue(os.path.exists(backups))

@@ -58,7 +58,7 @@ class HostDisks(Holding):
         self.client().done("POST", "/1.0/instances?project=p", {**wish, "devices": root})
         refused = self.client().ask("PATCH", "/1.0/profiles/default?project=p", {"devices": {"a": self.disk("/srv")}})
         self.assertEqual(refused.status, 400, refused)
-        self.assertIn("Restricted projects see no paths of the server", refused.json["error"])
+        self.assertIn("Restricted projects may only use the host paths", refused.json["error"])
         self.assertEqual(self.client().get("/1.0/instances/d1?project=p").metadata["expanded_devices"], root)
 
     def test_restricted_projects_see_what_is_named(self):

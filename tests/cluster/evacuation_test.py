@@ -110,7 +110,7 @@ class Evacuation(WithImage):
         self.assertEqual(self.shown("c1"), (second, "Running"))
         asked = self.unix.ask("POST", f"/1.0/cluster/members/{second}/state", {"action": "evacuate"})
         ended = self.unix.get(asked.json["operation"] + "/wait?timeout=60")
-        self.assertIn("stopped there until it is restored, as they found no other place: default/c1: ", ended.json["error"])
+        self.assertIn("stopped there until it is restored, as no other member could take them: default/c1: ", ended.json["error"])
         self.assertEqual((self.shown("c1"), self.status_of(second)), ((second, "Stopped"), "Evacuated"))
         for member in (second, first):
             self.turn(member, "restore")

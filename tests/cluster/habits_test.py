@@ -298,7 +298,7 @@ class Habits(WithImage):
         await_it("Offline")
         begun = self.unix.ask("PUT", "/1.0/instances", {"state": {"action": "stop", "force": True}})
         ended = self.unix.get(begun.json["operation"] + "/wait?timeout=60")
-        self.assertEqual((ended.status, ended.json["error"]), (503, "The servers of these are offline: far"))
+        self.assertEqual((ended.status, ended.json["error"]), (503, "The cluster members of these instances are offline: far"))
         self.assertEqual(self.unix.get(near).metadata["status"], "Stopped")
 
     def test_values_of_another_type_change_nothing(self) -> None:

@@ -65,7 +65,7 @@ class OneServer(HostsTest):
         self.n1.run("nft", OPERATOR_FIREWALL)
         self.addCleanup(self.n1.run, "nft", "delete", "table", "inet", "filter")
         self.bridge()
-        is_warned = lambda: any("no rule there names br0" in one["last_message"] for one in self.cluster.warnings())
+        is_warned = lambda: any("none of its rules names br0" in one["last_message"] for one in self.cluster.warnings())
         self.eventually(is_warned, True)
         self.n1.run("nft", 'add rule inet filter forward iifname "br*" accept')
         self.eventually(is_warned, False)

@@ -113,11 +113,11 @@ class ImageServers(unittest.TestCase):
         self.assertIn("couldn't be found", ask(self.source(fingerprint=self.private, secret="1-x"))["error"])
         self.assertIn("certificate", ask({**self.source(alias="open"), "certificate": ""})["error"])
         self.assertIn("certificate", ask({**self.source(alias="open"), "certificate": pem_of(self.near[0])})["error"])
-        self.assertIn("\"ftp\" are not supported", ask(self.source(alias="open", protocol="ftp"))["error"])
+        self.assertIn("\"ftp\" is not supported", ask(self.source(alias="open", protocol="ftp"))["error"])
         self.assertIn("https://", ask({**self.source(alias="open"), "server": "http://127.0.0.1"})["error"])
         self.assertEqual(ask({**self.source(alias="open"), "server": "https://127.0.0.1:1"})["error_code"], 503)
         split = f"https://{self.server.address}\r\nX-Incus-forwarded-protocol: unix"
-        self.assertIn("damaged", ask({**self.source(alias="open"), "server": split})["error"])
+        self.assertIn("address of the image server is invalid", ask({**self.source(alias="open"), "server": split})["error"])
         self.assertEqual(c.get("/1.0/images").metadata, [])
 
     def test_instances_bring_their_image(self):

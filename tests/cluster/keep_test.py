@@ -66,11 +66,11 @@ class WhoseFiles(Holding):
         c = self.client()
         self.assertEqual(c.ask("POST", "/internal/instances/k1/owner?target=n2").status, 200)
         wait_for(lambda: self.client(1).get("/1.0/instances/k1").metadata["location"] == "n2")
-        self.assertIn("its files are not on this member", self.change("k1", "start"))
+        self.assertIn("the instance's files are not on this member", self.change("k1", "start"))
         self.assertEqual(glob.glob(os.path.join(self.cluster[1].dir, "containers/i*/upper")), [])
         self.assertEqual(c.ask("POST", "/internal/instances/k1/owner?target=n1").status, 200)
         wait_for(lambda: self.client().get("/1.0/instances/k1").metadata["location"] == "n1")
-        self.assertIn("its files are not on this member", self.change("k1", "start"))
+        self.assertIn("the instance's files are not on this member", self.change("k1", "start"))
         self.assertEqual(content(os.path.join(directory_of(self.member), "upper/root/file")), "of-k1\n")
 
 
@@ -140,7 +140,7 @@ class Starting(Holding):
             self.assertEqual(tar.extractfile("rootfs/root/file").read(), b"of-k1\n")
         rootfs = os.path.join(directory_of(self.member), "rootfs")
         os.rename(rootfs, rootfs + ".off")
-        self.assertIn("its files are not on this member", self.change("k1", "start"))
+        self.assertIn("the instance's files are not on this member", self.change("k1", "start"))
         self.assertFalse(os.path.exists(rootfs))
 
     def test_a_parent_that_does_not_care_for_its_children_hides_no_failure(self):

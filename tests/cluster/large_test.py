@@ -134,7 +134,7 @@ class Large(unittest.TestCase):
         self.addCleanup(events.close)
         wait_for(lambda: one.unix().get(f"/1.0/operations/{begun}").status == 200)  # who asks need not name its project
         other.kill()
-        self.assertIn("may have happened", end_of(events, begun)["err"])
+        self.assertIn("may have taken effect", end_of(events, begun)["err"])
 
     def test_a_certificate_counts_everywhere_when_the_call_returns(self) -> None:
         pair = make_certificate(self.cluster.folder, "new")
@@ -190,7 +190,7 @@ class Large(unittest.TestCase):
         def said() -> set[str]:
             return {m["message"].split(":")[0] for m in one.unix().get("/1.0/cluster/members?recursion=1&consistency=stale").metadata
                     if m["server_name"] in {other.name for other in others}}
-        wait_for(lambda: "It may run" in said())
+        wait_for(lambda: "Status unknown: this member has no direct link" in said())
         wait_for(lambda: "Reachable, but the cluster has no leader" in said())
         for hub in hubs:
             hub.start()

@@ -53,7 +53,7 @@ class Limits(Holding):
         self.run_in("l1", "sh", "-c", "head -c 20000000 /dev/zero > /dev/shm/file")  # in memory, whatever is short
         answer = self.client().ask("PATCH", "/1.0/instances/l1", {"config": {"limits.memory": "4MiB"}})
         if answer.status != 200:  # cgroup v2 takes it, and ends what is too large
-            self.assertIn("hold from the next start", answer.json["error"])
+            self.assertIn("limits apply only from the next start", answer.json["error"])
         self.assertEqual(self.client().get("/1.0/instances/l1").metadata["config"]["limits.memory"], "4MiB")
         self.stop("l1")
         self.assertIsNone(self.change("l1", "start"))

@@ -56,7 +56,7 @@ class LinkNames(Holding):
         self.launch("a1")
         self.stop("a1")
         self.assertEqual(self.set_nic("a1", host_name=taken).status, 200)
-        self.assertIn(f"this server has an interface {taken} already", self.change("a1", "start"))
+        self.assertIn(f"an interface named {taken} already exists on this server", self.change("a1", "start"))
         self.assertEqual(kind_of(taken), "bridge")
 
     def test_a_bridge_that_is_made_again_takes_in_its_own_only(self) -> None:

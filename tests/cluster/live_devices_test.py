@@ -98,7 +98,7 @@ class LiveDevices(Holding):
             self.assertEqual(look(name, "/dev/other"), "character special file 0 0 660 1:5\n0000")
             self.assertEqual(look(name, "/dev/nothing"), "", "it is gone")
         missing = self.change_devices("a1", {"c": {"type": "unix-block", "source": "/dev/zero"}})
-        self.assertIn("/dev/zero is no block device of this server", missing.json["error"])
+        self.assertIn("/dev/zero is not a block device on this server", missing.json["error"])
         self.set_devices("a1", {"c": {"type": "unix-block", "source": "/dev/none", "required": "false"}})
         self.stop("a1")
         self.assertIsNone(self.change("a1", "start"))
@@ -167,7 +167,7 @@ class LiveDevices(Holding):
         self.client().done("PUT", "/1.0/instances/a1/state", {"action": "stop", "force": True})
         subprocess.run(["ip", "link", "add", host, "master", bridge, "type", "veth", "peer", "name", host + "b"], check=True)
         self.addCleanup(output, "ip", "link", "del", host)
-        with self.assertRaisesRegex(AssertionError, f"has an interface {host} already"):
+        with self.assertRaisesRegex(AssertionError, f"an interface named {host} already exists"):
             self.client().done("PUT", "/1.0/instances/a1/state", {"action": "start"})
         self.assertIn(host, output("ip", "link", "show", "master", bridge))
 

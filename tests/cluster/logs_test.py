@@ -37,7 +37,7 @@ class Logs(OnThree):
         m.unix().get("/1.0/profiles")
         wait_for(lambda: asked() == before + 1)
         self.assertIn("http       info\n", m.muster("log-level", "http=info").stdout)
-        for wrong, why in (("htp=debug", 'there is no part "htp"'), ("http=loud", "the level of http is"), ("http", "is not PART=LEVEL")):
+        for wrong, why in (("htp=debug", 'there is no log part "htp"'), ("http=loud", "the level of http must be"), ("http", "is not PART=LEVEL")):
             run = m.muster("log-level", wrong)
             self.assertEqual(run.returncode, 1)
             self.assertIn(why, run.stderr)

@@ -80,7 +80,7 @@ class MemoryPools(Holding):
         wait_for(lambda: self.warnings("Failed to autostart instance"))
         self.assertEqual(self.warnings("Storage pool unavailable"), [])
         self.assertEqual(self.size(), 64 << 20)
-        self.assertIn("its files are not on this member", self.change("k1", "start"))
+        self.assertIn("the instance's files are not on this member", self.change("k1", "start"))
         c = self.client()
         self.assertEqual(self.status("k1"), "Stopped")
         self.assertEqual(c.get("/1.0/instances/k1/snapshots").metadata, ["/1.0/instances/k1/snapshots/s"])

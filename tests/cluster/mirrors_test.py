@@ -71,7 +71,7 @@ class Mirrors(Helper):
         self.change()
         write(f"{self.store}/journal", self.make_round(2))
         write(f"{self.store}/own/files/new", b"half")
-        self.assertIn(b"another round", self.box("open-mirror", self.store, self.there, "1").stderr)
+        self.assertIn(b"updated by another sync", self.box("open-mirror", self.store, self.there, "1").stderr)
         self.check_whole(2)
 
     def test_a_full_holder_keeps_the_round_before(self) -> None:

@@ -144,7 +144,7 @@ class Networks(unittest.TestCase):
         self.launch("g1", **{"ipv4.address": f"{self.net}.45"})
         subprocess.run(["ip", "link", "del", self.bridge], check=True)
         wait_for(lambda: run_in(self.unix, "g1", "ping", "-c", "1", "-W", "1", f"{self.net}.1")[0] == 0)
-        self.assertIn("it was gone; it was made again", self.cluster[0].muster("status").stdout)
+        self.assertIn("the bridge was missing; it was restored", self.cluster[0].muster("status").stdout)
         self.unix.done("PUT", "/1.0/instances/g1/state", {"action": "stop", "force": True})
         self.unix.done("DELETE", "/1.0/instances/g1")
 
@@ -381,7 +381,7 @@ class OtherFirewalls(unittest.TestCase):
             for command, status in (("-P FORWARD DROP", "new"), ("-I FORWARD -i mbr -j ACCEPT", "resolved")):
                 sh("iptables", *command.split())
                 wait_for(lambda: [how for how, _ in said()] == [status])
-            self.assertIn("no rule there names mbr", said()[0][1])
+            self.assertIn("none of its rules names mbr", said()[0][1])
 
 
 if __name__ == "__main__":

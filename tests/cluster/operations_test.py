@@ -46,7 +46,7 @@ class Operations(WithImage):
         answers.append(self.cluster[2].unix(60).get(made))
         for answer in answers:
             self.assertEqual(answer.status, 503, answer)
-            self.assertIn("may have happened", answer.json["error"])
+            self.assertIn("may have taken effect", answer.json["error"])
         self.cluster.restart(self.cluster[1])
 
 

@@ -109,7 +109,7 @@ class Owners(unittest.TestCase):
             made = [volume(n1, "v1"), volume(n1, "v2", "there")]
             drill.start().wait_ready()
             self.addCleanup(lambda: drill.is_running() and drill.kill())
-            wait_for(lambda: "is the storage pool of another server here" in drill.log_text())
+            wait_for(lambda: "is the storage pool of another server on this host" in drill.log_text())
             self.assertEqual(drill.unix(60).ask("POST", POOLS + "/there/volumes/custom", {"name": "x"}).status, 503)
             drill.unix(60).done("POST", POOLS + "/default/volumes/custom", {"name": "x"})
             self.assertEqual([os.listdir(folder) for folder in made], [["file"], ["file"]])
@@ -138,7 +138,7 @@ class Owners(unittest.TestCase):
             shutil.rmtree(n1.dir)
             self.assertEqual(n1.muster("restore", file, "--name", "n1").returncode, 0)
             n1.start().wait_ready()
-            wait_for(lambda: "does not hold the btrfs of this pool" in n1.log_text())
+            wait_for(lambda: "no longer contains the btrfs file system of this pool" in n1.log_text())
             self.assertIn("ext4", subprocess.run(["blkid", "-p", device], capture_output=True, text=True, check=True).stdout)
 
     def test_what_is_brought_back_after_a_restore_stays(self) -> None:
@@ -196,7 +196,7 @@ class Owners(unittest.TestCase):
                     with self.halted(c, stop, stop, {"name": stop, "source": {"location": "n2"}}) as move:
                         arrived, = files_of(n3.dir, f"in {stop}")
                         shutil.rmtree(os.path.dirname(os.path.dirname(arrived)))
-                    self.assertEqual("does not say that it has the files" in move["ended"].json["error"], owner == "n2", move)
+                    self.assertEqual("has not confirmed that it has the files" in move["ended"].json["error"], owner == "n2", move)
                     self.assertEqual(client.get(f"{POOLS}/default/volumes/custom/{stop}").metadata["location"], owner)
                     self.assertEqual(os.listdir(move["files"]), ["file"])
                     self.assertEqual(len(kept()), int(owner == "n3"))

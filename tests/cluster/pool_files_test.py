@@ -77,7 +77,7 @@ class PoolFiles(Holding):
         self.stop("k1")
         folder, = glob.glob(os.path.join(self.place, "containers/i*"))
         shutil.rmtree(folder)
-        self.assertIn("its files are not on this member", self.change("k1", "start"))
+        self.assertIn("the instance's files are not on this member", self.change("k1", "start"))
         self.client().done("POST", "/1.0/instances/k1/rebuild", {"source": {"type": "image", "alias": "tiny"}})
         self.assertIsNone(self.change("k1", "start"))
         self.assertTrue(os.path.isdir(folder))

@@ -106,7 +106,7 @@ class Service(unittest.TestCase):
     def test_an_address_that_is_not_there_yet(self):
         m = self.member("n1").start(address=f"192.0.2.7:{free_of(self)}", bootstrap="true")
         self.assertEqual(m.muster("ready", "--wait", "20").returncode, 0)
-        self.assertIn("no address of this server yet", m.log_text())
+        self.assertIn("not an address of this server yet", m.log_text())
         refused = m.unix().ask("PATCH", "/1.0", {"config": {"core.metrics_address": "192.0.2.7:9"}})
         self.assertEqual(refused.status, 503, refused)
 

@@ -103,7 +103,7 @@ class Snapshot(unittest.TestCase):
             self.caught_up(away, leader)
             said = away.status()["snapshots"]
             self.assertEqual((said["begun"], said["continued"]), (0, 1), away.log_text())
-            self.assertIn(f"a snapshot goes on: {CHUNK} of", away.log_text())
+            self.assertIn(f"resuming the Raft snapshot transfer: {CHUNK} of", away.log_text())
             self.assertEqual(said["chunks_taken"] + CHUNK, leader.status()["snapshots"]["chunks_sent"])
             self.assertEqual(leader.status()["snapshots"]["made"], 1)
 
@@ -128,7 +128,7 @@ class Snapshot(unittest.TestCase):
             self.caught_up(away, other)
             said = away.status()["snapshots"]
             self.assertEqual((said["begun"], said["continued"]), (2, 0), away.log_text())
-            self.assertIn("the snapshot did not come", away.log_text())
+            self.assertIn("Failed to fetch the Raft snapshot", away.log_text())
             self.assertEqual(other.status()["snapshots"]["made"], 1)
             c.restart(leader)
             self.caught_up(leader, other)

@@ -27,7 +27,7 @@ def wait_applied(cluster):
 
 
 def refusals(seen):
-    return [at for at, (status, why) in enumerate(seen) if status == 503 and "differs from the one of most voters" in why]
+    return [at for at, (status, why) in enumerate(seen) if status == 503 and "differs from that of most voters" in why]
 
 
 class Watch(threading.Thread):
@@ -126,8 +126,8 @@ class States(unittest.TestCase):
             place = f"/1.0/cluster/members/{wrong.name}"
             for action in ("cluster-member-condemned", "cluster-member-reseeded"):
                 wait_for(lambda action=action: (action, place) in actions.seen)
-            self.assertIn("serves again", wrong.log_text())
-            self.assertNotIn("wrong", wrong.muster("status").stdout)
+            self.assertIn("serves requests again", wrong.log_text())
+            self.assertNotRegex(wrong.muster("status").stdout, "wrong|diverged")
             set_key(wrong, "user.c", "3")
             self.expect_all_alike(c)
 

@@ -87,7 +87,7 @@ class Stops(Holding):
         self.cluster.restart(self.cluster[1])
         listener.join(40)
         self.assertFalse(listener.is_alive(), heard[-3:])
-        self.assertIn(b"may have happened", heard[-1])
+        self.assertIn(b"may have taken effect", heard[-1])
 
 
 if __name__ == "__main__":

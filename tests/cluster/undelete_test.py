@@ -186,7 +186,7 @@ class OnlyCopy(Holding):
         wait_for(lambda: self.warnings("Former files of a storage volume are kept"), 60)
         client.done("DELETE", "/1.0/cluster/members/n2?force=1")
         self.assertEqual(client.get(f"{VOLUMES}/v").status, 404)
-        wait_for(lambda: "`incus admin recover` takes it up" in source.log_text(), 60)
+        wait_for(lambda: "Use `incus admin recover` to recover it" in source.log_text(), 60)
         source.unix(60).done("POST", "/internal/recover/import", {"pools": [{"name": "default"}]})
         self.assertEqual(client.get(f"{VOLUMES}/v").metadata["location"], "n3")
         self.assertEqual(content(files + "/data"), "the only one")

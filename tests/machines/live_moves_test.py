@@ -119,7 +119,7 @@ class LiveMoves(unittest.TestCase):
 
     def test_6_an_iso_of_the_same_name_with_other_contents_is_refused(self) -> None:
         self.import_iso("cd", b"another one", self.other())
-        self.assert_move_refused("other contents")
+        self.assert_move_refused("different contents")
         self.incus("config", "device", "remove", "v1", "cd")
 
     def test_7_live_migrate_never_restarts_it_and_the_default_evacuation_records_a_restart(self) -> None:

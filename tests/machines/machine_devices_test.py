@@ -132,7 +132,7 @@ class Devices(unittest.TestCase):
         wait_for(forges, 30)
         self.incus("profile", "device", "set", "default", "root", "io.cache=unsafe")
         self.incus("profile", "set", "default", "limits.cpu=200")
-        wait_for(lambda: "room for" in self.incus("warning", "list", "-f", "json"), 30, 0.3)
+        wait_for(lambda: "supports at most" in self.incus("warning", "list", "-f", "json"), 30, 0.3)
         self.incus("config", "device", "set", "v1", "eth0", "security.ipv4_filtering=true")
         self.assertFalse(forges())
         self.assertEqual(sorted(self.pending()), ["devices.root.io.cache", "limits.cpu"])
@@ -150,7 +150,7 @@ class Devices(unittest.TestCase):
         self.assertIn("resume the instance first", self.incus.run("config", "device", "remove", "v1", "second").stderr)
         self.incus("start", "v1")
         ask_qemu(self.run_directory, "stop")  # a guest that is too slow
-        self.assertIn("does not let go", self.incus.run("config", "device", "remove", "v1", "second").stderr)
+        self.assertIn("did not release the device", self.incus.run("config", "device", "remove", "v1", "second").stderr)
         ask_qemu(self.run_directory, "cont")
         wait_for(lambda: len(nics()) == 2 and nics() != before, 60, 0.3)
         self.incus("config", "device", "remove", "v1", "second")

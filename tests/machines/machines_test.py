@@ -185,10 +185,10 @@ class Machines(unittest.TestCase):
         self.incus("config", "device", "override", "v1", "root", "size=11GiB", "limits.read=500MB")
         wait_for(lambda: int(self.inside("echo 1 >/sys/block/sda/device/rescan; cat /sys/block/sda/size")) * 512 == 11 << 30, 30, 0.3)
         self.refused("cannot be shrunk", "config", "device", "set", "v1", "root", "size=10GiB")
-        self.refused("room for", "config", "set", "v1", "limits.cpu=200")
+        self.refused("supports at most", "config", "set", "v1", "limits.cpu=200")
         self.assertEqual(self.incus("config", "get", "v1", "limits.cpu"), "2\n")
         if not self.yard[0].unix().get("/internal/machines").json["kvm"]:
-            self.refused("gives no processor back", "config", "set", "v1", "limits.cpu=1")
+            self.refused("vCPUs cannot be removed", "config", "set", "v1", "limits.cpu=1")
 
     def test_disks_and_interfaces_come_and_go_while_it_runs(self) -> None:
         with open(self.path("some.iso"), "wb") as f:
@@ -217,7 +217,7 @@ class Machines(unittest.TestCase):
         subprocess.run(["dd", "if=/dev/zero", "of=" + self.path("tight/ballast"), "bs=1M"], capture_output=True)
         with ThreadPoolExecutor() as beside:
             written = beside.submit(self.inside, f"dd if=/dev/urandom of=/dev/{disk} bs=1M count=2 conv=fsync && echo written")
-            wait_for(lambda: "until its pool has room" in self.incus("info", "v1", "--show-log"))
+            wait_for(lambda: "until its storage pool has free space" in self.incus("info", "v1", "--show-log"))
             os.unlink(self.path("tight/ballast"))
             self.assertIn("written", written.result())
 
@@ -232,7 +232,7 @@ class Machines(unittest.TestCase):
         self.refused("cannot be shrunk", "profile", "device", "set", "sized", "root", "size=64MiB")
         disk, = (f for f in glob.glob(f"{self.yard[0].dir}/containers/i*[0-9]/*/root.img") if os.path.getsize(f) == 1 << 30)
         os.truncate(disk, 2 << 30)  # as a backup may bring it
-        with self.assertRaisesRegex(AssertionError, "its disk has 2048 MiB"):
+        with self.assertRaisesRegex(AssertionError, "the VM's disk has 2048 MiB"):
             client.done("PUT", "/1.0/instances/sized/state", {"action": "start"})
 
     def test_what_machines_do_not_have_is_refused_by_name(self) -> None:
@@ -243,12 +243,12 @@ class Machines(unittest.TestCase):
         for why, *arguments in [("doesn't match instance type", "query", "-XPOST", "/1.0/virtual-machines", "-d", '{"source": {"alias": "box"}}'),
                                 ("key of containers only", "config", "set", "v1", "security.nesting=true"),
                                 ("key of virtual machines only", "config", "set", "c1", "security.csm=true"),
-                                ("Folders are not shared", *add, "disk", "pool=default", "source=folder", "path=/x"),
-                                ("Folders are not shared", *add, "disk", "source=/tmp", "path=/x"),
+                                ("Directories cannot be shared", *add, "disk", "pool=default", "source=folder", "path=/x"),
+                                ("Directories cannot be shared", *add, "disk", "source=/tmp", "path=/x"),
                                 ("Is a directory", *add, "disk", "source=/tmp"),
-                                ("no devices of type unix-char", *add, "unix-char", "path=/dev/null"),
+                                ("do not support devices of type unix-char", *add, "unix-char", "path=/dev/null"),
                                 ("type macvlan", *add, "nic", "nictype=macvlan", "parent=hub"),
-                                ("containers have folders only", "config", "device", "add", "c1", "x", "disk", "source=cloud-init:config")]:
+                                ("containers only support file system", "config", "device", "add", "c1", "x", "disk", "source=cloud-init:config")]:
             self.refused(why, *arguments)
         self.incus("project", "create", "few", "-c", "limits.virtual-machines=0", "-c", "features.images=false", "-c", "features.profiles=false")
         self.refused('instances of type "virtual-machine"', "init", "tiny", "no", "--project", "few")
@@ -262,7 +262,7 @@ class Machines(unittest.TestCase):
         self.incus("init", "split", "of-two", given="")
         self.assertEqual(self.yard.shown("of-two")["type"], "virtual-machine")
         subprocess.run(["qemu-img", "create", "-qf", "qcow2", "-F", "raw", "-b", f"{GUEST}/guest.raw", self.path("over.qcow2")], check=True)
-        self.refused("needs another file", "image", "import", f"{GUEST}/metadata.tar", self.path("over.qcow2"))
+        self.refused("depends on another file", "image", "import", f"{GUEST}/metadata.tar", self.path("over.qcow2"))
 
     def test_a_name_on_an_image_server_stands_for_the_disk(self) -> None:
         web = WebServer(self.yard.folder)
@@ -284,7 +284,7 @@ class Machines(unittest.TestCase):
         self.addCleanup(self.incus, "delete", "-f", "strict")
         wait_for(lambda: "Access Denied" in self.yard[0].unix().get("/1.0/instances/strict/console").body.decode("latin-1"), 120, 0.3)
         if not self.yard[0].unix().get("/internal/machines").json["kvm"]:
-            self.refused("takes no further processor", "config", "set", "strict", "limits.cpu=2")
+            self.refused("vCPUs cannot be added", "config", "set", "strict", "limits.cpu=2")
 
     def test_snapshots_backups_images_and_copies(self) -> None:
         """One more boot, of what has been through all of them."""

@@ -47,7 +47,7 @@ class Page(WithImage):
                 self.browser.picture(os.path.join(os.environ["MUSTER_PICTURES"], f"{name}-{width}-{scheme}.png"))
 
     def test_it_tells_of_the_cluster(self) -> None:
-        self.browser.wait_text("All is well")
+        self.browser.wait_text("The cluster is healthy")
         self.picture("overview")
         for name in ("n1", "n2", "n3"):
             self.assertIn(name, self.browser.text())
@@ -102,7 +102,7 @@ class Page(WithImage):
         self.browser.value("location.hash = '#/?again'")
         self.browser.wait_text("Replica on")
         self.browser.click("web")
-        self.browser.wait_text("Why there")
+        self.browser.wait_text("Placement")
 
     def test_the_keyboard_stays_where_it_is(self) -> None:
         self.browser.value("(window.before = document.querySelectorAll('tbody a')[1]).focus()")
@@ -134,7 +134,7 @@ class Page(WithImage):
         self.assertNotIn("web", self.browser.text())
         self.picture("bounded")
         self.browser.value("location.hash = '#/instance/default/web'")
-        self.browser.wait_text("does not let it see this")
+        self.browser.wait_text("has no permission to view this page")
         self.browser.click("Overview")
         self.browser.wait_text("1 of 1")
         self.assertNotIn("voters", self.browser.text())
@@ -170,7 +170,7 @@ class Page(WithImage):
         self.assertEqual(self.unix.get("/1.0/cluster/members/n2").metadata["status"], "Evacuated")
         self.picture("evacuated")
         self.browser.click("Restore", "n2")
-        self.browser.click("Restore", "Bring the instances of n2 back")
+        self.browser.click("Restore", "Move the evacuated instances back to n2")
         wait_for(is_as_before, 40)
         wait_for(lambda: self.status() == "Running", 40)
 
@@ -235,15 +235,15 @@ class Page(WithImage):
         for secret in held["metadata"]["fds"].values():
             self.addCleanup(WebSocket.unix(self.cluster[0].socket, f"/1.0/operations/{held['id']}/websocket?secret={secret}").close)
         self.browser.value("performance.clearResourceTimings(); location.hash = '#/instance/default/web/console'")
-        self.browser.click("Cancel", "Somebody else has the console")
+        self.browser.click("Cancel", "Another client is connected to the console")
         self.browser.wait_text("already connected")
         self.browser.value("new Promise(then => setTimeout(then, 1000))")  # behind the look that the page has planned
         self.assertEqual(self.browser.value("performance.getEntriesByType('resource').filter(e => e.name.includes('/console?')).length"), 1)
         self.browser.click("About")
-        self.browser.wait_text("Why there")
+        self.browser.wait_text("Placement")
         self.assertNotIn("already connected", self.browser.text())
         self.browser.click("Console")
-        self.browser.click("Take it over", "Somebody else has the console")
+        self.browser.click("Take over", "Another client is connected to the console")
         self.assertEqual(self.unix.get(f"/1.0/operations/{held['id']}/wait?timeout=10").metadata["status"], "Success")
 
     def test_strangers_see_no_cluster(self) -> None:

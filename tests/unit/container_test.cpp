@@ -354,8 +354,8 @@ BOOST_AUTO_TEST_CASE(ids_that_no_other_container_has) {
   for (const range_wish far : {range_wish{65536, 0}, {65536, 1400000}, {400001, {}}, {334465, {}}})
     BOOST_TEST(chosen(far, {}, {}) == "none");
   BOOST_TEST(choose_range(usual, {1000000, 65536}, {}, {}).error().detail ==
-             "Not enough uid/gid available for the container: it wants 65536 of its own; "
-             "/etc/subuid and /etc/subgid give root 65536 from 1000000 on");
+             "Not enough uid/gid available for the container: it needs 65536 isolated IDs; "
+             "/etc/subuid and /etc/subgid give root 65536 IDs starting at 1000000");
 }
 
 BOOST_AUTO_TEST_CASE(files_that_lie_by_other_ids) {

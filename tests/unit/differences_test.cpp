@@ -286,7 +286,7 @@ BOOST_FIXTURE_TEST_CASE(paths_may_be_longer_than_the_system_takes_at_once, two_t
   BOOST_TEST(replay(difference()).ok());
   BOOST_TEST(descend(to, 30, false));
   BOOST_TEST(descend(from, 401, true));
-  BOOST_TEST(list_trees({{"tree", from}}).error().detail.ends_with("400 deep in each other"));
+  BOOST_TEST(list_trees({{"tree", from}}).error().detail.ends_with("400 levels deep"));
   BOOST_TEST(remove_below(AT_FDCWD, above));
 }
 // NOLINTEND(misc-const-correctness)

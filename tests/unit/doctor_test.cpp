@@ -195,7 +195,7 @@ BOOST_AUTO_TEST_CASE(without_ping_only_a_small_route_mtu_is_a_result) {
 BOOST_AUTO_TEST_CASE(tunnels_are_judged_by_the_probes_of_musterd) {
   seen.cluster.are_tunnels_probed = false;
   BOOST_TEST(level_of(seen, "tunnels") == "unchecked");
-  seen.cluster.tunnel_warnings = {"no answer comes by UDP from 10.0.0.2, port 8444: a firewall"};
+  seen.cluster.tunnel_warnings = {"no UDP response from 10.0.0.2, port 8444: a firewall"};
   BOOST_TEST(finding_of(seen, "tunnels")
                  .fix.starts_with("nft insert rule inet filter input udp dport 8444 accept"));
 }

@@ -124,8 +124,8 @@ BOOST_AUTO_TEST_CASE(metadata_that_cannot_be_read_says_where) {
   const folder at;
   const std::pair<std::string, std::string> cases[] = {
       {"architecture: x86_64\nproperties:\n\tos: tiny\n",
-       "line 3: it begins with a tab: only blanks can be there"},
-      {"architecture: x86_64\ncreation_date: yesterday\n", "line 2: the value is of another kind"},
+       "line 3: the line begins with a tab: indent with spaces"},
+      {"architecture: x86_64\ncreation_date: yesterday\n", "line 2: the value has the wrong type"},
   };
   for (const auto& [text, why] : cases) {
     const auto m = read(at, text);

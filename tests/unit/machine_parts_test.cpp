@@ -173,7 +173,7 @@ BOOST_AUTO_TEST_CASE(machines_go_to_members_with_kvm) {
   what.without_machines = {member_id{1}};
   what.emulating = {member_id{2}};
   BOOST_TEST(told(place(members, what)) ==
-             "n3: the only one left; n1: runs no virtual machines; n2: no KVM");
+             "n3: the only remaining candidate; n1: cannot run virtual machines; n2: no KVM");
 }
 
 BOOST_AUTO_TEST_CASE(a_connection_that_takes_nothing_holds_up_no_other_and_loses_nothing) {

@@ -125,7 +125,7 @@ BOOST_AUTO_TEST_CASE(a_network_that_others_have_changed_is_built_again) {
   const auto all = log.state.all<warning>();
   BOOST_REQUIRE(all.size() == 1U);
   BOOST_TEST(all[0].type == state::mended_network);
-  BOOST_TEST(all[0].message == "it was gone; it was made again");
+  BOOST_TEST(all[0].message == "it was gone; it was restored");
   BOOST_CHECK(all[0].status == warning_status::resolved);
 }
 

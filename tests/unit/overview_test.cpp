@@ -34,9 +34,9 @@ BOOST_AUTO_TEST_CASE(each_fault_is_a_reason) {
   const std::pair<void (*)(seen_cluster&), const char*> faults[]{
       {[](seen_cluster& c) { c.members[2].is_reachable = false; }, "n3: cannot be reached"},
       {[](seen_cluster& c) { c.members[2].is_condemned = true; },
-       "n3: its state is wrong and being replaced"},
+       "n3: its state has diverged and is being replaced"},
       {[](seen_cluster& c) { c.members[2].role = "joining"; }, "n3: is joining"},
-      {[](seen_cluster& c) { c.members[2].status = "Offline"; }, "n3: is back and catches up"},
+      {[](seen_cluster& c) { c.members[2].status = "Offline"; }, "n3: is back and catching up"},
       {[](seen_cluster& c) {
          c.members[2].status = "Blocked";
          c.members[2].message = "Needs updating to newer version";

@@ -146,7 +146,7 @@ BOOST_AUTO_TEST_CASE(what_an_instance_says_counts_before_its_project) {
   wish = replica_wish_of(w.state, i);
   BOOST_TEST(wish.count == 1U);
   BOOST_TEST(wish.interval_ms == 5000U);
-  BOOST_TEST(wish.barred_by == "its device \"logs\" shows files of its server");
+  BOOST_TEST(wish.barred_by == "its device \"logs\" uses a host path");
   for (const char* wrong : {"4s", "4", "2d", "x", "", "-5"})
     BOOST_TEST(!replica_interval_ms(wrong));
 }

@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(fewest_instances_then_the_lowest_id) {
   const auto f = of({online(1), online(2), online(3), online(4)}, {2, 1, 1, 4});
   const auto p = place(f, {});
   BOOST_CHECK(p.chosen == member_id{2});
-  BOOST_TEST(told(p) == "n2: first of the best; n3: as good; n1: 1 more; n4: 3 more");
+  BOOST_TEST(told(p) == "n2: first among equals; n3: equally suitable; n1: 1 more; n4: 3 more");
   BOOST_CHECK(!place({}, {}).chosen);
 }
 
@@ -75,7 +75,7 @@ const std::vector<row>& rows() {
        "not in a group of the project", true},
       {"architecture", [](host& h, wish& w) { w.architecture = "x86_64", h.architecture = "arm"; },
        "architecture", false},
-      {"pool", [](host&, wish& w) { w.takes.pool = "other"; }, "its storage pool is not there",
+      {"pool", [](host&, wish& w) { w.takes.pool = "other"; }, "its storage pool is not available",
        false}};
   return all;
 }

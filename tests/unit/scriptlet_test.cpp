@@ -226,7 +226,7 @@ BOOST_AUTO_TEST_CASE(attacks_hurt_only_themselves) {
   const std::string deep(30'000, '(');
   const auto refused = c.runs.check("x = " + deep + "1" + std::string(deep.size(), ')'));
   BOOST_REQUIRE(!refused);
-  BOOST_TEST(refused.error().detail == "it needs too much memory or is nested too deeply");
+  BOOST_TEST(refused.error().detail == "the scriptlet needs too much memory or is nested too deeply");
   BOOST_TEST(c.run("set_target('n1')") == "n1");
 }
 

@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(what_is_wrong_is_said_as_incus_says_it) {
   const std::pair<string_map, std::string> cases[] = {
       {{{"bogus.key", "a"}}, "cannot set 'bogus.key' to 'a': unknown key"},
       {{{"a", "b"}, {"c", "d"}, {"e", "f"}}, "unknown key (and 2 more errors)"},
-      {{{"user.\u237e", "a"}}, "names of keys are"},
+      {{{"user.\u237e", "a"}}, "key names may contain"},
       {{{"cluster.max_voters", "4"}}, "Value must be an odd number equal to or higher than 3"},
       {{{"cluster.max_voters", "x"}}, "Value is not a number"},
       {{{"cluster.max_standby", "6"}}, "Value must be between 0 and 5"},

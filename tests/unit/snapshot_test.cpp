@@ -161,7 +161,7 @@ BOOST_AUTO_TEST_CASE(a_fetch_goes_on_behind_each_chunk) {
     BOOST_TEST(t.asked.size() == t.chunks() - kept);
     BOOST_TEST(t.manifests == 1);
     BOOST_TEST(t.log.back() ==
-               "a snapshot goes on: " + std::to_string(kept) + " of 6 chunks are here");
+               "resuming the Raft snapshot transfer: " + std::to_string(kept) + " of 6 chunks received");
     t.check_received();
   }
 }
@@ -209,7 +209,7 @@ BOOST_AUTO_TEST_CASE(another_snapshot_begins_anew) {
   t.manifest = t.made('z');  // the other has dropped the first, or is another
   BOOST_REQUIRE(t.run().ok());
   BOOST_TEST(t.manifests == 2);
-  BOOST_TEST(t.log.back() == "a snapshot begins: 0 of 6 chunks are here");
+  BOOST_TEST(t.log.back() == "starting a Raft snapshot transfer: 0 of 6 chunks received");
   t.check_received();
 }
 

@@ -32,7 +32,7 @@ BOOST_AUTO_TEST_CASE(values_come_to_their_places) {
       {"a{# {{ instance.name }} #}b", "ab"},
       {"{{ instance.name|upper }} {{ nothing|default:\"x\" }} {{ \"A\"|lower|safe }}", "C1 x a"},
       {"{{ instance.name == \"c1\" }} {{ 1 != 1 }} {{ not nothing }}", "True False True"},
-      {"{{ \"a \\\" }}\" }}", "! a text is not closed"},
+      {"{{ \"a \\\" }}\" }}", "! a string is not closed"},
   };
   for (const auto& [text, wanted] : cases) BOOST_TEST(shown(text) == wanted);
 }

@@ -146,10 +146,10 @@ void core_marks::compare_refusals(const raft::output& out, std::size_t refused_b
   for (auto i = refused_before; i < out.refused.size(); ++i) {
     const auto& why = out.refused[i].why.detail;
     if (contains(why, "has not caught up")) met.hit(mark::refused_not_caught_up);
-    if (contains(why, "change is under way")) met.hit(mark::refused_change_in_flight);
+    if (contains(why, "change is in progress")) met.hit(mark::refused_change_in_flight);
     if (contains(why, "entry of its term yet")) met.hit(mark::refused_too_early);
-    if (contains(why, "waits to be committed")) met.hit(mark::refused_uncommitted_bytes);
-    if (contains(why, "being handed over")) met.hit(mark::refused_handing_over);
+    if (contains(why, "waiting to be committed")) met.hit(mark::refused_uncommitted_bytes);
+    if (contains(why, "leadership transfer")) met.hit(mark::refused_handing_over);
   }
 }
 

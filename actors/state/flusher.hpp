@@ -8,12 +8,12 @@
 namespace muster::state {
 
 struct flush_for {
-  raft::raft_handle whom;  ///< is told when the state is on disk
+  raft::raft_handle whom;  ///< is notified when the state is on disk
 };
 struct flush_if_calm {};
 
-/// Puts the state on disk while the applier goes on: when it is told to, and when few writes come
-/// and many wait, since rows take memory until then. Runs detached.
+/// Flushes the state to disk while the applier continues: on request, and when the write rate is
+/// low and many writes are unflushed, since those take memory. Runs detached.
 caf::behavior flusher(caf::event_based_actor* self, const std::shared_ptr<state_holder>& holder,
                       const std::string& data_dir, const raft::stop_member& stop);
 

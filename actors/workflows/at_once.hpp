@@ -10,9 +10,9 @@ namespace muster::workflows {
 
 inline std::size_t cpus() { return std::max(1U, std::thread::hardware_concurrency()); }
 
-/// Work on many things that do not wait for each other: `begin` gives what does one of them, by its
-/// number, for each of the new threads that share them. Ends when all is done; what one throws is
-/// thrown here.
+/// Runs `count` independent tasks on up to `threads_max` new threads, and waits for all. `begin` is
+/// called for each thread and returns the function that runs a task by its index. An exception from
+/// a task is rethrown here.
 inline void at_once(std::size_t count, std::size_t threads_max,
                     const std::function<std::function<void(std::size_t)>()>& begin) {
   std::atomic<std::size_t> next{0};

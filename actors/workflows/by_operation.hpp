@@ -6,7 +6,7 @@
 
 namespace muster::workflows {
 
-/// What belongs to operations of this member that wait for WebSockets, or have them. Thread-safe.
+/// Holds a value for each local operation that awaits or has WebSocket connections. Thread-safe.
 template <class T>
 class by_operation {
 public:

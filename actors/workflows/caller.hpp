@@ -9,7 +9,7 @@ namespace muster::workflows {
 
 using clock = std::chrono::steady_clock;
 
-/// For whom work is done. The work outlives the request that has asked for it.
+/// The client on whose behalf work is done. The work outlives the request that started it.
 struct caller {
   requestor who;
   std::string trace;
@@ -24,13 +24,13 @@ struct caller {
   [[nodiscard]] caller for_rollback() const {
     return {{who.username, who.protocol, who.address, principal_kind::system}, trace, until};
   }
-  /// When a step ends that may take `most`.
+  /// Returns the deadline of a step that may take `most`, capped by the caller's deadline.
   [[nodiscard]] clock::time_point end_of(clock::duration most) const {
     return std::min(until, clock::now() + most);
   }
 };
 
-/// The cluster's own work, which nobody has asked for.
+/// Returns the caller for work that the cluster starts by itself.
 inline caller the_cluster(std::string trace) { return {automatic_requestor(), std::move(trace)}; }
 
 }  // namespace muster::workflows

@@ -14,25 +14,26 @@ struct placement_request;
 class meetings;
 class replica_board;
 
-/// What workflows are made of. All outlive them.
+/// The dependencies of workflows. All of them outlive the workflows.
 struct services {
   node::node& server;
-  row_bell& rows;  ///< rings when pools, networks or what is left of them change
+  row_bell& rows;  ///< signals changes of pools, networks or their leftovers
   instances::instances_handle instances;
   scheduler::scheduler_handle scheduler;
   images::fetcher& images;
   std::shared_ptr<instances::instance_driver> driver;
-  /// Calls once all image files that were to be dropped before are.
+  /// Calls the callback once all image files already due for deletion have been deleted.
   std::function<void(std::function<void()>)> when_files_dropped;
   std::function<void(const std::string& level, const std::string& line)> log;
-  /// `instances.placement.scriptlet`: the member that it sets; none: it leaves the choice.
+  /// Runs `instances.placement.scriptlet`. Returns the member that it chose, or none if it leaves
+  /// the choice to the scheduler.
   std::function<result<member_id>(const state_view&, const placement_request&)> choose_by_script;
-  /// Blocks until networks here are what the records say, or have warnings. False: not in time.
+  /// Blocks until the local networks match the records or have warnings. Returns false on timeout.
   std::function<bool(const networks::follow_scope&)> follow_networks;
 };
 
-/// What the cluster does when somebody, or its leader, wants something: workflows are functions on
-/// it, with a `caller`. Thread-safe.
+/// The environment of workflows: functions that carry out the request of a client or of the leader,
+/// given a context and a `caller`. Thread-safe.
 class context {
 public:
   explicit context(services with);
@@ -58,7 +59,7 @@ public:
 
   // --- records, instances and operations of this member
   [[nodiscard]] result<outcome> submit(const caller& by, command_body body) const;
-  /// Has this member's instances actor do something, and waits for it.
+  /// Sends an order to this member's instances actor and waits for the result.
   [[nodiscard]] status order(const caller& by, const row_key& of,
                              instances::orders::any what) const;
   [[nodiscard]] node::operation new_operation(std::string description,
@@ -67,48 +68,51 @@ public:
   result<node::operation> begin(node::operation what,
                                 std::function<status(node::operations::handle&)> work,
                                 std::function<void()> on_cancel = {}) const;
-  /// People find its files by its name: links are made, or removed if it is gone.
+  /// Creates the links that let users find an object's files by name, or removes them if the object
+  /// is deleted.
   void show_files_of(const std::string& project, const std::string& url) const;
 
-  /// Operations that other servers may connect to.
+  /// Returns the operations that other servers may connect to.
   [[nodiscard]] meetings& meeting_places() const { return *meetings_; }
 
-  /// How replicas stand, with this member as their owner or holder.
+  /// Returns the status of the replicas for which this member is the owner or a replica member.
   [[nodiscard]] replica_board& replicas() const { return *replicas_; }
 
   // --- other members
-  /// Members that can be reached now.
+  // Returns the members that are reachable now.
   [[nodiscard]] std::set<member_id> online() const { return with_.server.online(); }
   [[nodiscard]] std::vector<member> others_online(const state_view& s) const;
-  /// GETs this of all other members that are online, at the same time. Bodies of the answers with
-  /// 200; who does not answer in time is left out.
+  /// Sends a GET to all other online members in parallel, and returns the bodies of the responses
+  /// with status 200. Members that time out are left out.
   [[nodiscard]] std::vector<std::string> ask_others(
       const state_view& s, const std::string& target,
       std::chrono::seconds within = std::chrono::seconds(1)) const;
-  /// The same of some members, each with its own target: what each answers with 200, in their
-  /// order.
+  /// Sends a GET with its own target to each given member. Returns the bodies of the responses with
+  /// status 200, in the order of `all`.
   [[nodiscard]] std::vector<std::optional<std::string>> ask_each(
       const std::vector<member>& all, const std::function<std::string(const member&)>& target,
       clock::time_point deadline) const;
-  /// Waits until what was written here is in force on every other member that is online, so that
-  /// who is asked next makes no difference. Blocks; rare changes only.
+  /// Waits until every other online member has applied this member's writes, so that the next
+  /// request may go to any member. Blocks; use it for rare changes only.
   void seen_everywhere() const;
-  /// The same, and rules, forwards and ways of networks are in force there and here. Blocks.
-  /// Gives names of members that are online and have not confirmed it: see networks/in_force.hpp.
+  /// Like `seen_everywhere`, but also waits until network rules, forwards and routes are in effect
+  /// on all those members and this one. Blocks. Returns the names of the online members that have
+  /// not confirmed: see networks/in_force.hpp.
   [[nodiscard]] std::vector<std::string> networks_follow(
       const networks::follow_scope& scope = {}) const;
   [[nodiscard]] bool follow_networks_here(const networks::follow_scope& scope = {}) const {
     return with_.follow_networks(scope);
   }
-  /// Waits until no role is on the move and every member that is online shows them so. Blocks.
+  /// Waits until no role change is in progress and every online member shows the result. Blocks.
   void roles_rest() const;
-  /// On the leader: whether they rest, within a second.
+  /// On the leader: returns whether the roles settle within a second.
   [[nodiscard]] bool wait_for_roles(log_index index) const;
-  /// On the leader: whether all that are online have applied the entry, within a second.
+  /// On the leader: returns whether all online members apply the entry within a second.
   [[nodiscard]] bool wait_until_applied(log_index index) const;
 
 private:
-  /// Until the leader answers `target` with 200, or `here` is true on it. False: there is none.
+  /// Waits until the leader answers `target` with 200, or until `here` is true if this member
+  /// leads. Returns false if there is no leader.
   bool ask_leader(const std::string& target, const std::function<bool()>& here,
                   clock::time_point deadline) const;
   [[nodiscard]] std::map<std::string, std::string> ask_until_answered(
@@ -120,7 +124,8 @@ private:
   std::unique_ptr<replica_board> replicas_;
 };
 
-/// An operation on an instance. @param url of what else it is about, as one of `kind`
+/// Builds an operation on an instance.
+/// @param url a further resource of the operation, of type `kind`
 node::operation operation_about(const context& ctx, const state_view& s, const instance& i,
                                 const char* description, const char* kind = "",
                                 std::string url = {});

@@ -4,10 +4,10 @@
 
 namespace muster::state {
 
-/// Custom volumes of an instance go along when its files go to another member, or nothing changes.
-/// Asked while it still has its owner.
-/// @param folders of them, as in `carry_instance`
-/// @param must_go else it finds what that member has of the same name
+/// Moves an instance's custom volumes with its files to another member, or changes nothing. Call it
+/// before the instance's owner changes.
+/// @param folders the volumes' directories, as in `carry_instance`
+/// @param must_go false: the instance may use the target's volumes of the same names instead
 /// @errors errc::changed, errc::conflict
 status carry_volumes(transaction& tx, const requestor& who, const instance& i, member_id to,
                      const string_map& folders, bool must_go);

@@ -8,7 +8,7 @@
 /// ACL rules as typed values, and the limits on their size. Pure.
 namespace muster::state {
 
-/// In the order in which rules count.
+/// Listed in order of precedence.
 enum class acl_action : unsigned char { drop, reject, allow };
 /// Reads "allow-stateless" as `allow`.
 std::optional<acl_action> parse_acl_action(std::string_view text);

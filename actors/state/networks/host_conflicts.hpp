@@ -5,7 +5,7 @@
 /// Checks that keep networks away from the addresses, routes and ports of the members. Pure.
 namespace muster::state {
 
-/// Why the members cannot route the subnet to a network; empty if they can.
+/// Returns why the members cannot route the subnet to a network; empty if they can.
 std::string route_conflict(const std::vector<member_host>& hosts, const net::prefix& subnet);
 
 /// Checks the subnets and routes that a change adds to a network. @errors errc::bad_request

@@ -3,7 +3,7 @@
 #include "schemas/net/ports.hpp"
 #include "schemas/state_view.hpp"
 
-/// What the log knows of the members' hosts, as typed values. Pure.
+/// The members' host reports in the cluster state, as typed values. Pure.
 namespace muster::state {
 
 /// A socket that a service of the host, or muster itself, listens at.
@@ -33,9 +33,9 @@ struct member_host {
 };
 
 std::vector<member_host> member_hosts(const state_view& s);
-/// The host part of "host:port", without brackets.
+/// Returns the host part of "host:port", without brackets.
 std::string host_part(const std::string& address);
-/// The form in which a report lists a socket.
+/// Formats a listening socket as a host report lists it.
 std::string listener_text(net::transport protocol, const net::address& address, unsigned port);
 
 /// The names of the online members that answer for a listen address: its owner, or the members

@@ -1,22 +1,23 @@
 #pragma once
 #include "schemas/records.hpp"
 
-/// Keys `volatile.*` of an instance: the server's own notes lie where users write.
+/// Classifies the `volatile.*` keys of an instance, which the server stores among the user's keys.
 namespace muster::state {
 
 enum class note : unsigned char {
-  none,       ///< no note, or one that users may write, as in Incus
-  of_files,   ///< goes where its files go: to copies and snapshots, and back
-  of_itself,  ///< of this one instance as it is now
-  unknown,    ///< the server writes none by that name
+  none,       ///< not volatile, or writable by users, as in Incus
+  of_files,   ///< follows the files to copies, snapshots and restores
+  of_itself,  ///< describes only this instance in its current state
+  unknown,    ///< the server writes no key of this name
 };
 note note_in(std::string_view key);
-/// Fingerprint of the image that an instance began with; noted where it was another server's.
+/// Fingerprint of the image that an instance was created from, if the image was another server's.
 constexpr const char* base_image_key = "volatile.base_image";
-/// Whether a note means the same on another server. What is no note does.
+/// Returns whether a key keeps its meaning on another server. All non-volatile keys do.
 bool means_the_same_elsewhere(std::string_view key);
 
-/// The instance with what a snapshot has kept of it. What is noted of itself stays, and the pool.
+/// Returns the instance `now` restored to the snapshot `then`. It keeps its `of_itself` keys and
+/// its pool.
 instance restored(instance now, const instance& then);
 
 }  // namespace muster::state

@@ -3,8 +3,9 @@
 
 namespace muster::state {
 
-/// Why a change cannot be, in words for who asks: a client with bounds hears no names and limits of
-/// projects that it does not see. @param of the project that the reason lies in
+/// Returns a refusal as the requestor may see it: a restricted client learns no names or limits of
+/// projects that it cannot access.
+/// @param of the project that causes the refusal
 status as_told_to(const state_view& s, const requestor& who, project_id of, status refused);
 
 }  // namespace muster::state

@@ -1,14 +1,14 @@
 #pragma once
 #include "actors/state/rules/rules.hpp"
 
-/// What members of the first release decide. Until the last of them is upgraded everybody decides
-/// so: the same rows, refusals and order.
+/// The rules of the first release. All members apply them until the last one is upgraded, so that
+/// all produce the same records and refusals in the same order.
 namespace muster::state {
 
-/// Rules of a table in a cluster that acts at this level.
+/// Returns the rules of a table in a cluster that acts at this level.
 const table_rules& rules_at(std::uint32_t level, table where);
 
-/// Names that the first release takes.
+/// Returns whether the first release accepts the name.
 bool was_valid_name(std::string_view name);
 
 }  // namespace muster::state

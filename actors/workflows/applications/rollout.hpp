@@ -22,7 +22,7 @@ public:
   explicit rollout(const context& ctx) : ctx_(ctx) {}
 
   void reconcile(const profile& p, const application_settings& settings);
-  /// Returns whether nothing but a change of the records can give it work.
+  /// Returns whether the rollout is idle until the records change.
   [[nodiscard]] bool waits_for_change() const { return lacks_image_; }
   /// Raises the application's warning, or resolves it if the text is empty.
   void report(const profile& p, const std::string& text);
@@ -45,11 +45,11 @@ private:
   std::future<status> step_;
   clock::time_point not_before_;
   std::string step_failure_;
-  std::size_t failed_steps_ = 0;  ///< in a row
-  bool adds_last_good_ = false;   ///< what the step under way does
+  std::size_t failed_steps_ = 0;  ///< consecutive failures
+  bool adds_last_good_ = false;   ///< the current step adds a replica of the last good revision
   bool lacks_last_good_ = false;  ///< a replica of the last good revision could not be created
-  bool lacks_image_ = false;      ///< and the warning about that is raised
-  std::string version_;           ///< that these fields are about
+  bool lacks_image_ = false;      ///< the image is missing, and the warning is raised
+  std::string version_;           ///< the version that these fields describe
   std::map<std::pair<object_id, std::uint64_t>, clock::time_point> serving_since_;
   std::map<object_id, clock::time_point> awaited_since_;
 };

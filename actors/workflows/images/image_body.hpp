@@ -6,18 +6,20 @@
 
 namespace muster::workflows {
 
-/// The body that an image comes in: one file as it is, or those of metadata and root in a form.
+/// Reads the body of an image upload: a single file, or a multipart form with the metadata and the
+/// root file system.
 class image_body {
 public:
-  /// Both live longer.
+  /// Both arguments must outlive this object.
   image_body(const std::string& content_type, storage::image_upload& into);
   image_body(const image_body&) = delete;
   image_body& operator=(const image_body&) = delete;
   /// @errors errc::bad_request, errc::too_large, errc::unavailable
   status take(std::string_view part) { return form_ ? form_->take(part) : into_.take(part); }
-  /// That was all. @errors errc::bad_request if it was not
+  /// Ends the body.
+  /// @errors errc::bad_request if it is incomplete
   [[nodiscard]] status end() const;
-  /// Of the second file, as its sender calls it.
+  /// Returns the sender's name for the second file.
   [[nodiscard]] const std::string& file_name() const { return file_name_; }
 
 private:

@@ -2,29 +2,32 @@
 #include "actors/workflows/images/image_adding.hpp"
 #include "actors/workflows/images/remote/remote_image.hpp"
 
-/// Images that come from other servers.
+/// Downloads images from other servers.
 namespace muster::workflows {
 
-/// Whether a server that somebody has named may be this machine. @param is_trusted it was nobody
-/// with bounds: those reach the addresses of members only, as they do anyway
+/// Returns whether the image server at `url` is allowed to be this host.
+/// @param is_trusted an unrestricted client named the server. Restricted clients may reach only the
+/// members' addresses, which they reach anyway
 bool may_be_near(const context& ctx, bool is_trusted, const std::string& url);
-/// What the project and the server say of it. @param in project that it is wanted for
+/// Completes an image request with the project's and the server's settings.
+/// @param in the project that the image is for
 void fill_in(const context& ctx, const caller& by, project_id in, image_quest& quest);
-/// Of names, those of profiles that there are for that project.
+/// Returns those of `names` that are existing profiles for the project.
 std::vector<std::string> known_profiles(const state_view& s, project_id in,
                                         std::vector<std::string> names);
 
-/// A new image comes from another server. Blocks.
+/// Downloads a new image from another server. Blocks.
 status bring_image(const context& ctx, const caller& by, const remote_image& from,
                    const image_wish& w, node::operations::handle& h);
-/// The same; of one that is here already it is done what else is wished for it. Blocks.
+/// Downloads an image from another server. If the image exists already, only applies the rest of
+/// the request. Blocks.
 status copy_image(const context& ctx, const caller& by, const remote_image& from,
                   const image_wish& w, node::operations::handle& h);
-/// The same from an OCI registry.
+/// Like `copy_image`, but pulls from an OCI registry.
 status copy_from_registry(const context& ctx, const caller& by, const image_quest& quest,
                           image_wish w, node::operations::handle& h);
-/// The file of an instance's image comes to this member, and its record to the project if it has
-/// none: from other members, else from the server that `quest` names. Blocks.
+/// Ensures that this member has the file of an instance's image, and the project its record.
+/// Fetches from other members, or else from the server that `quest` names. Blocks.
 /// @param in the instance's project
 status ensure_image(const context& ctx, const caller& by, const image_quest& quest, project_id in,
                     const std::string& fingerprint, node::operations::handle& h);

@@ -15,17 +15,18 @@ namespace muster::workflows {
 
 class context;
 
-/// What is due about images: newer versions come, and what was kept for instances and has not been
-/// used for long goes.
+/// Periodic image maintenance: downloads newer versions, and deletes cached images that have long
+/// been unused.
 struct refresher_settings {
   std::function<bool()> leads;
   std::function<std::vector<image>()> all;
   std::function<bool(const image&)> is_unused;
-  std::function<std::chrono::hours(const image&)> period;  ///< between two looks; 0: none
-  /// They go. Does not wait for that.
+  std::function<std::chrono::hours(const image&)> period;  ///< update interval; 0: no updates
+  /// Starts deleting the images, without waiting.
   std::function<void(std::vector<image>)> remove;
-  /// Newer versions of them are looked for and brought, on another thread: that may take hours.
-  /// @param then called once, when it is done. False: not begun
+  /// Checks for newer versions of the images and downloads them on another thread, since that may
+  /// take hours. Returns false if the update did not start.
+  /// @param then called once, when the update is done
   std::function<bool(std::vector<image>, std::function<void()> then)> update;
   raft::stop_member stop;
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
@@ -33,7 +34,7 @@ struct refresher_settings {
 
 /// A minute has passed.
 struct look_at_images {};
-/// Looks for newer versions of all images now. Answered when that is done.
+/// Requests an immediate update of all images. Answered when the update is done.
 struct update_images {};
 struct images_updated {};
 using refresher_handle =
@@ -41,20 +42,21 @@ using refresher_handle =
                      caf::reacts_to<images_updated>>;
 
 struct refresher_state {
-  /// When it was looked for last. Not behind `is_busy`: CAF offers the actor's address to the first
-  /// member, and a flag would take it.
+  /// Time of each image's last update check. Must precede `is_busy`: CAF offers the actor's address
+  /// to the first member, and a flag would accept it.
   std::map<row_key, std::chrono::steady_clock::time_point> seen;
   bool is_busy = false;
-  std::vector<caf::typed_response_promise<bool>> waiting;  ///< for what runs now
-  std::vector<caf::typed_response_promise<bool>> next;     ///< for what is to begin then
+  /// Requests that the running update answers.
+  std::vector<caf::typed_response_promise<bool>> waiting;
+  std::vector<caf::typed_response_promise<bool>> next;  ///< requests for the next update
   static inline const char* name = "image refresher";
 };
 
-/// Works while this member leads; another leader goes on with what is left.
+/// Maintains images while this member leads. A new leader continues the remaining work.
 refresher_handle::behavior_type image_refresher(
     refresher_handle::stateful_pointer<refresher_state> self, refresher_settings with);
 
-/// What the refresher of a running member is made of.
+/// Returns the refresher's settings for a running member.
 refresher_settings refresher_of(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows

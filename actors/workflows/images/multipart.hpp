@@ -7,7 +7,7 @@
 
 namespace muster::workflows {
 
-/// Takes a multipart/form-data body apart while it comes: nothing but the head of a part is kept.
+/// Parses a multipart/form-data body as a stream. Only the headers of a part are buffered.
 class multipart_reader {
 public:
   struct sink {
@@ -15,12 +15,13 @@ public:
     std::function<status(std::string_view)> take;
   };
   static bool is_multipart(std::string_view content_type);
-  /// @param content_type names what lies between the parts
+  /// @param content_type contains the boundary between the parts
   multipart_reader(std::string_view content_type, sink to);
 
   /// @errors errc::bad_request, errc::too_large, and those of the sink
   status take(std::string_view part);
-  /// That was all. @errors errc::bad_request if it was not
+  /// Ends the body.
+  /// @errors errc::bad_request if it is incomplete
   [[nodiscard]] status end() const;
 
 private:
@@ -31,7 +32,7 @@ private:
   std::string between_;  ///< line break, dashes and boundary
   sink to_;
   place at_ = place::before;
-  std::string kept_{"\r\n"};  ///< what comes first may have no line before it
+  std::string kept_{"\r\n"};  ///< the first boundary may lack a preceding line break
 };
 
 }  // namespace muster::workflows

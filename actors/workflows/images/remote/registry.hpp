@@ -2,27 +2,29 @@
 #include "actors/workflows/images/image_adding.hpp"
 #include "actors/workflows/images/remote/remote_image.hpp"
 
-/// Images of OCI registries, by skopeo and umoci. Their fingerprint is known only when they are
-/// here; what says whether they are is the digest of their manifest.
+/// Pulls images from OCI registries with skopeo and umoci. The fingerprint is known only after the
+/// pull, so the manifest digest identifies images that are already present.
 namespace muster::workflows {
 
 inline bool is_of_registry(const image_origin& from) { return from.protocol == "oci"; }
-/// As others may see it.
+/// Returns the server's URL without the password, for display.
 std::string without_password(const std::string& server);
 
 struct pulled_image {
   image row;
   bool is_new = false;
 };
-/// What the name stands for now is in the wish's project then. One pull at a time on a member, and
-/// no layer twice. Blocks. @errors errc::forbidden: clients with bounds may not ask that registry
+/// Pulls the image that the name currently refers to into the project of `w`. A member runs one
+/// pull at a time, and downloads no layer twice. Blocks.
+/// @errors errc::forbidden: restricted clients may not use that registry
 result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
                                         const image_quest& quest, image_wish w,
                                         node::operations::handle& h);
-/// The same for an instance: while the registry is away, the newest that it has given will do.
+/// Pulls an image for an instance. If the registry is unreachable, uses the newest image pulled
+/// from it.
 result<image> pull_for_instance(const context& ctx, const caller& by, const image_quest& quest,
                                 project_id where, node::operations::handle& h);
-/// Layers that no image has any more.
+/// Deletes the layers that no image uses any more.
 void drop_unused_layers(const context& ctx);
 
 }  // namespace muster::workflows

@@ -5,33 +5,35 @@
 
 namespace muster::workflows {
 
-/// Which image of which server is wanted.
+/// A request for an image from a remote server.
 struct image_quest {
-  image_origin from;  ///< alias: its name there, or a fingerprint
+  image_origin from;  ///< alias: the name on that server, or a fingerprint
   std::string secret;
   std::string project;
-  bool is_near = false;        ///< the server may be this machine
-  std::string architecture{};  ///< of images whose name says none; empty: this machine's
+  bool is_near = false;        ///< the server is allowed to be this host
+  std::string architecture{};  ///< used if the name has none; empty: this host's
   web_proxy by{};
-  bool of_machine = false;  ///< where a name stands for an image of each type
+  bool of_machine = false;  ///< selects the VM image if the name has both types
 };
-/// What a request's "source" asks for. @errors errc::bad_request
+/// Parses the "source" field of a request.
+/// @errors errc::bad_request
 result<image_quest> read_quest(const json_object& source);
 
 /// An image as its server describes it.
 struct remote_image {
   web_server at;
-  std::vector<std::string> files;  ///< targets: one, or those of metadata and root
+  std::vector<std::string> files;  ///< request targets: one file, or metadata and rootfs
   image what;
 };
-/// Asks the server. Blocks for some seconds. @errors errc::bad_request for what is not supported,
-/// errc::unavailable, errc::not_found
+/// Looks the image up on its server. Blocks for some seconds.
+/// @errors errc::bad_request for unsupported requests, errc::unavailable, errc::not_found
 result<remote_image> find_remote_image(const image_quest& quest);
-/// @param go_on asked with the bytes that have come; false ends it
+/// Downloads the image's files into `into`.
+/// @param go_on called with the number of bytes received; false cancels the download
 status download_image(const remote_image& from, storage::image_upload& into,
                       const std::function<bool(std::uint64_t)>& go_on);
 
-/// For `find_remote_image`: servers that publish lists of files.
+/// Implements `find_remote_image` for simplestreams servers.
 result<remote_image> find_in_streams(const web_server& at, const std::string& name,
                                      const std::string& architecture, bool of_machine);
 

@@ -5,17 +5,18 @@
 #include <string>
 #include <string_view>
 
-/// What the keys `core.proxy_*` say.
+/// The values of the `core.proxy_*` keys.
 namespace muster::workflows {
 
 struct web_proxy {
   std::string url;      ///< http://[USER:PASSWORD@]HOST[:PORT]; empty: there is none
-  std::string ignored;  ///< hosts, domains and IPv4 subnets that are asked directly; *: all
+  std::string ignored;  ///< hosts, domains and IPv4 subnets that bypass it; *: all
 };
 
-/// None: the address is damaged.
+/// Parses a proxy URL. Returns nothing if it is malformed.
 std::optional<tls::http_proxy> read_proxy(std::string_view url);
-/// By which a server is asked; none: directly, as everything on this machine is.
+/// Returns the proxy for a server, or nothing for a direct connection. Servers on this host are
+/// always reached directly.
 std::optional<tls::http_proxy> proxy_for(const web_proxy& all, const std::string& host_port);
 
 }  // namespace muster::workflows

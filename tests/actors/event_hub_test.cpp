@@ -63,7 +63,7 @@ struct heard_hub {
 
 BOOST_AUTO_TEST_SUITE(event_hub_actor)
 
-BOOST_AUTO_TEST_CASE(each_hears_what_it_wants_until_it_leaves) {
+BOOST_AUTO_TEST_CASE(listener_gets_only_its_event_types_until_it_unsubscribes) {
   heard_hub h;
   h.make("p0");
   const auto all = h.come(1, wish_of(kind::lifecycle), h.last());
@@ -80,7 +80,7 @@ BOOST_AUTO_TEST_CASE(each_hears_what_it_wants_until_it_leaves) {
   BOOST_TEST(h.who->all() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(who_comes_back_misses_nothing) {
+BOOST_AUTO_TEST_CASE(reconnecting_listener_misses_no_event) {
   heard_hub h;
   h.make("p0");
   const auto seen = h.last();
@@ -92,7 +92,7 @@ BOOST_AUTO_TEST_CASE(who_comes_back_misses_nothing) {
   BOOST_TEST(back->all.find("\"number\":" + std::to_string(seen) + "}") == std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(who_takes_nothing_more_is_forgotten) {
+BOOST_AUTO_TEST_CASE(listener_that_accepts_no_more_events_is_removed) {
   heard_hub h;
   const auto one = h.come(1, wish_of(kind::lifecycle), h.last());
   one->takes = false;

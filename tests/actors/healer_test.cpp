@@ -66,7 +66,7 @@ struct healed_cluster {
 
 BOOST_AUTO_TEST_SUITE(healer_actor)
 
-BOOST_AUTO_TEST_CASE(who_is_silent_behind_its_lease_is_healed_once) {
+BOOST_AUTO_TEST_CASE(member_that_is_silent_beyond_its_lease_is_healed_once) {
   healed_cluster c;
   c.pass(3s, {{2}, {3}});
   BOOST_TEST(c.begun.empty());
@@ -92,7 +92,7 @@ BOOST_AUTO_TEST_CASE(members_are_healed_one_after_the_other) {
   BOOST_CHECK(c.begun[0] != c.begun[1]);
 }
 
-BOOST_AUTO_TEST_CASE(what_fails_is_tried_again_after_a_while) {
+BOOST_AUTO_TEST_CASE(failed_healing_is_retried_after_a_delay) {
   healed_cluster c;
   c.pass(7s, {{3}});
   BOOST_REQUIRE(c.begun.size() == 1U);
@@ -104,7 +104,7 @@ BOOST_AUTO_TEST_CASE(what_fails_is_tried_again_after_a_while) {
 }
 
 /// Whoever led before may have answered reads: silence counts from when this member began to lead.
-BOOST_AUTO_TEST_CASE(a_new_leader_waits_as_long_as_any) {
+BOOST_AUTO_TEST_CASE(new_leader_waits_for_the_full_lease) {
   healed_cluster c;
   c.leads = false;
   c.pass(20s, {{3}});

@@ -64,7 +64,7 @@ caf::behavior asking(caf::event_based_actor* self, const refresher_handle& of, i
 
 BOOST_AUTO_TEST_SUITE(image_refresher_actor)
 
-BOOST_AUTO_TEST_CASE(what_is_due_is_begun_once_a_period) {
+BOOST_AUTO_TEST_CASE(due_image_refresh_starts_once_in_each_period) {
   refreshed r;
   r.add("unused", true, false);
   r.add("newer", false, true);
@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(what_is_due_is_begun_once_a_period) {
   BOOST_TEST(r.begun.size() == 1U);  // it is too early
 }
 
-BOOST_AUTO_TEST_CASE(who_asks_for_all_is_answered_when_they_were_asked_for) {
+BOOST_AUTO_TEST_CASE(request_to_refresh_all_images_is_answered_after_all_were_checked) {
   refreshed r;
   r.add("newer", false, true);
   int answers = 0;
@@ -102,7 +102,7 @@ BOOST_AUTO_TEST_CASE(who_asks_for_all_is_answered_when_they_were_asked_for) {
   r.actors.end(second);
 }
 
-BOOST_AUTO_TEST_CASE(another_leader_does_it) {
+BOOST_AUTO_TEST_CASE(only_the_leader_refreshes_images) {
   refreshed r;
   r.leads = false;
   r.add("newer", false, true);

@@ -105,7 +105,7 @@ bool is_there(std::future<status>& answer) {
 
 BOOST_AUTO_TEST_SUITE(instances_actor_itself)
 
-BOOST_AUTO_TEST_CASE(what_is_wanted_runs_and_what_has_ended_runs_again) {
+BOOST_AUTO_TEST_CASE(wanted_instance_starts_and_is_restarted_after_it_exits) {
   kept_instances k;
   const auto i = k.make("a", power::running);
   const auto start = "start " + std::to_string(i.head.id.value);
@@ -135,7 +135,7 @@ BOOST_AUTO_TEST_CASE(an_instance_that_was_seen_while_it_was_being_fenced_starts_
   kill_and_expect_restart(k, i);
 }
 
-BOOST_AUTO_TEST_CASE(a_start_that_fails_is_tried_less_and_less_often) {
+BOOST_AUTO_TEST_CASE(failed_start_is_retried_with_back_off) {
   kept_instances k;
   k.driver->start_ends = fail(errc::refused, "its image is damaged");
   const auto i = k.make("a", power::running);
@@ -150,7 +150,7 @@ BOOST_AUTO_TEST_CASE(a_start_that_fails_is_tried_less_and_less_often) {
 }
 
 /// Orders for one instance run one after the other, those for others do not wait.
-BOOST_AUTO_TEST_CASE(each_order_has_its_turn) {
+BOOST_AUTO_TEST_CASE(orders_for_one_instance_run_one_at_a_time) {
   kept_instances k;
   const auto a = k.make("a", power::stopped);
   const auto b = k.make("b", power::stopped);
@@ -168,7 +168,7 @@ BOOST_AUTO_TEST_CASE(each_order_has_its_turn) {
 }
 
 /// It does not wait for the stop that it is to hurry.
-BOOST_AUTO_TEST_CASE(a_stop_by_force_ends_what_others_wait_for) {
+BOOST_AUTO_TEST_CASE(forced_stop_ends_the_order_that_blocks_the_queue) {
   kept_instances k;
   const auto i = k.make("a", power::running);
   k.pass(2s);
@@ -181,7 +181,7 @@ BOOST_AUTO_TEST_CASE(a_stop_by_force_ends_what_others_wait_for) {
   BOOST_CHECK(k.now(i).wanted == power::stopped);
 }
 
-BOOST_AUTO_TEST_CASE(what_is_not_there_cannot_be_started) {
+BOOST_AUTO_TEST_CASE(missing_instance_cannot_be_started) {
   kept_instances k;
   auto i = k.make("a", power::stopped);
   i.head.id = {9999};

@@ -145,7 +145,7 @@ using texts = std::vector<std::string>;
 
 BOOST_AUTO_TEST_SUITE(keeper_at_work)
 
-BOOST_AUTO_TEST_CASE(what_is_wanted_is_made_once_and_reported) {
+BOOST_AUTO_TEST_CASE(new_pool_is_created_once_and_reported) {
   kept_server s;
   s.pools.chosen = {{"source", "/there"}};
   s.want(a_pool());
@@ -164,7 +164,7 @@ BOOST_AUTO_TEST_CASE(what_is_wanted_is_made_once_and_reported) {
   BOOST_TEST(s.ready == 1);
 }
 
-BOOST_AUTO_TEST_CASE(nothing_is_made_before_the_server_is_a_member) {
+BOOST_AUTO_TEST_CASE(no_pool_is_created_before_the_server_is_a_member) {
   kept_server s;
   s.is_member = false;
   s.want(a_pool());
@@ -177,7 +177,7 @@ BOOST_AUTO_TEST_CASE(nothing_is_made_before_the_server_is_a_member) {
   BOOST_TEST(s.ready == 1);
 }
 
-BOOST_AUTO_TEST_CASE(what_fails_is_told_and_tried_again_at_each_third_look) {
+BOOST_AUTO_TEST_CASE(failed_pool_is_reported_and_retried_at_every_third_poll) {
   kept_server s;
   s.run();
   s.pools.cannot = "no disk";
@@ -197,7 +197,7 @@ BOOST_AUTO_TEST_CASE(what_fails_is_told_and_tried_again_at_each_third_look) {
   BOOST_TEST(s.warnings().empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_change_is_tried_at_once_and_knows_what_was_before) {
+BOOST_AUTO_TEST_CASE(pool_change_is_applied_at_once_with_the_previous_configuration) {
   kept_server s;
   s.want(a_pool());
   s.pass(seconds(1));
@@ -222,7 +222,7 @@ BOOST_AUTO_TEST_CASE(a_report_that_was_lost_is_written_again) {
   BOOST_TEST(s.pools.made.size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(what_is_deleted_is_removed_and_a_refusal_is_told) {
+BOOST_AUTO_TEST_CASE(deleted_pool_is_removed_and_a_failed_removal_is_reported) {
   kept_server s;
   s.want(a_pool());
   s.pass(seconds(1));
@@ -240,7 +240,7 @@ BOOST_AUTO_TEST_CASE(what_is_deleted_is_removed_and_a_refusal_is_told) {
   BOOST_TEST(s.state.all<leftover>().empty());
 }
 
-BOOST_AUTO_TEST_CASE(after_a_start_all_is_made_sure_of) {
+BOOST_AUTO_TEST_CASE(all_pools_are_reconciled_after_a_restart) {
   kept_server s;
   s.want(a_pool());
   s.pass(seconds(1));

@@ -64,7 +64,7 @@ struct replicated {
 
 BOOST_AUTO_TEST_SUITE(replicator_actor)
 
-BOOST_AUTO_TEST_CASE(each_member_is_asked_once_to_get_its_copy) {
+BOOST_AUTO_TEST_CASE(each_member_is_asked_once_to_fetch_its_image_copy) {
   replicated r;
   BOOST_REQUIRE(r.copies.size() == 2U);
   BOOST_CHECK(
@@ -78,7 +78,7 @@ BOOST_AUTO_TEST_CASE(each_member_is_asked_once_to_get_its_copy) {
   BOOST_TEST(r.copies.size() == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(what_failed_is_tried_again_and_told_of) {
+BOOST_AUTO_TEST_CASE(failed_image_copy_is_retried_and_reported) {
   replicated r;
   r.ends(r.copies[0], ok());
   for (int n = 0; n < 50; ++n) {
@@ -97,7 +97,7 @@ BOOST_AUTO_TEST_CASE(what_failed_is_tried_again_and_told_of) {
   BOOST_TEST(!state::is_raised(r.w.state, state::few_copies, {}, r.image_key()));
 }
 
-BOOST_AUTO_TEST_CASE(who_does_not_lead_asks_nobody) {
+BOOST_AUTO_TEST_CASE(follower_orders_no_image_copies) {
   replicated r;
   r.ends(r.copies[0], fail(errc::unavailable, "gone"));
   r.leads = false;

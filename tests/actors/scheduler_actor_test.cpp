@@ -58,7 +58,7 @@ struct scheduled {
 BOOST_AUTO_TEST_SUITE(scheduler_actor_itself)
 
 /// What was chosen counts before its record has come.
-BOOST_AUTO_TEST_CASE(a_burst_spreads) {
+BOOST_AUTO_TEST_CASE(burst_of_placements_spreads_over_the_members) {
   scheduled s;
   std::set<member_id> chosen;
   for (const char* name : {"a", "b", "c"}) chosen.insert(s.choose(name)->chosen);
@@ -67,14 +67,14 @@ BOOST_AUTO_TEST_CASE(a_burst_spreads) {
   BOOST_TEST(looked->coming.size() == 3U);
 }
 
-BOOST_AUTO_TEST_CASE(a_choice_that_is_given_up_counts_no_more) {
+BOOST_AUTO_TEST_CASE(abandoned_placement_no_longer_counts) {
   scheduled s;
   const auto first = s.choose("a")->chosen;
   BOOST_REQUIRE(s.choose("a", given_up()).ok());
   BOOST_CHECK(s.choose("b")->chosen == first);
 }
 
-BOOST_AUTO_TEST_CASE(who_is_offline_is_not_chosen) {
+BOOST_AUTO_TEST_CASE(offline_member_is_not_chosen) {
   scheduled s;
   s.online = {{2}};
   for (const char* name : {"a", "b"}) BOOST_CHECK(s.choose(name)->chosen == member_id{2});
@@ -82,7 +82,7 @@ BOOST_AUTO_TEST_CASE(who_is_offline_is_not_chosen) {
   BOOST_CHECK(s.choose("c")->chosen == member_id{});
 }
 
-BOOST_AUTO_TEST_CASE(only_the_leader_chooses) {
+BOOST_AUTO_TEST_CASE(only_the_leader_places_instances) {
   scheduled s;
   s.leads = false;
   const auto placed = s.choose("a");
@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(only_the_leader_chooses) {
 }
 
 /// A record takes the place of what was reserved for it.
-BOOST_AUTO_TEST_CASE(records_count) {
+BOOST_AUTO_TEST_CASE(existing_instances_count_for_placement) {
   scheduled s;
   const auto first = s.choose("a")->chosen;
   auto i = an_instance(s.w, "a");

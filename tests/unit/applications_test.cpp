@@ -36,7 +36,7 @@ void renew(std::size_t wanted, std::vector<application_replica>& all, bool is_go
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(commands_are_taken_apart_as_shells_do) {
+BOOST_AUTO_TEST_CASE(command_lines_are_split_like_in_a_shell) {
   BOOST_CHECK(split_command(R"(  sh -c 'a "b"'x "c \"d\" \e" f\ g '')") ==
               (words{"sh", "-c", "a \"b\"x", "c \"d\" \\e", "f g", ""}));
   BOOST_CHECK(!split_command("echo 'open"));
@@ -45,7 +45,7 @@ BOOST_AUTO_TEST_CASE(commands_are_taken_apart_as_shells_do) {
   BOOST_CHECK_EQUAL(join_command(odd).find('\n'), std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(pauses_grow_to_a_minute_and_begin_anew) {
+BOOST_AUTO_TEST_CASE(restart_delay_grows_to_a_minute_and_is_reset) {
   instances::memory known;
   std::uint64_t now_ms = 1;
   for (const std::uint64_t pause_s : {0, 1, 2, 4, 8, 16, 32, 60, 60}) {
@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(pauses_grow_to_a_minute_and_begin_anew) {
   BOOST_CHECK_EQUAL(instances::note_pause(known, now_ms + 60'000), 0U);
 }
 
-BOOST_AUTO_TEST_CASE(no_renewal_takes_away_one_that_is_needed) {
+BOOST_AUTO_TEST_CASE(rollout_never_retires_a_needed_replica) {
   for (unsigned seed = 0; seed < 2000; ++seed) {
     std::mt19937 dice(seed);
     const std::size_t wanted = dice() % 5;

@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 
 BOOST_AUTO_TEST_SUITE(dials)
 
-BOOST_AUTO_TEST_CASE(few_begin_at_once_and_who_takes_long_holds_up_nobody) {
+BOOST_AUTO_TEST_CASE(concurrent_dials_are_limited_and_a_slow_peer_blocks_no_other) {
   dial_places places;
   const dial_places::time now{100s};
   for (int i = 0; i < 3; ++i) BOOST_TEST(places.take(now).has_value());
@@ -27,7 +27,7 @@ BOOST_AUTO_TEST_CASE(few_begin_at_once_and_who_takes_long_holds_up_nobody) {
   BOOST_TEST(!places.take(now + 1s).has_value());
 }
 
-BOOST_AUTO_TEST_CASE(who_is_reached_and_slow_is_given_more_time_and_left_alone_for_longer) {
+BOOST_AUTO_TEST_CASE(slow_peer_gets_a_longer_timeout_and_a_longer_back_off) {
   dial_retries r;
   BOOST_CHECK(r.patience() == 3s);
   BOOST_CHECK(r.pause(7) <= 50ms);
@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(who_is_reached_and_slow_is_given_more_time_and_left_alone_f
   BOOST_CHECK(r.patience() == 3s);
 }
 
-BOOST_AUTO_TEST_CASE(who_is_not_reached_is_found_again_within_a_second) {
+BOOST_AUTO_TEST_CASE(unreachable_peer_is_redialled_within_a_second) {
   dial_retries r;
   for (int i = 0; i < 100; ++i) r.failed(false);
   for (std::uint64_t chance = 0; chance < 2'000; ++chance) BOOST_REQUIRE(r.pause(chance) <= 1s);

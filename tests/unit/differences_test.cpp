@@ -163,7 +163,7 @@ struct two_trees {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(any_changes_come_there_also_if_they_are_replayed_twice, two_trees) {
+BOOST_FIXTURE_TEST_CASE(random_changes_reach_the_mirror_even_if_replayed_twice, two_trees) {
   std::mt19937 chance(1);
   const auto some = [&] {
     for (auto left = chance() % 12; left != 0; --left) change(chance);
@@ -208,7 +208,7 @@ BOOST_FIXTURE_TEST_CASE(only_blocks_that_differ_are_sent, two_trees) {
   BOOST_TEST(bring() < 101U * 4096);
 }
 
-BOOST_FIXTURE_TEST_CASE(changes_that_hide_from_times_are_found, two_trees) {
+BOOST_FIXTURE_TEST_CASE(changes_without_a_new_timestamp_are_detected, two_trees) {
   write_at(from / "file", 0, "first");
   const descriptor file(::open((from / "file").c_str(), O_RDWR));
   auto* mapped = static_cast<char*>(::mmap(nullptr, 5, PROT_WRITE, MAP_SHARED, file.fd, 0));
@@ -224,7 +224,7 @@ BOOST_FIXTURE_TEST_CASE(changes_that_hide_from_times_are_found, two_trees) {
   bring();
 }
 
-BOOST_AUTO_TEST_CASE(so_are_those_in_memory_where_no_page_is_ever_written_back) {
+BOOST_AUTO_TEST_CASE(changes_to_mapped_files_on_tmpfs_are_detected) {
   two_trees trees("/dev/shm");
   write_at(trees.from / "file", 0, "first");
   const descriptor file(::open((trees.from / "file").c_str(), O_RDWR));
@@ -238,7 +238,7 @@ BOOST_AUTO_TEST_CASE(so_are_those_in_memory_where_no_page_is_ever_written_back) 
 }
 
 // NOLINTBEGIN(misc-const-correctness): clang-tidy 16 takes variables for constant that change here
-BOOST_FIXTURE_TEST_CASE(a_replay_that_meets_a_link_stays_in_its_tree, two_trees) {
+BOOST_FIXTURE_TEST_CASE(replay_does_not_follow_a_symlink_out_of_its_directory, two_trees) {
   for (const auto& folder : {above / "outside", from / "d"}) {
     fs::create_directory(folder);
     for (const char* name : {"x", "y"}) write_at(folder / name, 0, "mine");
@@ -260,7 +260,7 @@ BOOST_FIXTURE_TEST_CASE(a_replay_that_meets_a_link_stays_in_its_tree, two_trees)
   BOOST_TEST(picture_of(above / "outside") == outside);
 }
 
-BOOST_FIXTURE_TEST_CASE(what_is_damaged_or_cut_short_is_refused, two_trees) {
+BOOST_FIXTURE_TEST_CASE(damaged_or_truncated_journal_is_refused, two_trees) {
   write_at(from / "file", 0, "content");
   const auto bytes = difference();
   for (std::size_t at = 0; at < bytes.size(); ++at) {
@@ -271,7 +271,7 @@ BOOST_FIXTURE_TEST_CASE(what_is_damaged_or_cut_short_is_refused, two_trees) {
   }
 }
 
-BOOST_FIXTURE_TEST_CASE(paths_may_be_longer_than_the_system_takes_at_once, two_trees) {
+BOOST_FIXTURE_TEST_CASE(paths_longer_than_path_max_are_synced, two_trees) {
   const auto descend = [](const fs::path& root, int depth, bool makes) {
     const std::string name(200, 'n');
     int at = ::open(root.c_str(), O_RDONLY);

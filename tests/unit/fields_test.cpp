@@ -176,7 +176,7 @@ bool is_alike(const blob& a, const blob& b) {
 
 BOOST_AUTO_TEST_SUITE(fields)
 
-BOOST_AUTO_TEST_CASE(every_field_comes_back) {
+BOOST_AUTO_TEST_CASE(every_record_field_survives_encoding_and_decoding) {
   for (const auto& row : all_filled<object>()) {
     const auto back = codec::decode_row(codec::encode(row).bytes());
     BOOST_CHECK_MESSAGE(back.ok() && *back == row, "record " << row.index());
@@ -188,7 +188,7 @@ BOOST_AUTO_TEST_CASE(every_field_comes_back) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(every_message_comes_back) {
+BOOST_AUTO_TEST_CASE(every_message_survives_encoding_and_decoding) {
   for (const auto& m : messages()) {
     const auto bytes = codec::encode(m);
     const auto back = codec::decode_link_message(bytes);
@@ -205,7 +205,7 @@ BOOST_AUTO_TEST_CASE(every_message_comes_back) {
 
 /// Lines of golden/fields.txt: kind, digests in the first and in the third format (0: none), bytes.
 /// MUSTER_WRITE_GOLDEN=FILE writes those of this build there: append what is new, change nothing.
-BOOST_AUTO_TEST_CASE(what_was_written_is_read_and_written_as_it_was) {
+BOOST_AUTO_TEST_CASE(stored_data_is_decoded_and_encoded_to_the_same_bytes) {
   if (const char* to = std::getenv("MUSTER_WRITE_GOLDEN")) {
     std::ofstream out(to);
     auto rows = all_filled<object>();

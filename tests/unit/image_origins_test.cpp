@@ -4,7 +4,7 @@
 using namespace muster;
 
 /// A project with restrictions sees the images of the default one.
-BOOST_AUTO_TEST_CASE(an_image_is_of_who_has_named_its_server) {
+BOOST_AUTO_TEST_CASE(image_origin_is_untrusted_if_a_restricted_project_may_have_set_it) {
   auto w = cluster_of_one(levels::of_this_build);
   image i;
   i.head.project = {w.state.by_name<project>({}, "default")->head.id.value};

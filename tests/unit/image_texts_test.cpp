@@ -7,7 +7,7 @@ using namespace muster::instances;
 
 BOOST_AUTO_TEST_SUITE(image_texts)
 
-BOOST_AUTO_TEST_CASE(what_grows_when_it_is_read_is_refused) {
+BOOST_AUTO_TEST_CASE(text_that_expands_while_it_is_parsed_is_refused) {
   BOOST_TEST(metadata_as_json("a: [x, y]\n").value() == R"({"a":["x","y"]})");
   std::string yaml = "l0: &l0 [x,x,x,x,x,x,x,x,x,x]\n";
   for (int i = 1; i < 30; ++i) {  // more than any memory holds
@@ -19,7 +19,7 @@ BOOST_AUTO_TEST_CASE(what_grows_when_it_is_read_is_refused) {
   BOOST_TEST(!metadata_as_json(yaml).ok());
 }
 
-BOOST_AUTO_TEST_CASE(names_of_templates_lead_nowhere) {
+BOOST_AUTO_TEST_CASE(template_names_cannot_escape_their_directory) {
   container c;
   c.config = {{own_templates_key, "own"}};
   for (const std::string name : {"hosts.tpl", "../../seen", "/seen", "..", "a b", ""})

@@ -82,7 +82,7 @@ BOOST_AUTO_TEST_CASE(only_hubs_are_linked_to_all) {
   BOOST_TEST((leaderless.is_witness({1}) && !leaderless.is_witness({5})));
 }
 
-BOOST_AUTO_TEST_CASE(who_has_lost_its_hubs_asks_everybody_in_turn) {
+BOOST_AUTO_TEST_CASE(member_without_hubs_dials_all_others_in_turn) {
   std::vector<member_id> all;
   for (std::uint64_t id = 1; id <= 20; ++id) all.push_back({id});
   const auto narrow = link::large_mesh(five_members(), {}, {});
@@ -96,7 +96,7 @@ BOOST_AUTO_TEST_CASE(who_has_lost_its_hubs_asks_everybody_in_turn) {
   BOOST_TEST(!asked.contains({9}));
 }
 
-BOOST_AUTO_TEST_CASE(a_place_that_is_given_back_goes_to_the_next_in_line) {
+BOOST_AUTO_TEST_CASE(released_slot_goes_to_the_next_waiter) {
   link::dial_places places;
   const link::dial_places::time now{std::chrono::seconds(1)};
   const auto mine = places.take(now);
@@ -108,7 +108,7 @@ BOOST_AUTO_TEST_CASE(a_place_that_is_given_back_goes_to_the_next_in_line) {
   BOOST_TEST(told == std::vector{1});
 }
 
-BOOST_FIXTURE_TEST_CASE(an_idle_spare_rests_and_misses_no_leader, five_cores) {
+BOOST_FIXTURE_TEST_CASE(idle_spare_gets_fewer_heartbeats_and_keeps_its_leader, five_cores) {
   for (int i = 0; i < 160; ++i) {
     tick();
     BOOST_REQUIRE(cores.at({5}).ticks_silent() <= 2);
@@ -119,7 +119,7 @@ BOOST_FIXTURE_TEST_CASE(an_idle_spare_rests_and_misses_no_leader, five_cores) {
   BOOST_TEST(cores.at({5}).ticks_silent() >= rest_ticks);  // one that is gone is missed
 }
 
-BOOST_FIXTURE_TEST_CASE(who_has_heard_its_leader_before_it_knew_of_the_rest_misses_none,
+BOOST_FIXTURE_TEST_CASE(spare_keeps_a_leader_that_it_heard_before_heartbeats_were_slowed,
                         five_cores) {
   cores.at({5}).let_spares_rest(0);
   write({5});
@@ -136,7 +136,7 @@ BOOST_FIXTURE_TEST_CASE(a_spare_gets_the_writes_of_a_tick_together, five_cores) 
   BOOST_TEST(got[{5}] <= 2);
 }
 
-BOOST_FIXTURE_TEST_CASE(who_waits_on_a_spare_waits_for_no_tick, five_cores) {
+BOOST_FIXTURE_TEST_CASE(request_on_a_spare_does_not_wait_for_the_next_tick, five_cores) {
   write({5});
   BOOST_TEST(is_current({5}));
   write();
@@ -152,7 +152,7 @@ BOOST_FIXTURE_TEST_CASE(a_read_asks_voters_only, five_cores) {
   BOOST_TEST(got[{4}] + got[{5}] == 0);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_spare_comes_to_vote_while_writes_never_pause, five_cores) {
+BOOST_FIXTURE_TEST_CASE(spare_is_promoted_under_continuous_writes, five_cores) {
   const raft::configuration wanted{{{1}, {2}, {5}}, {}, {{4}}, {{3}}};
   for (int i = 0; i < 2; ++i) {
     write();

@@ -176,7 +176,7 @@ BOOST_AUTO_TEST_CASE(machines_go_to_members_with_kvm) {
              "n3: the only remaining candidate; n1: cannot run virtual machines; n2: no KVM");
 }
 
-BOOST_AUTO_TEST_CASE(a_connection_that_takes_nothing_holds_up_no_other_and_loses_nothing) {
+BOOST_AUTO_TEST_CASE(stalled_agent_connection_blocks_no_other_and_loses_no_data) {
   both_ends ends;
   const int deaf = ends.open(1);
   const std::string piece(1U << 16, 'x');
@@ -190,7 +190,7 @@ BOOST_AUTO_TEST_CASE(a_connection_that_takes_nothing_holds_up_no_other_and_loses
   BOOST_TEST(ends.heard_inside(1).size() == sent);
 }
 
-BOOST_AUTO_TEST_CASE(what_an_earlier_session_has_left_in_the_port_is_not_done) {
+BOOST_AUTO_TEST_CASE(agent_ignores_data_from_an_earlier_session) {
   both_ends ends;
   std::vector<pollfd> none;
   BOOST_TEST(::write(ends.open(1), "reboot", 6) == 6);

@@ -12,7 +12,7 @@ using namespace muster;
 
 BOOST_AUTO_TEST_SUITE(network_rules)
 
-BOOST_AUTO_TEST_CASE(what_a_rule_may_not_say_is_refused_by_its_number) {
+BOOST_AUTO_TEST_CASE(invalid_acl_rule_is_refused_with_its_index) {
   net_world w;
   const std::pair<acl_rule, const char*> wrong[] = {
       {rule("accept"), "Action must be one of"},
@@ -35,7 +35,7 @@ BOOST_AUTO_TEST_CASE(what_a_rule_may_not_say_is_refused_by_its_number) {
     BOOST_TEST(!w.apply(create_object{w.acl(name)}).done, name);
 }
 
-BOOST_AUTO_TEST_CASE(what_is_named_stays) {
+BOOST_AUTO_TEST_CASE(acl_that_is_in_use_cannot_be_deleted) {
   net_world w;
   const auto id = w.must(create_object{w.acl("web", {rule("allow", "web")})});
   auto bridge = *w.state.row<network>({}, w.bridge);
@@ -50,7 +50,7 @@ BOOST_AUTO_TEST_CASE(what_is_named_stays) {
   w.must(erase_object{key, {}});
 }
 
-BOOST_AUTO_TEST_CASE(rules_come_in_the_order_in_which_they_count) {
+BOOST_AUTO_TEST_CASE(acl_rules_are_generated_in_order_of_precedence) {
   net_world w;
   w.must(create_object{w.acl("a", {rule("allow", "10.1.0.0/16,fd00::/8", "tcp", "80"),
                                    rule("drop", "@external"), rule("reject", "a")})});
@@ -80,7 +80,7 @@ BOOST_AUTO_TEST_CASE(rules_come_in_the_order_in_which_they_count) {
   BOOST_TEST(rules_of(bridge) == "");
 }
 
-BOOST_AUTO_TEST_CASE(the_log_gives_each_address_to_one) {
+BOOST_AUTO_TEST_CASE(each_address_is_leased_to_one_nic) {
   net_world w;
   const auto a = w.must(create_object{w.on_lan("a")});
   const auto b = w.must(create_object{w.on_lan("b", {{"ipv4.address", "10.7.0.3"}})});
@@ -103,7 +103,7 @@ BOOST_AUTO_TEST_CASE(the_log_gives_each_address_to_one) {
       std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(routes_change_by_what_is_new) {
+BOOST_AUTO_TEST_CASE(only_changed_routes_are_updated) {
   networks::network_model model;
   model.self = {1};
   for (std::uint32_t n = 1; n <= 3; ++n) {
@@ -140,7 +140,7 @@ BOOST_AUTO_TEST_CASE(routes_change_by_what_is_new) {
   BOOST_TEST(changes_to(before, before) == "del 10.7.0.4/32\nreplace 10.7.0.3/32 nhid 3\n");
 }
 
-BOOST_AUTO_TEST_CASE(addresses_of_both_families) {
+BOOST_AUTO_TEST_CASE(ipv4_and_ipv6_addresses_are_handled) {
   using namespace ip_text;
   for (const char* bad : {"", "10.0.0", "10.0.0.1/33", "10.0.0.9-10.0.0.1", "10.0.0.1-fd42::1", "x",
                           "fd42::/129", "10.0.0.1/"})
@@ -193,7 +193,7 @@ BOOST_AUTO_TEST_CASE(projects_have_networks_of_their_own) {
   w.must(shut);
 }
 
-BOOST_AUTO_TEST_CASE(a_zone_is_a_file_that_dns_servers_take) {
+BOOST_AUTO_TEST_CASE(zone_is_rendered_as_a_valid_zone_file) {
   const std::pair<zone_entry, const char*> good[] = {
       {{"A", "192.0.2.1", 0}, "192.0.2.1"},
       {{"MX", "10 mail.example.org", 0}, "10 mail.example.org."},

@@ -33,7 +33,7 @@ struct folders {
 
 BOOST_AUTO_TEST_SUITE(owners)
 
-BOOST_AUTO_TEST_CASE(a_clock_that_jumps_ahead_is_believed_after_a_while) {
+BOOST_AUTO_TEST_CASE(clock_that_jumps_ahead_is_trusted_after_a_delay) {
   storage::settled_clock clock(today);
   std::uint64_t steady = 5 * minute;
   BOOST_TEST(clock.read(today + 40 * day, steady) == today);
@@ -47,7 +47,7 @@ BOOST_AUTO_TEST_CASE(a_clock_that_jumps_ahead_is_believed_after_a_while) {
              today + 40 * day + 10 * minute);
 }
 
-BOOST_AUTO_TEST_CASE(what_was_made_while_the_clock_was_behind_ends_as_much_later) {
+BOOST_AUTO_TEST_CASE(expiry_is_postponed_by_as_much_as_the_clock_was_behind) {
   storage::settled_clock clock(today);
   std::uint64_t steady = minute;
   const auto behind = today - 30 * day;
@@ -67,21 +67,21 @@ BOOST_AUTO_TEST_CASE(what_was_made_while_the_clock_was_behind_ends_as_much_later
   BOOST_TEST(after_a_pause.jumps().empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_clock_that_jumps_about_is_never_believed) {
+BOOST_AUTO_TEST_CASE(clock_that_keeps_jumping_is_never_trusted) {
   storage::settled_clock clock(today);
   std::uint64_t steady = minute;
   for (std::uint64_t n = 1; n < 30; ++n)
     BOOST_TEST(clock.read(today + n * day, steady += minute) < today + 60 * minute);
 }
 
-BOOST_AUTO_TEST_CASE(small_steps_and_steps_back_count_at_once) {
+BOOST_AUTO_TEST_CASE(small_and_backward_clock_steps_are_accepted_at_once) {
   storage::settled_clock clock(0);  // nobody knows
   BOOST_TEST(clock.read(today, minute) == today);
   BOOST_TEST(clock.read(today + 5 * minute, 2 * minute) == today + 5 * minute);
   BOOST_TEST(clock.read(today - day, 3 * minute) == today - day);
 }
 
-BOOST_AUTO_TEST_CASE(what_was_begun_in_another_life_or_elsewhere_is_not_ours_to_throw_away) {
+BOOST_AUTO_TEST_CASE(files_from_another_epoch_or_server_may_not_be_deleted) {
   const folders at;
   const auto data_dir = at.make("d");
   const auto volume = at.make("d/v");
@@ -95,7 +95,7 @@ BOOST_AUTO_TEST_CASE(what_was_begun_in_another_life_or_elsewhere_is_not_ours_to_
   BOOST_TEST(storage::is_born_here(data_dir, volume, storage::birth_of(data_dir, volume)));
 }
 
-BOOST_AUTO_TEST_CASE(what_was_thrown_away_and_is_brought_back_is_not_ours_to_throw_away) {
+BOOST_AUTO_TEST_CASE(files_restored_from_the_trash_may_not_be_deleted) {
   const folders at;
   const auto data_dir = at.make("d");
   const auto volume = at.make("d/v");
@@ -104,14 +104,14 @@ BOOST_AUTO_TEST_CASE(what_was_thrown_away_and_is_brought_back_is_not_ours_to_thr
   BOOST_TEST(!storage::is_born_here(data_dir, volume, birth));  // with its number of old
 }
 
-BOOST_AUTO_TEST_CASE(a_copied_data_directory_knows_what_it_has_begun) {
+BOOST_AUTO_TEST_CASE(copied_data_directory_keeps_its_list_of_unfinished_objects) {
   const folders at;
   const auto birth = storage::birth_of(at.make("d"), at.make("d/v"));
   fs::copy(at.top / "d", at.top / "new", fs::copy_options::recursive);
   BOOST_TEST(storage::is_born_here(at.top / "new", at.top / "new/v", birth));
 }
 
-BOOST_AUTO_TEST_CASE(what_an_earlier_version_has_begun_is_known_once) {
+BOOST_AUTO_TEST_CASE(unfinished_objects_of_an_earlier_version_are_imported_once) {
   const folders at;
   const auto data_dir = at.make("d");
   const auto volume = at.make("d/v");
@@ -134,7 +134,7 @@ BOOST_AUTO_TEST_CASE(the_running_clock_never_goes_back) {
   BOOST_TEST(storage::running_s(data_dir) >= storage::running_since_s);
 }
 
-BOOST_AUTO_TEST_CASE(a_pool_is_that_of_one_data_directory) {
+BOOST_AUTO_TEST_CASE(pool_belongs_to_one_data_directory) {
   const folders at;
   const auto one = at.make("one");
   const auto other = at.make("other");

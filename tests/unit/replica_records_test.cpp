@@ -31,7 +31,7 @@ struct replicated_world : world {
 
 BOOST_AUTO_TEST_SUITE(replica_records)
 
-BOOST_AUTO_TEST_CASE(holders_are_other_members_and_seeded_once) {
+BOOST_AUTO_TEST_CASE(replica_members_exclude_the_owner_and_are_marked_as_seeded_once) {
   replicated_world w;
   BOOST_TEST(!w.apply(place_replicas{w.key, 1, {{1}}}).done);
   BOOST_TEST(!w.apply(place_replicas{w.key, 1, {{9}}}).done);
@@ -45,7 +45,7 @@ BOOST_AUTO_TEST_CASE(holders_are_other_members_and_seeded_once) {
   BOOST_TEST(!w.apply(seed_replica{w.key, 1, "", {2}}).done);
 }
 
-BOOST_AUTO_TEST_CASE(a_lost_instance_goes_on_where_its_replica_is) {
+BOOST_AUTO_TEST_CASE(lost_instance_fails_over_to_the_member_with_its_replica) {
   replicated_world w;
   BOOST_REQUIRE(w.apply(place_replicas{w.key, 1, {{2}}}).done);
   BOOST_REQUIRE(w.apply(seed_replica{w.key, 1, "", {2}}).done);
@@ -68,7 +68,7 @@ BOOST_AUTO_TEST_CASE(a_lost_instance_goes_on_where_its_replica_is) {
   BOOST_TEST(!w.apply(heal_instance{w.key, {2}, 1, 1500}).done);
 }
 
-BOOST_AUTO_TEST_CASE(volumes_go_along_or_nothing_does) {
+BOOST_AUTO_TEST_CASE(instance_moves_with_all_its_volumes_or_not_at_all) {
   replicated_world w;
   const auto home = w.key.project;
   storage_pool fast;
@@ -124,7 +124,7 @@ BOOST_AUTO_TEST_CASE(volumes_go_along_or_nothing_does) {
   BOOST_TEST(w.state.all<volume_snapshot>(project_id{data.id.value})[0].uuid == "n-2");
 }
 
-BOOST_AUTO_TEST_CASE(what_an_instance_says_counts_before_its_project) {
+BOOST_AUTO_TEST_CASE(replica_keys_of_an_instance_override_those_of_its_project) {
   replicated_world w;
   storage_pool fast;
   fast.name = "fast";

@@ -306,13 +306,13 @@ std::string search(unsigned histories, const replica_rules& by, int* healed = nu
 
 BOOST_AUTO_TEST_SUITE(replicas_search)
 
-BOOST_AUTO_TEST_CASE(a_thousand_histories_keep_all_promises) {
+BOOST_AUTO_TEST_CASE(a_thousand_random_histories_keep_all_invariants) {
   int healed = 0;
   BOOST_TEST(search(1000, {}, &healed) == "");
   BOOST_TEST(healed > 200);
 }
 
-BOOST_AUTO_TEST_CASE(without_one_rule_a_promise_is_broken) {
+BOOST_AUTO_TEST_CASE(removing_any_rule_breaks_an_invariant) {
   const std::pair<const char*, void (*)(replica_rules&)> broken[]{
       {"lease", [](replica_rules& r) { r.waits_for_lease = false; }},
       {"sync", [](replica_rules& r) { r.counts_when_synced = false; }},

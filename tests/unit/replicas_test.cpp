@@ -21,7 +21,7 @@ using names = std::vector<std::string>;
 
 BOOST_AUTO_TEST_SUITE(replicas)
 
-BOOST_AUTO_TEST_CASE(a_note_is_read_as_it_was_written) {
+BOOST_AUTO_TEST_CASE(sync_metadata_is_read_as_it_was_written) {
   const auto note = note_of(3, 40);
   const auto text = text_of(note);
   BOOST_REQUIRE(read_round(text).ok());
@@ -34,7 +34,7 @@ BOOST_AUTO_TEST_CASE(a_note_is_read_as_it_was_written) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(parts_have_names_that_tell_their_round) {
+BOOST_AUTO_TEST_CASE(snapshot_names_identify_their_sync) {
   BOOST_CHECK(parts_of(note_of(3, 40)) ==
               (names{"snapshot-a-1", "snapshot-b-2", "round-3-40", "snapshot-d-4", "snapshot-e-5",
                      "volume-12-3-40", "volume-13-3-40"}));
@@ -47,7 +47,7 @@ BOOST_AUTO_TEST_CASE(parts_have_names_that_tell_their_round) {
     BOOST_TEST(!number_of_part(name));
 }
 
-BOOST_AUTO_TEST_CASE(only_later_rounds_take_the_place_of_one) {
+BOOST_AUTO_TEST_CASE(only_a_later_sync_replaces_the_stored_one) {
   BOOST_TEST(may_follow({}, note_of(1, 1)));
   BOOST_TEST(may_follow(note_of(3, 40), note_of(3, 41)));
   BOOST_TEST(may_follow(note_of(3, 40), note_of(4, 1)));
@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(only_later_rounds_take_the_place_of_one) {
   BOOST_TEST(!may_follow(note_of(3, 40), note_of(2, 90)));
 }
 
-BOOST_AUTO_TEST_CASE(an_owner_keeps_what_its_holders_have) {
+BOOST_AUTO_TEST_CASE(owner_keeps_the_snapshots_that_its_replica_members_have) {
   const std::vector<std::string> have{"round-3-1", "round-3-2", "round-3-3",  "round-3-4",
                                       "round-2-9", "round-2-8", "snapshot-a", "snapshot-b"};
   BOOST_CHECK(spare_parts(have, {"a", "b"}, {{{2}, names{"round-3-2"}}}) ==
@@ -65,21 +65,21 @@ BOOST_AUTO_TEST_CASE(an_owner_keeps_what_its_holders_have) {
               (std::vector<std::string>{"snapshot-b", "round-3-1", "round-2-8"}));
 }
 
-BOOST_AUTO_TEST_CASE(files_of_volumes_go_with_their_round) {
+BOOST_AUTO_TEST_CASE(volume_files_are_deleted_with_their_sync) {
   const names have{"round-3-1",     "round-3-2",  "round-3-3",  "volume-12-3-1", "volume-12-3-2",
                    "volume-12-3-3", "snapshot-a", "snapshot-v", "volume-x"};
   BOOST_CHECK(spare_parts(have, {"a", "v"}, {{{2}, names{"round-3-2"}}}) ==
               (names{"round-3-1", "volume-12-3-1", "volume-x"}));
 }
 
-BOOST_AUTO_TEST_CASE(the_last_copy_stays) {
+BOOST_AUTO_TEST_CASE(last_replica_is_not_deleted) {
   BOOST_TEST(may_drop_replica({true, true, 1}));
   BOOST_TEST(!may_drop_replica({true, true, 0}));
   BOOST_TEST(may_drop_replica({false, true, 0}));
   BOOST_TEST(!may_drop_replica({false, false, 0}));
 }
 
-BOOST_AUTO_TEST_CASE(holders_are_chosen_apart_and_kept) {
+BOOST_AUTO_TEST_CASE(replica_members_are_spread_over_failure_domains_and_kept) {
   const std::vector<holder_to_be> others{{{5}, false, 0}, {{6}, true, 4}, {{7}, true, 1}};
   BOOST_CHECK(choose_holders(1, {}, others) == (ids{{7}}));
   BOOST_CHECK(choose_holders(2, {}, others) == (ids{{7}, {6}}));

@@ -18,7 +18,7 @@ instance_snapshot taken(const instance& of, std::string name) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_schedule_has_its_snapshot_beside_those_of_others) {
+BOOST_AUTO_TEST_CASE(scheduled_snapshot_is_taken_despite_other_snapshots) {
   auto w = cluster_of_one();
   auto i = an_instance(w, "c1");
   i.config = {{"snapshots.schedule", "* * * * *"}, {"snapshots.pattern", "auto%d"}};
@@ -36,7 +36,7 @@ BOOST_AUTO_TEST_CASE(a_schedule_has_its_snapshot_beside_those_of_others) {
   BOOST_TEST(!after_restart->has_value());
 }
 
-BOOST_AUTO_TEST_CASE(snapshots_at_a_start_and_of_what_is_stopped) {
+BOOST_AUTO_TEST_CASE(schedules_cover_startup_and_stopped_instances) {
   auto w = cluster_of_one();
   auto i = an_instance(w, "c1");
   const auto at_start = [&](const char* schedule) {
@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(snapshots_at_a_start_and_of_what_is_stopped) {
   BOOST_TEST((of_stopped("true") && !of_stopped("false") && !of_stopped("")));
 }
 
-BOOST_AUTO_TEST_CASE(a_schedule_that_finds_no_name_says_why) {
+BOOST_AUTO_TEST_CASE(schedule_without_a_free_snapshot_name_reports_the_reason) {
   auto w = cluster_of_one();
   auto i = an_instance(w, "c1");
   i.config = {{"snapshots.schedule", "* * * * *"}, {"snapshots.pattern", "x%d%d"}};

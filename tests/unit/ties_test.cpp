@@ -69,7 +69,7 @@ device_map on(const char* network, const char* hwaddr = "", const char* address 
 
 BOOST_AUTO_TEST_SUITE(ties)
 
-BOOST_FIXTURE_TEST_CASE(a_name_on_a_network_is_one_instances, shared_world) {
+BOOST_FIXTURE_TEST_CASE(dns_name_on_a_network_belongs_to_one_instance, shared_world) {
   BOOST_TEST(create(red, "web", on("br0")) == "");
   BOOST_TEST(create(blue, "Web", on("br0")) ==
              "Instance DNS name \"Web\" already used on network "
@@ -85,7 +85,7 @@ BOOST_FIXTURE_TEST_CASE(a_name_on_a_network_is_one_instances, shared_world) {
   must(rename_object{{table::instance, blue, id}, "other"});
 }
 
-BOOST_FIXTURE_TEST_CASE(addresses_are_one_interfaces, shared_world) {
+BOOST_FIXTURE_TEST_CASE(address_belongs_to_one_nic, shared_world) {
   BOOST_TEST(create(red, "a", on("br0", "10:66:6a:00:00:aa", "10.0.0.5")) == "");
   const std::string mac =
       "Invalid devices: Device validation failed for \"eth0\": MAC address \"10:66:6A:00:00:AA\" "
@@ -101,7 +101,7 @@ BOOST_FIXTURE_TEST_CASE(addresses_are_one_interfaces, shared_world) {
   BOOST_TEST(create(blue, "b", on("br1", "10:66:6a:00:00:aa", "10.0.0.5")) == "");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_profile_brings_nothing_that_others_have, shared_world) {
+BOOST_FIXTURE_TEST_CASE(profile_cannot_add_a_name_or_address_that_is_in_use, shared_world) {
   profile p;
   p.head.project = blue;
   p.name = "net";
@@ -120,7 +120,7 @@ BOOST_FIXTURE_TEST_CASE(a_profile_brings_nothing_that_others_have, shared_world)
   BOOST_TEST(!apply(replace_object{p, {}}).done);  // both would have it
 }
 
-BOOST_FIXTURE_TEST_CASE(no_two_have_one_uuid, shared_world) {
+BOOST_FIXTURE_TEST_CASE(two_instances_cannot_share_a_uuid, shared_world) {
   auto first = made_up(red, "a", {});
   must(create_object{first});
   first.name = "b";
@@ -129,7 +129,7 @@ BOOST_FIXTURE_TEST_CASE(no_two_have_one_uuid, shared_world) {
   must(create_object{first});
 }
 
-BOOST_FIXTURE_TEST_CASE(volumes_are_where_the_instance_is, shared_world) {
+BOOST_FIXTURE_TEST_CASE(attached_volumes_must_be_on_the_member_of_the_instance, shared_world) {
   const device_map data{
       {"data", {{"type", "disk"}, {"path", "/data"}, {"pool", "fast"}, {"source", "data"}}}};
   BOOST_TEST(create(red, "a", data).find("Storage volume \"data\" not found") != std::string::npos);

@@ -52,7 +52,7 @@ using names = std::vector<std::string>;
 
 BOOST_AUTO_TEST_SUITE(upkeep)
 
-BOOST_AUTO_TEST_CASE(another_life_spares_what_lay_there_and_nothing_else) {
+BOOST_AUTO_TEST_CASE(new_epoch_protects_only_the_files_that_existed_before) {
   const kept_folder k;
   k.hold("tree-1");
   BOOST_CHECK(k.left() == names{"tree-1"});
@@ -62,7 +62,7 @@ BOOST_AUTO_TEST_CASE(another_life_spares_what_lay_there_and_nothing_else) {
   BOOST_CHECK(k.left() == names{"tree-2"});
 }
 
-BOOST_AUTO_TEST_CASE(a_tree_that_is_brought_back_stays) {
+BOOST_AUTO_TEST_CASE(restored_instance_directory_is_not_deleted) {
   const kept_folder k;
   k.hold("snapshots/s");
   BOOST_CHECK(k.left() == names{"snapshots/s"});
@@ -71,7 +71,7 @@ BOOST_AUTO_TEST_CASE(a_tree_that_is_brought_back_stays) {
   BOOST_CHECK(k.left().empty());
 }
 
-BOOST_AUTO_TEST_CASE(what_is_half_removed_is_trash) {
+BOOST_AUTO_TEST_CASE(partly_deleted_directory_counts_as_trash) {
   const kept_folder k;
   const auto trash = k.data_dir + "/trash";
   k.hold("upper/file");
@@ -116,7 +116,7 @@ struct pool_of_volumes : kept_folder {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_volume_that_was_cut_short_goes_although_nobody_says_whose_it_is) {
+BOOST_AUTO_TEST_CASE(interrupted_volume_without_a_record_is_deleted) {
   const pool_of_volumes k;
   (void)storage::birth_of(k.data_dir, k.at("begun").directory());
   (void)storage::birth_of(k.data_dir, k.at("filled").directory());
@@ -147,7 +147,7 @@ BOOST_AUTO_TEST_CASE(a_volume_that_has_moved_stays_until_its_new_owner_has_it) {
   BOOST_CHECK(k.left_volumes().empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_volume_with_a_record_waits_for_none) {
+BOOST_AUTO_TEST_CASE(volume_with_a_record_awaits_no_new_owner) {
   const pool_of_volumes k;
   BOOST_REQUIRE(volumes::make(k.at("v"), "u").ok());
   BOOST_REQUIRE(volumes::keep_waiting({k.at("v")}).ok());

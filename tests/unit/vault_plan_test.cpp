@@ -19,7 +19,7 @@ result<vault_plan> plan_with(string_map config) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(places_are_read_in_both_forms) {
+BOOST_AUTO_TEST_CASE(vault_locations_are_parsed_in_both_forms) {
   const auto url = read_vault_place("sftp://me@nas.example:2222/srv/a b");
   BOOST_REQUIRE(url.ok());
   BOOST_CHECK_EQUAL(url->login + "|" + url->port + "|" + url->path, "me@nas.example|2222|/srv/a b");
@@ -29,7 +29,7 @@ BOOST_AUTO_TEST_CASE(places_are_read_in_both_forms) {
     BOOST_CHECK_MESSAGE(!read_vault_place(bad).ok(), bad);
 }
 
-BOOST_AUTO_TEST_CASE(the_newest_is_always_kept) {
+BOOST_AUTO_TEST_CASE(newest_backup_is_always_kept) {
   const auto plan = plan_with({{"keep", " 7D, 4w ,12m"}, {"every", "6h"}});
   BOOST_REQUIRE(plan.ok());
   const std::vector<std::string> keep{"--keep-daily=7", "--keep-weekly=4", "--keep-monthly=12",
@@ -40,7 +40,7 @@ BOOST_AUTO_TEST_CASE(the_newest_is_always_kept) {
     BOOST_CHECK_MESSAGE(!plan_with({{"keep", bad}}).ok(), bad);
 }
 
-BOOST_AUTO_TEST_CASE(runs_are_due_by_their_turn_after_failures_and_when_the_clock_was_ahead) {
+BOOST_AUTO_TEST_CASE(runs_are_due_on_schedule_after_failures_and_after_a_clock_was_ahead) {
   const auto plan = *plan_with({});
   vault_note run;
   run.tried_ms = run.saved_ms = 1000 * hour_ms;

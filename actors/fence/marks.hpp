@@ -1,7 +1,7 @@
 #pragma once
 #include "schemas/state_view.hpp"
 
-/// What the records say about the fencing of members and instances. Pure.
+/// Reads the fencing settings of members and instances from the cluster state. Pure.
 namespace muster::fence {
 
 /// Hidden key of a member: the longest duration of its lease, in ms. A member without it is not

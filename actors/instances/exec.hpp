@@ -3,7 +3,8 @@
 
 namespace muster::instances {
 
-/// A command in a container, and this side's ends of its descriptors; closed by the destructor.
+/// A command running in a container, with musterd's ends of its streams. The destructor closes
+/// them.
 class exec_process {
 public:
   exec_process() = default;
@@ -12,7 +13,7 @@ public:
   ~exec_process() { close_all(); }
 
   pid_t helper = 0;
-  int in = -1;  ///< write end of 0; with a terminal the same as `out`
+  int in = -1;  ///< write end of stdin; with a terminal the same as `out`
   int out = -1;
   int err = -1;     ///< -1 with a terminal
   int exited = -1;  ///< pidfd of the helper
@@ -20,11 +21,12 @@ public:
   void close_in();
   void close_all();
   void resize(unsigned columns, unsigned rows) const;
-  /// To the command, whatever number: the helper hears it by another one.
+  /// Sends any signal to the command. The helper receives the number as the value of SIGRTMIN.
   void signal(int number) const;
 };
 
-/// Starts it with pipes, or with a terminal of that size; descriptors do not block.
+/// Starts the command with pipes, or with a terminal of that size. The descriptors are
+/// non-blocking.
 result<exec_process> begin_exec(const instance_driver& driver, const container& c,
                                 const exec_wish& what, unsigned columns, unsigned rows);
 

@@ -9,7 +9,7 @@
 
 namespace muster::instances {
 
-/// What an instance is to become, and where its files for that come from.
+/// A request to replace an instance's definition, with the source of its new files.
 struct remake_wish {
   enum class files : unsigned char {
     of_image,
@@ -21,41 +21,43 @@ struct remake_wish {
   };
   remake_object what;
   files how = files::of_image;
-  instance from{};                                           ///< of_another: it may run
-  std::vector<std::pair<std::string, std::string>> trees{};  ///< folders, and what they become
+  instance from{};  ///< of_another: the source, which may be running
+  std::vector<std::pair<std::string, std::string>> trees{};  ///< source and destination directories
   std::shared_ptr<const backup_wish> theirs = nullptr;       ///< of_another_server, that_lie_ready
 };
 
-/// Files of an instance on their way to another member. Which they are is read when its turn has
-/// come.
+/// A request to send an instance's files to another member. The files are determined when the order
+/// starts.
 struct parcel_wish {
-  instance of;           ///< as it was when the way was made ready: another one is not sent
-  std::string own_tree;  ///< what its own files are called there; empty: as here
+  instance of;           ///< the instance when the transfer was prepared; no other is sent
+  std::string own_tree;  ///< name of its current tree on the receiver; empty: unchanged
   bool with_snapshots = true;
-  member_id owner{};                             ///< it follows them; none: it stays, and may run
-  std::function<status(std::string_view)> take;  ///< as for images
-  std::function<status()> is_there{};            ///< what was taken has not been thrown away since
-  /// Instead of `take`: has them laid ready there. Gives its volumes, as in `carry_instance`.
+  member_id owner{};  ///< the new owner; none: the instance stays, and may be running
+  std::function<status(std::string_view)> take;  ///< receives the stream in chunks
+  std::function<status()> is_there{};            ///< checks that the receiver still has the files
+  /// Alternative to `take`: stages the files on the receiver. Returns the instance's volumes, as in
+  /// `carry_instance`.
   std::function<result<string_map>()> bring{};
-  /// Of one that stays: the file with a list of what is there. Only what differs is taken.
+  /// For an instance that stays: a file that lists what the receiver has. Only differences are
+  /// sent.
   std::string list{};
-  /// Instead of all that: moves a machine that runs.
+  /// Alternative to all of the above: moves a running VM.
   std::function<status()> live{};
 };
 
-/// What can be done with an instance, each with what it needs.
+/// The operations on an instance, each with its parameters.
 namespace orders {
 
-/// Its files are made: of its image, or as `files` says.
+/// Creates the instance's files from its image, or from `files`.
 struct create {
   std::shared_ptr<const backup_wish> files = nullptr;
-  std::optional<instance> source{};  ///< whose files they are, if they are copied here
+  std::optional<instance> source{};  ///< the instance to copy the files from, for a local copy
 };
 struct start {};
 struct stop {
   bool force = false;
   int timeout_s = 30;
-  bool keeps_record = false;  ///< an ephemeral one stays, as it is to go on later
+  bool keeps_record = false;  ///< keeps an ephemeral instance, which is to run again later
   bool is_temporary = false;  ///< part of a restart or a move: the instance is still to run
 };
 struct restart {
@@ -64,7 +66,7 @@ struct restart {
 };
 struct freeze {};
 struct unfreeze {};
-/// A running one gets the devices that it is to have.
+/// Applies the configured devices to a running instance.
 struct fit {};
 struct tidy {};
 struct publish {
@@ -78,29 +80,29 @@ struct restore {
 };
 struct back_up {
   std::shared_ptr<const backup_wish> files;  ///< without trees
-  std::optional<backup> made{};              ///< none: another server gets them
+  std::optional<backup> made{};              ///< none: the files are sent to another server
 };
-/// Files of a snapshot or backup that is no more.
+/// Removes the files of a deleted snapshot or backup.
 struct drop_kept {
   object what;
 };
-/// What is due about snapshots, backups and left files.
+/// Does the due maintenance of snapshots, backups and leftover files.
 struct tend {};
-/// It and others stand still, if they run, while something is done with what they work on.
+/// Freezes the instance and `others`, if they are running, while `meanwhile` works on their data.
 struct stand_still {
   std::function<status()> meanwhile;
   std::vector<row_key> others{};
-  bool is_frozen = true;  ///< false: they go on, and only nobody else works on them
+  bool is_frozen = true;  ///< false: they keep running, and only other orders are blocked
 };
-/// Its files go to another member.
+/// Sends the instance's files to another member.
 struct send {
   std::shared_ptr<const parcel_wish> parcel;
 };
-/// Files that another member has gone on with.
+/// Discards the files of an instance that another member has taken over.
 struct leave {
   instance last;  ///< the record as it was
 };
-/// It becomes another one.
+/// Replaces the instance's definition and files.
 struct remake {
   std::shared_ptr<const remake_wish> wish;
 };
@@ -127,14 +129,14 @@ struct order {
   requestor who{};
   std::string trace{};
   std::promise<status> answer{};
-  bool is_own = false;               ///< nobody has asked: wanted and real differ
-  std::uint64_t failing_for_ms = 0;  ///< own: by a clock that nobody sets
-  bool may_be_done = false;          ///< stop: others were at it when it came
+  bool is_own = false;               ///< issued by the actor itself to reconcile the state
+  std::uint64_t failing_for_ms = 0;  ///< for own orders; measured by a monotonic clock
+  bool may_be_done = false;          ///< for a stop: other orders were in progress when it arrived
   std::uint64_t forced_ends = 0;     ///< the guard's count when the work began
 };
 using order_ptr = std::shared_ptr<order>;
 
-/// Whether it ends the container whatever runs in it, and how long it waits for that otherwise.
+/// Returns how the order stops the container: by force, or with which timeout.
 inline orders::stop ending_of(const order& o) {
   if (const auto* s = std::get_if<orders::stop>(&o.what)) return *s;
   if (const auto* r = std::get_if<orders::restart>(&o.what)) return {r->force, r->timeout_s};

@@ -20,8 +20,8 @@ struct tracked_connection {
   bool has_source_translation = false;
 };
 
-/// Deletes the entries for which `is_stale` is true. The next packet of such a connection is
-/// translated by the current rules.
+/// Deletes the connection tracking entries for which `is_stale` is true. The next packet of such a
+/// connection is translated by the current rules.
 status forget_connections(const netns& where,
                           const std::function<bool(const tracked_connection&)>& is_stale);
 
@@ -30,7 +30,7 @@ struct listener {
   endpoint local;
   auto operator<=>(const listener&) const = default;
 };
-/// Listening TCP sockets and unconnected UDP sockets.
+/// Returns the listening TCP sockets and unconnected UDP sockets.
 result<std::vector<listener>> listeners(const netns& where);
 
 }  // namespace muster::host_net

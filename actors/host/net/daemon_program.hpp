@@ -9,15 +9,15 @@ class daemon_program {
 public:
   explicit daemon_program(std::string pid_file) : pid_file_(std::move(pid_file)) {}
 
-  /// 0: the program does not run.
+  /// Returns the process id, or 0 if the program is not running.
   [[nodiscard]] pid_t pid() const;
-  /// Whether the program runs with exactly this command line in this namespace.
+  /// Returns whether the program runs with exactly this command line in this namespace.
   [[nodiscard]] bool runs_as(const netns& where, const arguments& command) const;
-  /// Returns when the program has written its pid file.
+  /// Starts the program and waits until it has written its pid file.
   status start(const netns& where, const arguments& command) const;
   /// Sends SIGHUP.
   void reload() const;
-  /// Returns when the program has ended, and has therefore closed its sockets.
+  /// Stops the program and waits until it has exited, so its sockets are closed.
   status stop() const;
 
 private:

@@ -17,11 +17,11 @@ struct link {
   std::optional<net::mac_address> hwaddr;
   bool is_up = false;
   bool is_loopback = false;
-  bool passes_bridged_to_firewall = false;  ///< bridges: nf_call_iptables
-  bool filters_vlans = false;               ///< bridges
-  unsigned default_vlan = 0;                ///< bridges
+  bool passes_bridged_to_firewall = false;  ///< bridges only: nf_call_iptables
+  bool filters_vlans = false;               ///< bridges only
+  unsigned default_vlan = 0;                ///< bridges only
   unsigned tag = 0;                         ///< the VLAN id or the VXLAN network identifier
-  unsigned tunnel_port = 0;                 ///< VXLAN
+  unsigned tunnel_port = 0;                 ///< VXLAN only
   std::optional<net::address> tunnel_source;
 };
 
@@ -31,9 +31,9 @@ struct link_address {
 };
 
 result<std::vector<link>> links(const netns& where);
-/// One interface, without reading all others; no value if it does not exist.
+/// Returns one interface without reading all others, or nothing if it does not exist.
 result<std::optional<link>> link_named(const netns& where, const std::string& name);
-/// Null if no interface has the name.
+/// Returns the interface with that name, or null.
 const link* find_link(const std::vector<link>& all, std::string_view name);
 result<std::vector<link_address>> addresses(const netns& where);
 

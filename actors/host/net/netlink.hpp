@@ -14,13 +14,13 @@ namespace muster::host_net {
 class attributes {
 public:
   explicit attributes(std::string_view payload);
-  /// The payload of the first attribute of the type; empty if there is none.
+  /// Returns the payload of the first attribute of the type; empty if there is none.
   [[nodiscard]] std::string_view bytes(unsigned type) const;
   [[nodiscard]] attributes nested(unsigned type) const { return attributes(bytes(type)); }
   [[nodiscard]] std::string text(unsigned type) const;
-  /// An integer of 1, 2 or 4 bytes in the host's byte order; 0 if there is none.
+  /// Returns an integer of 1, 2 or 4 bytes in host byte order; 0 if the attribute is missing.
   [[nodiscard]] std::uint32_t number(unsigned type) const;
-  /// An integer of up to 8 bytes in network byte order; 0 if there is none.
+  /// Returns an integer of up to 8 bytes in network byte order; 0 if the attribute is missing.
   [[nodiscard]] std::uint64_t big_endian(unsigned type) const;
   [[nodiscard]] std::optional<net::address> address(unsigned type) const;
   [[nodiscard]] std::optional<net::mac_address> mac(unsigned type) const;

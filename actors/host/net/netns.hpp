@@ -19,8 +19,8 @@ public:
   static netns of_process(pid_t process);
 
   [[nodiscard]] const std::string& file() const { return file_; }
-  /// Identifies the namespace while it exists. 0: the file is missing or, after a reboot, is an
-  /// ordinary file.
+  /// Returns the inode that identifies the namespace while it exists. Returns 0 if the file is
+  /// missing or, after a reboot, is an ordinary file.
   [[nodiscard]] std::uint64_t inode() const;
   [[nodiscard]] bool exists() const { return inode() != 0; }
   /// Creates the namespace and mounts it at the file, unless it exists.
@@ -37,9 +37,9 @@ private:
 
 /// Sets a file below /proc/sys/net, unless it has the value. @param name "ipv4/ip_forward"
 status set_sysctl(const netns& where, const std::string& name, const std::string& value);
-/// The value without its line break.
+/// Returns the value of a file below /proc/sys/net, without its line break.
 result<std::string> sysctl(const netns& where, const std::string& name);
-/// False if the kernel was built or started without IPv6.
+/// Returns false if the kernel was built or started without IPv6.
 bool has_ipv6();
 
 }  // namespace muster::host_net

@@ -11,7 +11,7 @@ namespace muster::host_net {
 /// Applies the commands in one transaction. They must have been written from typed values.
 /// @errors errc::refused with nft's message
 status load_ruleset(const netns& where, const std::string& commands);
-/// A number that changes with every transaction in the namespace.
+/// Returns a number that changes with every nftables transaction in the namespace.
 result<std::uint32_t> ruleset_generation(const netns& where);
 
 struct table_name {
@@ -36,11 +36,11 @@ struct firewall_rule {
 };
 
 result<std::vector<firewall_chain>> firewall_chains(const netns& where);
-/// The rules of a table in their order, or those of one chain.
+/// Returns the rules of a table in order, or only those of one chain.
 result<std::vector<firewall_rule>> firewall_rules(const netns& where, const table_name& table,
                                                   const std::string& chain = {});
 
-/// Whether a rule or a set of the table has the name of the interface.
+/// Returns whether a rule or a set of the table mentions the interface.
 result<bool> names_interface(const netns& where, const table_name& table, const std::string& name);
 
 /// The objects of a table that one owner maintains.
@@ -51,9 +51,9 @@ struct ruleset_part {
   /// whole table.
   std::string suffix{};
 };
-/// A hash of the part's chains, rules and set elements; empty if it has none.
+/// Returns a hash of the part's chains, rules and set elements; empty if it has none.
 result<std::string> digest_of(const ruleset_part& part);
-/// The commands that delete the part. Empty if it does not exist.
+/// Returns the commands that delete the part; empty if it does not exist.
 result<std::string> deletion_of(const ruleset_part& part);
 
 /// Keeps a part of the ruleset equal to a text. For one thread at a time.

@@ -12,7 +12,8 @@ using arguments = std::vector<std::string>;
 /// @errors errc::refused with the program's message; errc::timed_out
 result<std::string> output_of(const netns& where, const arguments& command);
 status run(const netns& where, const arguments& command);
-/// As `run`; the path of an in-memory file with `input` is added as the last argument.
+/// Runs a program with an additional last argument: the path of an in-memory file that contains
+/// `input`.
 status run_with_file(const netns& where, arguments command, const std::string& input);
 
 /// Commands for one process of `ip`, `bridge` or `tc`.

@@ -50,14 +50,15 @@ struct tunnel_endpoint {
   auto operator<=>(const tunnel_endpoint&) const = default;
 };
 
-/// The routes of all tables, without local, broadcast and multicast routes.
+/// Returns the routes of all tables, without local, broadcast and multicast routes.
 result<std::vector<route>> routes(const netns& where);
 result<std::vector<next_hop>> next_hops(const netns& where);
 result<std::vector<mark_rule>> mark_rules(const netns& where);
 result<std::vector<neighbour>> permanent_neighbours(const netns& where);
 result<std::vector<tunnel_endpoint>> tunnel_endpoints(const netns& where);
 
-/// The arguments of `ip` for a route. @param action "add", "replace" or "del"
+/// Returns the arguments of `ip` for a route.
+/// @param action "add", "replace" or "del"
 /// @param link_name the name of the interface `link_index`
 arguments route_command(const char* action, const route& what, const std::string& link_name = {});
 

@@ -4,7 +4,8 @@
 
 namespace muster::instances {
 
-/// An application container is told what DHCP would tell it. @param devices with its profiles'
+/// Gives an application container the network settings that DHCP would provide.
+/// @param devices the instance's devices, including those of its profiles
 void give_addresses(const state_view& s, const instance& row, const device_map& devices,
                     container& c);
 

@@ -3,17 +3,19 @@
 #include "actors/instances/ids/id_ranges.hpp"
 #include "actors/instances/limits/lxc_lines.hpp"
 
-/// How an application container starts, for the helper process.
+/// Prepares the start of an application container. For the helper process.
 namespace muster::instances {
 
-/// In the configuration that the helper gets: what its networks would tell by DHCP, with commas.
+/// Keys in the helper's configuration: comma-separated DNS settings that the container's networks
+/// would provide by DHCP.
 inline constexpr const char* told_name_servers_key = "volatile.dns.nameservers";
 inline constexpr const char* told_search_key = "volatile.dns.search";
 
 result<std::vector<std::string>> first_process_of(const container& c);
-/// Its name and name servers go to its /etc. Its root is laid out for the start.
+/// Writes the host name and the name servers to the container's /etc. The root file system must be
+/// prepared for the start.
 status write_names(const container& c, layout how);
-/// What liblxc is told beside that.
+/// Returns the additional liblxc configuration lines of an application container.
 result<lxc_lines> application_lines(const container& c, const id_range& ids);
 
 }  // namespace muster::instances

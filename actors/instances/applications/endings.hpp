@@ -1,14 +1,16 @@
 #pragma once
 #include "actors/instances/instances_actor.hpp"
 
-/// Application containers whose program has ended.
+/// Handles application containers whose program has exited.
 namespace muster::instances {
 
 inline constexpr const char* application_ends = "Application container ends by itself";
 
-/// Without `boot.autorestart`, one that has failed and is not ephemeral; a replica always.
+/// Returns whether the container is restarted after its program exits. Without `boot.autorestart`,
+/// a failed container is restarted unless it is ephemeral. A replica is always restarted.
 bool is_to_restart(const instance& row, const string_map& config, bool has_failed);
-/// Whether it is started again. If so, `known` says when, and people are told.
+/// Returns whether the container will be restarted. If so, stores the time of the restart in
+/// `known` and reports it to users.
 bool pause_application(const instances_settings& with, const acting_member& me, const instance& row,
                        memory& known, std::uint64_t now_ms);
 

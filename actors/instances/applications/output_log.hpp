@@ -27,8 +27,8 @@ struct output_record {
 /// The size at which each of the two logs is rotated. One earlier file is kept.
 inline constexpr std::size_t output_file_bytes = std::size_t{1} << 20;
 
-/// Appends what the console has got since the last call.
-/// @param takes_all an unfinished line is taken at once, not after a second
+/// Appends the console output since the last call to the log.
+/// @param takes_all copy an unfinished line at once, not after a second
 status collect_output(const std::string& directory, bool takes_all = false);
 /// Returns the stored records whose number is greater than `after`, or all of them if the log
 /// has begun again since that number.

@@ -4,8 +4,9 @@
 
 namespace muster::instances {
 
-/// Asks a running container once whether it is well. Blocks; for a thread of its own, which may
-/// stay in the container's network. @errors errc::refused says what it has found
+/// Runs one health check on a running container. Blocks. Needs a dedicated thread, which may stay
+/// in the container's network namespace.
+/// @errors errc::refused describes the failed check
 status probe_health(const instance_driver& driver, const container& c, const health_check& how);
 /// Connects to an IPv4 address from the network namespace of the process `init`. The calling thread
 /// stays in that namespace.

@@ -1,17 +1,17 @@
 #pragma once
 #include "actors/instances/container.hpp"
 
-/// How an image of a registry becomes one of ours, for helper processes. The first two run a
-/// program with the wish's command: see box/outside_program.hpp.
+/// Helper commands that convert a registry image to a muster image. The first two run a program
+/// with the request's command: see box/outside_program.hpp.
 namespace muster::instances {
 
-/// Option `written`: the folder that it writes to.
+/// Runs skopeo. The option `written` names its output directory.
 status run_skopeo(const helper_wish& w);
-/// It sees the option `folder` as /files, with `blobs` as oci/blobs in it, and nothing else of this
-/// server. It may read and write `bytes_max`.
+/// Runs umoci in a sandbox that contains only the option `folder` as /files, with `blobs` mounted
+/// at oci/blobs in it. umoci may read and write at most `bytes_max` bytes.
 status run_umoci(const helper_wish& w);
-/// An image to descriptor 1: the root in the option `folder`, and the options `metadata` and
-/// `config`. The command names folders that it is to have.
+/// Writes an image to stdout, built from the root file system in the option `folder` and the
+/// options `metadata` and `config`. The command lists directories that the image must contain.
 status pack_bundle(const helper_wish& w);
 
 }  // namespace muster::instances

@@ -1,12 +1,12 @@
 #pragma once
 #include "actors/instances/container.hpp"
 
-/// What this process does inside a running container. Both give its exit code.
+/// Helper commands that attach to a running container. Both return the helper's exit code.
 namespace muster::instances {
 
-/// Runs a command there. Whoever ends this process ends it, too.
+/// Runs a command in the container. Killing this process also kills the command.
 int run_in_container(helper_wish& w);
-/// The terminal of this process becomes the container's console, until one of both ends.
+/// Connects this process's terminal to the container's console, until either of them closes.
 int be_console(const helper_wish& w);
 
 }  // namespace muster::instances

@@ -4,29 +4,31 @@
 #include <chrono>
 #include <functional>
 
-/// Programs of the system that may work for hours, run by a helper process. On descriptor 1 the
-/// helper writes a dot whenever the program has got on and a blank while it has not; at its end a
-/// line break, and what the program has written there.
+/// Runs external programs, which may take hours, from a helper process. The helper writes a dot to
+/// stdout whenever the program has made progress, and a space while it has not. At the end it
+/// writes a line break, followed by the program's output.
 namespace muster::instances {
 
-/// As `exec` takes them, with a null behind.
+/// Returns a null-terminated pointer array for `exec`.
 std::vector<char*> pointers_to(std::vector<std::string>& words);
 
 struct outside_program {
-  std::vector<std::string> command;    ///< its name is that of its Debian package, too
-  string_map environment{};            ///< beside that of this process
-  std::vector<std::string> written{};  ///< folders: it is ended when their disk is nearly full
-  int processes = -1;                  ///< /proc, if this process does not see it any more
-  std::uint64_t bytes_max = 0;         ///< that it may read and write; 0: no bound
+  std::vector<std::string> command;    ///< the program is named like its Debian package
+  string_map environment{};            ///< added to this process's environment
+  std::vector<std::string> written{};  ///< output directories; a nearly full disk kills the program
+  int processes = -1;           ///< descriptor of /proc, if this process can no longer see it
+  std::uint64_t bytes_max = 0;  ///< limit of bytes read and written; 0: no limit
   bool discards_output = false;
 };
-/// It ends with this process, and when nobody reads descriptor 1 any more. Its complaints go to
-/// descriptor 2. @errors errc::refused without words if it has failed by itself
+/// Runs the program. It is killed when this process exits or stdout has no reader. Its error
+/// messages go to stderr.
+/// @errors errc::refused without a message if the program itself failed
 status run_outside(outside_program what);
 
-/// The other side: has a helper run one, and gives what that has written. Blocks.
-/// @param goes_on is asked several times a second: an error ends it
-/// @param said gets that also if it fails. @errors errc::refused with its complaints
+/// Runs an external program through a helper process and returns its output. Blocks.
+/// @param goes_on called several times a second; an error aborts the program
+/// @param said receives the output, even if the program fails
+/// @errors errc::refused with the program's error messages
 result<std::string> ask_outside(const std::string& verb, const helper_wish& w,
                                 std::chrono::milliseconds silence,
                                 const std::function<status()>& goes_on,

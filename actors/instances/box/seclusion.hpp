@@ -1,16 +1,16 @@
 #pragma once
 #include "schemas/basic/result.hpp"
 
-/// A root with nothing but the server's programs and some files, for programs that read what
-/// strangers have made. For a helper process that has a mount namespace of its own.
+/// A sandbox for programs that read untrusted input. Its root contains only the host's programs and
+/// selected files. For a helper process with its own mount namespace.
 namespace muster::instances {
 
-/// An empty folder in memory covers `stage`.
+/// Mounts an empty tmpfs on `stage`.
 status begin_stage(const std::string& stage);
-/// This process sees nothing else from now on, and reaches nobody.
-/// @param files a mount without a place, that comes to `place`
+/// Confines this process to the staged root and removes its network access.
+/// @param files a detached mount, which is attached at `place`
 status hide_the_rest(const std::string& stage, int files, const std::string& place);
-/// Whatever comes is data: no program, no device.
+/// Forbids executables and device nodes on the mount at `place`.
 status be_only_data(const char* place, bool is_read_only);
 
 }  // namespace muster::instances

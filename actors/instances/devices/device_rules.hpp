@@ -42,7 +42,8 @@ private:
   std::unique_ptr<storage::descriptor> lock_;
 };
 
-/// @param former_name a further name that the NIC's host-side interface has for the moment
+/// Returns the filter rules of a NIC.
+/// @param former_name an additional, temporary name of the NIC's host-side interface
 result<device_rules> filter_of(const container& c, const nic& n,
                                const std::string& former_name = {});
 result<device_rules> forward_of(const container& c, const proxy& p);

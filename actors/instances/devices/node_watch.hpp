@@ -11,19 +11,19 @@
 
 namespace muster::instances {
 
-/// The device that a path of this server is now; none: there is no such. @param kind S_IFCHR or
-/// S_IFBLK
+/// Returns the current device number of a host path, or nothing if there is no such device.
+/// @param kind S_IFCHR or S_IFBLK
 std::optional<dev_t> device_at(const std::string& path, mode_t kind);
 
-/// Devices of the server that come and go, such as a modem that is plugged in, and the instances
-/// that have them.
+/// Tracks hot-plugged host devices, such as a modem, and the instances that use them.
 class node_watch {
 public:
-  /// Own instances with one that has come, gone or become another since the last look.
+  /// Returns this member's instances with a device that has appeared, disappeared or changed since
+  /// the last call.
   std::set<object_id> look(const acting_member& me, const std::map<object_id, instance>& rows);
 
 private:
-  log_index read_at_;  ///< which instance has what
+  log_index read_at_;  ///< log index at which `users_` was built
   std::map<std::string, std::vector<object_id>> users_;
   std::map<std::string, std::optional<dev_t>> seen_;
 };

@@ -2,15 +2,17 @@
 #include "actors/instances/container.hpp"
 #include "schemas/basic/result.hpp"
 
-/// Interfaces in a VLAN. On a bridge their port is in it; others go out by the parent's interface
-/// for that VLAN, which all share and which stays.
+/// VLANs of NICs. A bridged NIC's port joins the VLAN. Other NICs use the parent's VLAN interface,
+/// which is shared and never removed.
 namespace muster::instances {
 
-/// Puts it into the VLAN of that number; empty: none. Pure.
+/// Assigns the NIC to the VLAN whose id is `text`; empty means no VLAN. Pure.
 void put_into_vlan(nic& n, const std::string& text);
-/// Makes what the server needs for it. @errors errc::refused
+/// Prepares the host for the NIC's VLAN.
+/// @errors errc::refused
 status prepare_vlan(const nic& n);
-/// Leaves a port of a bridge in its VLAN and in no other. @errors errc::refused
+/// Makes the NIC's bridge port a member of its VLAN only.
+/// @errors errc::refused
 status join_vlan(const nic& n);
 
 }  // namespace muster::instances

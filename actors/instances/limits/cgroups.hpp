@@ -12,43 +12,47 @@
 /// after its directory.
 namespace muster::instances {
 
-/// Where trees can lie in a hierarchy, by what /proc/1/cgroup says: "" for the top, or "a/b".
+/// Returns the possible base paths of cgroup trees, given the content of /proc/1/cgroup: "" for the
+/// root, or "a/b".
 std::set<std::string> group_bases(const std::string& groups_of_init);
-/// Of one container, below the root of each hierarchy.
+/// Returns a container's cgroup path, relative to the root of each hierarchy.
 std::string cgroup_tree(const std::string& data_dir, object_id id);
-/// Groups of one container, looked up once.
+/// The cgroups of one container, looked up once.
 class container_groups {
 public:
   container_groups(const std::string& data_dir, object_id id);
-  /// A file of the first hierarchy that has it; empty: none does.
+  /// Reads a file from the first hierarchy that has it. Returns an empty string if none does.
   [[nodiscard]] std::string text(const std::string& file) const;
-  /// The first of several files that is there: the two cgroup versions name them differently.
+  /// Reads a number from the first of `files` that exists. cgroup v1 and v2 use different names.
   [[nodiscard]] std::uint64_t number(std::initializer_list<const char*> files) const;
   [[nodiscard]] bool is_frozen() const;
 
 private:
   std::vector<std::filesystem::path> places_;
 };
-/// Holds a container that runs to its limits. What the kernel does not have is left out.
-/// @errors errc::refused: those that the kernel does not take now, e.g. less memory than is in use
+/// Applies limits to a running container, and skips those that the kernel does not support.
+/// @errors errc::refused names the limits that the kernel rejects now, e.g. less memory than is in
+/// use
 status hold_to(const std::string& data_dir, object_id id, const std::vector<group_limit>& limits);
-/// What a container that has ended leaves behind, with groups made inside it.
+/// Removes the cgroups of a stopped container, including those created inside it.
 void remove_cgroups(const std::string& data_dir, object_id id);
-/// What `cpu.stat` of cgroup v2 says: 0 if it holds no `usage_usec`, as that of v1.
+/// Returns the CPU time in a `cpu.stat` of cgroup v2, or 0 if it has no `usage_usec`, as in v1.
 std::uint64_t cpu_ns_in(const std::string& cpu_stat);
-/// Of this server: what a limit in % is of.
+/// Returns the host's total memory, to which percentage limits refer.
 std::uint64_t memory_total_bytes();
-/// All that holds a container back on this server.
+/// Returns all cgroup limits of a container on this host.
 std::vector<group_limit> all_limits(const container& c);
-/// Containers that run and have processors that are chosen for them are spread over them anew, as
-/// others have come and gone. @param all with their configurations
+/// Rebalances the running containers whose CPUs are chosen automatically, after others have started
+/// or stopped.
+/// @param all the configuration of each container
 void spread_over_cpus(const std::string& data_dir, const std::map<object_id, string_map>& all);
-/// Frozen processes do not even end when they are killed.
+/// Unfreezes a container. Frozen processes do not exit even when they are killed.
 void thaw(const std::string& data_dir, object_id id);
-/// All processes of a container stand still while this is kept.
+/// Keeps all processes of a container frozen while the object exists.
 class standstill {
 public:
-  /// @errors errc::timed_out: some did not stop in time, and all go on
+  /// Freezes the container.
+  /// @errors errc::timed_out: some processes did not freeze in time, and all were resumed
   static result<standstill> begin(const std::string& data_dir, object_id id);
   standstill(standstill&& other) noexcept
       : data_dir_(std::exchange(other.data_dir_, {})), id_(other.id_) {}

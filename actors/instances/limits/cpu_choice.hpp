@@ -5,26 +5,27 @@
 #include <map>
 #include <set>
 
-/// Which processors of a server a container runs on. Pure.
+/// Chooses the host CPUs on which a container runs. Pure.
 namespace muster::instances {
 
 using cpu_list = std::set<std::uint64_t>;
 
 struct processors {
   cpu_list online;
-  std::map<std::uint64_t, cpu_list> nodes;  ///< of memory
-  std::map<std::uint64_t, int> taken{};     ///< how many other containers are held to each
+  std::map<std::uint64_t, cpu_list> nodes;  ///< CPUs of each NUMA node
+  std::map<std::uint64_t, int> taken{};     ///< number of other containers pinned to each CPU
 };
 
-/// As the kernel writes them: "0-2,5", or "3".
+/// Parses a CPU list in the kernel's format: "0-2,5", or "3".
 cpu_list cpus_in(const std::string& text);
 std::string cpu_text(const cpu_list& cpus);
 
-/// Whether it has some that are chosen for it, by what others have.
+/// Returns whether the container's CPUs are chosen automatically, based on those of other
+/// containers.
 bool takes_any_cpus(const string_map& config);
-/// What `limits.cpu` and `limits.cpu.nodes` give it. What is not there it does without; of those
-/// that are chosen, the ones that fewest others have. @param now what it has: it stays there as
-/// long as that is no worse
+/// Returns the CPUs for `limits.cpu` and `limits.cpu.nodes`. Skips CPUs that do not exist, and
+/// prefers the least used ones where there is a choice.
+/// @param now the container's current CPUs, which it keeps unless others are better
 cpu_list choose_cpus(const string_map& config, const processors& server, const cpu_list& now = {});
 
 }  // namespace muster::instances

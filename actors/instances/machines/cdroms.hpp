@@ -1,13 +1,14 @@
 #pragma once
 #include "actors/instances/machines/hardware.hpp"
 
-/// The CD-ROMs that the server gives a machine, made at each start: the agent with the files of its
-/// templates, where the units of Incus's images look for theirs, and the data for cloud-init.
+/// The CD-ROMs generated for a VM at each start. One holds the agent and the template files, where
+/// the units of Incus images expect them. The other holds the cloud-init data.
 namespace muster::instances::machines {
 
-/// Where muster-agent lies; empty: it is not installed.
+/// Returns the path of muster-agent; empty if it is not installed.
 std::string agent_program();
-/// In the folder of a run. @param name of its part
+/// Returns the path of a CD-ROM in a VM's run directory.
+/// @param name the name of the CD-ROM's `part`
 std::string cdrom_in(const std::string& folder, const std::string& name);
 status make_cdroms(const container& c, const hardware& of, const std::string& folder);
 

@@ -1,8 +1,7 @@
 #pragma once
 #include "actors/instances/machines/qmp.hpp"
 
-/// Copies of a machine while it runs: of its disk, and of its memory. Whoever calls holds the
-/// instance's lock.
+/// Copies the disks and the memory of a running VM. The caller holds the instance's lock.
 namespace muster::instances::machines {
 
 /// The block node of the root disk.
@@ -12,7 +11,7 @@ std::string copy_node_of(const std::string& node);
 /// Returns the size of a block node.
 result<std::uint64_t> node_bytes(qmp& of, const std::string& node);
 
-/// Asked while it gets on; a failure ends it.
+/// Called while a copy makes progress. A failure aborts the copy.
 using progress = std::function<status()>;
 
 /// Mirrors each node to its `copy_node_of`. From the return on, the copies follow every write.
@@ -23,11 +22,11 @@ status end_mirrors(qmp& to, const std::vector<std::string>& nodes);
 /// not resume by itself once this has succeeded.
 status send_memory(qmp& to, int socket, const std::vector<std::string>& nodes,
                    const progress& goes_on);
-/// Both ends need the same.
+/// Sets QEMU's migration options, which must match on source and target.
 status agree_on_moves(qmp& with);
-/// Whatever was being copied is given up.
+/// Cancels all disk mirrors and any migration.
 void drop_copies(qmp& of);
-/// The same, and the machine of that directory runs again.
+/// Cancels all copies and resumes the VM in that directory.
 status go_on(const std::string& directory);
 
 }  // namespace muster::instances::machines

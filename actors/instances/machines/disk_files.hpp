@@ -3,23 +3,24 @@
 
 #include <functional>
 
-/// Trees of machines from and to images and backups, which have the form that Incus gives them. For
-/// the helper.
+/// Converts VM trees to and from images and backups in the Incus format. For the helper.
 namespace muster::instances::machines {
 
-/// Called while work gets on.
+/// A callback that reports progress.
 using teller = std::function<void()>;
 
-/// Where the files of its tree lie. @param tree empty: its own
+/// Returns the directory that contains the files of a VM's tree.
+/// @param tree empty: the VM's current tree
 std::string files_of(const container& c, const std::string& tree = {});
-/// An image that lies unpacked in the current folder and has a disk gets `rootfs`: a tree.
+/// Creates the tree `rootfs` for the image unpacked in the current directory, if it has a disk.
 status settle_image();
-/// The root disk is there, and has at least that many bytes. @errors errc::refused
+/// Ensures that the root disk exists and has at least that many bytes.
+/// @errors errc::refused
 status grow_root(const std::string& tree, std::uint64_t bytes);
-/// All of a tree but its disk, into a folder that is there.
+/// Copies all files of a tree except the disk into an existing directory.
 status copy_beside_disk(const std::string& from, const std::string& to);
 
-/// To descriptor 1, with options and command as for containers.
+/// Writes a VM image to stdout. Options and command are the same as for containers.
 status pack_machine_image(const helper_wish& w);
 status pack_machine_backup(const helper_wish& w);
 status take_machine_backup(const helper_wish& w, const teller& tell);

@@ -4,19 +4,21 @@
 
 #include <algorithm>
 
-/// Processors, memory, disks and interfaces go into a machine the same way before it begins, where
-/// it moves to, and while it runs. For the helper, which holds the instance's lock.
+/// The context for adding CPUs, memory, disks and NICs to a VM. They are added in the same way
+/// before boot, on the target of a move, and at run time. For the helper, which holds the
+/// instance's lock.
 namespace muster::instances::machines {
 
 struct workshop {
   const container& c;
-  std::string folder;  ///< of the run
-  std::string tree;    ///< where its files lie
+  std::string folder;  ///< the VM's run directory
+  std::string tree;    ///< the directory with the VM's files
   qmp& to;
 };
 
-/// One that waits gets all of it; its interfaces lead nowhere yet. Devices that are not required
-/// and not there are noted as such. @errors errc::refused names the device
+/// Adds all hardware to a VM that has not started yet, and leaves its NICs unconnected. Missing
+/// optional devices are marked as absent.
+/// @errors errc::refused names the device
 status assemble(const workshop& w, hardware& all);
 /// Connects the NICs to their networks, and applies the forwards.
 status connect_all(const container& c);

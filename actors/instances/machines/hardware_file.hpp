@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/instances/machines/hardware.hpp"
 
-/// What a machine that runs has, noted in the folder of its run.
+/// The file in the run directory that records the hardware of a running VM.
 namespace muster::instances::machines {
 
 constexpr const char* hardware_name = "/hardware";
@@ -16,7 +16,7 @@ struct copy_outcome {
   bool is_fault = false;  ///< an agent runs, and did not freeze them in time
   std::string reason;     ///< why they were not frozen
 };
-/// @param directory of the instance
+/// @param directory the instance's directory
 status store_copy_outcome(const std::string& directory, const copy_outcome& of);
 std::optional<copy_outcome> load_copy_outcome(const std::string& directory);
 

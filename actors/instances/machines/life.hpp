@@ -2,19 +2,19 @@
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/machines/hardware.hpp"
 
-/// Start and end of a machine, here or as one that comes from another member. For the helper, which
+/// Starts and stops a VM, including one that arrives from another member. For the helper, which
 /// holds the instance's lock.
 namespace muster::instances::machines {
 
-/// Its QEMU, if that runs.
+/// Returns the VM's QEMU process, if it is running.
 std::optional<process_mark> qemu_of(const container& c);
-/// Whether the files in its directory are its own.
+/// Checks that the files in the VM's directory belong to this VM.
 status check_own_files(const container& c);
 
-/// One that has come whole goes on; else it boots.
+/// Resumes a VM that has arrived completely by a live move, and boots any other.
 status start_machine(const helper_wish& w);
 status stop_machine(const helper_wish& w);
-/// What a run that is over has left.
+/// Cleans up after a VM that has stopped.
 status tidy_machine(const helper_wish& w);
 status pause_machine(const helper_wish& w);
 status resume_machine(const helper_wish& w);
@@ -22,20 +22,20 @@ status fit_machine(const helper_wish& w);
 
 /// Records the contents of read-only disks, so that the target of a move can compare its own.
 status mark_read_only_disks(const container& c, hardware& all);
-/// What was sent ahead of it has arrived: a QEMU waits for the rest.
+/// Starts a QEMU that waits for disks and memory, after the first part of a live move has arrived.
 status begin_incoming(const helper_wish& w);
 
-// --- for musterd, too
+// --- also used by musterd
 
 /// Returns the block nodes that a live move mirrors.
 std::vector<std::string> writable_nodes(const hardware& of);
 /// Returns the new UUIDs of the volumes and their snapshots that come with an incoming VM.
 string_map moved_volumes_in(const std::string& folder);
-/// A socket that takes its disk, by NBD, or its memory.
+/// Returns a socket that receives an incoming VM's disks (by NBD) or its memory.
 result<int> incoming_line(const std::string& directory, bool for_memory);
-/// Succeeds when it has all: a start would go on with it.
+/// Succeeds if the incoming VM has arrived completely, so that a start would resume it.
 status confirm_incoming(const std::string& directory);
-/// One that waits there is ended. Its files stay.
+/// Kills an incoming VM that waits in the directory. Its files are kept.
 void end_incoming(const std::string& directory);
 
 }  // namespace muster::instances::machines

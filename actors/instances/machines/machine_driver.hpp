@@ -5,9 +5,8 @@
 
 namespace muster::instances::machines {
 
-/// Virtual machines beside containers. Both have the same directories, trees and processes to look
-/// at, and helpers know both by the same verbs (machine_verbs.hpp): here is what differs in
-/// musterd.
+/// Extends the container driver to virtual machines. Both types have the same directories, trees,
+/// processes and helper commands (machine_verbs.hpp). This class holds what differs in musterd.
 class machine_driver final : public lxc_driver {
 public:
   using lxc_driver::lxc_driver;
@@ -22,7 +21,7 @@ public:
   void spread_over_cpus(const std::map<object_id, string_map>& configs) override;
 };
 
-/// Whether machines that start here have KVM. Blocks for some seconds the first time.
+/// Checks that VMs on this host can use KVM. Blocks for some seconds the first time.
 /// @errors errc::refused says why not
 /// @param data_dir records that KVM has worked; empty: nothing is recorded
 status check_kvm(const std::string& data_dir = {});

@@ -4,36 +4,37 @@
 #include <string>
 #include <unistd.h>
 
-/// Where things of a virtual machine lie. Its directory is that of a container: identity, run,
-/// lock, trees and snapshots. A tree holds its disk as a raw file, the variables of its firmware,
-/// and metadata and templates of its image. So whatever copies, carries or replicates trees does so
-/// for machines, too.
+/// The file locations of a virtual machine. Its directory is laid out like a container's: identity,
+/// run, lock, trees and snapshots. A tree holds the raw disk, the firmware variables, and the
+/// image's metadata and templates. So code that copies, moves or replicates trees also works for
+/// VMs.
 namespace muster::instances::machines {
 
-/// In a tree.
+/// The root disk, in a tree.
 constexpr const char* root_name = "/root.img";
-/// In the directory: sockets, CD-ROMs, hardware and log of its last run.
+/// The run directory, in the instance's directory: sockets, CD-ROMs, hardware and log of the last
+/// run.
 constexpr const char* run_name = "/machine";
-/// The same of one that is on its way here, and has not taken over yet.
+/// The run directory of an incoming VM that has not taken over yet.
 constexpr const char* incoming_name = "/arrived-machine";
-/// In the tree that is sent ahead of a live move: what becomes `incoming_name`.
+/// The directory that becomes `incoming_name`, in the tree that is sent ahead of a live move.
 constexpr const char* ahead_name = "/ahead";
 
-/// In the folder of its run: QEMU copies its disk for whoever holds the lock.
+/// Marker in the run directory: QEMU mirrors the disk for the holder of the instance's lock.
 constexpr const char* mirrored_name = "/mirrored";
-/// In the folder of its run: a device has gone since the devices were last compared with QEMU's.
+/// Marker in the run directory: a device was unplugged since the last comparison with QEMU.
 constexpr const char* unplugged_name = "/unplugged";
-/// In the folder of its run: a `copy_outcome` that musterd has not reported yet.
+/// File in the run directory: a `copy_outcome` that musterd has not reported yet.
 constexpr const char* last_copy_name = "/last-copy";
-/// In the folder of an incoming VM: lines "OLD NEW" with the UUIDs of the volumes that come along.
+/// File in an incoming VM's run directory: lines "OLD NEW" with the UUIDs of its moved volumes.
 constexpr const char* moved_volumes_name = "/volumes";
 
-/// In the directory: it stands still, or may. The file holds one of the words below.
+/// Marker in the instance's directory: the VM is or may be paused. It holds one of the words below.
 constexpr const char* halted_name = "/halted";
 constexpr const char* halted_by_pause = "paused";
-/// Nobody else can run it yet: without its mover it goes on here.
+/// No other member can run the VM yet, so it resumes here if the process that moves it dies.
 constexpr const char* halted_to_send = "sending";
-/// Another member may have taken it over: only the record tells.
+/// Another member may have taken the VM over. Only the cluster state can decide that.
 constexpr const char* halted_to_hand_over = "handing over";
 
 inline bool is_there(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
@@ -46,10 +47,11 @@ inline bool has_unplugged(const std::string& directory) {
 }
 inline bool is_halted(const std::string& directory) { return is_there(directory + halted_name); }
 
-/// With what errno says.
+/// Returns a failure for the action `what`, with the text of errno.
 failure cannot(const std::string& what);
 
-/// Sockets in a folder, however long its path is. Both give a descriptor that blocks.
+/// Listen on or connect to a Unix socket in a directory with a path of any length. Both return a
+/// blocking descriptor.
 result<int> listen_in(const std::string& folder, const std::string& name);
 result<int> connect_in(const std::string& folder, const std::string& name);
 

@@ -3,13 +3,14 @@
 
 #include <optional>
 
-/// What helpers do with virtual machines, by the verbs of containers and some more.
+/// The helper commands for virtual machines: those of containers, and a few more.
 namespace muster::instances::machines {
 
-/// Has a verb done while the instance is locked; gives the exit code.
+/// Runs a command while the instance is locked, and returns the exit code.
 using locker = int (*)(status (*verb)(const helper_wish&), const helper_wish& w);
 
-/// The exit code; none: it is about a container, or is the same for both kinds.
+/// Runs a VM command and returns its exit code. Returns nothing if the instance is a container or
+/// the command is the same for both types.
 std::optional<int> run_verb(const std::string& verb, const helper_wish& w, locker locked);
 
 }  // namespace muster::instances::machines

@@ -7,7 +7,7 @@
 
 namespace muster::instances::machines {
 
-/// A field of a command.
+/// An argument of a QMP command.
 struct argument {
   argument(const char* called, const std::string& text);
   argument(const char* called, const char* text) : argument(called, std::string(text)) {}
@@ -21,23 +21,25 @@ struct argument {
 };
 using arguments = std::vector<argument>;
 
-/// QEMU's monitor. A socket has one client at a time; others wait. Whoever holds the instance's
-/// lock may use "qmp".
+/// A QMP client. Each socket serves one client at a time; others wait. The socket "qmp" is for the
+/// holder of the instance's lock.
 class qmp {
 public:
-  /// @param of the folder of its run
+  /// @param of the VM's run directory
   explicit qmp(std::string of, const char* socket = "qmp");
 
-  /// The whole answer. @param fd goes along. @errors errc::refused with QEMU's words;
-  /// errc::unavailable: it has ended, or does not answer
+  /// Runs a command and returns the whole reply.
+  /// @param fd a descriptor to pass with the command
+  /// @errors errc::refused with QEMU's message; errc::unavailable: QEMU has exited or does not
+  /// answer
   result<json_object> ask(const char* command, const arguments& with = {}, int fd = -1);
   status tell(const char* command, const arguments& with = {}, int fd = -1);
-  /// QEMU knows the descriptor by that name from now on.
+  /// Passes a descriptor to QEMU under that name.
   status hand(const std::string& name, int fd) { return tell("getfd", {{"fdname", name}}, fd); }
-  /// `status` of a query's answer: "running", "completed".
+  /// Runs a query and returns the `status` of its reply, such as "running" or "completed".
   result<std::string> status_in(const char* query);
 
-  /// A node of that name, raw, on a file that QEMU could not open itself.
+  /// Adds a raw block node for an open file, which QEMU could not open itself.
   /// @param cache none, writeback or unsafe
   status add_file(const std::string& node, int fd, const std::string& cache = "writeback");
 
@@ -51,7 +53,8 @@ private:
   bool has_begun_ = false;
 };
 
-/// Asks again and again. @errors what `is_so` says; errc::timed_out with `otherwise`
+/// Polls until `is_so` returns true.
+/// @errors those of `is_so`; errc::timed_out with the message `otherwise`
 status wait_until(const std::function<result<bool>()>& is_so, std::chrono::seconds within,
                   const std::string& otherwise);
 

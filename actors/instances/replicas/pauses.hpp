@@ -4,15 +4,16 @@
 #include <functional>
 #include <string>
 
-/// A container stands still for a round. A file in its directory says so, because whoever has
-/// paused it may be killed: that tells this pause from one that somebody wants.
+/// Freezes a container for a sync. The freezing process may be killed, so a file in the container's
+/// directory distinguishes this pause from one that a user requested.
 namespace muster::instances {
 
-/// Does `work` while nobody starts, stops or pauses it, and nothing of it runs. For a helper.
+/// Runs `work` while none of the container's processes run and nobody can start, stop or pause it.
+/// For a helper.
 status while_still(const std::string& directory, const std::function<status()>& work);
-/// It goes on if a round has left it paused.
+/// Resumes the container if a sync has left it frozen.
 void end_left_pause(const std::string& directory);
-/// Somebody else pauses it, and holds its lock.
+/// Removes the sync's pause marker. The caller pauses the container itself, and holds its lock.
 void forget_left_pause(const std::string& directory);
 
 }  // namespace muster::instances

@@ -5,8 +5,8 @@
 
 namespace muster::instances {
 
-/// The whole round that a holder has, without snapshots, for a helper process: the instance's own
-/// files come to `to`/0/files, those of a volume to `to`/ITS ID/files, its note to `to`/round.
+/// Copies a member's complete replica, without snapshots: the instance's files to `to`/0/files,
+/// each volume's to `to`/ID/files, and the sync's note to `to`/round. For a helper process.
 status copy_replica(const std::string& store, const std::string& to,
                     const std::function<void()>& tell);
 

@@ -2,51 +2,54 @@
 #include "actors/instances/replicas/replicas_core.hpp"
 #include "schemas/tables.hpp"
 
-/// Where replicas lie: see rounds.hpp and mirrors.hpp.
+/// The file locations of replicas: see rounds.hpp and mirrors.hpp.
 namespace muster::instances {
 
-constexpr const char* round_name = "/round";  ///< with a holder: what is whole
-constexpr const char* sent_name = "/sent";    ///< with the owner: what was begun last
+constexpr const char* round_name = "/round";  ///< on a replica member: the last complete sync
+constexpr const char* sent_name = "/sent";    ///< on the owner: the last sync that was started
 constexpr const char* mirror_mark_name = "/mark";
-constexpr const char* journal_name = "/journal";  ///< a round that may not be in the mirror yet
-constexpr const char* opened_name = "/opened";    ///< the round that the instance may go on from
-constexpr const char* going_name = "/going";      ///< was `round`: its parts leave the mirror
-/// In what has arrived for an instance: its files wait in the mirror of this pool.
+constexpr const char* journal_name = "/journal";  ///< a sync that may not be in the mirror yet
+constexpr const char* opened_name = "/opened";    ///< the sync that the instance may resume from
+constexpr const char* going_name = "/going";  ///< `round`, renamed while its parts leave the mirror
+/// Marker among an instance's received files: the files are still in this pool's mirror.
 constexpr const char* in_mirror_name = "/mirror";
 constexpr const char* next_list = ".next";
 
-/// DIR/storage-pools/POOL/replicas
+/// Returns DIR/storage-pools/POOL/replicas.
 std::string replicas_folder(const std::string& data_dir, const std::string& pool);
 std::string replica_store(const std::string& data_dir, const std::string& pool, object_id id);
-/// Makes it, and notes whose it is. @errors errc::refused: it is another's
+/// Creates the store and records its instance.
+/// @errors errc::refused: the store belongs to another instance
 status claim_store(const std::string& data_dir, const std::string& store,
                    const std::string& cluster, const std::string& instance);
-/// Whether this server has begun it since its records were last set back.
-/// @param cluster for which; empty: whichever
+/// Returns whether this server created the store since its cluster state was last rolled back.
+/// @param cluster the cluster that the store must belong to; empty: any
 bool is_own_store(const std::string& data_dir, const std::string& store,
                   const std::string& cluster = {});
-/// Those that this server has begun go for good. @errors errc::refused: there are others
+/// Permanently deletes the stores that this server has created.
+/// @errors errc::refused: the directory contains other stores
 status empty_replicas(const std::string& data_dir, const std::string& folder);
 /// @errors errc::not_found, errc::corrupt
 result<round_note> load_round(const std::string& store, const char* name);
-/// Where custom volumes of the pool lie that has this store.
+/// Returns the directory of the custom volumes in the store's pool.
 std::string volumes_beside(const std::string& store);
-/// What the folder of a volume or its snapshot is called where that round goes on.
+/// Returns the directory name that a volume or volume snapshot gets after a failover to this sync.
 std::string uuid_there(const std::string& uuid, const round_number& round);
-/// The same of all volumes in a round, by what they are called with its owner.
+/// Returns `uuid_there` for all volumes of a sync, keyed by their names on the owner.
 string_map volumes_there(const round_note& note);
-/// Names of the parts in it, whole or not.
+/// Returns the names of all parts in the store, complete or not.
 std::vector<std::string> parts_in(const std::string& store);
-/// Those that are whole, with where each was kept first. What has come counts only if `round` names
-/// it: after a power cut it may look whole, and have lost what was written last.
+/// Returns the complete parts, each with its origin. A received part counts only if `round` names
+/// it: after a power failure it may look complete but lack the last writes.
 std::map<std::string, std::string> held_parts(const std::string& store);
 
-/// Empty: it has none.
+/// Returns the mirror's mark; empty if it has none.
 std::string mirror_mark(const std::string& store);
-/// With the owner: the file that lists the mirror of that member.
+/// Returns the path of the owner's list of the mirror on that member.
 std::string list_of_mirror(const std::string& store, member_id on);
 void drop_lists(const std::string& store, const std::vector<member_id>& but_of);
-/// @param directory of an instance
+/// Returns whether an instance's files are still in the mirror.
+/// @param directory the instance's directory
 bool waits_in_mirror(const std::string& directory);
 
 }  // namespace muster::instances

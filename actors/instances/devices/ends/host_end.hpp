@@ -3,34 +3,39 @@
 
 #include <set>
 
-/// The end of a container's veth on the server. People may choose its name, and others can take
-/// that name when the container's own end has gone: only what bears the container's mark is
-/// touched.
+/// The host-side interface of a container's veth pair. Users may choose its name, and another
+/// interface can take that name once the pair is gone. So only interfaces with the container's mark
+/// are modified.
 namespace muster::instances {
 
-/// Whether the server has made up the name: `veth` and 8 digits, or `inc` and 10. Nobody else has
-/// it.
+/// Returns whether muster generated the name: `veth` and 8 digits, or `inc` and 10. No other
+/// interface has such a name.
 bool is_named_here(const std::string& host_name);
-/// Of those, one that is made of the interface's address, not of the instance.
+/// Returns whether a generated name derives from the MAC address rather than from the instance.
 bool is_named_by_address(const std::string& host_name);
-/// What it is called until it gets the name that was chosen. liblxc knows no other: when a
-/// container starts itself anew, it deletes whatever has the name.
+/// Returns the interface's name before it is renamed to the configured one. liblxc knows only this
+/// name, and deletes any interface that has it when the container reboots.
 std::string first_name(const std::string& uuid, const nic& n);
-/// The name of a host end for which nobody has chosen one: derived from the instance and the
-/// device, or from the MAC address.
+/// Generates the name of a host-side interface that has no configured name, from the instance and
+/// the device or from the MAC address.
 std::string made_up_host_name(const std::string& uuid, const nic& n, bool by_address);
-/// Every name that the host end of a NIC on a bridge can have, whatever `instances.nic.host_name`
-/// was when its instance started.
+/// Returns every name that the host-side interface of a bridged NIC can have, whatever
+/// `instances.nic.host_name` was when its instance started.
 std::set<std::string> possible_host_names(const std::string& uuid, const nic& n);
-/// Whether what is called so now is this container's. @param uuid of the instance
+/// Returns whether the interface that currently has the NIC's host name belongs to this container.
+/// @param uuid the instance's UUID
 bool is_own_end(const std::string& uuid, const nic& n);
-/// The same by its name or its mark alone: of a container that has ended, nothing is guessed.
+/// Returns whether the name or the mark alone proves that the interface belongs to this container.
+/// For stopped containers, where ownership must not be guessed.
 bool is_surely_own_end(const std::string& uuid, const nic& n);
-/// @errors errc::refused: the server has an interface of that name
+/// Checks that the NIC's host name is available.
+/// @errors errc::refused: the host has an interface of that name
 status check_name_is_free(const std::string& uuid, const nic& n);
-/// Marks one that was made with its name.
+/// Marks a host-side interface that already has its final name as belonging to the container.
 status mark_end(const std::string& uuid, const nic& n);
-/// @param was with the name that it has. @errors errc::refused
+/// Renames the host-side interface to the name in `n`.
+/// @param was the NIC with its current name
+/// @errors errc::refused
 status name_end(const std::string& uuid, const nic& was, const nic& n);
 
 }  // namespace muster::instances

@@ -4,35 +4,36 @@
 
 #include <optional>
 
-/// Interfaces of the server that containers have for themselves, and come back as they were.
+/// Lends host interfaces to containers for exclusive use, and restores their settings afterwards.
 namespace muster::instances {
 
-/// What can be changed of one while a container has it. Empty: not known.
+/// The interface settings that can change while a container has the interface. Empty: unknown.
 struct link_sizes {
   std::string hwaddr;
   std::string mtu;
   std::string queue;
 };
 
-/// Of one that is on the server now.
+/// Returns the settings of an interface in the host's namespace.
 std::optional<link_sizes> sizes_of(const std::string& link);
 /// Sets the values that are not empty.
 status resize_interface(const netns& where, const std::string& name, const link_sizes& to);
 
-/// Notes what it is like, in the container's folder. What is noted first counts: later it may be
-/// what the container has made of it.
+/// Records the interface's original settings in the container's directory. An existing record is
+/// kept, because the container may have changed the settings since.
 void lend(const container& c, const nic& n);
 link_sizes sizes_before(const container& c, const nic& n);
-/// From a container that runs, whatever it is called there by now.
-/// @errors errc::refused: it is not there any more
+/// Moves the interface from a running container back to the host, even if it was renamed.
+/// @errors errc::refused: the interface is no longer in the container
 status take_back(const container& c, const nic& n, pid_t init);
-/// Once it is in the container: notes its number there, which can be another than here.
+/// Records the interface's index inside the container, which can differ from that on the host.
 void note_inside(const container& c, const nic& n, pid_t init);
-/// Keeps the network in which it is now: else one that somebody has made ends with the container.
+/// Pins the network namespace that contains the interface. A virtual interface would otherwise be
+/// destroyed with the container.
 void hold_network(const container& c, const nic& n, pid_t init);
-/// One that lies where the container was before it started itself anew.
+/// Returns an interface to the host from the namespace that the container had before it rebooted.
 void take_left_back(const container& c, const nic& n);
-/// All that a container has had that has ended.
+/// Returns all interfaces of a stopped container to the host.
 void take_all_back(const container& c);
 
 }  // namespace muster::instances

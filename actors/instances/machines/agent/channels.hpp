@@ -7,21 +7,20 @@
 
 namespace muster::instances::machines {
 
-/// Many connections over the one port between a machine's monitor and its agent; both ends are this
-/// class. Either may begin anew in the middle of a frame, and the port keeps what nobody has read:
-/// so frames have a sum, and belong to a session. A connection that takes nothing holds up no
-/// other.
+/// Multiplexes connections over the single port between a VM's monitor and its agent. Both ends use
+/// this class. Either end may restart in the middle of a frame, and the port keeps unread data, so
+/// frames have a checksum and a session id. A stalled connection does not block the others.
 class channels {
 public:
   enum class kind : std::uint16_t {
-    hello,     ///< to the agent: begin a session
-    greeting,  ///< of the agent: it has
+    hello,     ///< to the agent: start a session
+    greeting,  ///< from the agent: the session has started
     open,
     data,
-    credit,  ///< another `credit_bytes` were taken
+    credit,  ///< the receiver has consumed another `credit_bytes`
     close
   };
-  /// What the owner has to see to: hello, greeting, or open.
+  /// A control frame that the caller must handle: hello, greeting or open.
   struct word {
     kind what;
     std::uint32_t channel;
@@ -29,29 +28,30 @@ public:
 
   explicit channels(int line);
 
-  /// All connections end. @param session 0: none
+  /// Closes all connections and switches to a new session.
+  /// @param session 0: no session
   void reset(std::uint32_t session);
   [[nodiscard]] bool has_session() const { return session_ != 0; }
   [[nodiscard]] bool is_full() const { return ends_.size() >= ends_max; }
   void say(kind what, std::uint32_t channel = 0, std::string_view content = {});
-  /// The socket is this end of that channel, and is closed with it.
+  /// Attaches a socket as the local end of a channel. The socket is closed with the channel.
   void add(std::uint32_t channel, int socket);
-  /// Waits for the line, the connections and `others`, and carries what can be.
+  /// Polls the port, the connections and `others`, and forwards data. Returns the control frames.
   std::vector<word> turn(std::vector<pollfd>& others, int wait_ms);
 
 private:
   struct end {
     int fd = -1;
     std::size_t may_send = 0;
-    std::size_t taken = 0;  ///< since the last credit
+    std::size_t taken = 0;  ///< bytes consumed since the last credit
     std::string waiting{};
-    bool is_closed = false;  ///< by the other side
+    bool is_closed = false;  ///< closed by the other end
   };
   static constexpr std::size_t ends_max = 256;
 
   void read_line(std::vector<word>& heard);
   void take(kind what, std::uint32_t channel, std::string_view content, std::vector<word>& heard);
-  /// False: it is over.
+  /// Forwards data for one channel. Returns false when the channel has ended.
   bool carry(std::uint32_t channel, end& one, short ready);
 
   int line_;

@@ -4,24 +4,24 @@
 #include <string>
 #include <vector>
 
-/// What is said on a connection to the agent. The first message says what is wanted. An agent goes
-/// on running when its server is upgraded: kinds and their words stay as they are.
+/// The message types on a connection to the agent. The first message is the request. Agents keep
+/// running when the server is upgraded, so the types and their fields must not change.
 namespace muster::instances::machines {
 
 enum class said : char {
   files = 'f',    ///< SFTP follows
   state = 's',    ///< answered with lines
-  freeze = 'z',   ///< answered when file systems are frozen; they thaw with the connection's end
-  wake = 'w',     ///< processors and memory that have come are to be used
-  ping = 'p',     ///< answered by the connection's end, as every kind that an agent does not know
-  command = 'c',  ///< user, group, folder, terminal, number of variables, these, the command
-  input = '0',    ///< empty: that was all
+  freeze = 'z',   ///< answered once file systems are frozen; closing the connection thaws them
+  wake = 'w',     ///< bring hot-plugged CPUs and memory online
+  ping = 'p',     ///< answered by closing the connection, like any unknown type
+  command = 'c',  ///< user, group, directory, terminal, variable count, variables, command
+  input = '0',    ///< empty: end of input
   output = '1',
   errors = '2',
-  taken = 't',  ///< the last input
+  taken = 't',  ///< acknowledges the last input
   size = 'x',   ///< columns and rows
   signal = 'k',
-  ended = 'e'  ///< with the exit code; of other wishes their answer
+  ended = 'e'  ///< carries the exit code, or the answer to another request
 };
 
 struct message {
@@ -29,17 +29,19 @@ struct message {
   std::string content;
 };
 
-/// The monitor's first byte on a connection that it has passed on.
+/// The first byte that the monitor sends on a connection that it has forwarded to the agent.
 constexpr char agent_is_there = '+';
-/// On the agent's CD-ROM: files that it writes, once for each start. A mark of that start, then
-/// for each its path, whether only if missing, user, group, mode and text.
+/// A file on the agent's CD-ROM that lists files for the agent to write once per start. It holds an
+/// id of the start, then for each file: path, whether to write it only if missing, user, group,
+/// mode and content.
 constexpr const char* first_files_name = "first-files";
 
-/// Both block. False, or none: the other end has gone, is late, or talks nonsense.
+/// Send and receive one message. Both block, and return false or nothing if the peer has
+/// disconnected, times out or sends invalid data.
 bool send_message(int line, said what, std::string_view content = {});
 std::optional<message> next_message(int line);
 
-/// Words hold no zero byte.
+/// Encodes a list of words, which must not contain zero bytes.
 std::string joined(const std::vector<std::string>& words);
 std::vector<std::string> words_of(std::string_view content);
 

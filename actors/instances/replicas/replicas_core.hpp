@@ -9,91 +9,91 @@
 #include <string_view>
 #include <vector>
 
-/// Replicas: copies of an instance's files on other members, brought up to date round by round.
-/// What is decided about them. Pure.
+/// The decision logic for replicas: copies of an instance's files on other members, updated by
+/// repeated syncs. Pure.
 namespace muster::instances {
 
-/// What an instance goes on writing to. Another line begins when it gets another owner, or other
-/// files: a round of one says nothing of the next.
+/// A lineage of an instance's files. A new one begins when the instance gets another owner or other
+/// files. Syncs of different lineages are unrelated.
 struct file_line {
   std::uint64_t generation = 0;
-  std::string tree;  ///< as in its record
+  std::string tree;  ///< the value in the instance's record
   bool operator==(const file_line&) const = default;
 };
 
-/// A custom volume that goes with its instance.
+/// A custom volume that is replicated with its instance.
 struct round_volume {
-  std::uint64_t id = 0;                  ///< of its record
-  std::string uuid;                      ///< of its folder with the owner
-  std::vector<std::string> snapshots{};  ///< uuids, in the order of their making
+  std::uint64_t id = 0;                  ///< id of the volume's record
+  std::string uuid;                      ///< name of its directory on the owner
+  std::vector<std::string> snapshots{};  ///< UUIDs, oldest first
   bool operator==(const round_volume&) const = default;
 };
 
-/// All files of an instance at one moment, as its owner says them. Lies with the holder as `round`,
-/// and counts from then on.
+/// The owner's description of one sync: all files of an instance at one point in time. The sync is
+/// valid once the replica member has stored this note as `round`.
 struct round_note {
   std::string cluster;   ///< uuid
   std::string instance;  ///< uuid
   file_line of;
-  std::uint64_t number = 0;              ///< rises within a generation, whatever clocks say
+  std::uint64_t number = 0;              ///< increases within a generation, independent of clocks
   std::string layout;                    ///< overlay or copy
-  std::string folder;                    ///< of its directory, with its own files
-  std::vector<std::string> snapshots{};  ///< uuids, in the order of their making
+  std::string folder;                    ///< subdirectory with the instance's current files
+  std::vector<std::string> snapshots{};  ///< UUIDs, oldest first
   std::vector<round_volume> volumes{};
-  std::uint64_t coming = 0;   ///< how many of its parts follow, on their way
-  std::uint64_t came_ms = 0;  ///< when it began to come, by the holder's clock
-  std::string base{};         ///< for a mirror: the mark that it has before
-  std::string mark{};         ///< and afterwards; empty: it is a round of subvolumes
-  bool is_ahead = false;      ///< of a move: its files are not of one moment, and it never counts
+  std::uint64_t coming = 0;   ///< number of parts that follow in the stream
+  std::uint64_t came_ms = 0;  ///< start of the transfer, by the replica member's clock
+  std::string base{};         ///< for a mirror: its mark before the sync
+  std::string mark{};         ///< the mirror's mark after the sync; empty: a sync of subvolumes
+  bool is_ahead = false;      ///< pre-copy for a move: inconsistent, and never a valid replica
   /// Fingerprint of the base image. Empty if none is needed, or if an older build wrote the note.
   std::string image{};
   bool operator==(const round_note&) const = default;
 };
-/// Ends with `round_end`.
+/// Serializes the note. The text ends with `round_end`.
 std::string text_of(const round_note& note);
 inline constexpr std::string_view round_end = "end\n";
 /// @errors errc::corrupt
 result<round_note> read_round(std::string_view text);
 
-/// How its parts are called with the owner and with each holder: a subvolume each.
+/// Return the names of a sync's parts, which are the same on all members. Each is a subvolume.
 std::string own_part(const round_note& note);
 std::string snapshot_part(const std::string& uuid);
 std::string volume_part(const round_note& note, std::uint64_t volume);
 std::vector<std::string> parts_of(const round_note& note);
-/// Uuids of all, also of volumes.
+/// Returns the UUIDs of all snapshots, including those of volumes.
 std::vector<std::string> snapshots_in(const round_note& note);
 struct round_number {
   std::uint64_t generation = 0;
   std::uint64_t number = 0;
   auto operator<=>(const round_number&) const = default;
 };
-/// Of a part with the instance's own files, or with those of a volume; none: it is a snapshot, or
-/// something else.
+/// Returns the sync number of a part with the files of the instance or of that volume. Returns
+/// nothing for a snapshot or any other name.
 std::optional<round_number> number_of_part(const std::string& name, std::uint64_t volume = 0);
 
-/// Parts that are sent as what differs from one that both have.
+/// A series of parts that are sent as differences from a part that both members have.
 struct part_chain {
-  std::uint64_t volume = 0;            ///< 0: the instance's own
-  std::vector<std::string> snapshots;  ///< in the order of their making
-  std::string last;                    ///< what goes on changing
+  std::uint64_t volume = 0;            ///< 0: the instance's root file system
+  std::vector<std::string> snapshots;  ///< oldest first
+  std::string last;                    ///< the part with the current files
 };
 std::vector<part_chain> chains_of(const round_note& note);
 
-/// A folder of a mirror. Its name stays from round to round.
+/// A directory of a mirror. Its name is the same in every sync.
 struct mirror_part {
   std::string name;
-  std::string folder;  ///< with the owner: in the instance's directory, or among the volumes
+  std::string folder;  ///< on the owner: in the instance's directory, or among the volumes
   bool is_volume = false;
   bool is_snapshot = false;
 };
-/// Snapshots first: the rest changes while they are read.
+/// Returns the parts of a mirror. Snapshots come first, because the other parts keep changing.
 std::vector<mirror_part> mirror_parts(const round_note& note);
 
-/// A holder: whether a round may take the place of the one that it has. What a former owner had
-/// sent may come late.
+/// Returns whether the sync `next` may replace the one that a replica member holds. A sync from a
+/// former owner may arrive late.
 bool may_follow(const std::optional<round_note>& held, const round_note& next);
 
-/// What a holder says that it has whole.
+/// A complete replica, as its member reports it.
 struct held_replica {
   member_id on;
   file_line of;
@@ -101,37 +101,39 @@ struct held_replica {
   std::uint64_t age_ms = 0;
 };
 
-/// What a holder may have, as far as its owner knows; none: it has not been asked yet.
+/// The parts that a replica member may have, as far as the owner knows; none: not asked yet.
 using may_have = std::optional<std::vector<std::string>>;
-/// An owner: parts that no holder needs any more to get only what has changed.
-/// @param have all that lie here. @param snapshots that the instance and its volumes have
+/// Returns the owner's parts that no replica member needs as the base of an incremental sync.
+/// @param have all local parts
+/// @param snapshots the snapshots of the instance and its volumes
 std::vector<std::string> spare_parts(const std::vector<std::string>& have,
                                      const std::vector<std::string>& snapshots,
                                      const std::map<member_id, may_have>& told);
 
-/// A member that has a replica and is no holder any more.
+/// The situation of a member that still has a replica but is no longer assigned one.
 struct former_holder {
-  bool is_wanted = true;         ///< somebody is to have replicas
-  bool is_owner_online = false;  ///< else this may be all that is left
-  std::size_t seeded = 0;        ///< others that have a whole one
+  bool is_wanted = true;         ///< the instance is still to have replicas
+  bool is_owner_online = false;  ///< otherwise this replica may be the last copy
+  std::size_t seeded = 0;        ///< number of other members with a complete replica
 };
 bool may_drop_replica(const former_holder& here);
 
 struct holder_now {
   member_id id;
-  bool is_able = true;     ///< it is there, or has not been away for long, and in service
-  bool is_home = false;    ///< the instance goes back to it
-  bool is_seeded = false;  ///< it has a whole replica
+  bool is_able = true;     ///< in service, and online or only briefly offline
+  bool is_home = false;    ///< the instance will return to this member
+  bool is_seeded = false;  ///< the member has a complete replica
 };
 struct holder_to_be {
   member_id id;
   bool is_apart = false;     ///< in another failure domain than the owner
-  std::size_t replicas = 0;  ///< that it has already
+  std::size_t replicas = 0;  ///< number of replicas that the member already has
 };
-/// Leader: who is to have replicas from now on. @param others that could, the best first
+/// Chooses the members that are to have replicas from now on. For the leader.
+/// @param others further candidates, the best first
 std::vector<member_id> choose_holders(std::size_t wanted, const std::vector<holder_now>& now,
                                       std::vector<holder_to_be> others);
-/// How many more would be asked for.
+/// Returns how many more replica members are needed.
 std::size_t holders_missing(std::size_t wanted, const std::vector<holder_now>& now);
 
 }  // namespace muster::instances

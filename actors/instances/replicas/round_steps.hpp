@@ -2,17 +2,17 @@
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/replicas/replicas_core.hpp"
 
-/// What rounds of subvolumes and of folders have in common, for helper processes.
+/// Steps shared by syncs of subvolumes and of plain directories. For helper processes.
 namespace muster::instances {
 
-/// Of the directory of an instance.
+/// Returns the data directory that contains an instance's directory.
 std::string data_dir_above(const std::string& directory);
-/// With errno.
+/// Returns a failure to create `what`, with the text of errno.
 failure cannot_make_part(const std::string& what);
 
-/// The note in the helper's message.
+/// Parses the sync's note in the helper's message.
 result<round_note> note_in_message();
-/// Nothing behind it is read.
+/// Reads a sync's note from the descriptor, without consuming the data after it.
 result<round_note> read_note_from(int fd);
 
 /// Writes one line for each directory to descriptor 1: the bytes that it occupies.
@@ -20,18 +20,18 @@ status print_sizes(const std::vector<std::string>& directories);
 /// Creates the btrfs subvolume `tree` with the contents of a plain directory. Data is shared.
 status copy_into_subvolume(const std::string& plain, const std::string& tree);
 
-/// Ends sessions with its files: what they wrote later would stay behind.
+/// Ends the sessions that access the instance's files, because later writes would not be sent.
 status end_file_sessions(const std::string& directory);
 
-/// The lock of a store with its holder. Who still waits there for the rest of a round is ended: its
-/// sender has given it up, or is lost.
+/// Locks a store on the replica member. Kills a process that still waits there for the rest of a
+/// sync, because its sender has given up or is lost.
 result<container_lock> take_store(const std::string& store);
-/// Whether this process waits for a round. It has the lock.
+/// Records whether this process, which holds the store's lock, is waiting for a sync.
 void note_waiting(const std::string& store, bool waits);
-/// The note on descriptor 0, if that round may follow what the store has.
+/// Reads a sync's note from stdin, and returns it if the sync may replace the stored one.
 result<round_note> accept_round(const std::string& store, const std::string& came_ms);
 
-/// The folder `coming` is that of a volume, or of its snapshot, from now on.
+/// Makes the directory `coming` the directory of a volume or volume snapshot.
 status settle_volume(const std::string& coming, const std::string& there, container_identity who,
                      const std::string& data_dir);
 

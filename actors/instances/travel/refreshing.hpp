@@ -4,20 +4,20 @@
 #include <string>
 #include <vector>
 
-/// A copy on another member gets what differs from its source, for helper processes. Trees are
-/// folders in the directory of an instance; `pairs` has one here, then what it is called on its
-/// way, for each.
+/// Refreshes a copy of an instance on another member with the differences from its source. For
+/// helper processes. Trees are subdirectories of an instance's directory. `pairs` lists each local
+/// tree, followed by its name in the transfer.
 namespace muster::instances {
 
-/// Folder in the directory of the copy, while its source gets ready.
+/// A subdirectory of the copy's directory, which exists while the source prepares the transfer.
 inline constexpr const char* offered_name = "arrived.offered";
 
-/// With the copy: what is to come begins as copies of these trees. Their list goes to descriptor 1.
+/// On the target: copies these trees as the base of the transfer, and writes their list to stdout.
 status offer_trees(const std::string& directory, const std::vector<std::string>& pairs);
-/// With the source: what differs from the list in that file, to descriptor 1.
+/// On the source: writes the differences from the list in the file `list` to stdout.
 status send_tree_changes(const std::string& directory, const std::string& list,
                          const std::vector<std::string>& pairs);
-/// With the copy: from descriptor 0. The trees lie as if they had come whole.
+/// On the target: applies the differences from stdin. The result is that of a full transfer.
 status take_tree_changes(const std::string& directory);
 
 }  // namespace muster::instances

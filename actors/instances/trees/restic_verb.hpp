@@ -3,7 +3,7 @@
 
 namespace muster::instances {
 
-/// Exists only for the helper and its restic: whatever lies there has the same path in each backup.
+/// Paths that exist only for the helper and its restic, so files have the same path in each backup.
 inline constexpr const char* restic_files = "/run/muster-vault/files";
 inline constexpr const char* restic_secrets = "/run/muster-vault/secrets";
 

@@ -1,21 +1,22 @@
 #pragma once
 #include "actors/instances/instances_actor.hpp"
 
-/// Orders for one instance run one after the other. What is to end at once does not wait for those
-/// that wait for the same, or leave the container alone.
+/// How a new order is scheduled. Orders for one instance run in sequence, but a forced stop does
+/// not wait for orders that also stop the container, or that do not affect it.
 namespace muster::instances {
 
 enum class turn : unsigned char {
   waits,
-  ends_first,  ///< the container ends now, and with it what the order waits for
-  beside       ///< it is carried out at once, by `stop_beside`
+  ends_first,  ///< the container is killed now, which also ends the order ahead
+  beside       ///< the order is carried out at once, by `stop_beside`
 };
 
-/// @param ahead of it, for the same instance: one at least
+/// Decides how an order is scheduled.
+/// @param ahead the earlier orders for the same instance; at least one
 turn turn_of(const order& what, const std::deque<order_ptr>& ahead);
-/// Whether `first` has told the container to end, and waits for that.
+/// Returns whether `first` has asked the container to stop and is waiting for that.
 bool awaits_end(const order& first);
-/// By force, while others read the container's files.
+/// Stops the container by force while other orders read its files.
 status stop_beside(const instances_settings& with, const order& what);
 
 }  // namespace muster::instances

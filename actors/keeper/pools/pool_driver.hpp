@@ -1,23 +1,23 @@
 #pragma once
 #include "actors/keeper/driver.hpp"
 
-/// Storage drivers: a file each beside this one, and a row each in pool_drivers.cpp.
+/// Storage drivers. Each has a file in this directory and a row in pool_drivers.cpp.
 namespace muster::keeper {
 
-/// `make` and `remove` run programs: each call blocks, and can be repeated.
+/// A storage driver. `make` and `remove` run programs; both block and are idempotent.
 struct pool_driver : driver {
-  /// Keys that `make` may choose: one that is unset stays as it was chosen.
+  /// Keys that `make` may choose. An unset key keeps its chosen value.
   std::vector<std::string_view> chosen{};
-  /// Makes, or makes sure of, or changes. Gives the member's keys that were chosen here.
+  /// Creates, verifies or updates the pool. Returns the member-specific keys that it chose.
   std::function<result<string_map>(const wish&)> make;
   std::function<status(const wish&)> remove;
-  std::vector<std::string> programs;  ///< of the system, that it needs to make a pool by itself
-  /// What speaks against a source on this server, seen without making anything.
+  std::vector<std::string> programs;  ///< system programs needed to create a pool
+  /// Checks the pool's source on this server without creating anything.
   std::function<status(const wish&)> check_source = [](const wish&) { return ok(); };
 };
 
 const std::vector<pool_driver>& pool_drivers();
-/// Those whose programs are on this server: what clients are offered.
+/// Returns the drivers whose programs are installed on this server. Clients are offered these.
 std::vector<std::string_view> pool_drivers_here();
 
 }  // namespace muster::keeper

@@ -7,19 +7,19 @@
 #include <mutex>
 #include <optional>
 
-/// When a member is dialled, so that many who begin at once do not keep each other from ending.
-/// Pure but for the lock.
+/// Paces connection attempts to members, so that many simultaneous attempts do not make each other
+/// time out. Pure, except for the lock.
 namespace muster::link {
 
-/// What dials cost a member is the handshake: few have one at the same time. A place is free again
-/// when its dial has ended, or after a second: who still waits then waits for the other side.
+/// Limits the number of concurrent TLS handshakes, the costly part of connecting. A slot is freed
+/// when its attempt ends, or after a second, when the attempt is only waiting for the peer.
 class dial_places {
 public:
   using time = std::chrono::steady_clock::time_point;
 
-  /// Until when there is a place; none: there is none now.
+  /// Takes a slot and returns when it expires. Returns nothing if no slot is free.
   std::optional<time> take(time now);
-  /// `then` is called once, when a place is given back and it is first in the line.
+  /// Queues `then`, which is called once, when a slot is freed and it is first in the queue.
   void wait(std::function<void()> then);
   void give_back(time until);
 
@@ -29,21 +29,23 @@ private:
   std::deque<std::function<void()>> line_;
 };
 
-/// Dials of one member that have failed since the last session.
+/// Counts the failed connection attempts to one member since the last session.
 class dial_retries {
 public:
   void succeeded() { *this = {}; }
-  /// @param was_reached somebody was there, and the handshake took too long
+  /// Records a failed attempt.
+  /// @param was_reached the peer was reached, but the handshake timed out
   void failed(bool was_reached);
-  /// From being reached to the session.
+  /// Returns the timeout from reaching the peer to establishing the session.
   [[nodiscard]] std::chrono::milliseconds patience() const;
-  /// Until the next dial. Who is not reached costs little: it is looked for once a second.
-  /// @param chance any number
+  /// Returns the delay before the next attempt. An unreachable member is cheap to try, and is tried
+  /// once a second.
+  /// @param chance a random number
   [[nodiscard]] std::chrono::milliseconds pause(std::uint64_t chance) const;
 
 private:
   int failed_ = 0;
-  int slow_ = 0;  ///< of them, those that reached somebody
+  int slow_ = 0;  ///< failed attempts that reached the peer
 };
 
 }  // namespace muster::link

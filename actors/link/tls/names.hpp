@@ -10,9 +10,9 @@ namespace muster::tls {
 
 using address_list = std::shared_ptr<const addrinfo>;
 
-/// The addresses of HOST:PORT. A name server that says nothing holds nobody up past the deadline:
-/// where a name led to before, it leads to still. Thread-safe.
-/// @errors errc::unavailable: the name is not known, or nobody says so in time
+/// Resolves HOST:PORT. If the name server does not answer, returns the last known addresses, and
+/// never blocks past the deadline. Thread-safe.
+/// @errors errc::unavailable: the name is unknown, or was not resolved in time
 result<address_list> addresses_of(const std::string& host_port,
                                   std::chrono::steady_clock::time_point deadline);
 

@@ -7,15 +7,16 @@ namespace muster {
 /// Instance key: starting, healthy or unhealthy.
 inline constexpr const char* health_key = "volatile.health";
 
-/// @param config of an instance
+/// Returns whether an instance's configuration is that of an application container.
 inline bool is_application(const string_map& config) {
   const auto type = config.find("image.type");
   return type != config.end() && type->second == "oci";
 }
 
-/// As a shell would take them apart, without replacing anything. None: a quote does not end.
+/// Splits a command line as a shell does, without expansions. Returns nothing if a quote is not
+/// closed.
 std::optional<std::vector<std::string>> split_command(std::string_view line);
-/// One line, whatever they hold.
+/// Joins the words into a single line, whatever characters they contain.
 std::string join_command(const std::vector<std::string>& words);
 
 /// The volumes of earlier images, which rebuilds have carried over.
@@ -37,10 +38,11 @@ void take_from_image(const state_view& s, instance& i);
 /// Removes those copies, before the instance gets another image.
 void give_back_to_image(string_map& config);
 
-/// What an image of it has to say to run as it does; nothing if it is no application container.
+/// Returns the properties that an image of this container needs in order to run the same way; empty
+/// if it is not an application container.
 string_map properties_of_application(const string_map& config);
 
-/// What `oci.healthcheck` and the keys behind it say.
+/// The values of `oci.healthcheck` and its subkeys.
 struct health_check {
   enum class way : unsigned char { tcp, http, command };
   way by = way::command;
@@ -50,7 +52,7 @@ struct health_check {
   std::uint64_t every_s = 10;
   std::uint64_t patience_s = 5;
   std::uint64_t retries = 3;
-  std::uint64_t start_s = 60;  ///< for so long it may fail before its first success
+  std::uint64_t start_s = 60;  ///< grace period for failures before the first success
   bool operator==(const health_check&) const = default;
 };
 /// Returns the health check, or nothing if there is none. The check of an image has Docker's

@@ -7,19 +7,19 @@ namespace muster {
 /// those that still have it. The first use removes it.
 constexpr const char* adopted_unused_key = "user.adopted.unused";
 
-/// A custom volume that an instance has on its member.
+/// A custom volume that is attached to an instance on its member.
 struct attached_volume {
   volume row;
-  std::string pool;        ///< its name
-  bool is_shared = false;  ///< another instance there has it, too
+  std::string pool;        ///< the pool's name
+  bool is_shared = false;  ///< also attached to another instance there
 };
-/// Each once.
+/// Returns the instance's custom volumes, each once.
 std::vector<attached_volume> volumes_of(const state_view& s, const instance& i);
 
-/// A volume goes to other members with the files of its instance. Why it cannot; empty: it can.
-/// @param root_pool that holds these files
+/// Returns why the volume cannot move to other members with its instance's files; empty if it can.
+/// @param root_pool the pool of the instance's files
 std::string what_ties(const attached_volume& v, const std::string& root_pool);
-/// Whether that member has another volume of its name.
+/// Returns whether the member has another volume with the same name.
 bool has_namesake(const state_view& s, const volume& v, member_id on);
 
 }  // namespace muster

@@ -3,18 +3,18 @@
 #include <span>
 #include <string_view>
 
-/// What a configuration key is, and what values of several tables are. Pure.
+/// The description of configuration keys, and value kinds that several tables share. Pure.
 namespace muster {
 
-/// What a key that is known does.
+/// When a known key takes effect.
 enum class effect : unsigned char {
   acts,    ///< at once
   start,   ///< at the next start of the instance
-  none,    ///< nothing yet: it is kept
-  refused  ///< nothing yet, and to keep it would promise what is not there
+  none,    ///< not implemented: the value is only stored
+  refused  ///< not implemented: storing it would be a false promise
 };
 
-/// What values a key takes.
+/// The values that a key accepts.
 struct value_kind {
   std::string_view type;  ///< as /1.0/metadata/configuration names it
   bool (*is_valid)(std::string_view value);
@@ -77,16 +77,16 @@ bool is_seconds(std::string_view value);
 bool is_priority(std::string_view value);
 bool is_mac(std::string_view value);
 bool is_mtu(std::string_view value);
-/// Programs take it as it is: it is one word, and no option.
+/// Returns whether the value is safe as a program argument: one word, and not an option.
 bool is_plain(std::string_view value);
 bool is_one_of(std::string_view value, std::initializer_list<std::string_view> all);
-/// A span of time, as "2w" or "1d 3H".
+/// Returns whether the value is a duration such as "2w" or "1d 3H".
 bool is_span(std::string_view value);
 
 constexpr value_kind any{"string", is_any};
 constexpr value_kind flag{"bool", is_flag};
 constexpr value_kind count{"integer", is_count};
-constexpr value_kind size{"string", is_size};  ///< of bytes, with a unit or without
+constexpr value_kind size{"string", is_size};  ///< bytes, with an optional unit
 constexpr value_kind seconds{"integer", is_seconds};
 constexpr value_kind mac{"string", is_mac};
 constexpr value_kind mtu{"integer", is_mtu};

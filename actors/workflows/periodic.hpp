@@ -13,7 +13,7 @@ class context;
 
 struct periodic_settings {
   const char* name = "";
-  /// May block. Gives when it is to be called again.
+  /// Runs one reconciliation, and returns the delay until the next. May block.
   std::function<std::chrono::milliseconds()> look;
   raft::stop_member stop;
 };
@@ -21,10 +21,10 @@ struct periodic_settings {
 struct look_again {};
 using periodic_handle = caf::typed_actor<caf::reacts_to<look_again>>;
 
-/// A concern that compares what is with what is wanted, again and again. Detached.
+/// An actor that repeatedly reconciles the actual with the desired state. Detached.
 periodic_handle::behavior_type periodic(periodic_handle::pointer self, periodic_settings with);
 
-/// Whether this member leads, and has a quorum.
+/// Returns whether this member leads and has a quorum.
 bool leads(const context& ctx);
 
 }  // namespace muster::workflows

@@ -6,7 +6,7 @@
 
 namespace muster::workflows {
 
-/// Wakes whoever waits for rows to change. Thread-safe.
+/// Wakes the threads that wait for records to change. Thread-safe.
 class row_bell {
 public:
   void ring() {
@@ -16,8 +16,8 @@ public:
     }
     changed_.notify_all();
   }
-  /// Blocks until `holds` or the deadline; looks again after each change. Gives what `holds` said
-  /// last.
+  /// Blocks until `holds` is true or the deadline passes, checking after each change. Returns the
+  /// last result of `holds`.
   template <class F>
   bool wait_until(clock::time_point deadline, F holds) {
     for (;;) {

@@ -5,8 +5,8 @@
 
 namespace muster::workflows {
 
-/// A folder for long work, on the disk that has the instances of a pool. Only root sees what lies
-/// there, and it goes with this.
+/// A temporary directory for long work, on the disk that holds a pool's instances. Only root can
+/// read it, and it is deleted with this object.
 class stage {
 public:
   static result<std::shared_ptr<stage>> begin(const std::string& data_dir,
@@ -24,7 +24,7 @@ private:
   instances::container_lock held_;
 };
 
-/// Those of a process that was killed.
+/// Deletes the temporary directories that a killed process left behind.
 void drop_left_stages(const std::string& data_dir);
 
 }  // namespace muster::workflows

@@ -6,7 +6,7 @@
 
 namespace muster::workflows {
 
-/// Somebody waits to hear how work has ended, and hears it also if an exception ends it.
+/// Reports the result of work to a callback once, even if an exception ends the work.
 class told_once {
 public:
   explicit told_once(std::function<void(status)> then) : then_(std::move(then)) {}

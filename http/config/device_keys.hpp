@@ -6,18 +6,21 @@
 
 namespace muster::http {
 
-/// One table a type of device.
+/// Returns one key table for each device type.
 const std::vector<key_table>& device_keys();
 
-/// Devices of an instance or profile. @errors errc::bad_request, names the device.
+/// Validates the devices of an instance or profile.
+/// @errors errc::bad_request, naming the device
 status check_devices(const device_map& devices);
-/// Pools and networks that devices name must be there. @param of the project that has them
+/// Checks that the pools and networks that the devices name exist.
+/// @param of the project that has the devices
 /// @errors errc::bad_request
 status check_places(const state_view& s, project_id of, const device_map& devices);
-/// Also of an instance with its profiles: each disk has a place of its own, and each interface a
-/// name. @errors errc::bad_request
+/// Checks that disk paths and NIC names are unique. Also used on an instance's expanded devices.
+/// @errors errc::bad_request
 status check_disk_paths(const device_map& devices);
-/// Proxy devices with `nat` need an address that stays. @param devices with those of profiles
+/// Checks that proxy devices with `nat` have a static address.
+/// @param devices including those of profiles
 status check_forwards(const device_map& devices);
 
 }  // namespace muster::http

@@ -5,10 +5,12 @@
 
 namespace muster::http {
 
-/// Of custom volumes.
+/// Returns the key table of custom volumes.
 const key_table& volume_keys();
 
-/// @param before what is as it was then is not asked again @errors errc::bad_request
+/// Validates a volume's configuration.
+/// @param before keys with unchanged values are not checked again
+/// @errors errc::bad_request
 status check_volume_config(const string_map& config, const string_map& before = {});
 
 }  // namespace muster::http

@@ -5,15 +5,15 @@
 
 namespace muster::http {
 
-/// What somebody does that changes no record: listeners hear of it, and it is not kept.
+/// An action that changes no record. Its event is sent to listeners, but not stored.
 struct act {
   std::string_view method;
   std::string_view path;    ///< as in the table of endpoints
-  std::string_view action;  ///< as the event calls it
-  std::size_t about;        ///< how many parts of the path name what it is about
+  std::string_view action;  ///< the action's name in the event
+  std::size_t about;        ///< number of path segments that name the object
 };
 
-/// Null: it is none.
+/// Returns the endpoint's action, or null if it has none.
 const act* act_of(const endpoint& asked);
 
 }  // namespace muster::http

@@ -3,8 +3,9 @@
 
 namespace muster::http {
 
-/// Looks at the types of all fields that a request may have, before anything is done: one of a
-/// wrong type is no field that is missing. @errors errc::bad_request with its name
+/// Checks the types of all known fields of a request before it is handled, so that a field of the
+/// wrong type is not treated as missing.
+/// @errors errc::bad_request with the field's name
 status check_fields(const request& r);
 
 }  // namespace muster::http

@@ -3,8 +3,8 @@
 
 namespace muster::http {
 
-/// Packs the body of an answer for who takes gzip, if it is text, large, and goes over a network:
-/// quickly rather than small, since lists are asked for again and again.
+/// Compresses a response with gzip if the client accepts it and the body is large text sent over a
+/// network. Favours speed over size, since lists are requested repeatedly.
 void pack_for(const request& r, response& answer);
 
 }  // namespace muster::http

@@ -5,15 +5,16 @@
 
 namespace muster::http {
 
-/// What a proxy says before the bytes of a client that it passes on: the PROXY protocol.
+/// The PROXY protocol header, which a proxy sends before the client's bytes.
 struct proxy_header {
   enum class is : unsigned char { whole, cut, none };
   is what = is::none;
-  std::size_t bytes = 0;  ///< of the header, if it is whole
-  std::string address;    ///< host:port of the client; empty: the proxy speaks for itself
+  std::size_t bytes = 0;  ///< size of the header, if it is complete
+  std::string address;    ///< the client's host:port; empty: the proxy's own connection
 };
-/// The most that it may take.
+/// The maximum size of a header.
 constexpr std::size_t proxy_header_bytes_max = 536;
+/// Parses a PROXY protocol header.
 /// @param seen the first bytes of a connection
 proxy_header read_proxy_header(std::string_view seen);
 

@@ -5,7 +5,7 @@
 
 namespace muster {
 
-/// Makes types of the rows of a list: `variant_of<void LIST(AS_TYPE)>`.
+/// Builds a variant from the entries of a list macro: `variant_of<void LIST(AS_TYPE)>`.
 #define AS_TYPE(type, ...) , type
 template <class None, class... Types>
 using variant_of = std::variant<Types...>;
@@ -13,8 +13,8 @@ using variant_of = std::variant<Types...>;
 template <class T, class... Kinds>
 concept among = (std::is_same_v<T, Kinds> || ...);
 
-/// A variant of many kinds that nearly every source copies or moves. What does that is compiled
-/// once, in schemas/kinds.cpp: else it takes a large part of the time of each source.
+/// A large variant that nearly every source file copies or moves. Its copy and move operations are
+/// compiled once, in schemas/kinds.cpp; otherwise they take much of each file's compile time.
 template <class None, class... Kinds>
 struct one_of_many : std::variant<Kinds...> {
   one_of_many();

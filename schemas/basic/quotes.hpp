@@ -4,7 +4,7 @@
 
 namespace muster {
 
-/// As errors show names and values: with "" around.
+/// Returns the text in double quotes, as errors show names and values.
 inline std::string in_quotes(std::string_view text) { return "\"" + std::string(text) + "\""; }
 
 }  // namespace muster

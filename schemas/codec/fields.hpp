@@ -10,20 +10,20 @@
 #include <schemas/records.capnp.h>
 #include <stdexcept>
 
-/// Carries fields between values and Cap'n Proto, by the lists beside the structs. Only for the
+/// Converts between values and Cap'n Proto, using the field lists beside the structs. Only for the
 /// codec.
 namespace muster::codec::detail {
 
-/// How a struct is written and read. MUSTER_FIELDS makes it of a list.
+/// Writes and reads a struct. MUSTER_FIELDS generates it from a field list.
 template <class T>
 struct fields;
 
-/// Thrown at what a newer member has sent, or a damaged disk has kept: errc::corrupt.
+/// Thrown for data from a newer member or a damaged disk. Becomes errc::corrupt.
 struct unreadable : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Text of a field that is Text or Data.
+/// Adapts a string to a field of type Text or Data.
 struct text_of {
   const std::string& text;
   operator capnp::Text::Reader() const { return {text.c_str(), text.size()}; }
@@ -32,7 +32,7 @@ struct text_of {
   }
 };
 
-/// What a setter takes for a value that is neither a list nor a struct.
+/// Converts a value that is neither a list nor a struct to the argument of a setter.
 template <class T>
   requires std::is_arithmetic_v<T>
 T plain(T n) {
@@ -76,7 +76,7 @@ void put(const std::vector<T>& from, To to) {
 
 /// Reads fields of one message.
 struct source {
-  const blob& whole;  ///< payloads go on sharing it
+  const blob& whole;  ///< payloads keep sharing this buffer
 
   template <class T>
   void get(T& to, T from) const {
@@ -110,7 +110,7 @@ struct source {
     to.reserve(from.size());
     for (auto one : from) get(to.emplace_back(), one);
   }
-  /// A record of one kind where any could stand.
+  /// Reads a record of a known kind from a field that can hold any kind.
   template <class T>
   void get(T& to, wire::Row::Reader from) const {
     object row;
@@ -129,13 +129,15 @@ template <class T>
 bool is_written(const T&) {
   return true;
 }
-/// Fields that came later, but for two that are older than this rule.
+/// Returns whether to write a field. Fields added later are omitted while they have their default
+/// value, except for two that predate this rule.
 template <class T>
 bool is_written(const T& field, std::uint32_t, std::uint64_t mark) {
   return mark == 0 || !(field == T{});
 }
 
-/// One value as a message of its own. @param words at first; more are taken as needed
+/// Encodes one value as a message.
+/// @param words initial buffer size; it grows as needed
 template <class Root, std::size_t words = 256, class T>
 blob encode_root(const T& value) {
   capnp::word scratch[words] = {};
@@ -148,11 +150,12 @@ blob encode_root(const T& value) {
   return {std::shared_ptr<const std::uint64_t>(std::move(owner), first), count};
 }
 
-/// @param value to begin with
+/// Decodes a message into a value.
+/// @param value the initial value
 template <class Root, class T>
 result<T> decode_root(const blob& bytes, T value = {}) {
   const auto count = bytes.words().size();
-  capnp::ReaderOptions options;  // no bound but that of the message itself
+  capnp::ReaderOptions options;  // limited only by the message's size
   options.traversalLimitInWords = count * 4 + 1024;
   options.nestingLimit = 16;
   try {
@@ -167,7 +170,7 @@ result<T> decode_root(const blob& bytes, T value = {}) {
   }
 }
 
-/// One kind of a union: its number there is its place in `Union::kinds`.
+/// Reads one alternative of a union. Its tag is its index in `Union::kinds`.
 template <class Union>
 void get_one(typename Union::value& to, typename Union::reader from, const source& in) {
   const auto which = static_cast<std::size_t>(from.which());
@@ -178,7 +181,7 @@ void get_one(typename Union::value& to, typename Union::reader from, const sourc
 
 }  // namespace muster::codec::detail
 
-// A field, written and read.
+// Macros that write and read one field.
 #define MUSTER_PUT(member, Name, ...)                                                   \
   [&] {                                                                                 \
     if (!is_written(row.member __VA_OPT__(, levels::) __VA_ARGS__)) return;             \
@@ -192,7 +195,8 @@ void get_one(typename Union::value& to, typename Union::reader from, const sourc
 #define MUSTER_GET(member, Name, ...) in.get(row.member, from.get##Name())
 #define MUSTER_NAME(member, ...) member
 
-// Makes `fields` of a list. A field that is not in it leaves too few names for the struct.
+// Generates `fields` from a field list. If a field is not listed, there are too few names for the
+// struct.
 #define MUSTER_FIELDS_OF(type, list, ...)                                         \
   template <>                                                                     \
   struct fields<type> {                                                           \
@@ -209,7 +213,7 @@ namespace muster::codec::detail {
 ALL_PARTS(MUSTER_FIELDS)
 }
 
-// The kinds of a union: a group or struct of fields, one field that stands there itself, or none.
+// Macros for the alternatives of a union: a group or struct of fields, a single field, or nothing.
 #define MUSTER_PUT_GROUP(type, Name, ...) \
   static void put(const type& one, builder to) { fields<type>::put(one, to.init##Name()); }
 #define MUSTER_PUT_VALUE(type, Name, ...) \

@@ -9,10 +9,9 @@
 
 namespace muster {
 
-/// A parsed request body: an object with typed getters. Names of fields may be in any case, as some
-/// clients write them. A field that is missing or null is absent;
-/// one of another type is errc::bad_request with its name, kept in `error()` so that getters can be
-/// chained.
+/// A parsed request body: an object with typed getters. Field names are case-insensitive, as some
+/// clients need. A missing or null field is absent. A field of the wrong type causes
+/// errc::bad_request with its name, which `good()` reports so that getters can be chained.
 class json_object {
 public:
   /// @errors errc::bad_request with the position of what is wrong; errc::too_large
@@ -23,17 +22,17 @@ public:
   [[nodiscard]] bool flag(std::string_view field, bool otherwise = false) const;
   [[nodiscard]] std::int64_t number(std::string_view field, std::int64_t otherwise = 0) const;
   [[nodiscard]] std::optional<string_map> map(std::string_view field) const;
-  /// Keys without a value are not set.
+  /// Returns a map of devices. Keys without a value are omitted.
   [[nodiscard]] std::optional<device_map> devices(std::string_view field) const;
   [[nodiscard]] std::optional<std::vector<std::string>> list(std::string_view field) const;
   [[nodiscard]] std::optional<std::vector<json_object>> objects(std::string_view field) const;
-  /// Empty object if absent.
+  /// Returns a nested object, or an empty one if the field is absent.
   [[nodiscard]] json_object object(std::string_view field) const;
   [[nodiscard]] bool has(std::string_view field) const;
   [[nodiscard]] std::vector<std::string> names() const;
-  /// All fields, if each is a string.
+  /// Returns all fields, if each is a string.
   [[nodiscard]] std::optional<string_map> texts() const;
-  /// First field that was of the wrong type, if one was.
+  /// Returns the error for the first field of the wrong type, if there was one.
   [[nodiscard]] status good() const;
 
 private:
@@ -42,7 +41,7 @@ private:
   std::shared_ptr<impl> impl_;
 };
 
-/// The value at a dotted path of a JSON text, as text; none if there is none. For filters.
+/// Returns the value at a dotted path of a JSON text, as text, if it exists. Used by filters.
 std::optional<std::string> json_at(std::string_view json, std::string_view dotted);
 
 }  // namespace muster

@@ -11,7 +11,7 @@ namespace muster {
 /// Appends JSON to a string. Strings are escaped as Go's encoder does (also <, > and &).
 class json_writer {
 public:
-  /// @param bytes about as many as there will be
+  /// @param bytes the expected size of the output
   explicit json_writer(std::size_t bytes = 1024) { out_.reserve(bytes); }
   json_writer& begin_object();
   json_writer& end_object();
@@ -26,7 +26,7 @@ public:
   json_writer& value(std::uint64_t n);
   json_writer& value(int n) { return value(static_cast<std::int64_t>(n)); }
   json_writer& null();
-  /// Text that is JSON already.
+  /// Appends text that is already JSON.
   json_writer& raw(std::string_view json);
   json_writer& value(const string_map& map);
   json_writer& value(const device_map& map);

@@ -1,17 +1,18 @@
 #pragma once
 #include "actors/workflows/instances/creation.hpp"
 
-/// New instances from others on this member, or from their snapshots.
+/// Creates instances as copies of this member's instances or their snapshots.
 namespace muster::workflows {
 
-/// What is copied: the instance with its snapshots, or one of them.
+/// The source of a copy: an instance with its snapshots, or a single snapshot.
 struct copy_source {
   instance of;
   std::optional<instance_snapshot> at{};
   std::vector<instance_snapshot> kept{};
 };
 
-/// Made beside its source, and goes to `to` from there. What fails leaves nothing. Blocks.
+/// Creates the copy on the source's member, then moves it to `to`. A failure leaves nothing behind.
+/// Blocks.
 status copy_instance(const context& ctx, const caller& by, const instance& i,
                      const copy_source& from, const member& to, bool start);
 

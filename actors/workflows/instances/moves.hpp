@@ -4,10 +4,10 @@
 #include "actors/workflows/peers/transfers.hpp"
 #include "schemas/intent.hpp"
 
-/// Instances that go to another member.
+/// Moves instances to other members.
 namespace muster::workflows {
 
-/// When an instance that ran starts on its new member. `later`: the caller starts it, in order.
+/// When a running instance starts on its new member. `later`: the caller starts it, in order.
 enum class start_after_move : unsigned char { at_once, later };
 
 /// What a move does with a running virtual machine.
@@ -17,72 +17,80 @@ struct move_policy {
   bool is_aimed_by_user = false;  ///< see `check_keeps_disks`
 };
 
-/// Whether anything holds it where it is. @errors errc::bad_request, errc::unavailable
-/// @param with_volumes its custom volumes may go along; else it finds others there
+/// Checks that nothing prevents the instance from moving to the member.
+/// @param with_volumes its custom volumes may move too; otherwise it uses the target's volumes
+/// @errors errc::bad_request, errc::unavailable
 status check_move(const state_view& s, const instance& i, const member& to,
                   bool with_volumes = false);
 /// Refuses a member that has another volume with the name of one that this VM writes to. A user
 /// may aim a VM at such a copy, but no automatic move does. @errors errc::bad_request
 status check_keeps_disks(const state_view& s, const instance& i, const member& to);
-/// One of this member, which does not run. Blocks. @param start it there. @errors errc::bad_request
-/// with what holds it
+/// Moves a stopped instance of this member to `to`. Blocks.
+/// @param start whether to start the instance there
+/// @errors errc::bad_request with the obstacle
 status move_here_to(const context& ctx, const caller& by, const instance& i, const member& to,
                     bool start = false);
-/// It goes to `to`, and runs there if it ran. Can be repeated. @param notes keys of its config:
-/// with a value, they are there before it goes; without, they are gone when it has come
+/// Moves the instance to `to`, and starts it there if it was running. Idempotent.
+/// @param notes configuration keys: those with a value are set before the move, those without are
+/// removed after it
 status relocate(const context& ctx, const caller& by, const instance& i, const member& to,
                 const string_map& notes, start_after_move start = start_after_move::at_once,
                 const move_policy& policy = {});
-/// The same; what cannot go runs on where it is.
+/// Like `relocate`, but an instance that cannot move keeps running on its current member.
 status relocate_or_stay(const context& ctx, const caller& by, const instance& i, const member& to,
                         start_after_move start = start_after_move::at_once,
                         const move_policy& policy = {});
-/// As `relocate_or_stay`, asked of its owner `from`, which may be this member. Blocks.
+/// Has the owner `from`, which may be this member, run `relocate_or_stay`. Blocks.
 status send_off(const context& ctx, const caller& by, const instance& i, const member& from,
                 const std::string& to, start_after_move start = start_after_move::at_once);
-/// It stops here, and its record says that it ran. Can be repeated. Blocks.
+/// Stops the instance on this member, and records that it was running. Idempotent. Blocks.
 status take_down(const context& ctx, const caller& by, const instance& i, bool force);
-/// It runs here then, also if it did before: somebody may have asked who was killed since. Blocks.
+/// Ensures that the instance runs on this member. It may be running already, started by a requestor
+/// that has since been killed. Blocks.
 status make_run(const context& ctx, const caller& by, const instance& i);
-/// It has come to its owner, and whoever was to see to the rest is gone: it runs if it ran.
+/// Finishes a move whose coordinator is gone: starts the instance on its new owner if it was
+/// running.
 status start_there(const context& ctx, const caller& by, const instance& i);
-/// Keys of its configuration; empty values go. Blocks.
+/// Sets configuration keys of an instance; an empty value removes the key. Blocks.
 status edit_config(const context& ctx, const caller& by, const row_key& key,
                    const string_map& changes);
 
-/// Before its files go there: its image is there, too. The image may have been deleted since: then
-/// its unpacked files come from `box`, which is here.
+/// Ensures that the target has the instance's image before the instance's files are sent. If the
+/// image was deleted, its unpacked files are sent from the local `box`.
 status bring_image(const context& ctx, const caller& by, const instance& i, const member& to,
                    const instances::container& box, const transfer_kind_now& kind = {});
 
-/// Files of an instance of this member on their way to another one.
+/// A transfer of a local instance's files to another member.
 struct departure {
   instance of;
-  instance becomes;  ///< what has them there, and needs its image
+  instance becomes;  ///< the instance that gets the files, and needs its image
   member to;
-  std::string path;        ///< of the request that takes them
-  std::string own_tree{};  ///< what its own are called there; empty: as here
+  std::string path;        ///< path of the receiving request
+  std::string own_tree{};  ///< name of the instance's directory there; empty: unchanged
   bool with_snapshots = true;
-  member_id owner{};   ///< it follows them; none: it stays, and may run
+  member_id owner{};   ///< the new owner; none: the instance stays, and may run
   std::string list{};  ///< as in `parcel_wish`
 };
-/// Blocks. @errors errc::unavailable, errc::unknown_outcome
+/// Sends the instance's files. Blocks.
+/// @errors errc::unavailable, errc::unknown_outcome
 status send_trees(const context& ctx, const caller& by, const departure& d);
 
-// --- where it comes to
+// --- on the target member
 
-/// The instance that another member asks about, as its record is now.
+/// Returns the current record of the instance that another member's request refers to.
 result<instance> find_arrival(const context& ctx, project_id home, object_id id);
-/// Whether its image is here by then: its unpacked files, or a file that could be got.
+/// Ensures that this member has the instance's image, unpacked or as a file.
 status bring_image_of(const context& ctx, const instance& i);
-/// Whether what has come for it is still there. @errors errc::conflict
+/// Checks that the files received for the instance still exist.
+/// @errors errc::conflict
 status check_arrived_files(const context& ctx, const instance& i);
-/// @param is_image they are those of its image
+/// Receives the instance's files.
+/// @param is_image the files are those of the instance's image
 status take_files(const context& ctx, const instance& i, instances::layout how, bool is_image,
                   const instances::part_source& read);
-/// All has come: it is this member's.
+/// Takes over the instance once all its files have arrived.
 status take_over(const context& ctx, const caller& by, const instance& i, bool start);
-/// The same, asked of its owner, which may be this member. Blocks.
+/// Has the instance's owner, which may be this member, run `take_over`. Blocks.
 status begin_at(const context& ctx, const caller& by, const instance& i, const member& owner,
                 bool start);
 

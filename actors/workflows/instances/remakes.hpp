@@ -1,60 +1,59 @@
 #pragma once
 #include "actors/workflows/instances/creation.hpp"
 
-/// Instances that become others and stay what they are: in another project or pool, with another
-/// name or configuration, or with other files.
+/// Changes an instance's project, pool, name, configuration or files while it keeps its identity.
 namespace muster::workflows {
 
-/// Name and settings of the device that is the root disk.
+/// Returns the name and the settings of the root disk device.
 std::pair<std::string, string_map> root_disk_of(const device_map& devices);
-/// Where its profiles give it no root disk, or one in another pool than `like` has, it has the root
-/// disk of `like`.
+/// Gives `i` the root disk of `like` if its profiles provide none, or one in a different pool.
 void keep_root_disk(const state_view& s, const instance& like, instance& i);
 
-/// What it is to be on its member, before it goes to another. None: it stays as it is.
-/// @param asks_for_pool a pool was named
+/// Returns the changes to make on the current member before a move, or nothing if there are none.
+/// @param asks_for_pool the request names a pool
 std::optional<instances::remake_wish> remake_for(const context& ctx, const state_view& s,
                                                  const instance& i, instance next,
                                                  bool asks_for_pool, bool drops_snapshots);
-/// It becomes that, and then goes to `to`, if there is one. Blocks.
-/// @param notes keys of its configuration that it has there
+/// Applies the changes in `wish`, then moves the instance to `to` if that is set. Blocks.
+/// @param notes configuration keys that the instance has on the target
 status remake_and_move(const context& ctx, const caller& by, const instance& i,
                        const std::optional<instances::remake_wish>& wish,
                        const std::optional<member>& to, const string_map& notes);
 
-/// `i` as another one's: its clean files have a new name.
-/// @param properties keys of its configuration that say what image it is of
+/// Returns `i` based on another image, with a new name for its fresh files.
+/// @param properties the configuration keys that describe the image
 instance with_image(instance i, const std::string& fingerprint, const std::string& architecture,
                     const string_map& properties);
-/// It begins anew from the image that `next` has. Blocks.
+/// Rebuilds the instance from the image of `next`. Blocks.
 status rebuild_instance(const context& ctx, const caller& by, const instance& i, instance next);
 
-/// `i` gets the files and snapshots of `from`, which is on this member. Blocks.
+/// Refreshes `i` with the files and snapshots of `from`, which is on this member. Blocks.
 status refresh_instance(const context& ctx, const caller& by, const instance& i,
                         const instance& from, bool with_snapshots);
 
-/// `i` gets files and snapshots of another server's. Blocks.
-/// @param kept its snapshots from then on; none: it keeps those that it has
+/// Refreshes `i` with the files and snapshots of an instance on another server. Blocks.
+/// @param kept the snapshots that `i` has afterwards; none: it keeps its own
 status refresh_instance(const context& ctx, const caller& by, const instance& i, instance next,
                         std::optional<std::vector<object>> kept,
                         std::shared_ptr<const instances::backup_wish> files);
 
-/// What a member hears whose instance is refreshed from another one elsewhere.
+/// Tells a member that its instance is being refreshed from an instance on another member.
 struct refresh_notice {
   instance of;
   project_id like_home;
   object_id like;
-  std::string image_was;  ///< of the source
-  std::string tree;       ///< of its own new files
+  std::string image_was;  ///< image of the source
+  std::string tree;       ///< directory of the instance's new files
   bool with_snapshots = false;
-  bool is_difference = false;  ///< from what `begin_refresh` has listed
+  bool is_difference = false;  ///< only differences to `begin_refresh`'s list are sent
 };
-/// Gives the list of what it has. Blocks.
+/// Returns the list of the instance's current files. Blocks.
 result<std::string> begin_refresh(const context& ctx, const refresh_notice& about);
-/// Files come for it. @errors errc::changed
+/// Receives the files of a refresh.
+/// @errors errc::changed
 status take_refresh(const context& ctx, const refresh_notice& about, instances::layout how,
                     const instances::part_source& read);
-/// They are all here: it has them from now on.
+/// Switches the instance to the received files once all have arrived.
 status end_refresh(const context& ctx, const caller& by, const refresh_notice& about);
 
 }  // namespace muster::workflows

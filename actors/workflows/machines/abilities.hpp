@@ -1,28 +1,30 @@
 #pragma once
 #include "actors/workflows/context.hpp"
 
-/// Which members run virtual machines, and how. They are asked when a machine needs a place: what
-/// is installed there changes without a record.
+/// Which members can run VMs, and how. Members are asked when a VM is placed, since their installed
+/// software can change without a record.
 namespace muster::workflows {
 
 struct ability {
   bool runs_machines = false;
   bool has_kvm = false;
-  std::string why{};                 ///< not the first of them
+  std::string why{};                 ///< why the member lacks the best level of VM support
   bool lacks_personalities = false;  ///< its kernel or processor runs no 32-bit programs
 };
 using abilities = std::map<member_id, ability>;
 
-/// Whether all members know what a machine is. @errors errc::unavailable
+/// Checks that all members run a release that supports VMs.
+/// @errors errc::unavailable
 status check_machines_known(const state_view& s);
 
-/// As JSON. Blocks.
+/// Returns this member's VM support as JSON. Blocks.
 std::string own_ability(const context& ctx);
-/// Of all members; who does not answer runs none. Blocks.
+/// Returns the VM support of all members. A member that does not answer counts as unable. Blocks.
 abilities abilities_of(const context& ctx, const state_view& s);
-/// Those with KVM come first.
+/// Excludes the members that cannot run VMs. Members with KVM are preferred.
 void bar_unable(const abilities& all, scheduler::wish& of);
-/// The same for a choice. @errors errc::bad_request: its target runs none, or nobody does
+/// Applies `bar_unable` to a placement request.
+/// @errors errc::bad_request: the target cannot run VMs, or no member can
 status heed_abilities(const context& ctx, const state_view& s, scheduler::placement_wish& asked);
 /// Excludes the members without a 32-bit mode if the instance has a 32-bit architecture.
 void bar_without_personality(const abilities& all, scheduler::wish& of);

@@ -13,27 +13,28 @@
 
 namespace muster::workflows {
 
-/// How long the others have been silent, as this member hears them.
+/// How long the other members have been silent, as seen by this member.
 struct silence {
-  bool is_healing = false;  ///< this member leads, and the cluster wants it
+  bool is_healing = false;  ///< this member leads, and failover is enabled
   std::uint64_t threshold_ms = 0;
   std::vector<fence::heard> heard{};
 };
 
 struct healer_settings {
   std::function<silence()> listen;
-  /// Whether a member has anything that can begin elsewhere.
+  /// Returns whether a member has instances that can fail over.
   std::function<bool(member_id)> is_healable;
-  /// Has it begin there. @param then called once, from any thread, with how that ended
+  /// Starts the failover of a member's instances.
+  /// @param then called once, from any thread, with the result
   std::function<void(member_id, std::function<void(status)> then)> heal;
-  std::function<void()> take_back;  ///< what those that are back had
+  std::function<void()> take_back;  ///< gives returned members their instances back
   raft::stop_member stop;
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
 };
 
-/// It is time to look who is lost.
+/// Timer message: check for lost members.
 struct look_who_is_lost {};
-/// The instances of a member have begun elsewhere, or why not.
+/// The result of a lost member's failover.
 struct healed {
   member_id lost;
   status how;
@@ -47,11 +48,11 @@ struct healer_state {
   static inline const char* name = "healer";
 };
 
-/// While this member leads, instances of lost members begin elsewhere.
+/// Fails over the instances of lost members while this member leads.
 healer_handle::behavior_type healer(healer_handle::stateful_pointer<healer_state> self,
                                     healer_settings with);
 
-/// What the healer of a running member is made of.
+/// Returns the healer's settings for a running member.
 class context;
 healer_settings healer_of(const context& ctx, raft::stop_member stop);
 

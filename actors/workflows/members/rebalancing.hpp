@@ -2,7 +2,7 @@
 #include "actors/scheduler/balance.hpp"
 #include "actors/workflows/context.hpp"
 
-/// Instances that allow it go from full members to others.
+/// Moves instances that allow it from heavily loaded members to others.
 namespace muster::workflows {
 
 /// What a rebalancing would do now.
@@ -16,8 +16,8 @@ std::string name_of_host(const balance_plan& p, member_id id);
 
 /// Carries the plan out, as an operation.
 result<node::operation> rebalance(const context& ctx, const caller& by);
-/// The same, if this member leads and it is due by `cluster.rebalance.interval`.
-/// @param minute since this server has started
+/// Rebalances if this member leads and `cluster.rebalance.interval` says that it is due.
+/// @param minute minutes since this server started
 void rebalance_if_due(const context& ctx, std::uint64_t minute);
 
 }  // namespace muster::workflows

@@ -3,7 +3,7 @@
 
 namespace muster::workflows {
 
-/// Carries what two rsyncs say to each other until both have said that it was all; closes `to`.
+/// Relays data between two rsync processes until both have finished, then closes `to`.
 status carry_rsync(websocket_line& line, int to, int from);
 
 }  // namespace muster::workflows

@@ -1,18 +1,19 @@
 #pragma once
 #include "actors/workflows/migration/talks.hpp"
 
-/// Instances that come from other servers, or go there.
+/// Migrates instances from and to other servers.
 namespace muster::workflows {
 
-/// A new instance of this member, whose files come from there.
+/// Creates an instance on this member from the files that another server sends.
 result<node::operation> receive_instance(const context& ctx, const caller& by, const instance& i,
                                          node::operation o, const std::optional<other_end>& from,
                                          bool with_snapshots);
-/// One that is there has the files of the other server's from then on; till then it has its own.
+/// Replaces an existing instance's files with those that another server sends. The instance keeps
+/// its own files until the transfer is complete.
 result<node::operation> receive_again(const context& ctx, const caller& by, const instance& i,
                                       node::operation o, const std::optional<other_end>& from,
                                       bool with_snapshots);
-/// Another server gets its files, or those of one of its snapshots.
+/// Sends the files of an instance, or of one of its snapshots, to another server.
 result<node::operation> hand_out_instance(const context& ctx, const caller& by, const state_view& s,
                                           const instance& i,
                                           const std::optional<instance_snapshot>& at,

@@ -5,8 +5,8 @@
 
 #include <condition_variable>
 
-/// The two WebSockets between two servers that an instance goes from one to the other by. Either of
-/// them may have opened them, or a client in between has.
+/// The two WebSockets over which an instance migrates between two servers. Either server, or a
+/// relaying client, may have opened them.
 namespace muster::workflows {
 
 struct lines {
@@ -14,34 +14,38 @@ struct lines {
   std::shared_ptr<websocket_line> files;
 };
 
-/// What a request says about an operation of the other server.
+/// The other server's operation, as a request describes it.
 struct other_end {
   std::string operation;  ///< URL
   std::string certificate;
   string_map secrets;
-  bool is_near = false;  ///< it may be this machine, or one on its own links
+  bool is_near = false;  ///< the server may be this host, or link-local
 };
+/// Parses the other server's operation from a request.
 /// @errors errc::bad_request
 result<other_end> read_other_end(const json_object& from, bool is_near);
+/// Opens both WebSockets to the other server.
 /// @errors errc::unavailable, errc::forbidden
 result<lines> open_lines(const other_end& to);
 
-/// Waits for both, which whoever has the secrets may open, each once. Thread-safe.
+/// Waits for both WebSockets. Whoever has the secrets may open each of them once. Thread-safe.
 class meeting {
 public:
   meeting();
-  /// As metadata of the operation.
+  /// Returns the secrets as metadata of the operation.
   [[nodiscard]] std::string secrets_json() const;
-  /// Which one the secret opens. @errors errc::forbidden
+  /// Returns the name of the WebSocket that the secret opens.
+  /// @errors errc::forbidden
   result<std::string> claim(const std::string& secret);
   void come(const std::string& name, std::shared_ptr<tls::stream> stream);
-  /// @errors errc::timed_out, errc::refused: it was called off
+  /// Waits until both WebSockets are open.
+  /// @errors errc::timed_out, errc::refused: cancelled by `call_off`
   result<lines> wait();
-  /// Nobody comes any more, and who is there hears so.
+  /// Refuses further connections, and notifies those that are open.
   void call_off();
 
 private:
-  string_map secrets_;  ///< by name; const from the start
+  string_map secrets_;  ///< by WebSocket name; constant after construction
   std::mutex lock_;
   std::condition_variable changed_;
   string_map unclaimed_;

@@ -6,24 +6,25 @@
 #include <string_view>
 #include <vector>
 
-/// What two servers tell each other about an instance that goes from one to the other: Incus's
-/// messages, in the format of Protocol Buffers.
+/// The messages of Incus's migration protocol between two servers, encoded as Protocol Buffers.
 namespace muster::workflows::wire {
 
-/// Whoever has the files says what there is; the answer says what of it is to come, and how.
+/// The source's offer of what it has. The answer says which of that to send, and how.
 struct offer {
-  std::vector<instance_snapshot> snapshots;  ///< in the order in which their files come
-  unsigned first_id = 0;        ///< its root user, as the owner of files on the source's disk
-  bool runs = false;            ///< what was written meanwhile comes at the end
-  bool with_attributes = true;  ///< of files, extended
-  bool with_deletions = true;   ///< files that are no more go from one snapshot to the next
+  std::vector<instance_snapshot> snapshots;  ///< in the order of transfer
+  unsigned first_id = 0;                     ///< host uid of the root user on the source's disk
+  bool runs = false;                         ///< the instance runs: a final pass sends later writes
+  bool with_attributes = true;               ///< extended attributes are sent
+  bool with_deletions = true;                ///< deletions between snapshots are applied
   bool is_compressed = false;
 };
 std::string encode(const offer& what);
-/// @errors errc::bad_request: it is damaged, or the source has said why it can not
+/// Decodes an offer.
+/// @errors errc::bad_request: the message is malformed, or the source reports an error
 result<offer> decode_offer(std::string_view message);
 
-/// How it ended. @errors errc::refused with the other side's words
+/// Encodes and decodes the final result.
+/// @errors errc::refused with the other side's message
 std::string encode(const status& how);
 status decode_end(std::string_view message);
 

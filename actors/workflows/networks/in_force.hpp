@@ -1,20 +1,20 @@
 #pragma once
 #include "actors/workflows/context.hpp"
 
-/// Whether a change to networks is in force. Members follow the records, and have a warning for
-/// what they cannot do; only those about what was changed count. All block.
+/// Checks whether a network change is in effect. Members apply the records, and raise a warning for
+/// what they cannot apply; only warnings about the changed objects count. All functions block.
 namespace muster::workflows {
 
-/// Members that are online and could not do it, by name, with their reasons.
-/// @param about networks, what belongs to them, zones, their records
-/// @param silent members that have not said that they have followed
-/// @errors errc::refused if there are any such
+/// Returns the online members that could not apply the change, by name, with their reasons.
+/// @param about networks and their child objects, zones and their records
+/// @param silent members that have not confirmed the change
+/// @errors errc::refused if `silent` is not empty
 result<string_map> failed_on(const context& ctx, const std::vector<row_key>& about,
                              const std::vector<std::string>& silent);
-/// The same, and who could not is an error, too.
+/// Like `failed_on`, but a member that could not apply the change is an error, too.
 status check_in_force(const context& ctx, const std::vector<row_key>& about,
                       const std::vector<std::string>& silent);
-/// As `context::networks_follow`, of this member alone.
+/// Like `context::networks_follow`, for this member only.
 std::vector<std::string> networks_follow_here(const context& ctx,
                                               const networks::follow_scope& scope = {});
 /// Has the online members report their hosts' addresses, routes and ports, which apply is about to

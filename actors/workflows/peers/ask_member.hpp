@@ -3,31 +3,34 @@
 #include "actors/workflows/context.hpp"
 #include "schemas/basic/limits.hpp"
 
-/// Work that other members do.
+/// Sends requests to other members.
 namespace muster::workflows {
 
-/// Browsers and clients never say that they are this.
+/// Marks requests that a member has forwarded. Browsers and clients never send this value.
 inline constexpr const char* forwarded_mark = "incus-cluster-client";
-/// By these another member knows for whom it is asked, and has the rights of that one.
+/// Returns the headers that identify the client to another member, which applies that client's
+/// rights.
 std::map<std::string, std::string> forwarded_headers(const caller& by);
-/// What members do for each other is theirs, whoever has asked the first one: its name comes along,
-/// and its bounds do not.
+/// Returns the headers for a request that one member makes of another. They carry the original
+/// client's name, but not its restrictions.
 std::map<std::string, std::string> headers_of_member(const caller& by);
 /// Reads the kind and the certificate of `who` from the header that `headers_of_member` writes.
 /// Returns false if the header is missing or malformed.
 bool read_rights(const std::string& header, requestor& who);
 
-/// What the other member says. @errors errc::unavailable with its words
+/// Converts another member's response to a status.
+/// @errors errc::unavailable with that member's message
 status told_by(const result<tls::http_response>& answer);
 
-/// What is said of a member that could not be dialled: it is offline, or there and something else
-/// is wrong.
+/// Returns the error for a failed connection to a member: it is offline, or it is online and
+/// something else is wrong.
 failure unreachable(const std::string& member, const failure& why);
 
-/// Blocks until the work is done. @errors errc::unavailable
+/// Sends a request to a member, and blocks until the work is done.
+/// @errors errc::unavailable
 status ask_member(const context& ctx, const caller& by, const member& to, const std::string& method,
                   const std::string& path);
-/// The same, and gives its answer, which may be large.
+/// Sends a request to a member and returns the response body, which may be large. Blocks.
 result<std::string> fetch_from_member(const context& ctx, const caller& by, const member& to,
                                       const std::string& method, const std::string& path,
                                       clock::duration within = limits::order_time_max);

@@ -9,8 +9,8 @@
 
 namespace muster::workflows {
 
-/// Who waits for an answer of which member. Once one has not been heard of for a while, all who
-/// wait for it give up: else they would wait until the work could have been done.
+/// Tracks the requests that wait for each member. When a member has been silent for a while, they
+/// are all aborted, instead of waiting for the full timeout of the work.
 class hearing {
 public:
   explicit hearing(std::function<std::set<member_id>()> online);
@@ -30,10 +30,10 @@ private:
   std::jthread watch_;
 };
 
-/// One that waits, for as long as this lives.
+/// Registers one waiting request for the lifetime of this object.
 class heard_while {
 public:
-  /// @param give_up quick; called again and again by another thread
+  /// @param give_up must be quick; another thread calls it repeatedly
   heard_while(hearing& by, member_id of, std::function<void()> give_up);
   heard_while(const heard_while&) = delete;
   heard_while& operator=(const heard_while&) = delete;

@@ -2,25 +2,26 @@
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/peers/transfers.hpp"
 
-/// Files on their way to another member.
+/// Streams files to another member.
 namespace muster::workflows {
 
-/// Status of an answer: the connection before is not known to have ended. Ask how much came.
+/// HTTP status: the previous connection is not known to have ended. Ask how much was received.
 inline constexpr int parcel_too_early = 425;
 
-/// Takes the files, part by part, and keeps what may not have come yet: where a connection breaks
-/// off, the next goes on. The other member hears of it with the first part: whoever sends holds
-/// what it sends from by then, and nobody clears away what somebody else has brought there.
+/// Sends files in parts, and buffers what may not have arrived, so that a new connection can resume
+/// a broken one. The other member is first contacted with the first part: by then the sender has
+/// locked its source, so no sender clears away what another has delivered.
 class parcel_post {
 public:
+  /// Creates a transfer.
   /// @param target path and query of the request
-  /// @param pool it comes from: how fast it may go
+  /// @param pool the source pool, which determines the rate limit
   /// @param attempt_query parameters that differ between attempts to send the same thing
   static std::shared_ptr<parcel_post> begin(const context& ctx, const caller& by, const member& to,
                                             const std::string& target, const std::string& pool,
                                             const transfer_kind_now& kind = {},
                                             const std::string& attempt_query = {});
-  /// An empty part is the end, and asks what has become of it.
+  /// Sends a part. An empty part ends the transfer and returns its result.
   status take(std::string_view part);
   /// Returns whether the other member answered with an error, as opposed to not answering.
   [[nodiscard]] bool was_rejected() const { return was_rejected_; }
@@ -41,11 +42,11 @@ private:
   tls::http_request ask_;
   std::shared_ptr<tls::stream> way_;
   std::optional<tls::upload> body_;
-  std::unique_ptr<heard_while> there_;  ///< else a part waits for a member that takes no more
+  std::unique_ptr<heard_while> there_;  ///< aborts a send to a member that has gone silent
   std::uint64_t given_ = 0;
-  std::string kept_;             ///< the last that was given
-  std::uint64_t rate_ = 0;       ///< most bytes a second; 0: as it comes
-  clock::time_point next_at_{};  ///< before that no part goes
+  std::string kept_;             ///< the most recent data, for resuming
+  std::uint64_t rate_ = 0;       ///< bytes per second; 0: unlimited
+  clock::time_point next_at_{};  ///< earliest time for the next part
   transfer_pace pace_;
   bool was_rejected_ = false;
 };

@@ -4,12 +4,12 @@
 
 namespace muster::workflows {
 
-/// What this member has and uses now.
-/// @param with_movable also the instances that run here and have `cluster.rebalance`
+/// Returns this member's current resources and their usage.
+/// @param with_movable also lists the instances that run here and have `cluster.rebalance`
 member_load own_load(const context& ctx, bool with_movable);
-/// The same of every member that is online. Blocks, at most a second.
+/// Returns the load of every online member. Blocks for at most a second.
 std::vector<member_load> loads_of_all(const context& ctx, bool with_movable);
-/// For the scheduler.
+/// Converts a load to the scheduler's form.
 scheduler::measured measured_of(const member_load& load);
 std::map<member_id, scheduler::measured> measured_hosts(const context& ctx);
 

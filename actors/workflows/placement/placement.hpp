@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/workflows/context.hpp"
 
-/// Which member an instance goes to.
+/// Chooses the member for an instance.
 namespace muster::workflows {
 
 /// A choice that another member has made already.
@@ -10,18 +10,18 @@ struct made_choice {
   std::string why;
 };
 
-/// What is asked of a place for an instance.
+/// The options of a placement request.
 struct place_wish {
   std::string target{};                 ///< a member, or "@GROUP"; empty: any
   std::string reason = "new";           ///< or relocation, evacuation
-  bool only_look = false;               ///< nothing is to be made
-  std::string source = "{}";            ///< JSON, for a scriptlet: what it is made from
+  bool only_look = false;               ///< dry run: nothing will be created
+  std::string source = "{}";            ///< the instance's source as JSON, for a scriptlet
   bool start = false;                   ///< for a scriptlet
-  std::optional<made_choice> made{};    ///< `target` was chosen by it
+  std::optional<made_choice> made{};    ///< the earlier choice that selected `target`
   std::vector<member_id> unsuitable{};  ///< these members are not chosen
 };
 
-/// An instance that needs a member, as a scriptlet is told of it.
+/// A placement request as it is passed to the scriptlet.
 struct placement_request {
   const instance& what;
   const scheduler::placement_wish& wish;
@@ -34,30 +34,34 @@ struct placement_request {
 };
 
 /// Keys of an instance's configuration.
-constexpr const char* group_key = "volatile.cluster.group";  ///< that it was asked for in
-constexpr const char* choice_key = "volatile.placement";     ///< why it is where it is
+constexpr const char* group_key = "volatile.cluster.group";  ///< the requested cluster group
+constexpr const char* choice_key = "volatile.placement";     ///< the reason for the placement
 
-/// The member that an instance goes to, another one if it has an owner: the one that is asked for,
-/// or the one that the leader's scheduler chooses. Notes in the record which cluster group it was
-/// asked for, and why it goes there. Blocks. @errors errc::forbidden, errc::not_found,
-/// errc::unavailable with what each member was rejected by
+/// Chooses a member for an instance, other than its current owner: the requested member, or the
+/// choice of the leader's scheduler. Stores the requested cluster group and the reason in `what`.
+/// Blocks.
+/// @errors errc::forbidden, errc::not_found, errc::unavailable with the reason why each member was
+/// rejected
 result<member> choose_member(const context& ctx, const caller& by, const state_view& s,
                              instance& what, const place_wish& wish);
-/// Of one whose files are on `here`: it stays there, unless another member is asked for or its
-/// project may not use this one. Blocks. @errors as choose_member
+/// Chooses a member for an instance whose files are on `here`. That is `here`, unless another
+/// member is requested or the project may not use `here`. Blocks.
+/// @errors see `choose_member`
 result<member> choose_beside(const context& ctx, const caller& by, const state_view& s,
                              instance what, const member& here, const place_wish& wish);
-/// There will be no record: it counts no more. Asks the leader once.
+/// Releases the reservation for an instance that will not be created. Asks the leader once.
 void give_up_choice(const context& ctx, const instance& what);
-/// How all members stand to this wish; nothing is reserved. @errors errc::unavailable
+/// Ranks all members for the request without reserving anything.
+/// @errors errc::unavailable
 result<scheduler::placement> look_at_members(const context& ctx, scheduler::placement_wish what);
-/// By this member's own scheduler. @errors errc::not_leader
+/// Runs the request on this member's own scheduler.
+/// @errors errc::not_leader
 result<scheduler::placement> choose_here(const context& ctx, scheduler::placement_wish what,
                                          bool leader_cannot = false);
 
-/// Whether its project may have instances there.
+/// Returns whether the instance's project may have instances on the member.
 bool may_use(const state_view& s, const instance& i, const member& m);
-/// Whether the member has made its part of the pool of the root disk.
+/// Checks that the member has created the pool of the instance's root disk.
 status check_pool_on(const state_view& s, const instance& i, member_id on);
 
 }  // namespace muster::workflows

@@ -1,8 +1,8 @@
 #pragma once
 #include "actors/scheduler/scheduler_actor.hpp"
 
-/// What members say to each other to find places: schemas/placement.capnp as values. Bytes that are
-/// none give errc::corrupt.
+/// The placement messages between members: schemas/placement.capnp as values. Malformed bytes give
+/// errc::corrupt.
 namespace muster::workflows {
 
 std::string encode(const scheduler::placement_wish& w);
@@ -20,7 +20,7 @@ struct instance_use {
   std::uint64_t memory = 0;
   std::uint64_t milli_cpus = 0;
 };
-/// What a member has and uses, with the instances there that may be moved for balance.
+/// A member's resources and usage, with its instances that rebalancing may move.
 struct member_load {
   member_id of;
   scheduler::room cpus;

@@ -4,17 +4,18 @@
 
 #include <mutex>
 
-/// Instances and volumes of this member whose records are gone.
+/// Recovers this member's instances and volumes whose records are gone.
 namespace muster::workflows {
 
-/// One recovery at a time on a member: what is found is as it was found until it has been taken up.
-/// Waits for others. @errors errc::busy
+/// Takes the lock that allows one recovery at a time on a member, so that found files stay
+/// unchanged until they are recovered. Waits for other recoveries.
+/// @errors errc::busy
 result<std::unique_lock<std::timed_mutex>> begin_recovery();
 
-/// What it needs and is not there any more.
+/// Returns the objects that the lost instance or volume needs and that no longer exist.
 std::vector<std::string> missing_for(const state_view& s, const instances::lost_one& lost);
-/// Files that have no record get one, as it was last. Blocks. @errors errc::refused: what it needs
-/// is not there
+/// Recreates the last known record for files that have none. Blocks.
+/// @errors errc::refused: an object that it needs is missing
 status take_up_lost(const context& ctx, const caller& by, const state_view& s,
                     const instances::lost_one& one);
 

@@ -2,19 +2,20 @@
 #include "actors/instances/replicas/replicas_core.hpp"
 #include "actors/workflows/context.hpp"
 
-/// Replicas that this member has of instances of others.
+/// The replicas that this member holds of other members' instances.
 namespace muster::workflows {
 
-/// As JSON: the round that is whole, its age, and all parts that are here.
-/// @param still the round that was as its owner's files were `ago`; 0: nobody says so
+/// Describes a replica as JSON: its last complete sync, that sync's age, and all parts stored here.
+/// @param still a sync that still matched the owner's files `ago`; 0: no such confirmation
 std::string describe_replica(const context& ctx, object_id id, std::uint64_t still = 0,
                              std::chrono::milliseconds ago = {});
-/// What `describe_replica` says. @param on who has said it
+/// The parsed result of `describe_replica`.
+/// @param on the member that sent it
 struct described_replica {
   std::optional<instances::held_replica> whole{};
-  string_map parts{};    ///< and where each was kept first
-  string_map volumes{};  ///< in the round, by the uuids of their folders with the owner
-  std::optional<std::string> mark{};  ///< of its mirror; none: its build knows no mirrors
+  string_map parts{};                 ///< all parts, with where each was first stored
+  string_map volumes{};               ///< the sync's volumes, by their directory uuids on the owner
+  std::optional<std::string> mark{};  ///< the mirror's mark; none: the build has no mirrors
   std::string image{};  ///< fingerprint of the replica's base image; empty: it needs none
   /// The base image is unpacked on that member, or its file is there. True if an older member does
   /// not say.
@@ -30,16 +31,18 @@ struct announced_sync {
 /// Receives a sync from the owner. Blocks. @errors errc::unavailable: no space, or no such pool
 status take_replica(const context& ctx, const instance& i, const std::string& pool,
                     const announced_sync& sync, const instances::part_source& read);
-/// What lies in its mirror, as a `storage::tree_list`. Blocks. @errors the same
+/// Lists the files in the replica's mirror, as a `storage::tree_list`. Blocks.
 /// @param seed_request if not empty, only new snapshots are listed: see `seed_snapshots`
+/// @errors see `take_replica`
 result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool,
                                  const std::string& seed_request);
-/// What a helper writes that lists trees. Blocks.
+/// Runs a helper that lists directory trees, and returns its output. Blocks.
 result<std::string> list_by_helper(const std::vector<std::string>& words);
-/// The instance is about to go on here: its files lie ready. Blocks. @errors errc::changed
+/// Prepares the replica's files for the instance to start on this member. Blocks.
+/// @errors errc::changed
 status open_replica(const context& ctx, const instance& i, std::uint64_t round);
-/// What a start needs beside the replica is here, too; what nobody wants any more goes to the
-/// trash. Blocks.
+/// Fetches what a start needs besides the replica, and moves unwanted replicas to the trash.
+/// Blocks.
 void tend_replicas(const context& ctx);
 
 }  // namespace muster::workflows

@@ -1,23 +1,27 @@
 #pragma once
 #include "actors/workflows/context.hpp"
 
-/// Instances that go to another member by rounds of their files: nearly all while they run.
+/// Moves instances to another member by syncs, which copy nearly all files while the instance runs.
 namespace muster::workflows {
 
-/// Such instances of this member run again, whether they have come or stayed. Blocks.
+/// Restarts this member's instances whose move was interrupted, whether they arrived or stayed.
+/// Blocks.
 void end_cut_moves(const context& ctx);
 
-/// Its custom volumes go along, unless that member has some of the same names. Whether they can.
+/// Checks that the instance's custom volumes can move with it. They stay if the target has volumes
+/// of the same names.
 /// @errors errc::bad_request
 status check_volumes_go(const context& ctx, const instance& i, const member& to);
-/// What has been written so far is there, or nearly; what fails is left to the last round. Blocks.
+/// Sends all or most of the data written so far to the target. Failures are left to the final sync.
+/// Blocks.
 void send_ahead(const context& ctx, const caller& by, const instance& i, const member& to);
-/// They go by rounds only.
+/// Returns whether volumes move with the instance, which is possible only by syncs.
 bool takes_volumes(const context& ctx, const instance& i, const member& to);
-/// Whether the rest goes by a round. A tarball is the shorter way where nothing is there yet.
+/// Returns whether the remaining files are sent by a sync. A tarball is faster if the target has
+/// nothing yet.
 bool goes_by_rounds(const context& ctx, const instance& i, const member& to);
-/// One that does not run any more gets there with the rest, and belongs to `to` then. Blocks.
-/// @errors as of `send_trees`
+/// Sends the remaining changes of a stopped instance, and makes `to` its owner. Blocks.
+/// @errors see `send_trees`
 status send_rest(const context& ctx, const caller& by, const instance& i, const member& to,
                  const std::function<status()>& is_there);
 

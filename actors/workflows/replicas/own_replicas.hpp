@@ -13,23 +13,24 @@ void run_scheduled_sync(const context& ctx, const row_key& of, member_id to);
 /// or the reason why a sync failed
 status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only);
 
-/// Whether what has changed in an instance of this member can be told. @errors why not
+/// Checks that the changes in an instance of this member can be determined for a sync.
+/// @errors the reason why they cannot
 status check_rounds(const context& ctx, const instance& i);
 inline bool has_rounds(const context& ctx, const instance& i) { return check_rounds(ctx, i).ok(); }
-/// From one round to the next: as is wanted, unless its file system needs more.
+/// Returns the sync interval: the configured one, unless the file system needs a longer one.
 std::chrono::milliseconds interval_here(const context& ctx, const state_view& s, const instance& i);
 
 enum class round_for : unsigned char {
   replicas,
-  going_ahead,  ///< of an instance that is about to move
-  the_rest,     ///< it has stopped
+  going_ahead,  ///< the instance is about to move
+  the_rest,     ///< the instance has stopped: final sync
 };
 struct made_round {
   std::uint64_t number = 0;
   clock::duration took{};
   string_map volumes{};  ///< as in `carry_instance`
 };
-/// A member that is to have the instance gets what has changed. Blocks.
+/// Sends the changes to the member that is about to receive the instance. Blocks.
 result<made_round> bring_round(const context& ctx, const caller& by, const row_key& of,
                                const member& to, round_for purpose);
 

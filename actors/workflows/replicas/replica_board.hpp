@@ -13,15 +13,15 @@
 
 namespace muster::workflows {
 
-/// How the replica of an instance of this member stands with a holder.
+/// The status of a local instance's replica on one replica member.
 struct replica_standing {
-  /// It has all that the instance had written by then; none: it has nothing whole.
+  /// The replica has everything written up to this time; none: there is no complete replica.
   std::optional<std::chrono::steady_clock::time_point> as_of{};
   instances::may_have parts{};
-  std::string failed{};     ///< why the last round has not come there; empty: it has
-  std::uint64_t bytes = 0;  ///< of the last round that went there
+  std::string failed{};     ///< why the last sync failed; empty: it succeeded
+  std::uint64_t bytes = 0;  ///< size of the last sync
   std::chrono::milliseconds took{};
-  bool is_moving = false;     ///< it is no holder: the instance is about to go there
+  bool is_moving = false;     ///< the member is the target of a move, not a replica member
   bool has_image = true;      ///< as in `described_replica`
   string_map volumes{};       ///< of the last complete sync, as in `described_replica`
   instances::file_line of{};  ///< the files that `as_of` and `volumes` refer to
@@ -55,7 +55,7 @@ public:
     const std::lock_guard guard(lock_);
     own_[of] = std::move(now);
   }
-  /// Changes one standing atomically. `change` must be quick and must not use the board.
+  /// Changes one replica's status atomically. `change` must be quick and must not use this object.
   void update(object_id of, member_id on, const std::function<void(replica_standing&)>& change) {
     const std::lock_guard guard(lock_);
     change(own_[of][on]);
@@ -78,14 +78,15 @@ public:
     return at != waiting_moves_.end() && !at->second.expired();
   }
   std::shared_ptr<shared_store> store_of(object_id of) { return shared_in(stores_, of); }
-  /// Held by whoever moves it while it runs. Null: somebody else does.
+  /// Returns a token to hold while moving a running instance, or null if another move holds it.
   std::shared_ptr<void> begin_move(object_id of) {
     const std::lock_guard guard(lock_);
     std::erase_if(moves_, [](const auto& one) { return one.second.expired(); });
     const auto mine = std::make_shared<object_id>(of);
     return moves_.emplace(of, mine).second ? mine : nullptr;
   }
-  /// Why no holder gets anything of it; empty: they do. False: that was known.
+  /// Records why the instance cannot be synced to any member; empty if it can. Returns whether the
+  /// reason has changed.
   bool note_failure(object_id of, const std::string& why) {
     const std::lock_guard guard(lock_);
     return std::exchange(failed_[of], why) != why;
@@ -101,7 +102,8 @@ public:
     own_.erase(of);
     held_.erase(of);
   }
-  /// Its owner says that nothing had changed since this round at that time.
+  /// Records the owner's confirmation that nothing had changed since the sync `round` at time
+  /// `then`.
   void confirm(object_id held, std::uint64_t round, clock::time_point then) {
     const std::lock_guard guard(lock_);
     held_[held] = {round, then};
@@ -114,9 +116,9 @@ public:
                                                           : std::optional(at->second.second);
   }
 
-  /// What was written in a pool shows once it is on the disk. Instances there share one look at it.
-  /// @return when it was on the disk last
-  /// @param not_before an earlier look is not shared
+  /// Flushes a pool, since its writes become visible only once they are on disk. The pool's
+  /// instances share one flush. Returns the time of the last flush.
+  /// @param not_before an earlier flush is not reused
   clock::time_point settle_pool(const std::string& pool, clock::time_point not_before,
                                 const std::function<void()>& sync) {
     std::unique_lock guard(lock_);
@@ -129,7 +131,7 @@ public:
     return at = begun;
   }
 
-  /// Every few minutes.
+  /// Returns true at most once in five minutes for each pool.
   bool may_forget_counts(const std::string& pool) {
     constexpr std::chrono::minutes between{5};
     const std::lock_guard guard(lock_);

@@ -15,8 +15,8 @@ namespace muster::workflows {
 struct replica_settings {
   std::function<std::vector<sync_stream>()> streams;
   std::function<void(const sync_stream&)> sync;  ///< blocks
-  std::function<void()> tend;                    ///< what this member holds; blocks
-  /// Has work done that may take long; none: on a thread of its own each.
+  std::function<void()> tend;                    ///< maintains the replicas held here; blocks
+  /// Starts long-running work. If empty, each task gets its own thread.
   std::function<void(std::function<void()>)> begin_work{};
   raft::stop_member stop;
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
@@ -43,7 +43,7 @@ struct replicas_state {
 replicas_handle::behavior_type replica_keeper(
     replicas_handle::stateful_pointer<replicas_state> self, replica_settings with);
 
-/// What the keeper of a running member is made of.
+/// Returns the replica reconciler's settings for a running member.
 class context;
 replica_settings replicas_of(const context& ctx, raft::stop_member stop);
 

@@ -6,18 +6,18 @@ namespace muster::workflows {
 /// A replica that an instance of this member has, or is to have.
 struct shown_replica {
   row_key of;
-  std::string name;  ///< of the instance
+  std::string name;  ///< the instance's name
   std::string project;
-  std::string holder;                     ///< empty: no member is to have it
-  std::optional<std::uint64_t> age_ms{};  ///< none: nothing whole is there
+  std::string holder;                     ///< empty: no replica member is assigned
+  std::optional<std::uint64_t> age_ms{};  ///< none: there is no complete replica
   std::uint64_t interval_ms = 0;
-  std::string why{};        ///< it is not there, or not brought up to date; empty: all is well
-  std::uint64_t bytes = 0;  ///< of its last round
+  std::string why{};        ///< why the replica is missing or outdated; empty: healthy
+  std::uint64_t bytes = 0;  ///< size of the last sync
   std::uint64_t took_ms = 0;
-  /// So old that people should know.
+  /// Returns whether the replica is old enough to be reported as late.
   [[nodiscard]] bool is_late() const {
     constexpr std::uint64_t intervals_most = 5;
-    constexpr std::uint64_t slack_ms = 30'000;  ///< a first round, or a restart of its holder
+    constexpr std::uint64_t slack_ms = 30'000;  ///< for a first sync or a member's restart
     return age_ms ? *age_ms > intervals_most * interval_ms + slack_ms : !why.empty();
   }
 };

@@ -4,13 +4,13 @@
 #include "actors/workflows/replicas/own_replicas.hpp"
 #include "actors/workflows/replicas/replica_board.hpp"
 
-/// How an owner makes rounds: one way for each kind of pool. All of it blocks.
+/// The owner's sync strategies, one for each kind of pool. All functions block.
 namespace muster::workflows {
 
 inline constexpr std::chrono::seconds keep_time_max{60};
 struct round_way;
 
-/// An instance as it lies here, and its next round.
+/// A local instance's storage, and the state of its next sync.
 struct replicated {
   instance row;
   std::string pool;
@@ -19,8 +19,8 @@ struct replicated {
   const round_way* way = nullptr;
   round_for purpose = round_for::replicas;
   instances::round_note next;
-  std::string tied;           ///< why a volume of it stays on its member; empty: none does
-  clock::time_point as_of;    ///< the round has all that was written by then
+  std::string tied;           ///< why one of its volumes cannot leave; empty: all can
+  clock::time_point as_of;    ///< the sync includes all writes up to this time
   bool is_requested = false;  ///< by an operator: `as_of` must not be moved back
   std::shared_ptr<shared_store> shared{};
   clock::time_point deadline = clock::time_point::max();
@@ -54,7 +54,8 @@ extern const round_way mirror_rounds;
 transfer_kind_now transfer_kind_of(const context& ctx, const replicated& r, member_id to);
 std::string path_of_replica(const replicated& r);
 status claim_store_of(const context& ctx, const replicated& r);
-/// @param still a round that is as the files were at `r.as_of`
+/// Asks a replica member to describe its replica.
+/// @param still a sync that still matched the files at `r.as_of`
 result<described_replica> ask_holder(const context& ctx, const replicated& r, const member& to,
                                      std::uint64_t still);
 

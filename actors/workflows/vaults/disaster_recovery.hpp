@@ -17,7 +17,7 @@ struct recovery_request {
 /// @param given has no record here
 status restore_records(const context& ctx, const vault_job& job, const vault& given,
                        const recovery_request& request);
-/// Gives a resting vault the location and the secrets with which it was opened for the recovery.
+/// Gives a paused vault the location and the secrets with which it was opened for the recovery.
 result<vault> relocate_vault(const context& ctx, const vault_job& job, vault own,
                              const vault& given);
 /// Restores what this member has lost, and starts what was running. Once all members have their

@@ -4,7 +4,7 @@
 
 #include <functional>
 
-/// The repository of a vault, by restic. All of it blocks.
+/// Accesses a vault's repository through restic. All functions block.
 namespace muster::workflows {
 
 /// A custom volume that is stored in the backup of an instance.
@@ -13,12 +13,12 @@ struct contained_volume {
   std::string shown;   ///< PROJECT/POOL/VOLUME
 };
 
-/// A snapshot, as restic calls it.
+/// A backup; restic calls it a snapshot.
 struct saved_backup {
   std::string id;
   std::uint64_t time_ms = 0;
   std::string of;     ///< as `vault_note::name`
-  std::string shown;  ///< as there
+  std::string shown;  ///< as `vault_note::shown`
   std::string owner;
   std::string cluster;  ///< uuid
   std::string vault_name;
@@ -28,7 +28,7 @@ struct saved_backup {
 };
 
 struct saving_outcome {
-  std::string id{};  ///< with an error: it lacks files, and is to be removed
+  std::string id{};  ///< if set with an error: an incomplete backup to remove
   std::uint64_t bytes = 0;
   std::uint64_t time_ms = 0;
   std::string error{};
@@ -36,24 +36,26 @@ struct saving_outcome {
 
 class repository {
 public:
-  /// @param goes_on an error of it ends what is under way
+  /// @param goes_on polled during work; an error aborts the work
   repository(std::string data_dir, vault of, std::function<status()> goes_on = {})
       : data_dir_(std::move(data_dir)), of_(std::move(of)), goes_on_(std::move(goes_on)) {}
 
   /// Returns whether a repository is at the vault's location. A wrong key is an error.
   [[nodiscard]] result<bool> exists() const;
   [[nodiscard]] status create() const;
-  /// Whether it is there, and takes the key. Locks of who has died go.
+  /// Checks that the repository exists and accepts the key. Removes the locks of dead processes.
   [[nodiscard]] status open() const;
-  /// @param shown see trees/restic_verb.hpp. @param what without id; time 0: now
+  /// Creates a backup.
+  /// @param shown the files to save: see trees/restic_verb.hpp
+  /// @param what the backup's metadata, without an id; time 0: now
   /// @param excluded patterns of paths in the backup
   [[nodiscard]] saving_outcome save(const instances::helper_wish& shown, const saved_backup& what,
                                     const std::vector<std::string>& excluded = {}) const;
-  /// The newest first.
+  /// Lists the backups, the newest first.
   [[nodiscard]] result<std::vector<saved_backup>> list() const;
   [[nodiscard]] result<std::string> read(const std::string& id, const std::string& file) const;
-  /// Into what `into` shows, or into its folder `written`.
-  /// @param only paths in the backup; none: all
+  /// Restores a backup into the files that `into` exposes, or into its directory `written`.
+  /// @param only paths in the backup; empty: all
   [[nodiscard]] status restore(const std::string& id, instances::helper_wish into,
                                const std::vector<std::string>& only) const;
   /// Reads a backup completely and compares it with its digests, without writing it anywhere. Then
@@ -62,7 +64,8 @@ public:
   /// Makes `key` open the repository, too. Returns the id of the key that the vault has now.
   [[nodiscard]] result<std::string> add_key(const std::string& key) const;
   [[nodiscard]] status remove_key(const std::string& id) const;
-  /// Those go, then what `keep` does not want of this vault's own, and the room is given back.
+  /// Removes the `flawed` backups, then this vault's backups that `keep` does not retain, and frees
+  /// their space.
   [[nodiscard]] status thin_out(const std::vector<std::string>& flawed) const;
 
 private:

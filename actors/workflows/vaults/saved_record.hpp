@@ -2,8 +2,8 @@
 #include "actors/workflows/vaults/restic.hpp"
 #include "schemas/state_view.hpp"
 
-/// What the records said of an instance or a volume when it was saved. It lies beside the files as
-/// JSON, which people can read who have restic alone.
+/// The records of an instance or volume at the time of a backup. They are stored beside the files
+/// as JSON, so that they are readable with restic alone.
 namespace muster::workflows {
 
 inline constexpr const char* saved_record_name = "record.json";
@@ -12,14 +12,14 @@ struct saved_volume {
   std::string pool;
   volume row;
   std::string origin{};     ///< see `volume_origin`; empty in backups of earlier releases
-  std::uint64_t bytes = 0;  ///< that its files had allocated; 0: unknown
-  /// Where its files lie in the backup.
+  std::uint64_t bytes = 0;  ///< space allocated by its files; 0: unknown
+  /// Returns the directory of the volume's files in the backup.
   [[nodiscard]] std::string folder() const { return "volumes/" + pool + "/" + row.name; }
 };
 
 struct saved_record {
   project in;
-  std::optional<instance> it;  ///< none: it is of a volume alone
+  std::optional<instance> it;  ///< none: the backup holds only a volume
   std::vector<profile> profiles{};
   std::vector<saved_volume> volumes{};
   std::uint64_t root_bytes = 0;         ///< as `saved_volume::bytes`
@@ -33,11 +33,13 @@ struct saved_record {
   [[nodiscard]] std::vector<std::string> excluded_in_backup() const;
 };
 
-/// @param of an instance or a volume. None: it has gone.
+/// Returns the records to save, or nothing if the object is deleted.
+/// @param of an instance or a volume
 std::optional<saved_record> record_to_save(const state_view& s, const row_key& of,
                                            const std::string& data_dir);
 std::string text_of(const saved_record& r);
-/// Rows have no heads. @errors errc::corrupt
+/// Parses saved records. They have no record heads.
+/// @errors errc::corrupt
 result<saved_record> read_saved_record(const std::string& text);
 /// Reads the record of the backup `id`. Blocks.
 result<saved_record> read_saved_record(const repository& repo, const std::string& id);

@@ -3,8 +3,8 @@
 #include "actors/workflows/periodic.hpp"
 #include "actors/workflows/vaults/vault_jobs.hpp"
 
-/// What the leader does about vaults: it has members save what they have, lets old backups go, and
-/// has one restored now and then.
+/// The leader's work on vaults: it has members save their data, expires old backups, and verifies a
+/// backup periodically.
 namespace muster::workflows {
 
 inline constexpr const char* vault_failed = "Backup to a vault has failed";
@@ -18,22 +18,22 @@ inline constexpr const char* vault_holds_secrets =
 result<std::unique_lock<std::timed_mutex>> lock_vault(const vault_job& job, object_id id);
 /// Reads the current record of a vault.
 result<vault> vault_now(const context& ctx, object_id id);
-/// It rests no more: see `vault::epoch`.
+/// Resumes a paused vault: see `vault::epoch`.
 status wake_vault(const context& ctx, const caller& by, object_id id);
-/// Waits for a run or check that is under way. Blocks. @param is_asked all is saved; else what has
-/// not been saved in this turn
+/// Runs the vault's backups, after waiting for a run or check that is in progress. Blocks.
+/// @param is_asked true: save everything; false: only what was not yet saved in this period
 status run_vault(const context& ctx, const vault_job& job, object_id id, bool is_asked);
-/// The backup that has waited longest for it is read completely and verified. Blocks.
+/// Reads and verifies the backup that has waited longest for a check. Blocks.
 status check_vault(const context& ctx, const vault_job& job, object_id id);
-/// All that it has and that lack nothing, the newest first. Blocks.
+/// Returns the vault's complete backups, the newest first. Blocks.
 result<std::vector<saved_backup>> backups_in(const context& ctx, const repository& repo,
                                              const vault& v);
 
-/// Has a member, also this one, do long work for a vault: see http/resources/vaults/. Gives what it
-/// answers. Blocks.
+/// Has a member, possibly this one, do long work for a vault, and returns its answer. See
+/// http/resources/vaults/. Blocks.
 result<std::string> ask_for_vault(const context& ctx, const vault_job& job, const member& who,
                                   const vault& v, string_map parameters);
-/// Its side of that.
+/// Serves `ask_for_vault` on the member that was asked.
 result<std::string> work_for_vault(const context& ctx, const caller& by, object_id id,
                                    const string_map& parameters);
 

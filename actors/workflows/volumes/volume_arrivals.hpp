@@ -2,26 +2,26 @@
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 
-/// Files of custom volumes that go to another member, and what the two say to each other of them.
+/// Transfers the files of custom volumes to another member.
 namespace muster::workflows {
 
-/// To the trash: others have taken their place.
+/// Moves files that have been replaced to the trash.
 void discard(const volumes::places& all);
-/// What never had a record.
+/// Deletes files that never had a record.
 void remove(const volumes::places& all);
 
-/// What a member has in a pool under these uuids, or will have.
+/// Volume directories that a member has or will have in a pool, by uuid.
 struct arrival {
   member at;
   std::string pool;
   std::vector<std::string> uuids;
 };
-/// Path and query of requests about it.
+/// Returns the path and query of requests about these files.
 std::string target_of(const arrival& what);
 result<tls::http_response> ask_about(const context& ctx, const caller& by, const arrival& what,
                                      const std::string& method, const std::string& more = {});
-/// Whether that member has it. An earlier version does not know the question.
-/// @param method POST: and keeps it until its record is there; GET: it is there
+/// Checks that the member has the files. Earlier versions do not support this request.
+/// @param method GET only checks; POST also keeps the files until their record exists
 /// @errors errc::unavailable
 status ask_for_files(const context& ctx, const caller& by, const arrival& what,
                      const std::string& method);

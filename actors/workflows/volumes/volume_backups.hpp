@@ -1,8 +1,8 @@
 #pragma once
 #include "actors/workflows/volumes/volume_work.hpp"
 
-/// Backups of custom volumes: files on the member that has the volume, and nothing else. One that
-/// can be executed goes at its modification time; it can be written to if it has no snapshots.
+/// Backups of custom volumes. They are only files on the volume's member, without records. An
+/// executable file expires at its modification time; a writable file contains no snapshots.
 namespace muster::workflows {
 
 struct volume_backup {
@@ -12,7 +12,7 @@ struct volume_backup {
   bool volume_only = false;
 };
 
-/// What is packed, under which names.
+/// The files to pack into a backup, with their names.
 struct packed_volume {
   volume of;
   volumes::places files;
@@ -21,27 +21,28 @@ struct packed_volume {
   std::string compression;
 };
 
-/// Where backups of a volume lie on the member that has it.
+/// Returns the directory of a volume's backups on its member.
 std::string backups_of(const context& ctx, const state_view& s, const volume& v);
 std::optional<volume_backup> look_at_backup(const std::string& folder, const std::string& name);
-/// By name, with those that are being made.
+/// Lists the backups by name, including those being created.
 std::vector<volume_backup> backups_in(const std::string& folder);
-/// At the start, when nobody makes any.
+/// Deletes unfinished backups. Call it at startup, when none is being created.
 void drop_unfinished_backups(const context& ctx);
-/// Those of this member whose time is over.
+/// Deletes this member's expired backups.
 void drop_expired_backups(const context& ctx);
-/// People find them as backups/custom/POOL/PROJECT_VOLUME.
+/// Makes the backups visible to users as backups/custom/POOL/PROJECT_VOLUME.
 void show_backup_names(const context& ctx);
-/// Under its name once it is whole. Blocks.
+/// Creates a backup, which appears under its name once it is complete. Blocks.
 status make_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
                           const std::string& folder, const volume_backup& as);
 /// Stores a backup that another member sends. Blocks. @errors errc::conflict: the name is taken
 status receive_volume_backup(const context& ctx, const std::string& folder, const volume_backup& as,
                              const instances::part_source& read);
-/// @errors errc::conflict: another one has that name, or is being made under it
+/// Renames a backup.
+/// @errors errc::conflict: another backup has that name, or is being created under it
 status rename_volume_backup(const std::string& folder, const std::string& name,
                             const std::string& next);
-/// Those that a volume had in that cluster become those of `now`, which has taken its place.
+/// Transfers the backups that the volume `was` had in `cluster` to its replacement `now`.
 void take_up_backups(const context& ctx, const state_view& s, const std::string& cluster,
                      const volume& was, const volume& now);
 

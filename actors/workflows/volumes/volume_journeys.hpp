@@ -1,28 +1,30 @@
 #pragma once
 #include "actors/workflows/volumes/volume_work.hpp"
 
-/// Custom volumes that are copied, refreshed or moved: to other names, projects, pools and members.
-/// Their files are there first; then one entry says whose they are.
+/// Copies, refreshes or moves custom volumes to other names, projects, pools and members. The files
+/// are transferred first; then a single log entry assigns them to a volume.
 namespace muster::workflows {
 
-/// Folders, each with what it becomes; the volume itself is the first. None: they stay.
+/// The directories to transfer, each with its destination, the volume's own first. If there are
+/// none, the files stay in place.
 struct journey {
-  volume of;                ///< whose files they are
-  bool is_at_rest = false;  ///< they are of a snapshot, which nobody changes
+  volume of;                ///< the source volume
+  bool is_at_rest = false;  ///< the source is a snapshot, which cannot change
   std::string from_pool;
   member to;
   std::string to_pool;
   std::vector<std::string> old_uuids;
   std::vector<std::string> new_uuids;
-  std::vector<std::string> replaced{};  ///< of the volume that is refreshed
+  std::vector<std::string> replaced{};  ///< old directories of a refreshed volume
   remake_object what{};
   bool is_move = false;
 };
 
-/// What is asked for comes to on a state.
+/// Plans the requested transfer against a state.
 using planner = std::function<result<journey>(const state_view&)>;
 
-/// What is carried is what is there when its turn has come: `plan` is asked again then.
+/// Starts the transfer as an operation. `plan` is called again when the transfer's turn comes, so
+/// that it uses the state of that time.
 result<node::operation> begin_journey(const context& ctx, const caller& by, const state_view& s,
                                       const char* description, const planner& plan);
 

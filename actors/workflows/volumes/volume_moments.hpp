@@ -1,13 +1,14 @@
 #pragma once
 #include "actors/workflows/volumes/volume_work.hpp"
 
-/// Files of a custom volume that instances may be writing to.
+/// Consistent copies of a custom volume that instances may be writing to.
 namespace muster::workflows {
 
-/// They are copied as they are at one moment: what runs with the volume stands still meanwhile.
+/// Copies the volume's files at one point in time. Instances that use it are paused meanwhile.
 status copy_now(const context& ctx, const caller& by, const volume& v, const volumes::place& to);
 
-/// Files that nobody changes while this is kept: the volume's own, or a copy that goes with it.
+/// Files that do not change while this object lives: the volume's own, or a temporary copy that is
+/// deleted with the object.
 class moment {
 public:
   static result<std::unique_ptr<moment>> take(const context& ctx, const caller& by,

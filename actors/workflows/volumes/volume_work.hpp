@@ -2,43 +2,46 @@
 #include "actors/volumes/volume_files.hpp"
 #include "actors/workflows/context.hpp"
 
-/// Custom volumes of this member. Their files are there before a record names them, and go after
-/// none does.
+/// This member's custom volumes. Their files are created before a record refers to them, and
+/// deleted after no record does.
 namespace muster::workflows {
 
-/// Its snapshots lie there.
+/// Returns the scope under which the volume's snapshots are stored.
 inline project_id within(const volume& v) { return {v.head.id.value}; }
 
 volumes::place place_of(const context& ctx, const state_view& s, const volume& v);
 volumes::places places_of(const context& ctx, const std::string& pool,
                           const std::vector<std::string>& uuids);
-/// Uuid of the cluster, which is noted beside files.
+/// Returns the cluster's uuid, which is recorded beside the files.
 std::string cluster_of(const state_view& s);
-/// Writes beside its files what its record says from now on: by that it is found again if the
-/// record is lost.
+/// Writes the volume's current record beside its files, so that it can be recovered if the record
+/// is lost.
 void note_volume(const context& ctx, const row_key& v);
 /// See volumes::take_at_rest.
 result<volumes::volume_lock> take_at_rest(const context& ctx, const volume& v);
-/// The same, and sessions with its files end: it is to have others, or to lie elsewhere.
+/// Like `take_at_rest`, but also ends the file sessions, because the files will be replaced or
+/// moved.
 result<volumes::volume_lock> take_to_replace(const context& ctx, const volume& v);
-/// A connection to its files, by SFTP. @errors errc::busy: somebody works on all of them
+/// Opens an SFTP connection to the volume's files.
+/// @errors errc::busy: an operation is working on the whole volume
 result<int> begin_file_session(const context& ctx, const volume& v);
-/// Where nothing can, a warning says so.
+/// Enforces the volume's size limit, or raises a warning if that is not possible.
 void hold_to_size(const context& ctx, const row_key& v);
 
-/// A new empty one. What fails leaves nothing. Blocks, as all below.
+/// Creates an empty volume. A failure leaves nothing behind. Blocks, as do all functions below.
 status make_volume(const context& ctx, const caller& by, const volume& v);
-/// Makes the files of a volume and its snapshots, the volume's at the first place.
+/// Creates the files of a volume and its snapshots. The first place is the volume's.
 using volume_filler = std::function<status(const volumes::places&, const std::string& cluster)>;
-/// A new one with them, or one that is there (`v` has its head) and has others from then on.
+/// Creates a volume from the files that `fill` writes, or replaces the files of an existing volume
+/// (`v` has its record head).
 status make_filled(const context& ctx, const caller& by, const volume& v,
                    const std::vector<volume_snapshot>& kept, const volume_filler& fill);
 status snapshot_volume(const context& ctx, const caller& by, const volume& v,
                        const volume_snapshot& made);
-/// It becomes what it was at a snapshot of its own.
+/// Restores the volume to one of its snapshots.
 status restore_volume(const context& ctx, const caller& by, const volume& v,
                       const volume_snapshot& from);
-/// With its snapshots and backups, which go to the trash.
+/// Deletes the volume with its snapshots and backups. The files go to the trash.
 status delete_volume(const context& ctx, const caller& by, const volume& v);
 
 }  // namespace muster::workflows

@@ -3,7 +3,7 @@
 
 namespace muster::http {
 
-/// Speaks SFTP to the files of the custom volume that a request names, wherever it lies.
+/// Opens an SFTP connection to the custom volume that a request names, on any member.
 result<std::shared_ptr<tls::stream>> dial_volume(api& a, const request& r, const state_view& s);
 
 }  // namespace muster::http

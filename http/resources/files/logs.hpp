@@ -3,13 +3,13 @@
 
 namespace muster::http {
 
-/// The end of what liblxc has written about an instance of this member; none: it never ran. The
-/// folder belongs to the container, so no link is followed.
+/// Returns the end of a log that liblxc wrote for a local instance, or nothing if it never ran. The
+/// directory belongs to the container, so symbolic links are not followed.
 std::optional<std::string> log_of(api& a, const instance& i, const std::string& file);
-/// The file is empty from now on.
+/// Truncates the log file.
 void clear_log(api& a, const instance& i, const std::string& file);
 
-/// What was said on its console, and before that: it begins anew when it is full.
+/// The console log and its predecessor. The log is rotated when it is full.
 constexpr const char* console_log = "console.log";
 constexpr const char* console_log_before = "console.log.1";
 

@@ -2,12 +2,13 @@
 #include "actors/workflows/context.hpp"
 #include "http/message/message.hpp"
 
-/// What programs inside an instance may ask at /dev/incus/sock: about that instance, and no other.
+/// The guest API at /dev/incus/sock. Programs in an instance can query only that instance.
 namespace muster::http {
 
-/// No body is waited for.
+/// Admits a guest request without waiting for a body.
 admission admit_guest(const request& r);
-/// Never blocks. The instance is the one that the process at the other end runs in, as its root.
+/// Answers a guest request. Never blocks. The instance is the one in which the peer process runs as
+/// root.
 response answer_guest(const workflows::context& ctx, const request& r);
 
 /// Returns a name that is the same for all processes of a container, also for nested ones.

@@ -3,20 +3,20 @@
 
 namespace muster::http {
 
-/// How a backup in a project is compressed: as the request says, the project or the server.
+/// Returns the compression of a backup: from the request, else the project, else the server.
 /// @errors errc::bad_request
 result<std::string> backup_compression(const state_view& s, project_id in, const json_object& body);
-/// What a backup's file says of itself.
+/// The metadata in a backup file's index.
 struct indexed {
   std::string name;
-  std::string driver;  ///< of its pool
+  std::string driver;  ///< the pool's driver
   std::string pool;
   std::string type;  ///< container or custom
   std::vector<std::string> snapshots;
 };
-/// As backup/index.yaml: `config`, which is JSON, is read by whoever reads YAML.
+/// Returns the text of backup/index.yaml. `config` is JSON, which YAML parsers accept.
 std::string backup_index(const indexed& what, const std::string& config);
-/// The file of a backup, wherever it lies: `owner` has it at `path`. Blocks.
+/// Responds with a backup file, which the member `owner` stores at `path`. Blocks.
 response send_backup(api& a, const request& r, member_id owner, const std::string& path);
 
 }  // namespace muster::http

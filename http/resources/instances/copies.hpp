@@ -3,7 +3,7 @@
 
 namespace muster::http {
 
-/// A new instance from another one here: `{"source": {"type": "copy", …}}`.
+/// Creates an instance as a copy of another in this cluster: `{"source": {"type": "copy", …}}`.
 response copy_instance(api& a, const request& r, const json_object& body);
 
 }  // namespace muster::http

@@ -3,7 +3,7 @@
 
 namespace muster::http {
 
-/// A new instance from the file of a backup in the body.
+/// Creates an instance from the backup file in the request body.
 response import_instance(api& a, const request& r);
 
 }  // namespace muster::http

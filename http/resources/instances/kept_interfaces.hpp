@@ -12,12 +12,13 @@
 
 namespace muster::http {
 
-/// What lists have shown of the interfaces of containers. Asking the kernel is most of what a state
-/// costs, and nothing changes there unless a process of the container runs, a packet passes, or its
-/// devices are changed. Thread-safe.
+/// Caches the containers' network interfaces for instance lists. Querying the kernel is most of the
+/// cost of an instance's state, and the result changes only if a process of the container runs, a
+/// packet passes, or its devices change. Thread-safe.
 class kept_interfaces {
 public:
-  /// @param look gives the JSON, as it is now
+  /// Returns the container's interfaces as JSON, from the cache if nothing has changed.
+  /// @param look produces the current JSON
   std::string of(object_id id, const instances::usage& use, std::vector<instances::nic> nics,
                  const std::function<std::string()>& look) {
     const auto counted = storage::read_file("/proc/" + std::to_string(use.pid) + "/net/dev");

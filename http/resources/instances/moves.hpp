@@ -3,8 +3,8 @@
 
 namespace muster::http {
 
-/// `{"migration": true}`: the instance goes to the member that `?target=` names, or becomes another
-/// one where it is.
+/// Handles `{"migration": true}`: moves the instance to the member that `?target=` names, or
+/// changes it in place.
 response move_instance_from(api& a, const request& r, const state_view& s, const instance& i,
                             const json_object& body);
 

@@ -2,14 +2,15 @@
 #include "actors/workflows/placement/placement.hpp"
 #include "http/routing/api.hpp"
 
-/// What requests say of the place of an instance.
+/// Reads the placement options of requests.
 namespace muster::http {
 
-/// `?target=`, and what members add that have chosen already.
+/// Parses `?target=`, and the parameters added by a member that has already chosen.
 workflows::place_wish place_asked(const api& a, const request& r);
-/// Has the chosen member know why; `r` is what it is sent.
+/// Adds the reason for the choice to `r`, the request that is forwarded to the chosen member.
 void pass_choice_on(request& r, const instance& what, const member& to);
-/// None: this member leads, knows nobody who does, or was asked by another one.
+/// Forwards the request to the leader. Returns nothing if this member leads, knows no leader, or
+/// got the request from another member.
 std::optional<response> passed_to_leader(api& a, const request& r);
 
 }  // namespace muster::http

@@ -3,7 +3,7 @@
 
 namespace muster::http {
 
-/// `incus copy --refresh`: `i`, which is there, gets the files and snapshots of `from`.
+/// Handles `incus copy --refresh`: the existing `i` gets the files and snapshots of `from`.
 response refresh_instance(api& a, const request& r, const state_view& s, const instance& i,
                           const instance& from, bool with_snapshots);
 

@@ -3,7 +3,7 @@
 
 namespace muster::http {
 
-/// `{"restore": NAME}`: the instance becomes what it was.
+/// Handles `{"restore": NAME}`: restores the instance to a snapshot.
 response restore_instance_from(api& a, const request& r, const state_view& s, const instance& i,
                                std::string name);
 

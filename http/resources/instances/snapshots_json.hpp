@@ -4,10 +4,10 @@
 /// Snapshots and backups of instances as Incus shows them.
 namespace muster::http::snapshots_json {
 std::string snapshot(const state_view& s, const instance_snapshot& of);
-/// What a client may write back: the text behind the ETag.
+/// Returns the fields that a client may write back, from which the ETag is computed.
 std::string writable(const std::string& expires_at);
 std::string backup(const muster::backup& of);
-/// Lists, in the order in which they were made; "null" for none.
+/// Return JSON lists in order of creation, or "null" if there are no items.
 std::string snapshots_of(const state_view& s, const instance& i);
 std::string backups_of(const state_view& s, const instance& i);
 }  // namespace muster::http::snapshots_json

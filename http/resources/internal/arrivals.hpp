@@ -4,9 +4,9 @@
 
 namespace muster::http {
 
-/// The instance that another member asks about, as its record is now.
+/// Returns the current record of the instance that another member's request refers to.
 result<instance> arrival_in(api& a, const request& r);
-/// How the files lie that come.
+/// Returns the layout of the incoming files.
 instances::layout layout_in(const request& r);
 
 }  // namespace muster::http

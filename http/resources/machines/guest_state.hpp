@@ -4,8 +4,9 @@
 
 namespace muster::http {
 
-/// Fields of a machine's state behind its status: what its agent says, else what is seen from
-/// outside. Blocks for a moment. @param use none: it does not run
+/// Writes the fields of a VM's state that follow its status, from the guest agent or else as seen
+/// from the host. Blocks briefly.
+/// @param use none if the VM does not run
 void write_machine_state(json_writer& w, const instances::container& c,
                          const std::optional<instances::usage>& use);
 /// Returns the device keys that a running VM gets at its next start, as "devices.NAME.KEY".

@@ -1,20 +1,20 @@
 #pragma once
 #include "http/routing/api.hpp"
 
-/// Instances and custom volumes that come from other servers, or go there: `incus copy other:c1
-/// here:` and back.
+/// Migrates instances and custom volumes from and to other servers: `incus copy other:c1 here:` and
+/// the reverse.
 namespace muster::http {
 
-/// `{"source": {"type": "migration", …}}`: a new instance of this member, or one that is there,
-/// whose files come by two WebSockets.
+/// Handles `{"source": {"type": "migration", …}}`: receives the files of a new or existing instance
+/// of this member over two WebSockets.
 response receive_instance(api& a, const request& r, const instance& i, const json_object& body,
                           node::operation o);
-/// `{"migration": true}` without a member to go to: another server gets its files, or those of one
-/// of its snapshots.
+/// Handles `{"migration": true}` without a target member: sends the files of the instance, or of
+/// one of its snapshots, to another server.
 response hand_out_instance(api& a, const request& r, const state_view& s, const instance& i,
                            const json_object& body,
                            const std::optional<instance_snapshot>& at = std::nullopt);
-/// The same for a volume: `v` is new.
+/// Receives the new volume `v` from another server.
 response receive_volume(api& a, const request& r, const state_view& s, const volume& v,
                         const json_object& body);
 response hand_out_volume(api& a, const request& r, const state_view& s, const volume& v,

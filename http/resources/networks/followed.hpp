@@ -4,8 +4,8 @@
 
 namespace muster::http {
 
-/// The answer to a change once members have followed it: it names those that could not, and is an
-/// error if some are `silent`. Blocks.
+/// Returns the response to a change once the members have applied it. It names the members that
+/// failed, and is an error if any are `silent`. Blocks.
 inline response as_followed(api& a, const row_key& about, const std::vector<std::string>& silent,
                             response done) {
   const auto failed = workflows::failed_on(a.work(), {about}, silent);

@@ -3,12 +3,12 @@
 #include "http/resources/networks/followed.hpp"
 #include "http/resources/resources.hpp"
 
-/// What belongs to networks is asked for by name, and changed alike: ACLs, address sets, forwards,
-/// load balancers, zones and their records. Each has a description, a configuration, and fields
-/// that a PATCH replaces.
+/// Generic routes for the named network objects: ACLs, address sets, forwards, load balancers,
+/// zones and zone records. Each has a description, a configuration, and fields that a PATCH
+/// replaces.
 namespace muster::http {
 
-/// Where rows lie that a request is about: in a project, a network or a zone.
+/// The scope of the records that a request refers to: a project, a network or a zone.
 struct object_place {
   project_id within;
   project_id home{};  ///< the project of that network or zone
@@ -16,25 +16,26 @@ struct object_place {
 
 template <class Row>
 struct object_kind {
-  const char* title;           ///< "Network ACL", as 404 begins
-  const char* key = "name";    ///< field of the name
-  const char* found = "name";  ///< what the path calls it
+  const char* title;           ///< "Network ACL": begins the 404 message
+  const char* key = "name";    ///< JSON field that holds the name
+  const char* found = "name";  ///< path parameter that holds the name
   result<object_place> (*place)(const state_view&, const request&);
-  /// Fields besides the name, which users write.
+  /// Serialize and parse the user-writable fields other than the name.
   void (*write)(json_writer&, const Row&) = [](json_writer&, const Row&) {};
   void (*read)(const json_object&, Row&) = [](const json_object&, Row&) {};
-  /// What somebody sees of its configuration.
+  /// Returns the part of the configuration that the caller may see.
   string_map (*shown_config)(const state_view&, const Row&, const caller&) =
       [](const state_view&, const Row& row, const caller&) { return row.config; };
-  /// Fields that are only shown.
+  /// Writes the read-only fields.
   void (*write_more)(json_writer&, const state_view&, const Row&, const caller&) =
       [](json_writer&, const state_view&, const Row&, const caller&) {};
-  /// Chooses what a new one has without being asked.
+  /// Fills in the defaults of a new object.
   status (*settle)(api&, const request&, const state_view&,
                    Row&) = [](api&, const request&, const state_view&, Row&) { return ok(); };
 };
 
-/// Of the project that is asked for, or of the one whose objects of the feature it uses.
+/// Returns the scope of the requested project, or of the project whose objects it uses for the
+/// feature.
 inline result<object_place> place_in_project(const state_view& s, const request& r,
                                              std::string_view feature) {
   const auto where = api::project_of(s, r, feature);
@@ -56,14 +57,15 @@ networks::follow_scope scope_of_change(const Row& row) {
     return networks::follow_scope::of(row.head.project, is_of_zones);
 }
 
-/// The answer once the change is in force on every member that is online.
+/// Returns the response once the change is in effect on every online member.
 template <class Row>
 response once_followed(api& a, const Row& row, response done) {
   response answer;
   answer.later = [&a, row, done = std::move(done)](const deliver& give) {
     give([&a, row, done] {
-      const auto now = a.server().local_view()->by_name<Row>(row.head.project,
-                                                             row.name);  // a new one has its number
+      const auto now =
+          a.server().local_view()->by_name<Row>(row.head.project,
+                                                row.name);  // a new record has its id by now
       return as_followed(a, key_of(now.value_or(row)),
                          a.work().networks_follow(scope_of_change(row)), done);
     });
@@ -134,7 +136,8 @@ response show(api& a, const object_kind<Row>& k, const request& r, const state_v
   return answer;
 }
 
-/// As Incus: PATCH merges the configuration and replaces all else, also what it does not say.
+/// Applies a request body to the record. As in Incus, PATCH merges the configuration and replaces
+/// all other fields, even those that it omits.
 template <class Row>
 status take_fields(const object_kind<Row>& k, const json_object& body, Row& row, bool is_patch) {
   auto config = body.map("config").value_or(string_map{});
@@ -198,8 +201,9 @@ response change(api& a, const object_kind<Row>& k, const request& r) {
 
 }  // namespace named_objects
 
-/// GET and POST of the collection; GET, PUT, PATCH and DELETE of each, and POST if it can be
-/// renamed. @param k outlives the router
+/// Adds GET and POST for the collection, and GET, PUT, PATCH and DELETE for each object, with POST
+/// if it can be renamed.
+/// @param k must outlive the router
 template <class Row>
 void add_named_objects(router& routes, api& a, const object_kind<Row>& k, const std::string& path,
                        bool can_be_renamed = true) {

@@ -11,25 +11,26 @@
 
 namespace muster::http {
 
-/// Operations that run on other members, by what these tell. When one is lost or starts anew,
-/// nobody says how its operations end, and clients that listen for that would wait for ever: then
-/// it is said here. What was told while this member did not hear is asked for.
+/// Tracks operations on other members from their events. If a member is lost or restarts, nobody
+/// reports the end of its operations and listening clients would wait forever, so this class
+/// reports it. It also polls for events that this member missed.
 class operations_elsewhere {
 public:
-  /// Tells clients an event of a project.
+  /// Sends an event of a project to the clients.
   using teller = std::function<void(const std::string& project, const std::string& event_json)>;
-  /// Bodies of what members answer with 200, in their order.
+  /// Queries members, and returns the bodies of the responses with status 200, in order.
   using asker = std::function<std::vector<std::optional<std::string>>(
       const std::vector<std::pair<member_id, std::string>>& targets)>;
   operations_elsewhere(std::function<std::set<member_id>()> online, asker ask, teller tell);
   void hear(const std::string& event_json);
-  /// One that may have begun before anybody here listened. @param answer to a GET of it
+  /// Tracks an operation that may have started before this member listened.
+  /// @param answer the response to a GET of the operation
   void expect(const std::string& project, const std::string& answer);
 
 private:
   struct running {
     std::string event;
-    int looks = 0;  ///< since then
+    int looks = 0;  ///< polls since then
     int looks_silent = 0;
   };
   void look();
@@ -40,8 +41,8 @@ private:
   const asker ask_;
   const teller tell_;
   std::mutex lock_;
-  std::map<std::string, running> all_;  ///< by their ids
-  std::deque<std::string> ended_;       ///< the last ones: an end may overtake an answer
+  std::map<std::string, running> all_;  ///< by operation id
+  std::deque<std::string> ended_;       ///< recently ended: an end may overtake a response
   std::jthread watch_;
 };
 

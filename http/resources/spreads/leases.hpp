@@ -3,7 +3,7 @@
 
 namespace muster::http {
 
-/// Addresses that a network has given out on all members that are online: a JSON list. Blocks.
+/// Returns a JSON list of the network's leases on all online members. Blocks.
 std::string leases_everywhere(api& a, const state_view& s, const network& n);
 
 }  // namespace muster::http

@@ -3,8 +3,8 @@
 
 namespace muster::http {
 
-/// Whether a network is there for a request: some project that it asks for may use it.
-/// @param is_managed not just an interface of the server
+/// Returns whether a network is visible to a request: one of the requested projects may use it.
+/// @param is_managed false for a plain host interface
 bool sees_network(const state_view& s, const request& r, const caller& who, const std::string& name,
                   bool is_managed);
 

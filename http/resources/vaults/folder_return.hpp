@@ -4,8 +4,8 @@
 
 namespace muster::http {
 
-/// One folder or file of a backup comes into the instance, or into `wish.as`, wherever that lives:
-/// to its place if nothing is there, else beside that. Blocks.
+/// Restores one directory or file of a backup into the instance, or into `wish.as`, on any member.
+/// It goes to its original path if that is free, otherwise beside it. Blocks.
 status return_folder(api& a, const request& r, const workflows::vault_job& job, const vault& v,
                      const workflows::way_back& wish, const std::string& path);
 

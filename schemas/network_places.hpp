@@ -3,8 +3,8 @@
 
 namespace muster {
 
-/// What a server calls a network that it has made, in files and processes: projects may have
-/// networks of the same name, and no name has a "~".
+/// Returns the network's name in the host's files and processes. Projects may have networks of the
+/// same name, so the project's id is appended after "~", which no name contains.
 inline std::string place_name(const network& n) {
   return n.head.project ? n.name + "~" + std::to_string(n.head.project.value) : n.name;
 }

@@ -4,15 +4,14 @@
 #include <string>
 #include <vector>
 
-/// What belongs to networks besides the networks themselves: rules on what passes, addresses, ways
-/// in from outside, and names for others. Part of schemas/records.hpp, which says how lists of
-/// fields are read.
+/// The records that belong to networks: ACLs, leases, forwards, load balancers and DNS zones. Part
+/// of schemas/records.hpp, which explains the field lists.
 namespace muster {
 
-/// One rule of an ACL, in texts as Incus has them. What is empty means any.
+/// One rule of an ACL, as strings like in Incus. An empty field matches anything.
 struct acl_rule {
   std::string action;  ///< allow, allow-stateless, drop, reject
-  std::string source;  ///< addresses, $SETS and names, with commas
+  std::string source;  ///< comma-separated addresses, $SETS and names
   std::string destination;
   std::string protocol;  ///< icmp4, icmp6, tcp, udp
   std::string source_port;
@@ -28,8 +27,8 @@ struct acl_rule {
       F(source_port, SourcePort), F(destination_port, DestinationPort), F(icmp_type, IcmpType), \
       F(icmp_code, IcmpCode), F(description, Description), F(state, State)
 
-/// Rules for networks and interfaces that name it in `security.acls`. Lies in the project of the
-/// networks.
+/// Rules for the networks and NICs that name this ACL in `security.acls`. Stored in the networks'
+/// project.
 struct network_acl {
   static constexpr table where = table::network_acl;
   record_head head;
@@ -44,7 +43,7 @@ struct network_acl {
   F(name, Name), F(description, Description), F(config, Config), F(ingress, Ingress), \
       F(egress, Egress)
 
-/// Addresses that rules name together, as $NAME.
+/// A set of addresses that rules refer to as $NAME.
 struct address_set {
   static constexpr table where = table::address_set;
   record_head head;
@@ -57,8 +56,8 @@ struct address_set {
 #define FIELDS_address_set(F) \
   F(name, Name), F(description, Description), F(config, Config), F(addresses, Addresses)
 
-/// An address that an interface of an instance has, and keeps. head.project is the network's id, so
-/// that nobody else on it gets the same.
+/// An address that is leased to a NIC of an instance. head.project is the network's id, which makes
+/// the address unique on that network.
 struct network_lease {
   static constexpr table where = table::network_lease;
   record_head head;
@@ -82,16 +81,16 @@ struct forward_port {
   F(protocol, Protocol), F(listen_port, ListenPort), F(target_address, TargetAddress), \
       F(target_port, TargetPort), F(description, Description), F(snat, Snat)
 
-/// An address outside that leads to instances. head.project is the network's id.
+/// An external address that is forwarded to instances. head.project is the network's id.
 struct network_forward {
   static constexpr table where = table::network_forward;
   record_head head;
-  project_id home;   ///< of the network
-  std::string name;  ///< the address that it listens at
+  project_id home;   ///< the network's project
+  std::string name;  ///< the listen address
   std::string description;
   string_map config;
   std::vector<forward_port> ports;
-  member_id location;  ///< the one member that has it; none: the network is the same on all
+  member_id location;  ///< the only member that has it; none: a cluster-wide network
   /// Selects the inner address on an overlay network. Allocated by apply, from 1; 0 on a bridge and
   /// below level 11.
   std::uint32_t inner_number = 0;
@@ -123,7 +122,7 @@ struct balancer_port {
   F(description, Description), F(protocol, Protocol), F(listen_port, ListenPort), \
       F(backends, Backends)
 
-/// The same with several instances behind each port.
+/// An external address with several instances behind each port. head.project is the network's id.
 struct load_balancer {
   static constexpr table where = table::load_balancer;
   record_head head;
@@ -140,7 +139,7 @@ struct load_balancer {
   F(home, Home), F(name, Name), F(description, Description), F(config, Config), \
       F(backends, Backends), F(ports, Ports), F(inner_number, InnerNumber, sixth, 1)
 
-/// Names of instances for DNS servers outside.
+/// A DNS zone that publishes instance names to external DNS servers.
 struct network_zone {
   static constexpr table where = table::network_zone;
   record_head head;
@@ -154,16 +153,16 @@ struct network_zone {
 struct zone_entry {
   std::string type;
   std::string value;
-  std::uint64_t ttl = 0;  ///< seconds; 0: as usual
+  std::uint64_t ttl = 0;  ///< seconds; 0: the default
   bool operator==(const zone_entry&) const = default;
 };
 #define FIELDS_zone_entry(F) F(type, Type), F(value, Value), F(ttl, Ttl)
 
-/// A name of a zone that somebody has set. head.project is the zone's id.
+/// A user-defined DNS record of a zone. head.project is the zone's id.
 struct zone_record {
   static constexpr table where = table::zone_record;
   record_head head;
-  project_id home;  ///< of the zone
+  project_id home;  ///< the zone's project
   std::string name;
   std::string description;
   string_map config;
@@ -192,7 +191,7 @@ struct host_report {
   F(addresses, Addresses), F(routes, Routes), F(gateways, Gateways), F(listeners, Listeners), \
       F(shared_addresses, SharedAddresses), F(tunnel_address, TunnelAddress)
 
-/// What these records have inside.
+/// The structs that are nested in these records.
 #define NETWORK_PARTS(P) \
   P(acl_rule) P(forward_port) P(balancer_backend) P(balancer_port) P(zone_entry)
 

@@ -10,17 +10,17 @@ namespace muster {
 
 enum class part_state : std::uint8_t { pending, created, errored, last = errored };
 
-/// What one member has of a pool or network.
+/// The configuration and status of a pool or network on one member.
 struct part {
-  string_map config;  ///< keys that mean this member alone
+  string_map config;  ///< member-specific keys
   part_state state = part_state::pending;
-  std::string reason;         ///< of an error
-  std::uint64_t version = 0;  ///< of `spread` that the member has reported on
+  std::string reason;         ///< the error message
+  std::uint64_t version = 0;  ///< the `spread` version that the member has reported on
   bool operator==(const part&) const = default;
 };
 #define FIELDS_part(F) F(config, Config), F(state, State), F(reason, Reason), F(version, Version)
 
-/// What members have to do about a pool or network, and have done.
+/// The desired version of a pool or network, and each member's progress.
 struct spread {
   bool is_pending = false;    ///< being defined member by member; nobody acts yet
   std::uint64_t version = 0;  ///< raised by apply with each change; 0: there is nothing to do
@@ -45,7 +45,7 @@ struct storage_pool {
   std::string name;
   std::string driver;
   std::string description;
-  string_map config;  ///< keys that mean all members alike
+  string_map config;  ///< cluster-wide keys
   spread across{};
   bool operator==(const storage_pool&) const = default;
 };

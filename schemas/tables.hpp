@@ -5,13 +5,13 @@
 #include <map>
 #include <string>
 
-/// Where rows of the replicated state lie, and what all of them have.
+/// The tables and keys of the replicated state, and the header of every record.
 namespace muster {
 
 using string_map = std::map<std::string, std::string>;
 using device_map = std::map<std::string, string_map>;
 
-/// Empty if it is not set.
+/// Returns the value of a key, or an empty string if it is not set.
 inline std::string value_in(const string_map& config, const std::string& key) {
   const auto at = config.find(key);
   return at == config.end() ? std::string{} : at->second;
@@ -60,8 +60,8 @@ enum class table : std::uint8_t {
   last = application_revision,
 };
 
-/// Where a row lies. `project` is none for tables that know no projects; snapshots and backups have
-/// the id of what they are of there, so that their names are unique within it.
+/// The key of a record. `project` is none for tables without projects. For snapshots and backups it
+/// holds the id of their instance or volume, so that their names are unique within that.
 struct row_key {
   table where = table::counters;
   project_id project;
@@ -74,9 +74,9 @@ struct row_key {
 struct record_head {
   object_id id;
   project_id project;
-  log_index created;             ///< entry that made it
-  log_index modified;            ///< entry that changed it last; what If-Match stands for
-  std::uint64_t created_ms = 0;  ///< stamp of that entry, ms since the epoch
+  log_index created;             ///< the entry that created the record
+  log_index modified;            ///< the entry that last changed it; the basis of If-Match
+  std::uint64_t created_ms = 0;  ///< creation time, in ms since the epoch
   std::uint64_t modified_ms = 0;
   bool operator==(const record_head&) const = default;
 };

@@ -4,7 +4,7 @@
 namespace muster {
 
 inline constexpr const char* encryption_key = "security.encryption";
-/// Of each member: the public half of its WireGuard key. Only the member itself sets it.
+/// Member key: the member's public WireGuard key. Only the member itself sets it.
 inline constexpr const char* public_tunnel_key = "volatile.wireguard.public_key";
 
 }  // namespace muster

@@ -1,10 +1,10 @@
 #pragma once
 #include "schemas/state_view.hpp"
 
-/// What the records say of a vault: where it is, what goes there, and how that stands.
+/// Reads a vault's location, contents and status from the records.
 namespace muster {
 
-/// Notes that are of no instance or volume. The first is of a run as a whole.
+/// Names of the notes that describe no instance or volume. The first describes a whole run.
 inline constexpr const char* run_note = "run";
 inline constexpr const char* records_note = "records";
 /// Prefix of a note that is one outstanding step of a restore. "ORIGIN@DESTINATION"
@@ -13,27 +13,28 @@ inline constexpr const char* restore_note_prefix = "restore:";
 /// Prefix of a note whose `tried_ms` says since when an origin has been deleted.
 inline constexpr const char* deleted_note_prefix = "deleted:";
 
-/// Its `secrets`.
+/// The keys of `vault::secrets`.
 inline constexpr const char* vault_key = "key";
 inline constexpr const char* s3_id = "s3.id";
 inline constexpr const char* s3_secret = "s3.secret";
 inline constexpr const char* ssh_key = "ssh.key";
 inline constexpr const char* ssh_hosts = "ssh.known_hosts";
 
-/// What the key `to` says.
+/// A vault's location, parsed from the key `to`.
 struct vault_place {
   enum class way : unsigned char { folder, sftp, s3 };
   way by = way::folder;
   std::string login{};  ///< sftp: [USER@]HOST
-  std::string port{};   ///< sftp; empty: the usual one
-  std::string path{};   ///< of the folder, also by sftp; the URL of the bucket
+  std::string port{};   ///< sftp; empty: the default port
+  std::string path{};   ///< the directory, also for sftp, or the bucket's URL
 };
+/// Parses the key `to`.
 /// @errors errc::bad_request
 result<vault_place> read_vault_place(std::string_view to);
 
 struct vault_plan {
   vault_place to;
-  std::uint64_t every_ms = 0;  ///< 0: only when somebody asks
+  std::uint64_t every_ms = 0;  ///< 0: only on request
   std::uint64_t check_every_ms = 0;
   std::vector<std::string> keep;  ///< as `restic forget` takes it
   std::vector<std::string> projects;
@@ -49,6 +50,7 @@ struct vault_plan {
 inline constexpr const char* newer_vault_keys[]{"at", "bandwidth", "exclude", "expire", "records"};
 /// Returns whether the vault selects projects, profiles or instances.
 bool is_scoped(const vault& v);
+/// Parses a vault's configuration.
 /// @errors errc::bad_request names the key
 result<vault_plan> plan_of(const vault& v);
 
@@ -60,7 +62,7 @@ struct vault_subject {
   member_id owner;
 };
 std::vector<vault_subject> subjects_of(const state_view& s, const vault_plan& plan);
-/// Projects, profiles and instances that it names, and that are not there.
+/// Returns the projects, profiles and instances that the plan names and that do not exist.
 std::vector<std::string> missing_names(const state_view& s, const vault_plan& plan);
 bool is_of_volume(std::string_view note_name);
 /// Returns the origin of a volume: "volume-ID-CREATED". It survives renames and moves.
@@ -70,15 +72,15 @@ std::uint64_t creation_of_origin(std::string_view origin);
 /// Returns whether a note reports on the backups of an instance, a volume or the records.
 bool is_backup_note(const vault_note& n);
 
-/// An empty one if there is none yet.
+/// Returns the vault's note with this name, or an empty note if there is none yet.
 vault_note note_in(const state_view& s, const vault& v, const std::string& name);
 bool is_resting(const state_view& s, const vault& v);
 /// Returns whether the schedule asks for another backup of an object last saved at `last_ms`.
 bool is_backup_due(const vault_plan& plan, std::uint64_t last_ms, std::uint64_t now_ms);
-/// What has failed is tried again before its next turn.
+/// Returns whether a run is due. A failed run is retried before the next scheduled one.
 bool is_run_due(const vault_plan& plan, const vault_note& run, std::uint64_t now_ms);
 bool is_check_due(const vault_plan& plan, const vault_note& run, std::uint64_t now_ms);
-/// Its last whole run is more than two turns ago.
+/// Returns whether the last complete run is more than two intervals ago.
 bool is_overdue(const vault& v, const vault_plan& plan, const vault_note& run,
                 std::uint64_t now_ms);
 

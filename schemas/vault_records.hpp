@@ -3,20 +3,21 @@
 
 #include <vector>
 
-/// The rows of vaults. See records.hpp for what FIELDS_x are.
+/// The records of vaults. records.hpp explains the FIELDS_x lists.
 namespace muster {
 
-/// A repository of restic somewhere else, and what goes there when: see vault_plan.hpp.
+/// An off-site restic repository, with its contents and schedule: see vault_plan.hpp.
 struct vault {
   static constexpr table where = table::vault;
   record_head head;
   std::string name;
-  std::string uuid;  ///< marks what it has put there: it lets nothing else expire
+  std::string uuid;  ///< tags this vault's backups; it expires no others
   std::string description;
   string_map config;
-  string_map secrets;  ///< its key, and what lets members in there
-  /// Of the cluster, when somebody had it run last. In another one it rests: a cluster that was
-  /// brought back, perhaps for a trial only, is not to push out what the real one has saved.
+  string_map secrets;  ///< the repository's key and access credentials
+  /// The cluster's epoch when a user last started the vault. In any other epoch the vault is
+  /// paused: a restored cluster, perhaps only a trial, must not displace the real cluster's
+  /// backups.
   std::uint64_t epoch = 0;
   bool operator==(const vault&) const = default;
 };
@@ -24,22 +25,22 @@ struct vault {
   F(name, Name), F(uuid, Uuid), F(description, Description), F(config, Config), \
       F(secrets, Secrets), F(epoch, Epoch)
 
-/// How an instance, a volume or the cluster's records stand in a vault. head.project is the vault's
-/// id.
+/// The backup status of an instance, a volume or the cluster state in a vault. head.project is the
+/// vault's id.
 struct vault_note {
   static constexpr table where = table::vault_note;
   record_head head;
-  project_id home;    ///< none, as a vault has
-  std::string name;   ///< stays when it is renamed; restic has it as the host of its backups
+  project_id home;    ///< none, since a vault has no project
+  std::string name;   ///< survives renames; restic's host name for the backups
   std::string shown;  ///< PROJECT/INSTANCE, PROJECT/POOL/VOLUME
-  std::string owner;  ///< name of the member that has it
+  std::string owner;  ///< name of the member that owns the object
   std::uint64_t tried_ms = 0;
-  std::uint64_t saved_ms = 0;  ///< as its newest backup has it; 0: there is none
-  std::uint64_t bytes = 0;     ///< that this has added there
+  std::uint64_t saved_ms = 0;  ///< time of the newest backup; 0: there is none
+  std::uint64_t bytes = 0;     ///< bytes that this backup added to the repository
   std::string saved_by;        ///< name of a member
-  std::string error;           ///< of the last try
+  std::string error;           ///< error of the last attempt
   std::uint64_t checked_ms = 0;
-  std::uint64_t restored_ms = 0;  ///< when a check has last found it whole
+  std::uint64_t restored_ms = 0;  ///< when a check last verified the backup
   std::string check_error;
   std::vector<std::string> flawed;  ///< backups that lack files, until they are removed
   bool operator==(const vault_note&) const = default;

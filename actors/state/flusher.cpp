@@ -34,7 +34,7 @@ caf::behavior flusher(caf::event_based_actor* self, const std::shared_ptr<state_
             last->flushed = flushed->index;
             caf::anon_send(m.whom, raft::state_flushed{*std::move(flushed)});
           },
-          // The log is not told: it keeps as much as before for members that are away.
+          // Raft is not notified, so it keeps as much log as before for members that are offline.
           [=](flush_if_calm) {
             self->delayed_send(self, calm_time, flush_if_calm{});
             const auto now = holder->get()->meta().index;

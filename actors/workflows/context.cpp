@@ -21,7 +21,7 @@ context::context(services with)
 
 context::~context() = default;
 
-/// From now on: an operation may write long after its request has come.
+/// The deadline counts from now: an operation may write long after its request arrived.
 result<outcome> context::submit(const caller& by, command_body body) const {
   return server().write(std::move(body), by.who, by.trace, by.end_of(limits::write_deadline));
 }

@@ -2,7 +2,7 @@
 
 namespace muster {
 
-/// Each release has a higher one.
+/// The version of this build. It increases with each release.
 extern const char* const build_version;
 
 }  // namespace muster

@@ -4,24 +4,24 @@
 
 namespace muster::adopt {
 
-/// A server that speaks Incus's API: the member that adopts, or the one that things come from.
-/// Calls block, and fail with the server's words; errc::not_found is its 404.
+/// A server that implements the Incus API: the adopting member, or the source server. Calls block,
+/// and fail with the server's message; a 404 becomes errc::not_found.
 struct api_server {
-  std::string socket;     ///< its unix socket; or
-  std::string address{};  ///< host:port,
+  std::string socket;     ///< its Unix socket, if it is not reached at `address`
+  std::string address{};  ///< host:port
   std::string fingerprint{};
   tls::pem_pair client{};
 
-  /// The whole answer.
+  /// Sends a request and returns the whole response.
   [[nodiscard]] result<json_object> ask(const std::string& method, const std::string& target,
                                         const std::string& body = {}) const;
   [[nodiscard]] result<json_object> show(const std::string& target) const;
   [[nodiscard]] result<std::vector<json_object>> list(const std::string& target) const;
-  /// Also waits for the operation that it begins.
+  /// Sends a request and waits for the operation that it starts.
   [[nodiscard]] status carry_out(const std::string& method, const std::string& target,
                                  const std::string& body = {}) const;
   [[nodiscard]] status await(const result<json_object>& answer) const;
-  /// The same with a body that `write` writes to a descriptor, on a thread of its own.
+  /// Like `carry_out`, with a body that `write` writes to a descriptor on a separate thread.
   [[nodiscard]] status upload(const std::string& target,
                               const std::function<status(int)>& write) const;
   [[nodiscard]] status download(const std::string& target, int to) const;

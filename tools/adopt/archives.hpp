@@ -9,16 +9,19 @@ using archive_ptr = std::unique_ptr<archive, int (*)(archive*)>;
 
 /// Returns libarchive's last error.
 failure archive_failure(archive* of);
-/// What it holds, whatever it is compressed with. @param is_tar else it is one entry
+/// Opens a file for reading, with any compression.
+/// @param is_tar false: the file is read as a single entry
 result<archive_ptr> open_archive(const std::string& file, bool is_tar);
-/// As many bytes of its entry as there are, up to `size`. @errors errc::bad_request: it is damaged
+/// Reads up to `size` bytes of the current entry.
+/// @errors errc::bad_request: the archive is damaged
 result<std::string> read_bytes(archive* from, std::size_t size);
-/// A small file among the first of a tarball. @errors errc::not_found
+/// Returns a small file from among the first entries of a tarball.
+/// @errors errc::not_found
 result<std::string> early_file(const std::string& file, const std::string& name);
 
-/// Gives the name that an entry has in the backup; empty: it is left out.
+/// Maps an entry's name to its name in the backup. An empty result omits the entry.
 using renaming = std::function<std::string(const std::string&)>;
-/// The files of a tarball, with that index, become an instance.
+/// Imports the files of a tarball, with the given index, as an instance.
 status bring_tarball(const wishes& with, const std::string& file, const std::string& index,
                      const renaming& name_of);
 

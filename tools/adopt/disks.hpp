@@ -46,7 +46,7 @@ status bring_machine(const wishes& with, const newcomer& one,
                      const std::vector<machine_disk>& disks, const std::vector<int>& files);
 /// Moves the first disk that has a boot sector to the front.
 void put_boot_disk_first(std::vector<disk_file>& files);
-/// Plans a VM whose disks are files, and creates it if that is wished.
+/// Plans a VM whose disks are files, and creates it if requested.
 status adopt_machine(const wishes& with, newcomer one, const std::vector<disk_file>& files);
 
 }  // namespace muster::adopt

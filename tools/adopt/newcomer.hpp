@@ -2,9 +2,8 @@
 #include "schemas/json/json_writer.hpp"
 #include "tools/adopt/api_server.hpp"
 
-/// `muster adopt`: instances from elsewhere become instances here. Every source says first what
-/// would come and what has no place, only reads what it is given, and uses the API as any client
-/// does.
+/// `muster adopt`: imports instances from other systems. Every source first lists what would be
+/// imported and what would be left out, never modifies its input, and uses the API like any client.
 namespace muster::adopt {
 
 /// On adopted instances and volumes: the server or file that they came from, and their id there.
@@ -22,10 +21,10 @@ struct wishes {
   std::string bus{};
   string_map config{};
   std::string work_dir{};
-  api_server there{};  ///< how a running server is reached, but for where
+  api_server there{};  ///< how to connect to a source server, except its address
 };
 
-/// An instance, a snapshot or a profile as it would be here.
+/// An instance, snapshot or profile as it would be imported.
 struct newcomer {
   std::string name;
   std::string type{};  ///< empty: a profile
@@ -38,25 +37,28 @@ struct newcomer {
   std::vector<std::string> gained{};  ///< devices that a profile of this cluster adds
 };
 
-/// As the API shows it, with the MAC addresses that its server has made up.
+/// Parses an object as the API shows it, including the MAC addresses that its server generated.
 newcomer read_newcomer(const json_object& shown, const std::string& type);
-/// Leaves out what has no place here, and lays the user's wishes over it.
+/// Removes what is not supported here, and applies the user's options.
 void sift(const wishes& with, newcomer& one);
-/// The same for keys of other objects. @param of, kind see `http::key_table`
+/// Removes the unsupported configuration keys of other objects.
+/// @param of, kind see `http::key_table`
 void sift_keys(const std::string& of, const std::string& kind, string_map& config,
                std::vector<std::string>& left_out);
-/// The pool here for one of that name there.
+/// Returns the local pool for the source's pool of this name.
 std::string pool_for(const wishes& with, const std::string& name);
-/// One that comes by itself: it keeps of its profiles and networks those that are here.
+/// Prepares an instance that is adopted alone: it keeps only the profiles and networks that exist
+/// here.
 void settle_alone(const wishes& with, newcomer& one);
 
 void print(const std::string& what, const std::vector<std::string>& left_out);
 void print(const newcomer& one);
-/// Into an object that is begun.
+/// Writes the fields into an open JSON object.
 void write_fields(json_writer& w, const newcomer& one);
-/// backup/index.yaml. @param snapshots a JSON list
+/// Returns the text of backup/index.yaml.
+/// @param snapshots a JSON list
 std::string index_of(const newcomer& one, const std::string& snapshots = "[]");
-/// "?project=…"
+/// Returns the query "?project=…".
 std::string in_project(const std::string& name);
 /// Runs the checks of the import without importing: name, pool, keys, devices, architecture, and
 /// the project's limits and restrictions.
@@ -70,10 +72,10 @@ bool has_extension(const std::string& file, std::string_view extension);
 /// Removes a key, and returns its value.
 std::string taken_from(string_map& config, const std::string& key,
                        const std::string& otherwise = {});
-/// A file without a name, for as long as it is open.
+/// Opens an anonymous temporary file, which exists while it is open.
 result<int> scratch_file(const wishes& with);
 
-// --- sources: each prints what would come, and brings it if that is wished
+// --- sources: each prints what would be imported, and imports it if requested
 
 status adopt_disk(const wishes& with);
 status adopt_proxmox_machine(const wishes& with);
@@ -84,7 +86,8 @@ status adopt_vmx(const wishes& with);
 status adopt_export(const wishes& with);
 status adopt_server(const wishes& with);
 
-/// An export becomes that instance. @param index of the file
+/// Imports an export file as the instance `one`.
+/// @param index the file's index
 status bring_export(const wishes& with, const std::string& file, const json_object& index,
                     const newcomer& one);
 

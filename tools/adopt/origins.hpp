@@ -1,7 +1,7 @@
 #pragma once
 #include "tools/adopt/newcomer.hpp"
 
-/// Decides what an object of another server is to the objects here. A name alone decides nothing.
+/// Matches the objects of another server with the objects here. A name alone is not a match.
 namespace muster::adopt {
 
 /// A digest of the settings that an instance had on the source when it was last copied.

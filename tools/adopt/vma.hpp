@@ -1,8 +1,9 @@
 #pragma once
 #include "tools/adopt/archives.hpp"
 
-/// Proxmox's archives of virtual machines: a header with texts and the list of disks, then extents
-/// of clusters, of which only blocks that are not zero are there. Header and extents have sums.
+/// Proxmox's VMA archives of VMs: a header with configuration texts and the list of disks, then
+/// extents of clusters that contain only the non-zero blocks. The header and the extents have
+/// checksums.
 namespace muster::adopt {
 
 constexpr std::string_view vma_mark("VMA\0", 4);
@@ -10,7 +11,7 @@ constexpr std::string_view vma_mark("VMA\0", 4);
 struct vma_disk {
   std::string name;  ///< "drive-scsi0"
   std::uint64_t bytes = 0;
-  int to = -1;  ///< the file that gets it; none: it is passed over
+  int to = -1;  ///< the output file; -1: the disk is skipped
 };
 
 struct vma_header {
@@ -19,7 +20,8 @@ struct vma_header {
   std::map<unsigned, vma_disk> disks;
 };
 
-/// Both: @errors errc::bad_request: it is damaged, or cut
+/// Read the header and the disks.
+/// @errors errc::bad_request: the archive is damaged or truncated
 result<vma_header> read_vma_header(archive* from);
 status read_vma_disks(archive* from, const vma_header& of);
 

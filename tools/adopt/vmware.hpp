@@ -6,7 +6,7 @@
 /// What OVF descriptors and VMware's .vmx files have in common.
 namespace muster::adopt {
 
-/// The most that a descriptor may have.
+/// The maximum size of a descriptor.
 constexpr std::size_t descriptor_bytes_max = 1U << 20;
 
 /// Inspects a disk that a descriptor names. It must be a regular file beside the descriptor.

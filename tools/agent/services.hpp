@@ -1,21 +1,22 @@
 #pragma once
 #include <string>
 
-/// What the agent does for the server, each in a process of its own that has the connection.
+/// The guest agent's services. Each runs in its own process, which owns the connection.
 namespace muster::agent {
 
+/// Runs a command in the guest.
 /// @param wish see `said::command`
 void run_command(int line, const std::string& wish);
-/// Lines about processes, memory, interfaces and the system.
+/// Returns lines that describe the processes, memory, interfaces and the system.
 std::string facts();
-/// Until the connection ends, or for half a minute.
+/// Freezes the file systems until the connection ends, or for half a minute.
 void hold_frozen(int line);
-/// Processors and memory that have just come are used from now on.
+/// Brings hot-plugged CPUs and memory online.
 void wake_hardware();
-/// Files of the image's templates, which lie in that folder.
+/// Writes the files of the image's templates, which are in `folder`.
 void write_first_files(const std::string& folder);
 
-/// Empty: there is no such file.
+/// Returns a file's contents; empty if it does not exist.
 std::string text_of(const std::string& path);
 
 }  // namespace muster::agent

@@ -5,12 +5,13 @@
 
 namespace muster::tools {
 
-/// The client's end of a WebSocket that is only listened to.
+/// The client side of a receive-only WebSocket.
 class event_reader {
 public:
   explicit event_reader(std::shared_ptr<tls::stream> on) : on_(std::move(on)) {}
 
-  /// @errors errc::refused: the answer is another than 101, and its text
+  /// Performs the handshake.
+  /// @errors errc::refused with the response's text, if the status is not 101
   status begin(const std::string& target) {
     const auto hello = "GET " + target +
                        " HTTP/1.1\r\nHost: muster\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
@@ -29,7 +30,8 @@ public:
     return fail(errc::refused, json_at(in_, "error").value_or(head));
   }
 
-  /// The next text. @errors errc::unavailable: it is over
+  /// Returns the next text message.
+  /// @errors errc::unavailable: the connection has ended
   result<std::string> next() {
     for (;;) {
       if (auto head = need(2); !head) return head.error();
@@ -51,7 +53,7 @@ public:
 private:
   static constexpr auto answer_time_max = std::chrono::seconds(15);
   static constexpr auto silence_max =
-      std::chrono::seconds(60);  ///< members ask more often whether somebody is there
+      std::chrono::seconds(60);  ///< members send pings more often than this
 
   status read_more(tls::clock::time_point until) {
     char part[65536];

@@ -5,27 +5,29 @@
 #include <functional>
 #include <string>
 
-/// The way of a browser on this computer to the member here: it has the rights of whoever opened
-/// the door in a shell.
+/// A local proxy from a browser on this computer to the local member. The browser gets the rights
+/// of the user who started the proxy in a shell.
 namespace muster::tools {
 
-/// Of a browser's request; taken from its head.
+/// The fields that the proxy reads from the headers of a browser's request.
 struct knock {
   std::string target;
   std::string host;
   std::string cookies;
-  std::string origin;  ///< of the page that asks; empty: none says so
+  std::string origin;  ///< the requesting page's origin; empty: not sent
   bool is_upgrade = false;
 };
 knock knock_of(std::string_view head);
-/// The head as the member gets it: without what is for the door, and one request for a connection
-/// unless it becomes a stream.
+/// Returns the headers to forward to the member: without those meant for the proxy, and limited to
+/// one request per connection unless that is upgraded to a stream.
 std::string passed_head(std::string_view head, const knock& of);
-/// Whether a name in a URL is this computer: another one may lead here, too, from a page of others.
+/// Returns whether a URL's host name denotes this computer. Other names may resolve to it too, from
+/// a third party's page.
 bool is_this_computer(std::string_view host);
 
-/// Serves 127.0.0.1 until the process ends. @param port 0: any
-/// @param tell gets the address to open: it lets one browser in, once, and soon
+/// Serves 127.0.0.1 until the process ends.
+/// @param port 0: any
+/// @param tell receives the URL to open, which admits one browser, once, for a short time
 status keep_door(const std::string& data_dir, std::uint16_t port,
                  const std::function<void(const std::string&)>& tell);
 

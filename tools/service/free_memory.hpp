@@ -1,11 +1,11 @@
 #pragma once
 
-/// What tcmalloc keeps of memory that was freed. Without it, these do nothing.
+/// Controls how much freed memory tcmalloc keeps. Without tcmalloc these functions do nothing.
 namespace muster::tools {
 
-/// Some fifty threads share what is kept at hand for them.
+/// Limits the total size of the thread caches, which some fifty threads share.
 void bound_free_memory();
-/// What a crowd has needed goes back to the system.
+/// Returns the memory that was freed after a load peak to the system.
 void give_free_memory_back();
 
 }  // namespace muster::tools

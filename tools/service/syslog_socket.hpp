@@ -7,16 +7,16 @@
 
 namespace muster::tools {
 
-/// A socket that takes lines of syslog, as virtual switches write them (`core.syslog_socket`).
+/// A socket that receives syslog lines, as virtual switches write them (`core.syslog_socket`).
 class syslog_socket {
 public:
-  /// @param hear gets the text of each line, without what syslog puts before it
+  /// @param hear receives the text of each line, without the syslog prefix
   syslog_socket(std::string path, std::function<void(const std::string&)> hear)
       : path_(std::move(path)), hear_(std::move(hear)) {}
   ~syslog_socket() { (void)serve(false).ok(); }
   syslog_socket(const syslog_socket&) = delete;
   syslog_socket& operator=(const syslog_socket&) = delete;
-  /// It is there from now on, or not any more. Not thread-safe.
+  /// Opens or closes the socket. Not thread-safe.
   status serve(bool on);
 
 private:

@@ -8,7 +8,8 @@ namespace muster::state {
 
 namespace {
 
-/// The row gets the folder that it has there. False: none has come.
+/// Sets the record's uuid to its directory on the target. Returns false if no directory has
+/// arrived.
 template <class Row>
 bool take_folder(Row& row, const string_map& folders) {
   const auto at = folders.find(row.uuid);
@@ -17,7 +18,8 @@ bool take_folder(Row& row, const string_map& folders) {
   return true;
 }
 
-/// @param next gets what the volume and its snapshots become
+/// Plans the move of one volume.
+/// @param next receives the new records of the volume and its snapshots
 status plan_volume(const transaction& tx, const attached_volume& v, member_id to,
                    const string_map& folders, std::vector<object>& next) {
   const auto its = "its storage volume \"" + v.row.name + "\" ";

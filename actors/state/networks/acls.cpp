@@ -16,12 +16,12 @@ namespace {
 
 failure wrong(std::string text) { return fail(errc::bad_request, std::move(text)); }
 
-constexpr std::size_t rules_max = 1000;      ///< of one direction
-constexpr std::size_t addresses_max = 4096;  ///< of one set
+constexpr std::size_t rules_max = 1000;      ///< per direction
+constexpr std::size_t addresses_max = 4096;  ///< per address set
 constexpr unsigned range_max = 256;          ///< addresses of one range in a set
 
-/// As host names, for files and log lines; with letters that rules give a meaning to it cannot
-/// begin.
+/// Checks a name like a host name, since it appears in files and log lines. It must not begin with
+/// a character that has a meaning in rules.
 status check_rule_name(std::string_view name) {
   if (!name.empty() && std::string_view("@%#$").find(name[0]) != std::string_view::npos)
     return wrong("Name cannot start with reserved character " + in_quotes(name.substr(0, 1)));
@@ -49,7 +49,7 @@ struct rule_check {
   const network_acl& acl;
   bool is_ingress;
 
-  /// Families of the addresses that a list names; empty: it names none.
+  /// Returns the families of the addresses in a subject list; empty if it has no addresses.
   [[nodiscard]] result<std::set<int>> subjects(const char* field, const std::string& text,
                                                bool may_name) const {
     std::set<int> families;
@@ -70,7 +70,7 @@ struct rule_check {
     return families;
   }
 
-  /// `@NETWORK/PEER` is none: there are no peers.
+  /// Returns whether a subject is a valid name. `@NETWORK/PEER` is not: there are no peers.
   [[nodiscard]] bool is_name(const std::string& one) const {
     if (one.starts_with('@') || one.starts_with('#'))
       return one.substr(1) == "internal" || one.substr(1) == "external";

@@ -21,18 +21,19 @@ failure unfit(std::string text) { return fail(errc::bad_request, std::move(text)
 
 constexpr std::size_t ports_max = 1000;
 
-/// As every level reads a list; port_mappings.hpp has the stricter check of level 11.
+/// Parses a port list as every level does. port_mappings.hpp has the stricter check of level 11.
 result<std::vector<net::port_range>> ports_in(const std::string& text) {
   return net::parse_ports(text, net::number_syntax::lenient);
 }
 
-/// The network of a forward or load balancer, and what is asked of targets there.
+/// Checks the targets and ports of a forward or load balancer against its network.
 struct listener_check {
   network on;
   ip_text::span listen;
   const char* noun;  ///< "forward" or "load balancer"
 
-  /// @errors errc::bad_request, and what follows `where` in Incus's texts
+  /// Checks a target address.
+  /// @errors errc::bad_request with Incus's message, which includes `where`
   [[nodiscard]] status target(const std::string& text, const std::string& where,
                               const std::string& mixed) const {
     const auto at = ip_text::parse_one(text);
@@ -49,7 +50,8 @@ struct listener_check {
     return range && ip_text::holds(*range, one);
   }
 
-  /// Ports that a row of it listens at, each once over all rows. @param number of the row
+  /// Parses the listen ports of one port specification. No port may occur in two specifications.
+  /// @param number the specification's index
   [[nodiscard]] result<std::vector<net::port_range>> ports(std::set<std::string>& taken,
                                                            const std::string& protocol,
                                                            const std::string& text,
@@ -87,7 +89,8 @@ result<listener_check> check_listener(const state_view& s, project_id home, proj
   return listener_check{*n, *listen, noun};
 }
 
-/// No other network may listen there, and a forward and a load balancer never share one.
+/// Checks that no other network uses the listen address, and that a forward and a load balancer do
+/// not share it.
 template <class Row>
 status check_listen_is_free(const state_view& s, const Row& row, const char* title) {
   const auto is_other = [&](const auto& other) {

@@ -17,11 +17,11 @@ namespace muster::state {
 
 namespace {
 
-/// An interface that is to have an IPv4 address of its network.
+/// A NIC that needs an IPv4 lease on its network.
 struct lease_wish {
   std::string device;
   network on;
-  std::string fixed;  ///< the one that it asks for; empty: any
+  std::string fixed;  ///< the requested address; empty: any
   ip_text::span range{};
   std::vector<std::string> lent{};
   std::vector<std::string> held{};
@@ -60,7 +60,7 @@ bool fits(const network_lease& l, const lease_wish& w) {
                           : l.name == w.fixed);
 }
 
-/// An instance that does not run may have asked for it, too.
+/// Returns whether an address is neither leased nor configured, even by a stopped instance.
 bool is_free(const state_view& s, const network& on, const std::string& address) {
   const auto it = by_address(on.name, address);
   return !s.find(table::network_lease, {on.head.id.value}, address) &&
@@ -79,7 +79,7 @@ std::string free_in(const state_view& s, const lease_wish& w, const std::string&
     return others && ip_text::holds(*others, one);
   };
   for (; one.first <= all->last; one = ip_text::next(one)) {
-    if (one.first == w.range.first || one.first == w.range.last) continue;  // nobody's
+    if (one.first == w.range.first || one.first == w.range.last) continue;  // not assignable
     if (std::any_of(but.begin(), but.end(), is_in)) continue;
     auto address = ip_text::text_of(one);
     if (address != gateway && !w.shuns(address) && is_free(s, w.on, address)) return address;
@@ -87,8 +87,9 @@ std::string free_in(const state_view& s, const lease_wish& w, const std::string&
   return {};
 }
 
-/// The lowest that is free. A bridge's DHCP server gives those of
-/// its ranges without asking here: others come first. @errors errc::refused
+/// Returns the lowest free address. A bridge's DHCP server assigns from its ranges without
+/// consulting the log, so addresses outside them are preferred.
+/// @errors errc::refused
 result<std::string> free_address(const state_view& s, const lease_wish& w) {
   const auto whole = value_in(w.on.config, "ipv4.address");
   const auto ranges = units::words(value_in(w.on.config, "ipv4.dhcp.ranges"));

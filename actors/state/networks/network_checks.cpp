@@ -17,7 +17,7 @@ namespace muster::state {
 
 namespace {
 
-/// A new network of a project.
+/// Checks a new network of a project.
 status check_own_network(const state_view& s, const project& p, const network& n) {
   if (!units::is_true(value_in(p.config, "features.networks")) || p.name == default_project)
     return fail(errc::bad_request, "Project " + in_quotes(p.name) +
@@ -46,8 +46,8 @@ std::vector<ip_text::span> ranges_outside(const network& n) {
   return all;
 }
 
-/// Servers lead what is for a range without NAT to its network: it has to be theirs alone, and a
-/// project with restrictions may only have what it was given.
+/// Checks the subnets without NAT, which hosts route to the network. Each must be exclusive to the
+/// network, and a restricted project may use only the subnets that it was given.
 status check_ranges_outside(const state_view& s, const project& in, const network& n) {
   const auto own = ranges_outside(n);
   const auto text = [](const ip_text::span& one) { return in_quotes(ip_text::text_of(one)); };

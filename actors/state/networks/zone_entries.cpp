@@ -13,8 +13,8 @@ namespace muster::state {
 
 namespace {
 
-/// What a type's value is made of: 4, 6 an address; d a name; n a number of 16 bits; w a word; x
-/// hexadecimal digits, t texts, to the end.
+/// The syntax of a record type's value: 4 and 6 an address; d a name; n a 16-bit number; w a word;
+/// x hexadecimal digits and t texts, both up to the end.
 struct entry_form {
   std::string_view type;
   std::string_view parts;
@@ -23,14 +23,14 @@ constexpr entry_form forms[]{{"A", "4"},      {"AAAA", "6"},    {"CAA", "nwt"}, 
                              {"DS", "nnnx"},  {"MX", "nd"},     {"NS", "d"},      {"PTR", "d"},
                              {"SRV", "nnnd"}, {"SSHFP", "nnx"}, {"TLSA", "nnnx"}, {"TXT", "t"}};
 
-constexpr std::size_t text_max = 255;  ///< of one text
+constexpr std::size_t text_max = 255;  ///< maximum length of one text
 
 struct word {
   std::string text;
   bool is_quoted = false;
 };
 
-/// Words with blanks between; quotes hold blanks together. None: one is left open.
+/// Splits a value at blanks outside quotes. Returns nothing if a quote is not closed.
 std::optional<std::vector<word>> words_in(const std::string& value) {
   std::vector<word> all;
   for (std::size_t i = 0; i < value.size();) {
@@ -59,7 +59,7 @@ std::string quoted_text(const std::string& text) {
   return all + "\"";
 }
 
-/// Empty: it is no such part.
+/// Returns the word formatted as a part of this form; empty if it is not valid.
 std::string part_of(char form, const word& w) {
   const auto address = form == '4' || form == '6' ? ip_text::parse_one(w.text) : std::nullopt;
   if (address) return address->family == form - '0' ? ip_text::text_of(*address) : std::string{};

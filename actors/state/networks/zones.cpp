@@ -34,7 +34,7 @@ bool checks_expanded_zones(const state_view& s) {
   return s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
 }
 
-/// Labels with dots between; classless reverse zones have slashes.
+/// Checks for labels separated by dots. Classless reverse zones contain slashes.
 status check_zone_name(std::string_view name) {
   const auto fits = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
@@ -69,7 +69,7 @@ bool is_base64(std::string_view text) {
              std::string_view::npos;
 }
 
-/// A mail address, or as DNS writes it.
+/// Returns whether the text is a mail address, in the usual or the DNS notation.
 bool is_contact(std::string_view text) {
   const auto at = std::min(text.find('@'), text.size());
   return is_domain_name(text.substr(0, at)) &&
@@ -103,7 +103,7 @@ status check_zone_config(const string_map& config) {
   return ok();
 }
 
-/// A project with restrictions has zones below those that it names.
+/// Checks that a restricted project's zone is below one of `restricted.networks.zones`.
 status check_zone_of_project(const state_view& s, project_id of, const network_zone& z) {
   const auto in = s.row<project>({}, {of.value});
   if (!in || !is_restricted(*in)) return ok();
@@ -115,7 +115,7 @@ status check_zone_of_project(const state_view& s, project_id of, const network_z
                     : status(fail(errc::forbidden, "Project isn't allowed to use this DNS zone"));
 }
 
-/// A project's own network has its names in zones that the project has, or that it is let into.
+/// Checks that a project's own network uses only zones that the project has or may use.
 status check_zone_of_network(const state_view& s, const network& n, const network_zone& z) {
   const auto of = n.head.project;
   if (!of || z.head.project == of) return ok();

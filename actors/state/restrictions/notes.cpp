@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::string_view volatile_keys = "volatile.";
 
-/// Those that end with a dot stand for all that begin so.
+/// The classes of volatile keys. A name that ends in a dot is a prefix.
 constexpr std::pair<std::string_view, note> noted[]{
     {"image.", note::of_files},
     {"volume.", note::of_files},
@@ -36,12 +36,12 @@ constexpr std::pair<std::string_view, note> noted[]{
     {"last_state.ready", note::none},
 };
 
-/// What Incus notes of a device: clients bring it along from there, and it has no effect.
+/// Incus's volatile keys of devices. Clients bring them along from Incus, and they have no effect.
 constexpr std::array of_devices{".apply_quota", ".ceph_rbd", ".created",    ".driver",
                                 ".host_name",   ".hwaddr",   ".id",         ".mtu",
                                 ".name",        ".uuid",     ".spoofcheck", ".vlan"};
 
-/// Its files stay in the pool that has them now.
+/// Returns the devices `then` with the current root disk's pool, where the files stay.
 device_map with_root_of(const device_map& now, device_map then) {
   const auto is_root = [](const auto& device) { return value_in(device.second, "path") == "/"; };
   const auto own = std::find_if(now.begin(), now.end(), is_root);

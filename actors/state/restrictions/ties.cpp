@@ -20,7 +20,7 @@ namespace muster::state {
 
 namespace {
 
-/// An instance as it would be, and as it is.
+/// An instance's expanded configuration after and before a change.
 struct tied {
   const instance& row;
   expanded now;
@@ -45,7 +45,7 @@ status check_profiles(const state_view& s, const instance* old, const instance& 
   return ok();
 }
 
-/// The volume is on the member that has the instance: they do not reach over the network.
+/// Checks that the volume is on the instance's member: volumes are not accessible over the network.
 status check_volume(const state_view& s, const tied& i, const std::string& name,
                     const string_map& device) {
   const auto source = value_in(device, "source");
@@ -94,12 +94,13 @@ bool is_taken(const state_view& s, const tied& i, const std::string& link, const
   return is_had || (lease && lease->holder != i.row.head.id);
 }
 
-/// DHCP gives an address to one interface only, and knows that by its MAC address.
-/// @param before the device as it was: what stays blocks no other change
+/// Checks that a NIC's addresses are unique. DHCP gives an address to only one NIC, which it
+/// identifies by MAC address.
+/// @param before the device before the change; unchanged values block no other change
 status check_addresses(const state_view& s, const tied& i, const std::string& name,
                        const string_map& device, const string_map& before) {
   const auto link = link_of(device);
-  if (link.empty()) return ok();  // it shares its network with nobody
+  if (link.empty()) return ok();  // the NIC shares no network with others
   const bool may_be_none = s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
   for (const auto& [key, what] : {std::pair{"ipv4.address", "IP"}, std::pair{"hwaddr", "MAC"}}) {
     const auto all = text_rules::lower(value_in(device, key));
@@ -113,7 +114,7 @@ status check_addresses(const state_view& s, const tied& i, const std::string& na
   return ok();
 }
 
-/// Whether who is on a network is found by name there.
+/// Returns whether the network resolves the names of its instances.
 bool has_names(const state_view& s, project_id of, const std::string& link) {
   const auto n = find_network(s, of, link);
   if (!n || !kind_of_network(n->type).has_names || value_in(n->config, "dns.mode") == "none")
@@ -130,7 +131,8 @@ bool is_on(const device_map& devices, const std::string& link) {
   });
 }
 
-/// Else a name would lead to whoever came last.
+/// Checks that the instance's DNS name is unique on the network. Otherwise the name would resolve
+/// to whichever instance came last.
 status check_dns_name(const state_view& s, const tied& i, const string_map& device) {
   const auto link = link_of(device);
   const bool is_new = i.is_renamed || !is_on(i.was.devices, link);
@@ -145,7 +147,7 @@ status check_dns_name(const state_view& s, const tied& i, const string_map& devi
   return ok();
 }
 
-/// Rules for an interface are there, and its network can have some for each.
+/// Checks that a NIC's ACLs exist, and that its network supports ACLs per NIC.
 status check_rules_of(const state_view& s, const tied& i, const std::string& name,
                       const string_map& device) {
   if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) {
@@ -164,7 +166,7 @@ status check_rules_of(const state_view& s, const tied& i, const std::string& nam
   return there ? ok() : status(bad_device(name, there.error().detail));
 }
 
-/// A key that keeps interfaces apart must not be taken where it does nothing.
+/// Refuses `vlan` where it has no effect, because users rely on it to separate NICs.
 status check_vlan_of(const state_view& s, const tied& i, const std::string& name,
                      const string_map& device) {
   if (value_in(device, "vlan").empty() ||
@@ -179,7 +181,7 @@ status check_vlan_of(const state_view& s, const tied& i, const std::string& name
   return ok();
 }
 
-/// Why a virtual machine cannot have it; empty: it can.
+/// Returns why a VM cannot have the device; empty if it can.
 std::string not_for_machines(const state_view& s, const instance& i, const string_map& device) {
   const auto type = value_in(device, "type");
   if (type.starts_with("unix-")) return "Virtual machines do not support devices of type " + type;
@@ -220,7 +222,7 @@ status check_devices(const state_view& s, const tied& i) {
   return ok();
 }
 
-/// Most changes bring nothing of that kind.
+/// Returns whether devices, profiles, project and name are unchanged, as in most changes.
 bool has_same_ties(const instance* old, const instance& next) {
   return old && old->devices == next.devices && old->profiles == next.profiles &&
          old->head.project == next.head.project && old->name == next.name;
@@ -233,7 +235,7 @@ status check_instance(const state_view& s, const instance* old, const instance& 
       if (other.id != next.head.id)
         return fail(errc::changed, "Another instance has the uuid " + next.uuid);
   if (auto good = check_profiles(s, old, next); !good) return good;
-  const bool stays = old && old->head.project == next.head.project;  // else it has other volumes
+  const bool stays = old && old->head.project == next.head.project;  // else the volumes differ
   return check_devices(s, {next, expand(s, next), stays ? expand(s, *old) : expanded{},
                            old && old->name != next.name});
 }

@@ -20,7 +20,7 @@ bool is_letter_or_digit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
 }
 
-/// Instances of other projects did not count.
+/// The first release ignored the instances of other projects.
 status may_erase_profile(const state_view& s, const object& row) {
   if (is_default(row)) return fail(errc::forbidden, "The \"default\" profile cannot be deleted");
   bool is_used = false;
@@ -32,7 +32,8 @@ status may_erase_profile(const state_view& s, const object& row) {
   return is_used ? status(fail(errc::bad_request, "Profile is currently in use")) : ok();
 }
 
-/// Its profiles alone count if it has any: whoever is asked looks at the rest before that.
+/// If the project has its own profiles, only those count: the member that got the request has
+/// checked the rest before.
 status may_erase_project(const state_view& s, const object& row) {
   if (is_default(row)) return fail(errc::forbidden, "The 'default' project cannot be deleted");
   bool is_empty = true;
@@ -54,7 +55,7 @@ status may_rename_member(const state_view&, const object&, std::string_view name
                               : status(fail(errc::bad_request, "Invalid name of a cluster member"));
 }
 
-/// The name itself is all that was judged otherwise.
+/// The first release differed only in how it validated the name.
 status may_rename_group_then(const state_view& s, const object& row, std::string_view name) {
   return may_rename_group(s, row, was_valid_name(name) ? "valid" : "");
 }
@@ -70,7 +71,7 @@ status may_create_instance(const state_view& s, const object& row) {
   return ok();
 }
 
-/// When it was used last came with the update.
+/// In the first release, the update carried the time of the last use.
 void keep_instance(const object& old, object& next) {
   const auto used = std::get<instance>(next).last_used_ms;
   rules_of(table::instance).keep(old, next);

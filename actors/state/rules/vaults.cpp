@@ -10,7 +10,7 @@ namespace muster::state {
 
 namespace {
 
-/// It is a tag to restic, which takes commas apart.
+/// Checks a vault's name. It becomes a restic tag, and restic splits tags at commas.
 status check_vault_name(std::string_view name) {
   if (is_valid_instance_name(name)) return ok();
   return fail(errc::bad_request,

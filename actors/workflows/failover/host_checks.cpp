@@ -64,7 +64,7 @@ std::string nic_obstacle(const state_view& s, const instance& i, const instances
   if (device.type == instances::wire_type || link.empty() || ::if_nametoindex(link.c_str()) != 0)
     return {};
   if (device.type == "veth" && find_network(s, i.head.project, link))
-    return {};  // the records tell
+    return {};  // the records decide this
   return "it lacks the interface " + in_quotes(link) + " for the device " +
          in_quotes(device.device);
 }

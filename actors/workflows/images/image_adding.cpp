@@ -15,7 +15,7 @@ namespace {
 
 constexpr auto inspection_wait_max = std::chrono::minutes(5);
 
-/// A few at once: each keeps a core busy.
+/// Reads an image's metadata. Only a few inspections run at once, since each keeps a core busy.
 result<storage::image_metadata> inspect(const storage::image_upload& file) {
   static std::counting_semaphore<2> places{2};
   if (!places.try_acquire_for(inspection_wait_max))
@@ -53,13 +53,14 @@ status name_image(const context& ctx, const caller& by, const image_wish& w, obj
 
 namespace {
 
-/// An image whose files are all damaged has one again: this is the same.
+/// Repairs an image whose copies are all damaged, using this identical upload.
 status mend_image(const context& ctx, storage::image_upload& file) {
   const auto fingerprint = file.finish();
   if (ctx.images().is_whole_somewhere(fingerprint)) return ok();
   if (auto kept = file.keep(); !kept) return kept;
   if (auto noted = ctx.images().fetch_file(fingerprint, {}); !noted) return noted;
-  (void)ctx.images().is_whole_somewhere(fingerprint);  // the others are not the last ones any more
+  // The damaged copies are no longer the last ones.
+  (void)ctx.images().is_whole_somewhere(fingerprint);
   return ok();
 }
 
@@ -100,14 +101,15 @@ status add_image(const context& ctx, const caller& by, const image_wish& w,
     i.type = machine_type;
   }
   note_origin(*view, w, i);
-  if (view->only<cluster>().value_or(cluster{}).level >= levels::second)  // others would lose it
+  if (view->only<cluster>().value_or(cluster{}).level >=
+      levels::second)  // older members would lose it
     i.last_used_ms = w.last_used_ms;
   if (view->by_name<image>(i.head.project, i.fingerprint)) {
     if (auto mended = mend_image(ctx, file); !mended) return mended;
     return fail(errc::refused, "Image with same fingerprint already exists");
   }
-  const auto cut = storage::describe_image(file.path());  // while the disk writes
-  if (auto kept = file.keep(); !kept) return kept;  // a row never names a file that is not there
+  const auto cut = storage::describe_image(file.path());  // overlaps with the disk write
+  if (auto kept = file.keep(); !kept) return kept;        // a record never names a missing file
   if (cut) storage::note_chunks(ctx.server().data_dir(), i.fingerprint, *cut);
   auto done = ctx.submit(by, create_object{i});
   if (!done) return done.error();

@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <future>
 
-/// Where the files of images lie, and how they come there.
 namespace muster::workflows {
 
 namespace {
@@ -19,7 +18,7 @@ constexpr auto look_period = std::chrono::seconds(1);
 constexpr auto stalled_after = std::chrono::seconds(20);
 constexpr auto dropped_within = std::chrono::seconds(5);
 
-/// Of an image that is gone none are wanted.
+/// Counts an image's copies. A deleted image needs none.
 copies count_copies(const context& ctx, const std::string& fingerprint) {
   const auto view = ctx.server().local_view();
   const auto holders = images::holders_of(*view, fingerprint);
@@ -70,7 +69,7 @@ void await_copies(const context& ctx, const std::string& fingerprint,
                   const std::function<void(const string_map&)>& show) {
   const auto deadline = clock::now() + copies_time_max;
   auto moved = clock::now();
-  std::map<std::string, std::uint64_t> best;  // what begins again and again does not move
+  std::map<std::string, std::uint64_t> best;  // a transfer that keeps restarting is no progress
   const auto note = [&](const std::string& what, std::uint64_t reached) {
     const auto [at, is_new] = best.try_emplace(what, reached);
     if (!is_new && reached <= at->second) return;

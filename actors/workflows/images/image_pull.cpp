@@ -13,7 +13,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// Into a file of its own, with what there is to say meanwhile.
+/// Downloads the image into its own file, and reports the progress.
 status download(const remote_image& from, storage::image_upload& into,
                 node::operations::handle& h) {
   auto shown = clock::now();
@@ -30,15 +30,16 @@ status download(const remote_image& from, storage::image_upload& into,
   });
 }
 
-/// Who has brought an image for an instance only has not said where newer ones are to come from for
-/// others, and nobody with bounds says it in place of somebody without.
+/// Returns whether the request may set the image's update source. Caching an image for an instance
+/// does not fix the source for others, and a restricted client never replaces the source that an
+/// unrestricted one named.
 bool may_name_origin(const image_wish& w, const image& there) {
   if (w.origin.server.empty() || (there.origin_is_trusted && !w.is_trusted)) return false;
   return there.cached || there.origin.server.empty() || !there.origin_is_trusted;
 }
 
-/// It need not be copied: what else is wished for it is done. From now on somebody has wanted the
-/// image itself: it stays when no instance uses it.
+/// Applies the request to an image that exists already. The image now counts as explicitly
+/// requested, so it stays when no instance uses it.
 status change_known(const context& ctx, const caller& by, image there, const image_wish& w,
                     node::operations::handle& h) {
   const auto before = there;
@@ -57,7 +58,7 @@ status change_known(const context& ctx, const caller& by, image there, const ima
   return name_image(ctx, by, w, there.head.id);
 }
 
-/// The record is there, and nobody that can be reached has the file.
+/// Downloads the file of an image whose record exists, but whose file no reachable member has.
 status pull_file(const context& ctx, const remote_image& from, project_id where,
                  node::operations::handle& h) {
   auto file = storage::image_upload::begin(ctx.server().data_dir());
@@ -127,7 +128,7 @@ status ensure_image(const context& ctx, const caller& by, const image_quest& que
   w.origin = from->what.origin;
   w.is_trusted = !by.is_bounded();
   auto done = bring_image(ctx, by, *from, w, h);
-  // Somebody else may have been quicker.
+  // A concurrent request may have added the image first.
   if (!done && ctx.server().local_view()->by_name<image>(where, fingerprint)) return ok();
   return done;
 }

@@ -21,7 +21,7 @@ bool begin_round(refresher_pointer self, const settings_pointer& with, std::vect
   return self->state.is_busy;
 }
 
-/// What is not used goes whatever is under way.
+/// Starts the due updates. Unused images are deleted even while an update runs.
 void look_at_all(refresher_pointer self, const settings_pointer& with) {
   if (!with->leads()) return;
   std::vector<image> unused;
@@ -42,7 +42,8 @@ void look_at_all(refresher_pointer self, const settings_pointer& with) {
   if (!due.empty()) begin_round(self, with, std::move(due));
 }
 
-/// All that wait are answered by one round that has begun after they asked.
+/// Starts one update for all waiting requests, so that each is answered by an update that began
+/// after it arrived.
 void update_all(refresher_pointer self, const settings_pointer& with) {
   auto& state = self->state;
   if (state.is_busy || state.next.empty()) return;
@@ -57,7 +58,7 @@ void update_all(refresher_pointer self, const settings_pointer& with) {
 
 const caller nobody{{"", "tls", "@"}, ""};
 
-/// Newer versions take their places, as long as this member leads.
+/// Replaces the images with newer versions, as long as this member leads.
 status update(const context& ctx, const std::vector<image>& all, node::operations::handle& h) {
   for (const auto& i : all) {
     const auto running = ctx.server().now();

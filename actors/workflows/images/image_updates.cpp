@@ -19,7 +19,7 @@ namespace {
 constexpr std::uint64_t hour_ms = 3'600'000;
 constexpr std::uint64_t setting_max = 1U << 20;
 
-/// Tests have shorter ones.
+/// Returns the length of a day, which tests can shorten.
 std::uint64_t day_ms() {
   static const char* const shorter = test_wish("MUSTER_TEST_DAY_MS");
   return shorter ? units::number(shorter, hour_ms).value_or(1) : 24 * hour_ms;
@@ -36,7 +36,8 @@ status move_aliases(const context& ctx, const caller& by, const image& from, con
   return ok();
 }
 
-/// The newer version may have come with an instance meanwhile: what the old one was it is, too.
+/// Gives the newer version the old image's settings, since it may have been cached for an instance
+/// meanwhile.
 status inherit(const context& ctx, const caller& by, const image& from, image to) {
   const auto before = to;
   to.is_public = to.is_public || from.is_public;
@@ -72,7 +73,8 @@ status check_same_architecture(const image& old, const image& next) {
                                  old.architecture + ". Copy it as a new image");
 }
 
-/// What the name of an image stands for now is here then, as the image is. Gives its fingerprint.
+/// Downloads the image that the source alias now refers to, with the old image's settings. Returns
+/// its fingerprint.
 result<std::string> bring_newest(const context& ctx, const caller& by, const image& old,
                                  const image_quest& quest, node::operations::handle& h) {
   image_wish w;
@@ -130,7 +132,7 @@ bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms) {
 bool is_of_bounded(const state_view& s, const image& i) {
   if (i.origin_is_trusted) return false;
   const auto clients = s.all<certificate>();
-  const auto is_bounded = [&](project_id id) {  // the image may lie in the project of others
+  const auto is_bounded = [&](project_id id) {  // the image may be stored in another project
     const auto in = s.row<project>({}, {id.value}).value_or(project{});
     return state::is_restricted(in) ||
            std::any_of(clients.begin(), clients.end(), [&](const certificate& c) {
@@ -214,7 +216,7 @@ void note_use(const context& ctx, const caller& by, project_id where,
   const auto view = ctx.server().local_view();
   auto i = view->by_name<image>(where, fingerprint);
   if (!i || view->only<cluster>().value_or(cluster{}).level < levels::second) return;
-  if (i->last_used_ms + hour_ms > wall_ms()) return;  // about is enough
+  if (i->last_used_ms + hour_ms > wall_ms()) return;  // an approximate time is enough
   i->last_used_ms = wall_ms();
   const auto seen = i->head.modified;
   (void)ctx.submit(by, replace_object{*std::move(i), seen}).ok();

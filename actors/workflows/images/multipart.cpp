@@ -16,7 +16,7 @@ failure cut_form() {
   return fail(errc::bad_request, "the multipart body is malformed or truncated");
 }
 
-/// `a; NAME=value; b="value"`: with or without quotes.
+/// Returns a parameter of a header like `a; NAME=value; b="value"`, quoted or not.
 std::string parameter_of(std::string_view header, const std::string& name) {
   const auto low = text_rules::lower(header);
   for (std::size_t at = 0; (at = low.find(name + "=", at)) != std::string::npos; ++at) {
@@ -50,7 +50,7 @@ status multipart_reader::take(std::string_view part) {
   }
 }
 
-/// False: more bytes are needed.
+/// Parses the next element. Returns false if more bytes are needed.
 result<bool> multipart_reader::step() {
   if (at_ == place::over) {
     kept_.clear();
@@ -79,7 +79,8 @@ result<bool> multipart_reader::step() {
   return true;
 }
 
-/// The last bytes stay until it is known that they are no boundary.
+/// Passes on a part's content. The last bytes are held back until they are known not to be a
+/// boundary.
 result<bool> multipart_reader::take_content() {
   const auto end = kept_.find(between_);
   const bool is_last = end != std::string::npos;

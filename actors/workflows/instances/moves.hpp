@@ -88,7 +88,8 @@ status check_arrived_files(const context& ctx, const instance& i);
 /// @param is_image the files are those of the instance's image
 status take_files(const context& ctx, const instance& i, instances::layout how, bool is_image,
                   const instances::part_source& read);
-/// Takes over the instance once all its files have arrived.
+/// Completes an arrival once all files are on this member, and starts the instance if `start` is
+/// set.
 status take_over(const context& ctx, const caller& by, const instance& i, bool start);
 /// Has the instance's owner, which may be this member, run `take_over`. Blocks.
 status begin_at(const context& ctx, const caller& by, const instance& i, const member& owner,

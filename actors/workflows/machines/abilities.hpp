@@ -8,7 +8,7 @@ namespace muster::workflows {
 struct ability {
   bool runs_machines = false;
   bool has_kvm = false;
-  std::string why{};                 ///< why the member lacks the best level of VM support
+  std::string why{};                 ///< why VMs or KVM are unavailable
   bool lacks_personalities = false;  ///< its kernel or processor runs no 32-bit programs
 };
 using abilities = std::map<member_id, ability>;

@@ -47,7 +47,7 @@ std::timed_mutex& turn_to_pull(project_id where) {
   return all[where];
 }
 
-/// Whether a manifest has that field anywhere, in any of the spellings that skopeo takes.
+/// Returns whether a manifest may contain the field anywhere, in any spelling that skopeo accepts.
 bool may_have_field(const std::string& manifest, const std::string& name) {
   auto text = text_rules::lower(manifest);
   for (const char* letter : {"\\u004", "\\u005", "\\u006", "\\u007", "\\u017f", "\u017f"})
@@ -55,8 +55,8 @@ bool may_have_field(const std::string& manifest, const std::string& name) {
   return text.find('"' + name + '"') != std::string::npos;
 }
 
-/// What skopeo may read and write: it takes a layer for as long as that comes. There is room for
-/// its retries, and for zstd becoming gzip. Manifests of the first kind name no sizes.
+/// Returns how much skopeo may read and write, since it accepts a layer of any length. The limit
+/// allows for retries and for converting zstd to gzip. Schema 1 manifests state no sizes.
 std::uint64_t traffic_max(const std::string& manifest) {
   constexpr std::uint64_t beside = 256U << 20;
   constexpr std::uint64_t times = 32;
@@ -81,7 +81,8 @@ std::string our_architecture(const std::string& name) {
   return name;
 }
 
-/// Each project has its own: who knows the digest of a layer has not got it by that.
+/// Returns the directory of the layer caches. Each project has its own, so that knowing a layer's
+/// digest does not give access to it.
 std::string layers_folder(const std::string& data_dir) { return data_dir + "/layers"; }
 
 /// An image in its registry.
@@ -114,7 +115,8 @@ result<registry_name> registry_name_of(const image_origin& from) {
   return n;
 }
 
-/// skopeo goes wherever a registry sends it, so clients with bounds reach only some.
+/// Checks that the registry may be used. skopeo follows any redirect, so restricted clients may use
+/// only certain registries.
 status check_registry(const state_view& s, const image_quest& quest, const registry_name& n) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::fifth)
     return fail(
@@ -128,7 +130,7 @@ status check_registry(const state_view& s, const image_quest& quest, const regis
                                    ": an administrator can add it to images.registries");
 }
 
-/// Their last line has the cause.
+/// Converts a tool's failure to an error. The last line of its output has the cause.
 failure told_by_tool(const failure& why) {
   auto text = why.detail;
   text.erase(text.find_last_not_of("\"\r\n ") + 1);
@@ -186,7 +188,7 @@ std::vector<json_object> entries_for(const std::vector<json_object>& entries,
   return baseline;
 }
 
-/// One image on its way.
+/// One pull of an image from a registry.
 class registry_pull {
 public:
   registry_pull(const context& ctx, const image_quest& quest, registry_name name, project_id where,
@@ -204,7 +206,7 @@ public:
         blobs_(layers_folder(ctx.server().data_dir()) + "/" + std::to_string(where.value)),
         architecture_(quest.architecture.empty() ? node::machine() : quest.architecture) {}
 
-  /// From here on it is what the name has stood for now. Gives what it is known by.
+  /// Resolves the name, and pins the pull to the result. Returns the image's identifier.
   result<std::string> look_up() {
     json_writer auths;
     auths.begin_object().key("auths").begin_object();
@@ -216,7 +218,8 @@ public:
       written = storage::write_passing_file(in("registry.crt"), quest_.from.certificate);
     if (!written) return written.error();
     const auto manifest = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
-    if (!manifest && manifest.error().code == errc::refused && goes_on_())  // it has not said no
+    if (!manifest && manifest.error().code == errc::refused &&
+        goes_on_())  // not a definite refusal
       return fail(errc::unavailable, manifest.error().detail);
     if (!manifest) return manifest.error();
     if (!name_.version.starts_with('@')) name_.version = "@sha256:" + sha256_hex(*manifest);
@@ -251,7 +254,8 @@ private:
     return "docker://" + name_.repository + name_.version;
   }
 
-  /// @param certificates its option for the folder that has the registry's
+  /// Runs skopeo.
+  /// @param certificates skopeo's option for the directory with the registry's certificate
   result<std::string> skopeo(registry_words words, const char* certificates) const {
     words.push_back("--authfile=" + in("auth.json"));
     if (!quest_.from.certificate.empty()) words.push_back(certificates + place_->folder());
@@ -338,7 +342,7 @@ private:
     return converted ? ok() : status(converted.error());
   }
 
-  /// Gives how large they are.
+  /// Records the layers in the properties, and returns their total size.
   result<std::uint64_t> note_layers(string_map& properties) const {
     const auto read = [](const std::string& path) {
       const auto text = storage::read_file(path);
@@ -367,7 +371,7 @@ private:
     return bytes;
   }
 
-  /// Gives its config.json.
+  /// Unpacks the image, and returns its config.json.
   [[nodiscard]] result<std::string> unpack(std::uint64_t packed_bytes) const {
     const storage::unpack_budget budget;
     const auto most =
@@ -389,7 +393,7 @@ private:
   [[nodiscard]] std::string metadata_of(const std::string& config) const {
     const auto architecture = our_architecture(json_at(config, "architecture").value_or(""));
     auto properties = health_check_in(config);
-    properties["oci.name"] = asked_as_;  // two tags are two images: each follows its own
+    properties["oci.name"] = asked_as_;  // each tag is a separate image with its own updates
     json_writer w;
     w.begin_object().field("architecture", architecture.empty() ? architecture_ : architecture);
     w.field("properties", properties);
@@ -408,7 +412,7 @@ private:
   std::string architecture_;
 };
 
-/// The newest that is so.
+/// Returns the project's newest image that satisfies `is_so`.
 template <class Test>
 std::optional<image> newest_image(const context& ctx, project_id where, Test is_so) {
   std::optional<image> found;
@@ -462,7 +466,7 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   const auto find = [&] {
     return ctx.server().local_view()->by_name<image>(w.project, (*file)->finish());
   };
-  if (auto same = find()) return pulled_image{*std::move(same)};  // under another manifest
+  if (auto same = find()) return pulled_image{*std::move(same)};  // same image, another manifest
   if (auto added = add_image(ctx, by, w, **file, h); !added) return added.error();
   const auto made = find();
   if (!made)

@@ -5,9 +5,9 @@
 
 namespace muster::storage {
 
-/// DIR/applied: the last entry that this member has applied. The state on its disk may be thousands
-/// of entries older than what the member has acted on; after a crash its own log brings it here
-/// again, with or without a quorum. Never synced: after a power cut it may name an earlier entry.
+/// DIR/applied: the last log entry that this member has applied. The state on disk may be thousands
+/// of entries older. After a crash the member replays its own log up to this entry, with or without
+/// a quorum. The file is never synced, so after a power failure it may name an earlier entry.
 class applied_mark {
 public:
   struct place {
@@ -16,9 +16,9 @@ public:
   };
 
   applied_mark(const std::string& data_dir, const identity& who);
-  /// Index 0: there is none, or it is of another log.
+  /// Reads the mark. Returns index 0 if there is none, or if it belongs to another log.
   [[nodiscard]] place read() const;
-  /// If that fails, the one before stays, which is true as well.
+  /// Stores the mark. On failure the previous mark stays, which is still valid.
   void note(place last) const;
 
 private:

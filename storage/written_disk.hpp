@@ -6,13 +6,14 @@
 
 namespace muster::storage {
 
-/// The disk of a folder that somebody is about to write to. The system tells an error of it once to
-/// each file that was open by then: so this is made before the first byte is written, and no call
-/// of `sync` is in vain.
+/// Detects write errors on a directory's file system. The kernel reports an error once to each file
+/// that was open when it occurred, so create this object before the first write, and never ignore a
+/// result of `sync`.
 class written_disk {
 public:
   explicit written_disk(std::string folder);
-  /// All that was written there is on the disk. @errors errc::unavailable: some of it was lost
+  /// Flushes all writes to the disk.
+  /// @errors errc::unavailable: some data was lost
   [[nodiscard]] status sync() const;
 
 private:

@@ -9,7 +9,7 @@ namespace muster::networks {
 /// a tenant waits for these and for its own networks, but never for another tenant's.
 struct follow_scope {
   bool is_everything = true;
-  std::set<std::uint64_t> ids{};  ///< of projects and networks
+  std::set<std::uint64_t> ids{};  ///< ids of projects and networks
   bool has_zones = true;
 
   static follow_scope of(project_id project, bool with_zones) {
@@ -21,13 +21,13 @@ struct follow_scope {
   }
 };
 
-/// The query by which another member is asked to follow a scope of one project, or everything.
+/// Returns the URL query that asks another member to reconcile one project's scope, or everything.
 /// Members of an earlier release ignore it.
 std::string query_of(const follow_scope& scope);
-/// The reverse, from the parameters "scope" and "zones".
+/// Parses the query parameters "scope" and "zones" into a scope.
 follow_scope scope_in_query(std::string_view project, std::string_view zones);
 
-/// No value if the changes affect no network.
+/// Returns the scope that the changes affect, or nothing if they affect no network.
 std::optional<follow_scope> scope_of(const row_changes& changes);
 
 }  // namespace muster::networks

@@ -20,7 +20,7 @@ public:
 
 private:
   std::string data_dir_;
-  std::optional<std::uint32_t> generation_;  ///< of the ruleset, before the last comparison
+  std::optional<std::uint32_t> generation_;  ///< ruleset generation before the last comparison
   /// By instance: a digest of its stored rules and of their form in the kernel after loading.
   std::map<row_key, std::string> digests_;
   std::map<row_key, std::string> errors_;

@@ -10,7 +10,7 @@ namespace muster::networks {
 /// What jobs need from the rest of the server. Every function may be called by any thread.
 struct member_access {
   std::string data_dir;
-  /// No value while the records may be older than what this member has acted on.
+  /// Returns the member's view, or nothing while it may be older than what the member has acted on.
   std::function<std::optional<acting_member>()> acting;
   /// Waits for a fresh read index.
   std::function<status()> readable;
@@ -30,7 +30,7 @@ struct job_request {
   bool is_awaited = false;
   /// Without a leader a write blocks for seconds, during which the job could repair nothing.
   bool may_write = false;
-  bool reports_host = false;  ///< also if the cluster has no network yet
+  bool reports_host = false;  ///< report even if the cluster has no network yet
 };
 
 struct job_result {
@@ -40,7 +40,7 @@ struct job_result {
   bool is_blocked = false;   ///< another network of the same name has to be removed first
   bool is_finished = false;  ///< the network is removed
   bool has_new_links = false;
-  std::string router{};  ///< of an overlay network, for its health checks
+  std::string router{};  ///< an overlay network's router, for its health checks
   std::vector<backend_check> checks{};
 };
 

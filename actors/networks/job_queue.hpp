@@ -18,7 +18,7 @@ public:
   using waiter_id = std::uint64_t;  ///< 0: nobody waits
 
   [[nodiscard]] std::vector<row_key> keys() const;
-  /// Has the job run after this call, with at least this request.
+  /// Schedules a run of the job that starts after this call and covers at least this request.
   void request(const row_key& key, const job_request& what, waiter_id waiter = 0);
   /// Requests a periodic run of every job that is not backing off.
   void request_periodic();
@@ -32,8 +32,8 @@ private:
   struct entry {
     std::optional<job_request> pending;
     std::uint64_t pending_since = 0;
-    std::set<waiter_id> waiting;  ///< for the next run
-    std::set<waiter_id> served;   ///< by the current run
+    std::set<waiter_id> waiting;  ///< waiters for the next run
+    std::set<waiter_id> served;   ///< waiters for the current run
     bool is_running = false;
     bool is_blocked = false;
     unsigned failures = 0;

@@ -13,12 +13,12 @@ network_model build_model(const state_view& s, const network& row, member_id sel
                           const std::set<std::string>& still_plugged = {});
 
 /// Calls `visit` with each forward and load balancer of an overlay network. `is_own` tells which
-/// listen addresses belong to a member: only of these the ports are read.
+/// listen addresses belong to a member; ports are read only for these.
 void each_listen_address(const state_view& s, const network& overlay,
                          const std::function<bool(const net::address&)>& is_own,
                          const std::function<void(const network_service&, bool is_own)>& visit);
 
-/// Whether the instance must not start before the rules of its networks know its NICs.
+/// Returns whether the instance must not start before the rules of its networks know its NICs.
 bool needs_rules_before_start(const state_view& s, const instance& row);
 
 }  // namespace muster::networks

@@ -15,7 +15,7 @@ public:
   explicit built_networks(const std::string& data_dir) : files_(data_dir, table::network) {}
   [[nodiscard]] std::vector<row_key> keys() const;
   [[nodiscard]] std::optional<keeper::made> find(const row_key& key) const;
-  /// Whether another network that was built here has the name of this one.
+  /// Returns whether another network that was built here has the same name.
   [[nodiscard]] bool has_namesake(const network& row) const;
   status store(const keeper::made& built);
   void forget(const row_key& key);
@@ -25,7 +25,7 @@ private:
   keeper::made_files files_;
 };
 
-/// What the jobs of all networks share. It outlives them.
+/// The state shared by the jobs of all networks. It outlives the jobs.
 struct network_context {
   const member_access& access;
   const std::vector<network_driver>& drivers;
@@ -34,8 +34,8 @@ struct network_context {
   health_watch& health;
 };
 
-/// Builds one network, keeps it as the records say, reports on it, and removes it when the records
-/// say that it was deleted.
+/// Creates the job that builds one network, reconciles it with the records, reports its status, and
+/// removes it once it is deleted.
 std::unique_ptr<job> make_network_job(const network_context& context, const row_key& key);
 
 }  // namespace muster::networks

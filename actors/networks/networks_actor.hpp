@@ -42,11 +42,11 @@ class job_scheduler;
 
 struct networks_state {
   std::shared_ptr<job_scheduler> scheduler;
-  bool is_start_due = false;  ///< a `start_jobs` is on its way
+  bool is_start_due = false;  ///< a `start_jobs` message is pending
   static inline const char* name = "networks";
 };
 
-/// Detached: when it ends, it waits for its workers.
+/// The networks actor. It is detached, because it waits for its workers when it ends.
 networks_handle::behavior_type networks_actor(
     networks_handle::stateful_pointer<networks_state> self, networks_settings with);
 

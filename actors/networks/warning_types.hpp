@@ -3,18 +3,18 @@
 /// The types of the warnings about networks.
 namespace muster::networks {
 
-/// About a network.
+/// A warning about a network.
 constexpr const char* rules_missing = "Network rules are not in force";
 /// Begins the message of `rules_missing` if the firewall rules themselves are not loaded.
 constexpr const char* load_failure = "Failed to load the firewall rules: ";
 constexpr const char* doors_missing = "Addresses of forwards are not answered";
 constexpr const char* traffic_dropped = "Network traffic is dropped by a firewall";
 constexpr const char* invalid_stored_value = "Network has an invalid stored value";
-/// About another member that is online.
+/// A warning about another member that is online.
 constexpr const char* way_missing = "Networks do not reach a member";
-/// About this member.
+/// A warning about this member.
 constexpr const char* routes_missing = "Routes to instances are missing";
-/// About one zone, or about this member for all zones.
+/// A warning about one zone, or about this member for all zones.
 constexpr const char* zones_missing = "Network zones are not answered";
 
 }  // namespace muster::networks

@@ -5,8 +5,8 @@
 
 namespace muster::node {
 
-/// What a server has to do although no client has called it, where systemd starts it with its first
-/// client; empty: nothing.
+/// Returns why a socket-activated server has to run although no client has connected; empty if it
+/// need not.
 std::string why_to_run(const state_view& s, member_id self);
 
 }  // namespace muster::node

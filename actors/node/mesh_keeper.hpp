@@ -8,8 +8,8 @@
 
 namespace muster::node {
 
-/// Tells the links whom a session is wanted with, from what the log and the records say.
-/// Thread-safe; nothing here blocks.
+/// Tells the link layer which members to keep sessions with, based on the Raft log and the cluster
+/// state. Thread-safe and non-blocking.
 class mesh_keeper {
 public:
   mesh_keeper(member_id self, link::links& links) : self_(self), links_(links) {}
@@ -18,12 +18,12 @@ public:
     bool is_large = false;
     raft::configuration members;
     std::vector<member_id> others;
-    /// Of a joiner that has not applied its own membership: as its cluster has named them, the
-    /// leader and the voters first. What it replays until then says nothing of today.
+    /// For a joining member that has not applied its own membership yet: the members that the
+    /// cluster named, leader and voters first. The entries that it replays until then are outdated.
     std::vector<member_id> named_first;
   };
   void set_records(records applied);
-  /// Whenever it changes, and about once a second.
+  /// Sets the Raft configuration and the leader. Called when they change, and about once a second.
   void set_log(const raft::configuration& members, member_id leader);
 
 private:

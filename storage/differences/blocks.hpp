@@ -3,16 +3,17 @@
 
 namespace muster::storage {
 
-/// Hears of what differs in a file, from its beginning to its end.
+/// Receives the differences in a file, in order of their offsets.
 struct block_listener {
-  /// Empty content: so many zeros.
+  /// Called for each changed range. Empty content means `size` zero bytes.
   std::function<void(std::uint64_t at, std::uint64_t size, std::string_view content)> differs;
-  /// Asked between reads.
+  /// Called between reads. False aborts the comparison.
   std::function<bool()> goes_on;
 };
 
-/// Reads a file up to the size that `listed` has, holes left out, and lists its blocks anew. What
-/// was told is what is listed, also if somebody writes meanwhile. False: errno says why not.
+/// Reads a file up to the size in `listed`, skipping holes, and updates its block list. The list
+/// matches the reported differences even during concurrent writes. Returns false and sets errno on
+/// failure.
 bool compare_blocks(int fd, listed_file& listed, std::uint64_t seed, const block_listener& tell);
 
 }  // namespace muster::storage

@@ -4,8 +4,8 @@
 
 namespace muster::storage {
 
-/// Whether the file system of `folder` can take all that the steps say, beside its reserve: a
-/// replay that stops in the middle leaves neither the old files nor the new ones.
+/// Checks that the file system of `folder` can take all steps without using its reserve. A replay
+/// that stops halfway would leave neither the old nor the new files.
 /// @errors errc::unavailable, errc::refused, errc::corrupt
 status check_demands(frame_reader& steps, const std::string& folder);
 

@@ -4,11 +4,11 @@
 #include <string>
 #include <string_view>
 
-/// Numbers and texts in frames: length, checksum, content. An empty frame is the end, so what was
-/// cut short or damaged is never taken for all.
+/// Encodes numbers and strings in frames of length, checksum and content. An empty frame marks the
+/// end, so a truncated or damaged stream is never taken for complete.
 namespace muster::storage {
 
-/// False: it takes no more.
+/// Consumes bytes. Returns false if it accepts no more.
 using byte_sink = std::function<bool(std::string_view)>;
 byte_sink sink_of(int fd);
 
@@ -19,11 +19,11 @@ public:
   explicit frame_writer(byte_sink to) : to_(std::move(to)) {}
   frame_writer& number(std::uint64_t n);
   frame_writer& text(std::string_view bytes);
-  /// What has been written goes out as a frame.
+  /// Sends the buffered data as a frame.
   void flush();
-  /// Bytes of another writer's frames follow.
+  /// Appends frames that another writer has encoded.
   void pass_on(std::string_view frames);
-  /// False: not all was taken.
+  /// Writes the end frame. Returns false if the sink did not accept everything.
   [[nodiscard]] bool end();
   [[nodiscard]] bool is_good() const { return is_good_; }
 
@@ -34,16 +34,17 @@ private:
   bool is_good_ = true;
 };
 
-/// Behind damage, and behind the end, all is 0 or empty and it is not good.
+/// Decodes frames. After damage or past the end, reads return 0 or empty and `is_good` is false.
 class frame_reader {
 public:
   explicit frame_reader(int fd) : fd_(fd) {}
   std::uint64_t number();
-  /// Holds until the next call.
+  /// Reads a string, which stays valid until the next call.
   std::string_view text();
-  /// False at the end, and if it is not good.
+  /// Returns false at the end of the stream or after an error.
   bool has_more();
-  /// All frames as they are, with the end. False: they are not whole, or were not taken.
+  /// Copies all frames unchanged, including the end frame. Returns false if they are incomplete or
+  /// the sink fails.
   bool copy_to(const byte_sink& to);
   [[nodiscard]] bool is_good() const { return is_good_; }
 

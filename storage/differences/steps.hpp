@@ -3,19 +3,19 @@
 
 namespace muster::storage {
 
-/// What a difference of trees is made of. Each says what is, not what to do: a replay that was cut
-/// short is begun again, and ends the same. Numbers stay, as differences lie on disks.
+/// The steps of a tree difference. Each describes a state rather than an action, so an interrupted
+/// replay can be repeated with the same result. The numbers are stored on disk and must not change.
 enum class step : unsigned char {
-  nothing = 1,   ///< its sender is still at work
-  tree = 2,      ///< name; what follows lies in it, up to its `done`
-  folder = 3,    ///< name; the same
-  file = 4,      ///< name, size; as it was, but for what follows up to its `done`
-  new_file = 5,  ///< the same, beginning with zeros
-  bytes = 6,     ///< place, content
-  zeros = 7,     ///< place, size
-  done = 8,      ///< facts
-  other = 9,     ///< name, facts: a link, device, pipe or socket
-  alias = 10,    ///< name, path of the same file's first name
+  nothing = 1,   ///< keepalive: the sender is still working
+  tree = 2,      ///< name; contains the following steps up to its `done`
+  folder = 3,    ///< name; contains the following steps up to its `done`
+  file = 4,      ///< name, size; the steps up to its `done` modify the existing file
+  new_file = 5,  ///< name, size; like `file`, but starts from zeros
+  bytes = 6,     ///< offset, content
+  zeros = 7,     ///< offset, size
+  done = 8,      ///< metadata
+  other = 9,     ///< name, metadata: a symbolic link, device, pipe or socket
+  alias = 10,    ///< a hard link: name, path of the file's first name
   gone = 11,     ///< name
 };
 

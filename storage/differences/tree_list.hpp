@@ -2,16 +2,16 @@
 #include "schemas/basic/result.hpp"
 #include "storage/differences/file_facts.hpp"
 
-/// What trees of files hold somewhere, in a few thousandths of their size: who has their list sends
-/// only what differs.
+/// A list of the contents of directory trees, a few thousandths of their size. A sender that has
+/// the receiver's list sends only the differences.
 namespace muster::storage {
 
-/// Folders in folders: each takes a descriptor while it is worked on.
+/// The deepest nesting of directories. Each level holds a descriptor while it is processed.
 inline constexpr std::size_t folder_depth_max = 400;
 
-/// A file that has the same as when it was read need not be read again.
+/// Identifies a version of a file. A file whose stamp is unchanged need not be read again.
 struct file_stamp {
-  std::uint64_t inode = 0;  ///< 0: it may have changed, and not show it
+  std::uint64_t inode = 0;  ///< 0: the file may have changed without showing it
   std::uint64_t changed_ns = 0;
   bool operator==(const file_stamp&) const = default;
 };
@@ -25,31 +25,32 @@ struct listed_block {
 struct listed_file {
   file_facts facts{};
   file_stamp stamp{};
-  /// Of a file with several names: the path of the first. Only that one has facts and blocks.
+  /// For a hard-linked file: the path of its first name. Only that entry has metadata and blocks.
   std::string first_name{};
   std::uint64_t block_bytes = 0;
   std::vector<listed_block> blocks{};  ///< in order; all others are zeros
   std::map<std::string, listed_file> within{};
-  bool is_final = false;  ///< a tree that never changes, and is there whole: nothing else is listed
+  bool is_final = false;  ///< an immutable, complete tree, whose contents are not listed
 };
 
 struct tree_list {
-  std::string mark;        ///< names this state of the trees
-  std::string about;       ///< whatever its keeper notes
-  std::uint64_t seed = 0;  ///< of digests, so that nobody can choose two blocks that have the same
+  std::string mark;        ///< identifies this state of the trees
+  std::string about;       ///< free text for the list's user
+  std::uint64_t seed = 0;  ///< digest seed, which prevents chosen block collisions
   std::map<std::string, listed_file> trees;
 };
 
-/// Of nothing, with a mark and a seed of its own.
+/// Returns an empty list with a new mark and seed.
 tree_list new_list();
 std::string new_mark();
 
 enum class list_for : unsigned char { this_server, another };
 bool write_list(const byte_sink& to, const tree_list& list, list_for whom);
-/// Stamps count only until the server starts anew: a power cut may take content, and leave times.
+/// Reads a list. Its stamps are valid only until the host reboots, because a power failure may lose
+/// content but keep timestamps.
 /// @errors errc::not_found, errc::corrupt
 result<tree_list> load_list(const std::string& path);
-/// Empty: there is none.
+/// Returns the mark of a stored list; empty if there is none.
 std::string mark_of_list(const std::string& path);
 
 }  // namespace muster::storage

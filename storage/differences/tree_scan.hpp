@@ -1,35 +1,35 @@
 #pragma once
 #include "storage/differences/tree_list.hpp"
 
-/// One pass over a tree that may be in use: what differs from its list. Times say which files to
-/// read, digests which of their blocks to tell.
+/// Scans a tree that may be in use for differences from its list. Timestamps select the files to
+/// read, and digests select the blocks to report.
 namespace muster::storage {
 
 struct tree_place {
-  std::string name;  ///< in the list
+  std::string name;  ///< the tree's name in the list
   std::string folder;
-  bool is_final = false;  ///< nothing ever changes in it
+  bool is_final = false;  ///< the tree is immutable
 };
 
 struct scan_wish {
-  frame_writer* to = nullptr;  ///< gets the steps; null: it is only listed
+  frame_writer* to = nullptr;  ///< receives the steps; null: only the list is updated
   std::uint64_t seed = 0;
-  /// Called often; its failure is that of the pass.
+  /// Called frequently. A failure aborts the scan.
   std::function<status()> goes_on = [] { return ok(); };
-  /// Somebody waits for its end: nothing is written back first, and what is read is read again by
-  /// the next pass.
+  /// Whether the scan must be quick. Dirty pages are then not written back first, and the next scan
+  /// reads the same files again.
   bool is_hurried = false;
-  /// True: the blocks of this file are told later, at this place among the steps.
+  /// Returns true to defer a file's blocks, which are later inserted at this position in the steps.
   std::function<bool(int fd, listed_file&)> put_off{};
 };
 
-/// Brings `listed` up to date. Gives whether anything had to be read. @errors errc::refused; the
-/// list is of no use then
+/// Updates `listed`, and returns whether anything had to be read.
+/// @errors errc::refused; the list is then invalid
 result<bool> scan_tree(const tree_place& tree, listed_file& listed, const scan_wish& how);
-/// The blocks of a file that were put off.
+/// Scans the blocks of a file that `put_off` has deferred.
 status scan_blocks(int fd, listed_file& listed, const scan_wish& how);
 
-/// What a pass would read now, judged by names and times.
+/// An estimate of what a scan would read now, based on names and timestamps.
 struct unread {
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;

@@ -5,7 +5,7 @@
 
 namespace muster::storage {
 
-/// Blocks until all of it is written; false: errno says why not.
+/// Writes all bytes, blocking if necessary. Returns false and sets errno on failure.
 inline bool write_all(int fd, std::string_view bytes) {
   while (!bytes.empty()) {
     const auto n = ::write(fd, bytes.data(), bytes.size());

@@ -2,11 +2,12 @@
 #include <cstdint>
 #include <string>
 
-/// Seconds that go on while this machine runs, whatever its clock is set to. They began at its time
-/// of then; DIR/running-clock keeps them over a reboot. Any process may ask.
+/// A clock in seconds that advances while this host runs, independent of the wall clock. It starts
+/// at the wall time of its first use, and DIR/running-clock keeps it across reboots. Any process
+/// may read it.
 namespace muster::storage {
 
-constexpr std::uint64_t running_since_s = 1'577'836'800;  ///< 2020: they are never fewer
+constexpr std::uint64_t running_since_s = 1'577'836'800;  ///< 2020: the clock's minimum value
 std::uint64_t running_s(const std::string& data_dir);
 
 }  // namespace muster::storage

@@ -5,26 +5,26 @@
 #include <string>
 #include <vector>
 
-/// A server can begin anew with records that know nothing of what lies on its disks: after a
-/// restore, a recovery, a reset, a join. Each time it begins another life, DIR/set-back says which.
-/// What was begun in an earlier one, or came from elsewhere, may be wanted although no record says
-/// so: it stays.
+/// After a restore, recovery, reset or join, a server's cluster state may not know the files on its
+/// disks. Each such event starts a new "life", whose id is in DIR/set-back. Files from an earlier
+/// life or from elsewhere may be needed although they have no record, so they are kept.
 namespace muster::storage {
 
-/// Another life begins.
+/// Starts a new life.
 status note_set_back(const std::string& data_dir);
-/// Empty: the first one, or nobody wants to know any more.
+/// Returns the id of the current life; empty for the first life, or if the id was discarded.
 std::string life_of(const std::string& data_dir);
 
-/// DIR/begun/NAME says that this server has begun the folder NAME of an instance or a volume, or
-/// has had it with a record; it is there until the folder is thrown away. Nothing in a folder could
-/// say so: a copy that is brought back holds the same.
+/// DIR/begun/NAME records that this server created the directory NAME of an instance or volume, or
+/// had a record for it. The file exists until the directory is discarded. It is stored outside the
+/// directory, because a restored copy would have the same content.
 struct beginning {
   std::string life;
-  std::string birth;                  ///< as it also stands in the folder
-  std::string arrival{};              ///< a word of whoever has sent it, and is about to record it
-  std::vector<std::string> spared{};  ///< what lies in it without a record, and stays
-  /// Uuid under which its record names another member's files: until that one has them, these stay.
+  std::string birth;                  ///< a token that is also stored in the directory
+  std::string arrival{};              ///< a token of the sender, who is about to write the record
+  std::vector<std::string> spared{};  ///< contents that have no record but are kept
+  /// The UUID under which the record names another member's copy. The local files are kept until
+  /// that member has the copy.
   std::string moved_to{};
   bool operator==(const beginning&) const = default;
 };
@@ -32,20 +32,23 @@ std::optional<beginning> load_beginning(const std::string& data_dir, const std::
 status store_beginning(const std::string& data_dir, const std::string& folder,
                        const beginning& what);
 
-/// Begins it in this life. Gives what is to stand in the folder.
+/// Records that the directory is created in this life. Returns the token to store in it.
 std::string birth_of(const std::string& data_dir, const std::string& folder);
-/// Whether this server has begun the folder in this life. @param birth what stands in it
+/// Returns whether this server created the directory in this life.
+/// @param birth the token stored in the directory
 bool is_born_here(const std::string& data_dir, const std::string& folder, const std::string& birth);
-/// It is thrown away, or may have to stay: should it be there again, nobody throws it away.
+/// Removes the entry of a directory that is discarded or may have to be kept. Without an entry, the
+/// directory is never deleted automatically, even if it reappears.
 void forget_beginning(const std::string& data_dir, const std::string& folder);
-/// Of folders of a version that noted none: those that it would have thrown away without a record.
-/// Only the first call does something.
+/// Creates entries for directories of an earlier version that wrote none: those that it would have
+/// deleted if they had no record. Only the first call has an effect.
 void note_old_beginnings(const std::string& data_dir, const std::vector<std::string>& folders);
 
-/// Whoever has sent it is about to record it. That one may stand still: it is waited for long.
+/// Records that the directory's sender is about to write its record. The sender may stall, so the
+/// directory is kept for a long time.
 status note_arrival(const std::string& data_dir, const std::string& folder);
 
-/// Of an image, which can be had again: whether it was there before this life.
+/// Returns whether an image file, which can be fetched again, existed before this life.
 bool is_spared(const std::string& data_dir, const std::string& file);
 
 }  // namespace muster::storage

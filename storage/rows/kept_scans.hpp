@@ -7,22 +7,23 @@
 
 namespace muster::storage {
 
-/// All that lies behind a prefix of keys, where that is little. Members look at the same small
-/// tables many times a second, and a seek costs more than their rows. For one moment of the disk,
-/// which never changes. Thread-safe.
+/// Caches the results of small prefix scans. Members read the same small tables many times a
+/// second, and a seek costs more than their rows. Valid for one immutable snapshot of the database.
+/// Thread-safe.
 template <class Item>
 class kept_scans {
 public:
   using items = std::vector<Item>;
   static constexpr std::size_t bytes_of_one_max = 512U << 10;
 
-  /// Null: not kept.
+  /// Returns the cached items, or null.
   [[nodiscard]] std::shared_ptr<const items> find(const std::string& prefix) const {
     const std::lock_guard guard(lock_);
     const auto at = all_.find(prefix);
     return at == all_.end() ? nullptr : at->second;
   }
-  /// @param bytes of the items as stored
+  /// Caches the items if they fit.
+  /// @param bytes the stored size of the items
   void keep(const std::string& prefix, items whole, std::size_t bytes) {
     const std::lock_guard guard(lock_);
     if (bytes > bytes_of_one_max || bytes_ + bytes > bytes_max) return;

@@ -10,14 +10,17 @@ class bridge_link {
 public:
   bridge_link(std::string data_dir, std::string name);
 
-  /// No value if there is no such interface. @errors errc::refused: it is somebody else's
+  /// Returns the bridge, or nothing if there is no such interface.
+  /// @errors errc::refused: the interface does not belong to this member
   [[nodiscard]] result<std::optional<host_net::link>> find() const;
-  /// @param missing gets what had to be created
+  /// Creates or updates the bridge.
+  /// @param missing receives what had to be created
   status reconcile(const network_task& task, std::string& missing) const;
-  /// The bridge keeps its ports and addresses. After a failure it has its former name.
+  /// Renames the bridge, which keeps its ports and addresses. After a failure it has its former
+  /// name.
   status rename_to(const bridge_link& next) const;
   status remove() const;
-  /// The addresses that muster has added to the bridge, or is about to add.
+  /// Returns the addresses that muster has added to the bridge, or is about to add.
   [[nodiscard]] std::set<net::prefix> own_addresses() const;
 
 private:

@@ -31,8 +31,8 @@ private:
   host_net::daemon_program program_;
 };
 
-/// The leases on this member: the gateway's addresses, the reserved ones, then those that dnsmasq
-/// has given out.
+/// Returns the leases on this member: the gateway's addresses, the reserved ones, then those that
+/// dnsmasq has given out.
 std::vector<lease> leases_on(const std::string& data_dir, const network& row);
 
 }  // namespace muster::networks

@@ -7,7 +7,8 @@
 /// host's end of the uplink passes its queries on.
 namespace muster::networks {
 
-/// Whether the host's resolver is on the loopback interface, and its upstream servers are unknown.
+/// Returns whether the host's resolver is on the loopback interface and its upstream servers are
+/// unknown.
 bool needs_dns_relay();
 
 class dns_relay {

@@ -1,15 +1,15 @@
 #pragma once
 #include "schemas/basic/result.hpp"
 
-/// Kernel settings that count for the whole host, and the mark of this member's interfaces.
+/// Kernel settings that apply to the whole host, and the mark of this member's interfaces.
 namespace muster::networks {
 
-/// The alias of the bridges and uplinks of this member. Several members can share a host.
+/// Returns the alias of this member's bridges and uplinks. Several members can share a host.
 std::string interface_mark(const std::string& data_dir);
 
 status enable_ipv4_forwarding();
-/// The kernel forwards IPv6 for the whole host or not at all. Interfaces that accepted router
-/// advertisements keep doing so.
+/// Enables IPv6 forwarding, which the kernel supports only for the whole host. Interfaces that
+/// accepted router advertisements keep doing so.
 status enable_ipv6_forwarding();
 bool forwards_ipv6();
 /// Makes it possible to pass bridged packets to the firewall, without doing so for other bridges.

@@ -4,8 +4,8 @@
 
 #include <memory>
 
-/// The types of networks: a file each in this directory, and a row each in network_drivers.cpp.
-/// What the log and instances have to know about a type is in schemas/network_kinds.hpp.
+/// The network types. Each has a file in this directory and a row in network_drivers.cpp. What the
+/// Raft log and instances need to know about a type is in schemas/network_kinds.hpp.
 namespace muster::networks {
 
 class wireguard;

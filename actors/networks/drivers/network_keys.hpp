@@ -35,7 +35,7 @@ constexpr value_kind dhcp_routes{"string", parses<net::parse_dhcp_routes>};
 constexpr value_kind lease_time{"string", parses<net::lease_time::parse>};
 constexpr value_kind dns_name{"string", parses<net::dns_name::parse>};
 constexpr value_kind dns_names{"string", parses<net::parse_dns_names>};
-constexpr value_kind object_names = dns_names;  ///< of ACLs or zones
+constexpr value_kind object_names = dns_names;  ///< names of ACLs or zones
 constexpr value_kind interface_name{"string", parses<net::interface_name::parse>};
 constexpr value_kind interface_names{"string", parses<net::parse_interface_names>};
 constexpr value_kind verdict{"string", is_verdict};
@@ -43,7 +43,7 @@ constexpr value_kind vlan{"integer", is_vlan};
 
 }  // namespace network_values
 
-/// The keys for ACLs, isolation and zones, which both types have.
+/// Returns the keys for ACLs, isolation and zones, which both network types have.
 std::vector<config_key> common_network_keys();
 /// Replaces "auto" by a subnet that no network and no member uses, and turns on NAT for it.
 void choose_subnets(const state_view& state, string_map& config, const keeper::any_number& random);

@@ -13,19 +13,21 @@ struct overlay_router {
   host_net::netns space;
 };
 
-/// Forwarding, and the interface "gw0" with the gateway's addresses.
+/// Enables forwarding and sets up the interface "gw0" with the gateway's addresses.
 status reconcile_gateway(const overlay_router& router);
-/// The veth pair "out0" to the host, with its addresses. Without an uplink, the pair is deleted.
+/// Sets up the veth pair "out0" to the host, with its addresses. Deletes the pair if the network
+/// has no uplink.
 status reconcile_uplink(const overlay_router& router);
-/// The host's routes into the uplink. A route that muster did not add is never replaced.
+/// Sets up the host's routes into the uplink. A route that muster did not add is never replaced.
 status reconcile_host_routes(const overlay_router& router);
-/// The VXLAN interface "tun0" and the entries for the other members. It is deleted if there is no
-/// other member. @param carrier where the tunnel's packets travel: the host, or WireGuard's
-/// namespace
+/// Sets up the VXLAN interface "tun0" and the entries for the other members. Deletes the interface
+/// if there is no other member.
+/// @param carrier the namespace that carries the tunnel's packets: the host's, or WireGuard's
 status reconcile_tunnel(const overlay_router& router, const host_net::netns& carrier);
 /// Deletes the tunnel unless it is encrypted.
 status remove_plain_tunnel(const overlay_router& router);
-/// @param applied the routes of the last call; it is updated
+/// Updates the router's routes.
+/// @param applied the routes of the last call; updated by this call
 status reconcile_routes(const overlay_router& router, std::set<host_net::route>& applied);
 
 /// Adds the commands that give the interface exactly these addresses, apart from those that the

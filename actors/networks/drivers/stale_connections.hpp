@@ -9,7 +9,8 @@ namespace muster::networks {
 /// listen port exists, so that a backend can finish its requests.
 class stale_connections {
 public:
-  /// Call it after the model's rules were loaded. Cheap unless a translation has changed.
+  /// Deletes the stale entries. Call it after the model's rules were loaded. Cheap unless a
+  /// translation has changed.
   /// @param where an overlay's router, or the host for a bridge
   status forget(const host_net::netns& where, const network_model& model);
 

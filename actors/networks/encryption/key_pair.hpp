@@ -5,13 +5,14 @@
 
 namespace muster::networks {
 
-/// In Base64, as WireGuard takes them.
+/// A WireGuard private key (`secret`) and public key (`shown`), in Base64.
 struct key_pair {
   std::string secret;
   std::string shown;
 };
-/// Of this server in a cluster. It follows from the key by which the server is a member, so there
-/// is no second secret to keep or to lose. @errors errc::refused
+/// Returns this server's key pair for a cluster. It is derived from the server's member key, so
+/// there is no second secret to store or lose.
+/// @errors errc::refused
 result<key_pair> key_pair_of(const std::string& data_dir, const std::string& cluster);
 
 }  // namespace muster::networks

@@ -14,7 +14,8 @@ class wireguard {
 public:
   explicit wireguard(std::string data_dir);
   [[nodiscard]] host_net::netns space() const { return host_net::netns(directory_ + "/space"); }
-  /// Cheap if nothing has changed. @errors errc::refused
+  /// Creates or updates the namespace and its interface. Cheap if nothing has changed.
+  /// @errors errc::refused
   status open(const std::string& cluster, const network_model& model);
   /// Removes the namespace, also that of an earlier run, unless `is_needed` returns true.
   status close(const std::function<bool()>& is_needed);
@@ -26,9 +27,9 @@ private:
   std::mutex lock_;
   std::string data_dir_;
   std::string directory_;
-  std::string name_;  ///< of the interface; several members can share a host
+  std::string name_;  ///< interface name; several members can share a host
   std::string configured_;
-  log_index configured_at_{};  ///< of the records
+  log_index configured_at_{};  ///< log index of the configured state
 };
 
 }  // namespace muster::networks

@@ -5,7 +5,7 @@
 namespace muster::networks {
 
 bool is_encrypted(const network& row);
-/// The input of `wg syncconf`, with all other members that have reported their keys.
+/// Returns the input of `wg syncconf`, with all other members that have reported their keys.
 /// @param networks all networks: a member reports its key with each encrypted one
 std::string wireguard_text(const std::vector<network>& networks,
                            const std::vector<state::member_host>& hosts,

@@ -3,34 +3,34 @@
 
 #include <chrono>
 
-/// Which backends of load balancers are looked at, and what their answers come to. Pure.
+/// Selects the load balancer backends to health-check, and evaluates the results. Pure.
 namespace muster::networks {
 
 enum class backend_health : unsigned char { unknown, online, offline };
 
-/// A port of a backend.
+/// The health check of one backend port.
 struct backend_check {
   std::string protocol;  ///< tcp or udp
   std::string address;
   unsigned port = 0;
   std::chrono::milliseconds every{10'000};
   std::chrono::milliseconds patience{30'000};
-  unsigned successes = 3;  ///< one after the other, until it is online
-  unsigned failures = 3;   ///< the same, until it is offline
-  /// Of replicas of an application: the port that leads to them. One of them is left out until it
-  /// has answered, as long as another one does.
+  unsigned successes = 3;  ///< consecutive successes until the backend is online
+  unsigned failures = 3;   ///< consecutive failures until the backend is offline
+  /// For an application's replicas: the port that leads to them. A replica is left out until it has
+  /// answered, provided that another replica answers.
   std::string among{};
   bool operator==(const backend_check&) const = default;
 };
-/// "tcp 10.7.0.5:80"
+/// Formats the check's target, such as "tcp 10.7.0.5:80".
 std::string text_of(const backend_check& c);
 
-/// Whether the load balancer has `healthcheck`, or an application as a backend.
+/// Returns whether the load balancer has `healthcheck`, or an application as a backend.
 bool is_health_checked(const load_balancer& balancer);
-/// Of load balancers with `healthcheck` or with applications, each once.
+/// Returns the distinct checks of all load balancers with `healthcheck` or with applications.
 std::vector<backend_check> checks_of(const state_view& s, const network& n);
 
-/// Answers one after the other.
+/// The consecutive results of one check, and the resulting health.
 struct backend_streak {
   unsigned good = 0;
   unsigned bad = 0;

@@ -12,21 +12,22 @@
 
 namespace muster::networks {
 
-/// Asks backends of load balancers whether they answer, from the routers of their networks. It has
-/// a thread of its own while there are any.
+/// Health-checks load balancer backends from the routers of their networks. Runs a thread while
+/// there are backends to check.
 class health_watch {
 public:
-  /// @param file what was found, for whoever shows it: see `health_in`
-  /// @param on_news called on its thread; must not block
+  /// @param file stores the results for display: see `health_in`
+  /// @param on_news called on the checking thread; must not block
   health_watch(std::string file, std::function<void()> on_news)
       : file_(std::move(file)), on_news_(std::move(on_news)) {}
   health_watch(const health_watch&) = delete;
   health_watch& operator=(const health_watch&) = delete;
   ~health_watch();
 
-  /// What is looked at from now on. @param all by the files by which routers are entered
+  /// Replaces the set of checks.
+  /// @param all the checks, keyed by the namespace file of their router
   void watch(const std::map<std::string, std::vector<backend_check>>& all);
-  /// Those behind a router that are to be left out, as `text_of` has them.
+  /// Returns the backends of a router that must not get traffic, formatted by `text_of`.
   [[nodiscard]] std::set<std::string> left_out(const std::string& router,
                                                const std::vector<backend_check>& among) const;
 
@@ -35,7 +36,7 @@ private:
     backend_check how;
     backend_streak streak{};
     std::chrono::steady_clock::time_point due{};
-    int socket = -1;  ///< a question is on its way
+    int socket = -1;  ///< open while a probe is in flight
   };
   using key = std::pair<std::string, std::string>;  ///< router, text
 
@@ -55,10 +56,9 @@ private:
   std::thread thread_;
 };
 
-/// What a server has found out about backends: by router and text, "online", "offline" or
-/// "unknown".
+/// Reads the stored results: "online", "offline" or "unknown", keyed by router and `text_of`.
 std::map<std::pair<std::string, std::string>, std::string> health_in(const std::string& file);
-/// Where that is written.
+/// Returns the path of the file with the health check results.
 std::string health_file(const std::string& data_dir);
 
 }  // namespace muster::networks

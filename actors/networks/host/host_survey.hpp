@@ -5,14 +5,14 @@
 /// Finds the addresses, routes and ports that the host has without muster.
 namespace muster::networks {
 
-constexpr std::size_t reported_items_max = 512;  ///< of each list
+constexpr std::size_t reported_items_max = 512;  ///< limit for each list
 
-/// The addresses of the host, without those that muster has added.
+/// Returns the addresses of the host, without those that muster has added.
 std::vector<net::prefix> foreign_addresses(const std::string& data_dir, const state_view& s,
                                            const host_links& host, const shared_addresses& shared);
 
-/// The report of this member, without a head. @param resolves_name whether to look up the member's
-/// host name again, which can take seconds
+/// Returns this member's host report, without its `head`.
+/// @param resolves_name whether to look up the member's host name again, which can take seconds
 result<host_report> survey_host(const std::string& data_dir, const acting_member& me,
                                 const host_links& host, const shared_addresses& shared,
                                 bool resolves_name);

@@ -8,14 +8,14 @@
 
 namespace muster::networks {
 
-/// Where instances of this server are found on its networks, also those that do not run: names and
-/// addresses for the DHCP servers, and routes to what lies behind interfaces and bridges. For one
-/// thread.
+/// Maintains the DHCP reservations (names and addresses) and the host routes for this member's
+/// instances, including stopped ones. Not thread-safe.
 class instance_places {
 public:
   explicit instance_places(std::string data_dir) : data_dir_(std::move(data_dir)) {}
-  /// @param is_whole all are looked at; else those that have changed
-  /// @errors errc::refused: the server has another route to one of the ranges
+  /// Updates the reservations and routes.
+  /// @param is_whole check all instances, not only those that have changed
+  /// @errors errc::refused: the host has another route to one of the ranges
   status follow(const acting_member& me, bool is_whole);
 
 private:
@@ -24,10 +24,10 @@ private:
   status reconcile_routes() const;
 
   std::string data_dir_;
-  std::map<net::prefix, std::string> routes_{};  ///< to the interface that each leads to
-  std::set<std::string> links_{};   ///< whose routes with muster's protocol are this member's
-  log_index seen_{};                ///< of the records
-  std::set<std::string> strays_{};  ///< files that nobody wanted at the last look
+  std::map<net::prefix, std::string> routes_{};  ///< interface name by destination
+  std::set<std::string> links_{};   ///< interfaces on which muster's routes belong to this member
+  log_index seen_{};                ///< log index of the last pass
+  std::set<std::string> strays_{};  ///< reservation files that were unused in the last pass
 };
 
 }  // namespace muster::networks

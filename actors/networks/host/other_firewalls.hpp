@@ -18,14 +18,15 @@ struct firewall_openings {
 class other_firewalls {
 public:
   explicit other_firewalls(const std::string& data_dir);
-  /// Costs one netlink request while neither the ruleset nor `wanted` has changed.
+  /// Updates the accept rules. Costs one netlink request while neither the ruleset nor `wanted` has
+  /// changed.
   status reconcile(const firewall_openings& wanted);
 
 private:
   result<std::string> changes_to(const host_net::firewall_chain& chain,
                                  const std::vector<std::string>& matches) const;
 
-  std::string comment_;  ///< begins the comments of this member's rules
+  std::string comment_;  ///< prefix of the comments of this member's rules
   std::string
       legacy_mark_;  ///< a file: an earlier release has added rules with the comment "muster"
   firewall_openings applied_;

@@ -14,11 +14,12 @@ namespace muster::networks {
 class overlay_host {
 public:
   explicit overlay_host(std::string data_dir);
-  /// @param overlays those that this member serves; empty: everything is removed
-  /// @param found gets what is not in force
+  /// Updates the host's rules and shared addresses.
+  /// @param overlays the networks that this member serves; empty: everything is removed
+  /// @param found receives warnings about what is not in force
   void reconcile(const acting_member& me, const std::vector<network>& overlays,
                  const host_links& host, warning_set& found);
-  /// For a member that was removed from its cluster.
+  /// Removes all rules and shared addresses, for a member that was removed from its cluster.
   status remove();
   [[nodiscard]] const shared_addresses& shared() const { return shared_; }
 
@@ -33,7 +34,7 @@ private:
   host_net::maintained_ruleset ruleset_;
   other_firewalls others_;
   shared_addresses shared_;
-  std::vector<network_service> translated_;  ///< what the table leads to the uplinks
+  std::vector<network_service> translated_;  ///< services that the table translates to the uplinks
   std::map<net::address, std::chrono::steady_clock::time_point> held_twice_since_;
 };
 

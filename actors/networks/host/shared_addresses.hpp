@@ -28,11 +28,11 @@ public:
   };
   explicit shared_addresses(const std::string& data_dir);
 
-  /// Returns why this member cannot answer for an address.
+  /// Updates keepalived. Returns the addresses that this member cannot serve, with the reasons.
   std::map<net::address, std::string> reconcile(const task& wanted, const host_links& host);
   /// Stops keepalived and releases all addresses.
   status release();
-  /// Whether keepalived has added this address of the host.
+  /// Returns whether keepalived has added this address of the host.
   [[nodiscard]] bool is_shared(const net::prefix& address) const;
 
 private:
@@ -43,7 +43,7 @@ private:
   std::string pid_file_;
   host_net::daemon_program keepalived_;
   std::set<net::address> configured_;  ///< what keepalived may have added
-  std::string loaded_;                 ///< the configuration that it has read
+  std::string loaded_;                 ///< the configuration that keepalived has read
 };
 
 }  // namespace muster::networks

@@ -10,16 +10,15 @@
 
 namespace muster::networks {
 
-/// A network by which ways are tried.
+/// A network whose router is used to test the tunnels.
 struct tunnel_probe {
   host_net::netns router;
   std::uint64_t mtu = 0;
 };
-/// By whether it is encrypted.
+/// The probes, keyed by whether their network is encrypted.
 using tunnel_probes = std::map<bool, tunnel_probe>;
 
-/// Tries the tunnels to other members, with small packets and with the largest. It has a thread of
-/// its own while it does.
+/// Tests the tunnels to other members with small and with full-size packets, on a separate thread.
 class tunnel_watch {
 public:
   tunnel_watch() = default;
@@ -27,10 +26,10 @@ public:
   tunnel_watch& operator=(const tunnel_watch&) = delete;
   ~tunnel_watch();
 
-  /// Begins to try them, if it is time and the last round is over.
+  /// Starts a test if one is due and the previous test has finished.
   void look(const tunnel_probes& by, const std::vector<state::member_host>& members,
             member_id self);
-  /// What is wrong with the way to each, in words; empty: nothing. Of the last round.
+  /// Returns the problem that the last test found with the tunnel to each member; empty: none.
   [[nodiscard]] std::map<member_id, std::string> found() const;
 
 private:

@@ -7,33 +7,34 @@
 
 namespace muster::networks {
 
-/// Where packets are logged: among the server's own interfaces, or in the router of a network.
+/// A network namespace in which packets are logged: the host's, or a network's router.
 struct log_place {
-  std::string router;  ///< the file by which it is entered; empty: the server's own
-  project_id home;     ///< whose ACLs count there
+  std::string router;  ///< namespace file; empty: the host
+  project_id home;     ///< the project whose ACLs apply there
   auto operator<=>(const log_place&) const = default;
 };
 
-/// Keeps what rules log: a file for each ACL. For one thread; it has one of its own.
+/// Writes the packets that ACL rules log to one file per ACL, from a reader thread. Not
+/// thread-safe.
 class acl_log {
 public:
   explicit acl_log(std::string data_dir) : data_dir_(std::move(data_dir)) {}
   acl_log(const acl_log&) = delete;
   acl_log& operator=(const acl_log&) = delete;
   ~acl_log();
-  /// From now on what is logged there is heard, and nothing else.
+  /// Replaces the set of namespaces whose logged packets are read.
   void listen_in(const std::map<log_place, std::uint64_t>& places);
 
 private:
   void stop();
 
   std::string data_dir_;
-  std::map<log_place, std::uint64_t> places_;  ///< and the inode of the router then
-  int ends_ = -1;                              ///< the thread ends when this is closed
+  std::map<log_place, std::uint64_t> places_;  ///< with the inode of each namespace
+  int ends_ = -1;                              ///< closing this descriptor ends the thread
   std::thread reader_;
 };
 
-/// What this server has logged for an ACL, the oldest first.
+/// Returns this server's log of an ACL, oldest entry first.
 std::string logged_for(const std::string& data_dir, project_id home, const std::string& acl);
 
 }  // namespace muster::networks

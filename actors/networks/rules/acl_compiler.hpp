@@ -13,7 +13,7 @@ enum class direction : unsigned char { egress, ingress };
 
 /// What differs between a bridge and an overlay router.
 struct acl_dialect {
-  std::string suffix;  ///< of all chain and set names
+  std::string suffix;  ///< suffix of all chain and set names
   std::string drop = "drop";
   std::string reject = "reject";
   std::string to_network;  ///< matches packets on their way to a NIC of this network
@@ -28,7 +28,7 @@ struct acl_dialect {
 /// ACLs to all others; they return if no such rule matches. Empty if nothing has an ACL.
 std::string compile_acls(const network_model& model, const acl_dialect& dialect);
 
-/// The statements for a packet that "egress" or "ingress" returns.
+/// Returns the statements for a packet that "egress" or "ingress" returns.
 std::string network_default(const network_model& model, const acl_dialect& dialect,
                             direction which);
 

@@ -12,9 +12,9 @@ enum class bridge_table : unsigned char {
   ports,   ///< "bridge muster_NAME": marks the packets of isolated NICs, drops tagged frames
 };
 
-/// The commands that create the bridge's objects in each table; empty where it has none.
+/// Returns the commands that create the bridge's objects in each table; empty where it has none.
 std::map<bridge_table, std::string> bridge_rules(const network_model& model);
-/// Whether the firewall has to see the packets between two ports of the bridge.
+/// Returns whether the firewall has to see the packets between two ports of the bridge.
 bool has_acls(const network_model& model);
 
 }  // namespace muster::networks

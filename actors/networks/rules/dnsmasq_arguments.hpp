@@ -4,14 +4,14 @@
 /// The arguments and the hosts file of a network's dnsmasq. Pure.
 namespace muster::networks {
 
-/// Empty if the bridge needs no dnsmasq.
+/// Returns the arguments of a bridge's dnsmasq; empty if the bridge needs none.
 std::vector<std::string> bridge_dnsmasq_arguments(const net::interface_name& bridge,
                                                   const net::network_config& config);
 std::vector<std::string> router_dnsmasq_arguments(const net::network_config& config);
-/// The names of an overlay network's gateway and instances, in the format of /etc/hosts.
+/// Returns the names of an overlay network's gateway and instances, in the format of /etc/hosts.
 std::string overlay_names(const network_model& model);
 
-/// What a packet of 1500 bytes has room for, inside a tunnel over IPv4 or IPv6.
+/// The payload that fits into a 1500-byte tunnel packet over IPv4 or IPv6.
 constexpr unsigned default_overlay_mtu = 1430;
 
 }  // namespace muster::networks

@@ -9,12 +9,13 @@ struct host_model {
   std::vector<state::member_host> hosts;
   /// Forwards and load balancers at a member's own address: they take only their ports.
   std::vector<network_service> on_members;
-  /// Those at other addresses: nothing of their traffic reaches the host's own services.
+  /// Forwards and load balancers at other addresses. Their traffic never reaches the host's
+  /// services.
   std::vector<network_service> on_shared_addresses;
 };
 
-/// Chains that admit only members to the tunnel port, lead listen addresses to the uplinks, and
-/// masquerade what leaves by an uplink.
+/// Returns chains that admit only members to the tunnel port, lead listen addresses to the uplinks,
+/// and masquerade traffic that leaves by an uplink.
 std::string host_chains(const host_model& model);
 
 }  // namespace muster::networks

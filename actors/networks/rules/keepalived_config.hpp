@@ -10,16 +10,17 @@ namespace muster::networks {
 struct vrrp_instance {
   net::interface_name interface;
   net::address source;              ///< this member's address on the link
-  std::vector<net::address> peers;  ///< of the other candidates; empty: multicast
+  std::vector<net::address> peers;  ///< addresses of the other candidates; empty: multicast
   std::vector<net::address> addresses;
   /// IPv6 addresses that follow an IPv4 instance, as members of an earlier release expect.
   std::vector<net::address> followers{};
 };
 
-/// @param rank of this member among the candidates: the first takes an address that nobody has
+/// Returns keepalived's configuration.
+/// @param rank this member's rank among the candidates; the first takes an unassigned address
 std::string keepalived_config(const std::vector<vrrp_instance>& instances, unsigned router_id,
                               std::size_t rank);
-/// The shared addresses in such a configuration, also in one of an earlier release.
+/// Returns the shared addresses in a keepalived configuration, also in one of an earlier release.
 std::vector<net::address> addresses_in_config(const std::string& text);
 
 }  // namespace muster::networks

@@ -40,10 +40,10 @@ struct network_port {
   /// earlier release started uses it.
   std::optional<net::address> derived_address;
   std::vector<net::prefix> routes;           ///< further subnets that lead to the NIC
-  std::vector<net::prefix> external_routes;  ///< those of them that the host routes, too
+  std::vector<net::prefix> external_routes;  ///< the subnets in `routes` that the host also routes
   acl_policy policy;
 
-  /// The addresses and the routes.
+  /// Returns the NIC's addresses and routes.
   [[nodiscard]] std::vector<net::range> ranges() const;
 };
 
@@ -65,9 +65,10 @@ struct network_model {
   network row;
   net::network_config config;
   member_id self;
-  log_index applied;  ///< of the records
+  log_index applied;  ///< log index from which the model was built
   std::vector<state::member_host> hosts;
-  std::vector<network> encrypted_networks;  ///< if this network is one: they have the members' keys
+  /// if this network is encrypted; they hold the members' keys
+  std::vector<network> encrypted_networks;
   std::vector<network_port> ports;
   acl_policy policy;
   /// The ACLs that the policies name. One without a value is missing or does not parse.
@@ -78,9 +79,10 @@ struct network_model {
   /// The name of each application on an overlay network, with each address that serves it.
   std::vector<std::pair<net::dns_name, net::address>> application_names;
   state::isolation isolated = state::isolation::nobody;
-  /// The host ends of this member's isolated NICs.
+  /// The host-side interfaces of this member's isolated NICs.
   std::set<std::string> isolated_interfaces;
-  /// Whether some of them belong to NICs that have left the records but are still plugged in.
+  /// Whether some isolated interfaces belong to NICs that have left the records but are still
+  /// plugged in.
   bool has_removed_nics = false;
   protected_addresses protect;
   /// Members of an earlier release do not check what arrives through the tunnel.

@@ -18,27 +18,28 @@ struct uplink {
     return family == 4 ? router4 : router6;
   }
 };
-/// The data directory shifts all slots alike, so that members that share a host rarely collide.
+/// Returns the uplink of an overlay network. The data directory shifts all slots by the same
+/// offset, so that members that share a host rarely collide.
 uplink uplink_of(const std::string& data_dir, const network& overlay);
-/// The subnet of all uplink addresses of a family.
+/// Returns the subnet of all uplink addresses of a family.
 net::prefix uplink_subnet(int family);
 
-/// The address that stands for a forward or load balancer between the host and the router.
+/// Returns the address that stands for a forward or load balancer between the host and the router.
 net::address inner_address(const object& published, int family);
 net::prefix inner_subnet(int family);
 
-/// The MAC address of a member's end of the tunnels.
+/// Returns the MAC address of a member's end of the tunnels.
 net::mac_address tunnel_mac(member_id of);
-/// The address of a member's router in the tunnels, the same for all networks.
+/// Returns the address of a member's router in the tunnels, which is the same for all networks.
 net::address hop_address(member_id of, int family);
 net::prefix hop_subnet4();
-/// The id of the kernel's next hop object for a member.
+/// Returns the id of the kernel's next hop object for a member.
 unsigned next_hop_id(member_id of, int family);
-/// The connection mark, and the routing table, by which replies return through a member.
+/// Return the connection mark and the routing table that route replies back through a member.
 unsigned return_mark(member_id of);
 unsigned return_table(member_id of);
 constexpr unsigned return_mark_mask = 0xffff0000;
-/// The address of a member inside WireGuard.
+/// Returns the address of a member inside WireGuard.
 net::address wireguard_address(member_id of);
 
 /// The host's DNS relay listens at this port of an uplink: see drivers/dns_relay.hpp.

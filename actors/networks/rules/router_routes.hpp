@@ -3,7 +3,8 @@
 #include "actors/networks/rules/network_model.hpp"
 #include "actors/networks/rules/overlay_addresses.hpp"
 
-/// The routes of an overlay network's router, and how to get there from the kernel's. Pure.
+/// Computes the routes of an overlay network's router, and their differences from the kernel's.
+/// Pure.
 namespace muster::networks {
 
 constexpr unsigned route_protocol = 186;  ///< marks the routes that muster adds
@@ -14,10 +15,10 @@ struct router_links {
   unsigned tunnel = 0;
 };
 
-/// The members that this member has a tunnel to.
+/// Returns the members that this member has a tunnel to.
 std::vector<const state::member_host*> tunnel_peers(const network_model& model);
 
-/// All routes but those to the NICs of this member, which are added with their interfaces.
+/// Returns all routes except those to this member's NICs, which are added with their interfaces.
 std::vector<host_net::route> router_routes(const network_model& model, const uplink& link,
                                            const router_links& indexes, bool has_ipv6);
 

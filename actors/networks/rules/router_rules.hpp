@@ -8,7 +8,7 @@
 /// allowed it, so that changed rules also apply to open connections.
 namespace muster::networks {
 
-/// The commands that create the table "inet muster".
+/// Returns the commands that create the table "inet muster".
 std::string router_rules(const network_model& model);
 
 }  // namespace muster::networks

@@ -4,9 +4,9 @@
 
 namespace muster::networks {
 
-/// Who is in a zone by the networks that name it: instances of its projects, and gateways. On
-/// bridges, where each member has addresses of its own, those that are fixed, and what the DHCP
-/// server of this member has given out.
+/// Returns the hosts of a zone: the gateways and the instances of the zone's projects, on the
+/// networks that name the zone. On bridges, where each member assigns addresses itself, only static
+/// addresses and this member's DHCP leases are included.
 std::vector<zone_host> hosts_in(const acting_member& me, const network_zone& z,
                                 const std::string& data_dir);
 

@@ -18,7 +18,7 @@ public:
   /// Brings the zone files and nsd in line with the records, and restarts an nsd that has ended.
   /// @errors errc::bad_request, errc::refused: problems of the server, not of a single zone
   status follow(const acting_member& me);
-  /// The zones that the last `follow` could not serve completely, and why.
+  /// Returns the zones that the last `follow` could not serve completely, with the reasons.
   [[nodiscard]] const std::map<row_key, std::string>& unreadable() const { return unreadable_; }
   /// Ends nsd, also one that an earlier process started, and removes its files.
   void stop();
@@ -35,7 +35,7 @@ private:
   struct zone_state {
     zone_input wanted{};
     std::optional<zone_input> written{};  ///< none: the file must be generated
-    std::string problem{};                ///< with the file
+    std::string problem{};                ///< the problem with the zone file, if any
     bool has_file = false;
     std::string checked_clauses{};
   };

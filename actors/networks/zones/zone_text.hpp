@@ -13,7 +13,7 @@ struct zone_host {
   auto operator<=>(const zone_host&) const = default;
 };
 
-/// Whether the zone maps addresses to names.
+/// Returns whether the zone maps addresses to names.
 bool is_reverse(const network_zone& z);
 
 struct zone_body {

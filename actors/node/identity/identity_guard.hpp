@@ -26,8 +26,7 @@ public:
   result<storage::identity> begin_run();
   void stop();
 
-  // --- this server
-  /// Returns why this server must not act as its member, with what to do.
+  // Returns why this server must not act as its member, and what to do about it.
   [[nodiscard]] std::optional<failure> exclusion() const;
   [[nodiscard]] bool is_excluded() const { return is_excluded_; }
   /// Excludes this server until it is reset or recovers the cluster. Does not block.
@@ -46,16 +45,16 @@ public:
                                             const tls::http_options& options);
   [[nodiscard]] std::string claim_for(member_id receiver) const;
 
-  // --- other servers
-  /// Decides whether the sender of a claim may act as the member `who`. Blocks.
-  /// @param new_address the address that it asks to be recorded at, if it does
-  /// @errors errc::conflict: never, and a warning says so; errc::busy, errc::unavailable: not now
+  // Decides whether another server, the sender of a claim, may act as the member `who`. Blocks.
+  // @param new_address the address that the sender asks to have recorded, if any
+  // @errors errc::conflict: rejected permanently, with a warning; errc::busy, errc::unavailable:
+  // try again later
   status admit(member_id who, const std::string& header, const std::string& new_address = {});
   /// Leader: resolves the warnings about servers that have stopped making their claims.
   void resolve_old_warnings(const state_view& view) const;
 
 private:
-  /// Who answers with a member's certificate at its recorded address.
+  /// The server that answers with a member's certificate at its recorded address.
   struct address_holder {
     enum class kind : std::uint8_t { nobody, unknown, server };
     kind found = kind::nobody;

@@ -7,7 +7,7 @@ namespace muster::node {
 
 /// The request header with a `member_claim`. Older builds send none.
 inline constexpr const char* claim_header = "x-muster-claim";
-/// The response header that says that the claim was rejected for good. The body has the reason.
+/// The response header that marks a claim as permanently rejected. The body has the reason.
 inline constexpr const char* excluded_header = "x-muster-excluded";
 
 /// What a server says about itself when it asks for a link or announces its address. The

@@ -22,7 +22,8 @@ public:
   gzip_reader(const gzip_reader&) = delete;
   gzip_reader& operator=(const gzip_reader&) = delete;
 
-  /// Valid until the next call; empty at the end. @errors errc::bad_request: it is damaged or cut
+  /// Returns the next decompressed bytes, which stay valid until the next call. Empty at the end.
+  /// @errors errc::bad_request: the data is damaged or truncated
   result<std::string_view> next();
 
 private:

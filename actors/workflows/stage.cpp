@@ -15,7 +15,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// Between the making of a stage and its lock nobody takes it for left over.
+/// Keeps cleanup from treating a directory as left over between its creation and its lock.
 std::mutex& making_stages() {
   static std::mutex one;
   return one;
@@ -25,7 +25,7 @@ std::string stages_of(const std::string& data_dir, const std::string& pool) {
   return data_dir + (pool == "default" ? "" : "/storage-pools/" + pool) + "/stages";
 }
 
-/// A pool that is deleted finds nothing of it.
+/// Deletes a temporary directory at once, so that nothing remains when the pool is deleted.
 void drop_stage(const std::string& data_dir, const std::filesystem::path& folder) {
   const auto stages = folder.parent_path();
   (void)instances::remove_at_once(data_dir, stages.parent_path() / "trash", folder).ok();

@@ -8,8 +8,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Addresses that a copy does not share with its source are not shared by its snapshots either:
-/// else none could be restored while the source is there.
+/// Gives the copy's snapshots the same separation from the source's addresses as the copy has.
+/// Otherwise no snapshot could be restored while the source exists.
 void part_addresses(const instance& from, const instance& to, device_map& then) {
   for (auto& [name, device] : then) {
     const auto theirs = from.devices.find(name);
@@ -33,7 +33,7 @@ void part_addresses(const instance& from, const instance& to, device_map& then) 
 status copy_instance(const context& ctx, const caller& by, const instance& i,
                      const copy_source& from, const member& to, bool start) {
   std::vector<object> kept;
-  auto folders = std::make_shared<instances::backup_wish>();  // of the source, and what they become
+  auto folders = std::make_shared<instances::backup_wish>();  // source → destination
   for (auto one : from.kept) {
     const auto old = instances::snapshot_tree(one);
     one.head = head_of_copy(one);
@@ -43,7 +43,7 @@ status copy_instance(const context& ctx, const caller& by, const instance& i,
     folders->snapshots.emplace_back(old, instances::snapshot_tree(one));
     kept.emplace_back(std::move(one));
   }
-  // Last: when it is there, all is.
+  // The instance's own directory comes last, so its presence means that the copy is complete.
   folders->snapshots.emplace_back(from.at ? instances::snapshot_tree(*from.at) : "", i.tree);
   return create_with_files(ctx, by, i, kept, {std::move(folders), from.of}, to, start);
 }

@@ -80,8 +80,9 @@ status create_with_files(const context& ctx, const caller& by, instance i,
     return ctx.order(by, key_of(i), orders::start{});
   if (done || done.error().code == errc::unknown_outcome) return done;
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
-  if (now && now->owner != i.owner) return done;  // it is there, and only does not start
-  // Without its record here it is somebody else's: in another project, or deleted with its files.
+  if (now && now->owner != i.owner) return done;  // it has moved, and only the start failed
+  // If the record is not here, the files are not ours to delete: the instance is in another
+  // project, or was deleted with its files.
   if (!ctx.submit(by.for_rollback(), erase_object{key_of(i), {}})) return done;
   (void)ctx.order(by, key_of(i), orders::remove{i}).ok();
   return done;
@@ -105,9 +106,9 @@ status check_deletion(const context& ctx, const state_view& s, const instance& i
 }
 
 status delete_instance(const context& ctx, const caller& by, const instance& i) {
-  if (i.wanted != power::stopped)  // it was to be started again
+  if (i.wanted != power::stopped)  // it was to be restarted
     if (auto given_up = ctx.order(by, key_of(i), orders::stop{true, 0}); !given_up) return given_up;
-  log_index noted;  // with its snapshots: `muster undelete` finds it by that
+  log_index noted;  // recorded with its snapshots, for `muster undelete`
   const auto folder = instances::container_directory(ctx.server().data_dir(), i.head.id);
   instances::note_record(*ctx.server().local_view(), i, folder, noted);
   auto done = ctx.submit(by, erase_object{key_of(i), {}});
@@ -145,13 +146,14 @@ bool only_others_failed(const context& ctx, const instance& before, const instan
   return !has_failed(was.devices, is.devices) && !has_failed(is.devices, was.devices);
 }
 
-/// Nobody has changed it since.
+/// Returns whether the configuration, devices and profiles are unchanged since the write.
 bool is_as_written(const instance& now, const instance& written) {
   return now.config == written.config && now.devices == written.devices &&
          now.profiles == written.profiles;
 }
 
-/// What may pass is what the change says once it has its answer. @errors errc::refused
+/// Waits for the network rules, so that they are in effect when the change is answered.
+/// @errors errc::refused
 status follow_rules(const context& ctx, const row_key& key) {
   const auto state = ctx.server().local_view();
   const auto i = state->row<instance>(key.project, key.id);
@@ -178,7 +180,7 @@ status reach_running(const context& ctx, const caller& by, const instance& befor
                      const instance& written) {
   const auto key = key_of(before);
   if (ctx.driver().pid_of(key.id) == 0) {
-    // DHCP keeps its addresses for it from now on; what is late there, its start does.
+    // Updates the DHCP reservations now. If that is late, the instance's start does it.
     if (before.devices != written.devices &&
         !instances::container_of(*ctx.server().local_view(), written, ctx.server().data_dir())
              .reservations.empty())
@@ -209,11 +211,11 @@ status reach_running(const context& ctx, const caller& by, const instance& befor
     return fail(fitted.error().code,
                 "The change was saved, but the devices are attached only at the next start: " +
                     fitted.error().detail);
-  (void)fit_devices(ctx, by, key).ok();  // it was so before
+  (void)fit_devices(ctx, by, key).ok();  // restores the previous devices
   return fitted;
 }
 
-/// Builds of the first format would never take it back.
+/// Builds of the first format would never remove the key.
 void note_due_templates(const state_view& s, instance& i, const char* trigger) {
   if (s.only<cluster>().value_or(cluster{}).level >= levels::second)
     i.config[due_templates_key] = trigger;

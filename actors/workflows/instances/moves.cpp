@@ -33,6 +33,7 @@ std::string arrival_path(const instance& i) {
          "?home=" + std::to_string(i.head.project.value) + "&image_is=" + i.image_fingerprint;
 }
 
+/// Checks the instance's custom volumes for a move.
 /// @param go_along see `check_volumes_go`
 status check_volumes_on(const state_view& s, const instance& i, const member& to, bool go_along) {
   const auto devices = expand(s, i).devices;
@@ -41,7 +42,7 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
   const auto own = volumes_of(s, i);
   auto there = i;
   there.owner = to.id();
-  const auto others = volumes_of(s, there);  // of the same names; is_shared: somebody has them
+  const auto others = volumes_of(s, there);  // same-named volumes; is_shared: in use
   go_along = go_along && (is_live || what_bars_rounds(s, root_pool).empty()) &&
              s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
   for (const auto& [name, device] : devices) {
@@ -138,7 +139,8 @@ status take_over(const context& ctx, const caller& by, const instance& i, bool s
 
 namespace {
 
-/// What is left to its new owner `to`; if that cannot be asked, it sees to it by itself.
+/// Asks the new owner `to` to complete the arrival. If the request fails, that member does so by
+/// itself.
 status begin_there(const context& ctx, const caller& by, const instance& i, const member& to,
                    bool start) {
   return ask_member(ctx, by, to, "POST", arrival_path(i) + (start ? "&start=1" : ""));
@@ -214,7 +216,7 @@ status send_trees(const context& ctx, const caller& by, const departure& d) {
 
 namespace {
 
-/// Its files here, now that another member has it; what fails is done at a later look.
+/// Removes the local files of an instance that has moved. A later reconciliation retries a failure.
 void clear_up(const context& ctx, const caller& by, const instance& i) {
   auto row = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (!row || row->owner == i.owner) return;
@@ -225,7 +227,7 @@ void clear_up(const context& ctx, const caller& by, const instance& i) {
 
 status move_here_to(const context& ctx, const caller& by, const instance& i, const member& to,
                     bool start) {
-  constexpr int attempts_max = 3;  // what was asked for before it may change its files
+  constexpr int attempts_max = 3;  // earlier requests may still change its files
   for (int attempt = 1;; ++attempt) {
     const auto s = ctx.server().local_view();
     const auto now = s->row<instance>(i.head.project, i.head.id);
@@ -238,7 +240,7 @@ status move_here_to(const context& ctx, const caller& by, const instance& i, con
     offer_log(ctx, by, *now, to);
     const bool by_rounds = goes_by_rounds(ctx, *now, to);
     auto sent = by_rounds ? send_rest(ctx, by, *now, to, is_there) : ok();
-    // A tarball holds what a round refuses, such as very deep folders.
+    // A tarball can carry what a sync refuses, such as very deep directories.
     if (!by_rounds ||
         (!sent && sent.error().code == errc::refused && !takes_volumes(ctx, *now, to)))
       sent = send_trees(ctx, by, {*now, *now, to, arrival_path(*now), "", true, to.id()});
@@ -279,7 +281,7 @@ const char* stopped_from(const instance& i) {
   return intent_of(i) == power::frozen ? stopped_paused : stopped_running;
 }
 
-/// By itself within `boot.host_shutdown_timeout`, else by force.
+/// Shuts the instance down within `boot.host_shutdown_timeout`, or else stops it by force.
 status stop_here(const context& ctx, const caller& by, const instance& i, bool force,
                  bool is_temporary) {
   const auto patience_s =
@@ -295,7 +297,7 @@ status stop_here(const context& ctx, const caller& by, const instance& i, bool f
 }  // namespace
 
 status take_down(const context& ctx, const caller& by, const instance& i, bool force) {
-  const bool is_wanted = intent_of(i) != power::stopped;  // else its stop may have been cut short
+  const bool is_wanted = intent_of(i) != power::stopped;  // else its stop may have been interrupted
   if (!is_wanted && ctx.driver().pid_of(i.head.id) == 0) return ok();
   if (is_wanted)
     if (auto noted = edit_config(ctx, by, key_of(i), {{was_running_key, stopped_from(i)}}); !noted)
@@ -332,7 +334,7 @@ void record_restart(const context& ctx, const caller& by, const instance& i, con
   const auto text = i.name + " was restarted on " + to.name + " and not moved live: " + reason;
   ctx.log("warning", text);
   (void)ctx.submit(by, raise_warning{restarted_by_move, to.id(), key_of(i), text, severity::low})
-      .ok();  // the log has it
+      .ok();  // already logged
 }
 
 status move_running_vm(const context& ctx, const caller& by, const instance& i, const member& to,
@@ -348,7 +350,8 @@ status move_running_vm(const context& ctx, const caller& by, const instance& i, 
   return edit_config(ctx, by, key_of(i), after);
 }
 
-/// @param ran what `was_running_key` says while it is stopped
+/// Stops the instance and moves it.
+/// @param ran the value of `was_running_key` while it is stopped
 status stop_and_move(const context& ctx, const caller& by, const instance& asked, const member& to,
                      const string_map& notes, const char* ran, start_after_move start,
                      const move_policy& policy) {
@@ -371,7 +374,7 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
     if (policy.is_live_only)
       return fail(errc::bad_request, "The instance cannot be moved while it runs, as " + reason);
   }
-  if (i) i = movable_record(ctx, asked, to, false);  // before it is stopped for nothing
+  if (i) i = movable_record(ctx, asked, to, false);  // checked before a needless stop
   if (i && ctx.driver().pid_of(i->head.id) != 0) {
     send_ahead(ctx, by, *i, to);
     i = movable_record(ctx, asked, to, false);

@@ -20,7 +20,8 @@ status order_remake(const context& ctx, const caller& by, const row_key& key, re
                    instances::orders::remake{std::make_shared<const remake>(std::move(wish))});
 }
 
-/// Its record as it is then. A change without files is one entry.
+/// Applies one change, and returns the resulting record. A change without files is a single log
+/// entry.
 result<instance> remake_once(const context& ctx, const caller& by, const instance& i,
                              const remake& wish) {
   const auto& next = std::get<instance>(wish.what.value);
@@ -37,7 +38,8 @@ result<instance> remake_once(const context& ctx, const caller& by, const instanc
   return *std::move(row);
 }
 
-/// Who carries files looks for the instance in its project: it changes that once they are there.
+/// The file transfer looks the instance up in its project, so the project changes only after the
+/// files have arrived.
 result<instance> remake_here(const context& ctx, const caller& by, const instance& i,
                              const remake& wish) {
   const auto& wanted = std::get<instance>(wish.what.value);
@@ -89,7 +91,7 @@ std::optional<remake> remake_for(const context& ctx, const state_view& s, const 
   const auto pool = root_pool_of(expand(s, next).devices);
   const bool is_another = asks_for_pool || pool != root_pool_of(expand(s, i).devices);
   if (is_another && pool != instances::pool_of(ctx.server().data_dir(), i.head.id)) {
-    ++next.generation;  // the files of this one stay behind
+    ++next.generation;  // the old generation's files stay behind
     next.status = instance_status::creating;
     wish.how = remake::files::in_another_pool;
   } else if (next == i && !drops_snapshots) {
@@ -132,7 +134,8 @@ status rebuild_instance(const context& ctx, const caller& by, const instance& i,
 
 namespace {
 
-/// @param own_tree name of its own new files
+/// Returns the change that refreshes `i` from `from`.
+/// @param own_tree name of the directory for its new files
 remake refreshed(const state_view& s, const instance& i, const instance& from, bool with_snapshots,
                  const std::string& own_tree) {
   string_map properties;
@@ -164,8 +167,8 @@ std::string refresh_path(const instance& i, const instance& from, bool with_snap
          (with_snapshots ? "&snapshots=1" : "");
 }
 
-/// On the member of the source: a copy of its files goes to the member of `i`, which then takes
-/// them for its own.
+/// On the source's member: sends a copy of the source's files to the member of `i`, which then
+/// switches `i` to them.
 status refresh_there(const context& ctx, const caller& by, instance i, const instance& from,
                      bool with_snapshots) {
   const auto now = ctx.server().local_view();
@@ -181,7 +184,8 @@ status refresh_there(const context& ctx, const caller& by, instance i, const ins
   return ask_member(ctx, by, *to, "POST", path);
 }
 
-/// What is to become of the instance by now. @errors errc::changed
+/// Returns the change that the refresh means for the instance's current record.
+/// @errors errc::changed
 result<remake> refresh_asked(const context& ctx, const refresh_notice& about) {
   if (about.of.owner != ctx.server().self())
     return fail(errc::changed, "The instance was moved to another member during the refresh");

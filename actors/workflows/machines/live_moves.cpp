@@ -43,7 +43,7 @@ status run_machine_verb(const char* verb, const instances::container& box,
                          std::chrono::minutes(1), instances::encode({box, options, {}, {}})));
 }
 
-/// One move, in the instance's turn.
+/// One live migration. Runs in the instance's work queue.
 class live_move {
 public:
   live_move(const context& ctx, const caller& by, const instance& i, member to)
@@ -68,9 +68,9 @@ public:
     if (done) done = ask("begin");
     if (done) done = copy_and_hand_over();
     if (!done && !has_gone_ && done.error().code != errc::unknown_outcome && is_online())
-      (void)ask("end").ok();  // else it ends there by itself
+      (void)ask("end").ok();  // else the target ends it by itself
     if (!done && !has_gone_ && done.error().code != errc::unknown_outcome) volumes_.abandon();
-    if (has_gone_) (void)ctx_.driver().stop(box_, true, 0).ok();  // else the next look does
+    if (has_gone_) (void)ctx_.driver().stop(box_, true, 0).ok();  // else the next reconcile does
     return done;
   }
 
@@ -118,7 +118,7 @@ private:
     return sent;
   }
 
-  /// A socket whose other end is the QEMU there.
+  /// Returns a socket that is connected to the target's QEMU.
   result<int> line_for(const char* what, link::pump& carrier) const {
     const auto way = dial_for_transfer(ctx_, to_);
     if (!way) return way.error();
@@ -141,7 +141,8 @@ private:
     return ends[1];
   }
 
-  /// The other member says now and then that it has room, and hears that it is not forgotten.
+  /// Periodically checks that the target has free space, and tells it that the move is still
+  /// active.
   status goes_on() {
     if (!is_online()) return fail(errc::unavailable, "\"" + to_.name + "\" has gone offline");
     if (clock::now() < next_word_) return ok();
@@ -205,12 +206,13 @@ private:
                   : fail(errc::refused, "The instance was moved to \"" + to_.name +
                                             "\", and resumes when that member is able to run it: " +
                                             done.error().detail);
-    carrier.reset();                         // QEMU waits for no answer from there
-    (void)machines::go_on(directory_).ok();  // else its monitor does, or the next look
+    carrier.reset();                         // so QEMU does not wait for the target
+    (void)machines::go_on(directory_).ok();  // else its monitor or a reconcile does
     return done;
   }
 
-  /// After one more change of its record, the other member has taken it or never will.
+  /// Resolves an unknown outcome. After one more change of the record, the target has either taken
+  /// the VM or never will.
   status settle() {
     const auto last = now().value_or(row_);
     auto patient = the_cluster(by_.trace);
@@ -387,7 +389,7 @@ std::string live_volumes::uuid_lines() const {
 status live_volumes::send_one(const moving_volume& v) const {
   auto from = v.from;
   auto sent = ok();
-  std::optional<volumes::volume_lock> held;  // it is not left over while it is sent
+  std::optional<volumes::volume_lock> held;  // keeps cleanup away while it is sent
   if (v.mirrored_bytes != 0) {
     from[0].uuid = node::make_uuid({0});
     sent = volumes::make(from[0], cluster_of(*ctx_.server().local_view()));

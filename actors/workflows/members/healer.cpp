@@ -16,7 +16,7 @@ namespace {
 using std::chrono::milliseconds;
 using healer_pointer = healer_handle::stateful_pointer<healer_state>;
 constexpr auto look_every = milliseconds(200);
-constexpr auto again_after = std::chrono::seconds(10);  ///< what could not be healed
+constexpr auto again_after = std::chrono::seconds(10);  ///< before a failed failover is retried
 constexpr std::uint64_t threshold_s_max = 1u << 31;
 
 std::uint64_t to_ms(clock::time_point t) {
@@ -74,7 +74,7 @@ silence listen_to_all(const context& ctx, reports_of_silence& others) {
     if (!m) continue;
     const auto lease =
         units::number(value_in(m->own_config, fence::lease_key), threshold_s_max * 1000);
-    auto last_ms = peer.level == 0 ? 0 : to_ms(peer.last_heard);  // 0: it has said nothing
+    auto last_ms = peer.level == 0 ? 0 : to_ms(peer.last_heard);  // 0: never heard
     if (last_ms == 0 && lease && !is_lost(*m)) last_ms = others.last_heard_ms(ctx, peer.id);
     if (last_ms == 0 && is_lost(*m)) last_ms = 1;  // an earlier leader has waited for it
     now.heard.push_back({peer.id, last_ms, lease.value_or(0)});

@@ -33,7 +33,8 @@ status recreate_elsewhere(const context& ctx, const caller& by, const state_view
                       {{origin_key, origin_on_leaving(s, i, lost)}, {choice_key, to->reason}});
       !noted)
     return noted;
-  if (s.only<cluster>().value_or(cluster{}).level < levels::third)  // else the next entry says so
+  if (s.only<cluster>().value_or(cluster{}).level <
+      levels::third)  // else the next entry records it
     if (auto creating =
             ctx.submit(by, report_instance{key_of(i), i.generation, instance_status::creating, ""});
         !creating)
@@ -126,7 +127,7 @@ private:
     const auto turned =
         ctx_.submit(by_, turn_member{lost_.id(), member_state::evacuated, lost_.state});
     if (!turned && turned.error().code != errc::changed)
-      return turned.error();  // changed: it has returned
+      return turned.error();  // changed: the member has returned
     return fail(errc::busy,
                 "Cluster member " + lost_.name + " is back, and keeps its other instances");
   }

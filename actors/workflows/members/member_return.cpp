@@ -41,7 +41,7 @@ private:
   static status result_of(const result<node::operation>& begun) {
     return begun || begun.error().code == errc::conflict
                ? ok()
-               : status(begun.error());  // conflict: it runs
+               : status(begun.error());  // conflict: already running
   }
 
   status advance(const member& me) {

@@ -22,7 +22,7 @@ std::uint64_t number_of(const state_view& s, const char* key, std::uint64_t othe
   return units::number(value_in(config, key), number_max).value_or(otherwise);
 }
 
-/// Whether it has moved so lately that it stays.
+/// Returns whether the instance is still in the cooldown after its last move.
 bool rests(const state_view& s, const instance& i) {
   const auto config = s.only<server_config>().value_or(server_config{}).config;
   const auto cooldown = value_in(config, "cluster.rebalance.cooldown");

@@ -13,7 +13,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// A text says that it was all. What comes for an rsync that has ended is dropped.
+/// Relays from the WebSocket to rsync until a text message marks the end. Data for an rsync that
+/// has exited is dropped.
 status take_rsync(websocket_line& line, int to, clock::time_point deadline) {
   bool is_open = true;
   for (;;) {
@@ -37,7 +38,7 @@ status carry_rsync(websocket_line& line, int to, int from) {
   for (ssize_t n = 1; n != 0;) {
     n = ::read(from, part.data(), part.size());
     if (n < 0 && errno == EINTR) continue;
-    if (n < 0) {  // its end would mean that all has come
+    if (n < 0) {  // an end marker would signal a complete transfer
       given =
           fail(errc::unavailable, std::string("cannot read from rsync: ") + std::strerror(errno));
       break;
@@ -45,7 +46,7 @@ status carry_rsync(websocket_line& line, int to, int from) {
     const auto what = std::string_view(part).substr(0, static_cast<std::size_t>(n));
     if (given) given = line.send(n > 0 ? ws_op::binary : ws_op::text, what, deadline);
   }
-  if (!given) line.close();  // else nobody would end the wait for what comes
+  if (!given) line.close();  // else the receiving side would wait forever
   auto done = taken.get();
   return given ? done : given;
 }

@@ -11,7 +11,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// What the server has noted there means nothing here.
+/// Adapts a received snapshot. The source server's volatile keys mean nothing here.
 instance_snapshot arriving_snapshot(const instance& i, instance_snapshot from) {
   from.head = head_of_copy(from);
   from.home = i.head.project;
@@ -33,13 +33,13 @@ struct arriving_files {
   std::shared_ptr<const instances::backup_wish> files;
 };
 
-/// Trees that a copy has from the last time: only what differs from them has to come.
+/// The directories that a copy has from the last transfer. Only differences from them are sent.
 struct known_trees {
   std::string own{};
   string_map snapshots{};  ///< by name
 };
 
-/// What lies over an image is no whole root, and without deletions old files would stay.
+/// An overlay on an image is not a complete root, and without deletions old files would remain.
 known_trees trees_known(const state_view& s, const instance& i, const wire::offer& agreed) {
   if (!i.image_fingerprint.empty() || !agreed.with_deletions) return {};
   known_trees known{i.tree};
@@ -48,7 +48,7 @@ known_trees trees_known(const state_view& s, const instance& i, const wire::offe
   return known;
 }
 
-/// The first tree that is new begins with the copy's own, each later one with the one before.
+/// The first new directory is seeded from the copy's own, and each later one from its predecessor.
 arriving_files files_for(const instance& i, const wire::offer& agreed, const file_way& way,
                          known_trees known = {}) {
   const bool is_seeded = !known.own.empty();
@@ -63,9 +63,8 @@ arriving_files files_for(const instance& i, const wire::offer& agreed, const fil
     files.snapshots.emplace_back(like(one.name), instances::snapshot_tree(one));
     all.kept.emplace_back(std::move(one));
   }
-  if (agreed.runs)
-    files.snapshots.emplace_back(like({}), "");    // and then what was written meanwhile
-  files.snapshots.emplace_back(like({}), i.tree);  // last: when it is there, all is
+  if (agreed.runs) files.snapshots.emplace_back(like({}), "");  // then the writes made meanwhile
+  files.snapshots.emplace_back(like({}), i.tree);  // last: its presence marks completion
   files.rsync = way.options;
   if (is_seeded) files.rsync["seeded"] = "true";
   files.talk = way.talk;
@@ -92,7 +91,8 @@ status take_again(const context& ctx, const caller& by, const instance& i,
                           came.files);
 }
 
-/// @param tree empty: its own files as they are
+/// Sends an instance's files.
+/// @param tree empty: the instance's current files
 status give_instance(const context& ctx, const caller& by, const instance& i,
                      const std::string& tree, const std::vector<instance_snapshot>& snapshots,
                      const file_way& way) {

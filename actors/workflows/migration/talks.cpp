@@ -7,7 +7,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// For the other server to say what it has or wants.
+/// Timeout for the other server's offer or answer.
 constexpr auto offer_time_max = std::chrono::minutes(2);
 using line_work = std::function<status(const lines&)>;
 
@@ -19,7 +19,7 @@ file_way way_of(const wire::offer& agreed, const lines& by) {
           [by](int to, int from) { return carry_rsync(*by.files, to, from); }};
 }
 
-/// Tells the source what is to come of its offer, and gives that.
+/// Answers the source's offer, and returns what was agreed.
 result<wire::offer> agree(websocket_line& control, bool with_snapshots) {
   const auto deadline = clock::now() + offer_time_max;
   auto said = control.receive(deadline);
@@ -31,15 +31,15 @@ result<wire::offer> agree(websocket_line& control, bool with_snapshots) {
   return sent ? agreed : result<wire::offer>(sent.error());
 }
 
-/// The source hears how it ended, and ends the connection when it has.
+/// Receives a transfer. The source is sent the result, and then closes the connection.
 status take_by(const lines& by, bool with_snapshots, const file_taker& take) {
   const auto agreed = agree(*by.control, with_snapshots);
   auto done = agreed ? take(*agreed, way_of(*agreed, by)) : status(agreed.error());
-  if (!done) by.files->close();  // else the source would go on
+  if (!done) by.files->close();  // else the source would keep sending
   const auto deadline = clock::now() + limits::exec_connect_deadline;
   if (by.control->send(ws_op::binary, wire::encode(done), deadline)) {
     const auto last = by.control->receive(deadline);
-    // What has gone wrong there is the better reason.
+    // The source's error is more informative.
     if (auto theirs = last ? wire::decode_end(last->data) : ok(); !done && !theirs) done = theirs;
   }
   by.control->close();
@@ -47,7 +47,8 @@ status take_by(const lines& by, bool with_snapshots, const file_taker& take) {
   return done;
 }
 
-/// What the target wants of it. @errors errc::refused with its words
+/// Sends the offer, and returns what the target accepts.
+/// @errors errc::refused with the target's message
 result<wire::offer> offer_to(websocket_line& control, const wire::offer& what) {
   const auto deadline = clock::now() + offer_time_max;
   if (auto sent = control.send(ws_op::binary, wire::encode(what), deadline); !sent)
@@ -56,7 +57,7 @@ result<wire::offer> offer_to(websocket_line& control, const wire::offer& what) {
   return said ? wire::decode_offer(said->data) : said.error();
 }
 
-/// What the target says at the end counts, and is the better reason.
+/// Sends a transfer. The target's final result decides, and its error is more informative.
 status give_by(const lines& by, const wire::offer& what, const file_giver& give) {
   const auto agreed = offer_to(*by.control, what);
   const auto given = agreed ? give(way_of(*agreed, by)) : status(agreed.error());
@@ -74,7 +75,7 @@ status give_by(const lines& by, const wire::offer& what, const file_giver& give)
   return given || (last && !heard) ? heard : given;
 }
 
-/// Another server connects, or a client in between.
+/// Starts an operation that waits for another server, or a relaying client, to connect.
 result<node::operation> wait_for_lines(const context& ctx, node::operation o,
                                        const line_work& work) {
   const auto both = std::make_shared<meeting>();

@@ -12,7 +12,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// Snapshots of volumes are offered as those of instances, which have more to say.
+/// Volume snapshots are offered in the form of instance snapshots, which have more fields.
 instance_snapshot offered(const volume_snapshot& s) {
   instance_snapshot as;
   as.head = s.head;
@@ -29,13 +29,14 @@ volume_snapshot arriving(const volume& v, const instance_snapshot& from) {
   s.name = from.name;
   s.description = from.was.description;
   s.config = from.was.config;
-  s.config.erase("size");  // Incus notes it for the way
+  s.config.erase("size");  // Incus adds it for the transfer
   return s;
 }
 
 constexpr std::string_view owners_note = "volatile.idmap.";
 
-/// A server that shifts owners on its disk has noted the last shift. Empty: they are as they were.
+/// Returns the last id shift that a server which shifts file owners on disk has recorded. Empty if
+/// the owners are unshifted.
 std::string shift_of(const volume& v) {
   const auto note = value_in(v.config, std::string(owners_note) + "last");
   const auto all = json_object::parse("{\"ids\":" + (note.empty() ? "[]" : note) + "}");
@@ -56,7 +57,7 @@ status take_volume(const context& ctx, const caller& by, volume v,
   });
 }
 
-/// A snapshot is changed by nobody.
+/// Sends a volume's files. A snapshot cannot change, so it is sent directly.
 status give_volume(const context& ctx, const caller& by, const volume& v, bool is_at_rest,
                    volumes::places files, const file_way& way) {
   if (is_at_rest) return volumes::hand_out(files, way.options, way.talk);
@@ -80,7 +81,7 @@ result<node::operation> receive_volume(const context& ctx, const caller& by, con
                                        bool with_snapshots,
                                        const std::function<status(const string_map&)>& is_good) {
   auto o = operation_on(ctx, s, v, "Copying storage volume");
-  o.who = by.who;  // who brings files asks for the secrets again
+  o.who = by.who;  // the sender asks for the secrets again
   return begin_taking(ctx, std::move(o), from, with_snapshots,
                       [&ctx, by, v, is_good](const wire::offer& agreed, const file_way& way) {
                         std::vector<volume_snapshot> kept;

@@ -7,7 +7,7 @@ namespace muster::workflows::wire {
 
 namespace {
 
-/// A number, or bytes.
+/// A Protocol Buffers field: a number, or bytes.
 struct field {
   unsigned id = 0;
   std::uint64_t number = 0;
@@ -25,7 +25,7 @@ std::optional<std::uint64_t> take_number(std::string_view& from) {
   return std::nullopt;
 }
 
-/// False: the message is damaged.
+/// Calls `take` for each field. Returns false if the message is malformed.
 bool each_field(std::string_view message, const std::function<void(const field&)>& take) {
   while (!message.empty()) {
     const auto tag = take_number(message);
@@ -69,9 +69,9 @@ private:
   std::string all_;
 };
 
-// --- one function each way for each part; the numbers are Incus's
+// --- a writer and a reader for each part; the field numbers are Incus's
 
-/// What a server notes is for itself alone.
+/// Writes key-value pairs, except volatile keys, which concern only this server.
 void write_pairs(message_writer& to, unsigned id, const string_map& all) {
   for (const auto& [key, value] : all)
     if (!key.starts_with("volatile."))
@@ -101,7 +101,7 @@ bool read_device(std::string_view message, device_map& all) {
   return is_whole && is_good;
 }
 
-/// Incus knows architectures by numbers; nobody looks at that of a snapshot.
+/// Returns Incus's number for an architecture. That of a snapshot is never used.
 std::uint64_t architecture_number(const std::string& name) {
   return name == "aarch64" ? 4 : name == "riscv64" ? 12 : 2;
 }
@@ -124,8 +124,8 @@ std::string snapshot_text(const instance_snapshot& s) {
   return to.add(11, s.was.description).text();
 }
 
-/// Of volumes, Incus tells nanoseconds. A date that nobody has set is one before 1970, as a large
-/// number.
+/// Converts a date to milliseconds. For volumes Incus sends nanoseconds. An unset date is before
+/// 1970, and arrives as a large number.
 std::uint64_t milliseconds_of(std::uint64_t told) {
   constexpr std::uint64_t year_9999 = 253'402'300'799;
   if (told >> 63 != 0) return 0;
@@ -145,12 +145,12 @@ bool read_snapshot(std::string_view message, std::vector<instance_snapshot>& all
     if (f.id == 10) s.expires_ms = milliseconds_of(f.number);
     if (f.id == 11) s.was.description = f.bytes;
   });
-  s.name.erase(0, s.name.rfind('/') + 1);  // some write it behind the instance's
+  s.name.erase(0, s.name.rfind('/') + 1);  // some send INSTANCE/SNAPSHOT
   all.push_back(std::move(s));
   return is_whole && is_good;
 }
 
-/// Which id on the disk is whose: of all lines, that of root counts.
+/// Reads the id map of the source's disk. Only the entry for root counts.
 bool read_ids(std::string_view message, unsigned& first_id) {
   std::uint64_t inside = 0;
   std::uint64_t outside = 0;
@@ -170,7 +170,7 @@ bool read_features(std::string_view message, offer& o) {
   });
 }
 
-constexpr unsigned runs_on = 2;  ///< instead of how its processes would come
+constexpr unsigned runs_on = 2;  ///< sent in place of a process migration type
 
 }  // namespace
 
@@ -198,7 +198,7 @@ result<offer> decode_offer(std::string_view message) {
     if (f.id == 8) is_offer = read_features(f.bytes, o);
   });
   if (is_whole && is_good && is_offer) return o;
-  auto end = decode_end(message);  // it may come instead of an offer
+  auto end = decode_end(message);  // an error may replace the offer
   return end ? fail(errc::bad_request, "the other server's migration header is invalid")
              : end.error();
 }

@@ -14,7 +14,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// Rows of a network or zone have its number where others have their project.
+/// The child records of a network or zone have its id in place of a project.
 bool is_about(const state_view& s, const warning& w, const row_key& changed) {
   const bool is_of_rules = w.type == networks::rules_missing;
   const bool is_of_zones = w.type == networks::zones_missing;

@@ -48,8 +48,8 @@ std::vector<std::string> context::ask_others(const state_view& s, const std::str
   return all;
 }
 
-/// A read index taken after the write covers it. In a large cluster not each member is asked for
-/// one: the leader knows what they have applied.
+/// A read index taken after the write covers it. In a large cluster the members are not asked
+/// individually: the leader knows what they have applied.
 void context::seen_everywhere() const {
   const auto now = server().now();
   if (!now || !(*now)->facts()->is_large()) return (void)ask_until_answered("/internal/current");
@@ -70,7 +70,7 @@ bool context::wait_until_applied(log_index index) const {
 std::vector<std::string> context::networks_follow(const networks::follow_scope& scope) const {
   auto here = std::async(std::launch::async, [&] { return follow_networks_here(scope); });
   std::vector<std::string> silent;
-  // Members of an earlier version have nothing that follows.
+  // Members of an earlier version do not support this request.
   if (server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::fourth)
     for (const auto& [name, said] : ask_until_answered(networks_current + query_of(scope)))
       if (said.find(R"("metadata":true)") == std::string::npos) silent.push_back(name);
@@ -78,8 +78,8 @@ std::vector<std::string> context::networks_follow(const networks::follow_scope& 
   return silent;
 }
 
-/// Of every other member that is online. What each says, by its name; empty: it has
-/// not answered in time.
+/// Asks every other online member, and returns the answers by member name. An empty answer means a
+/// timeout.
 std::map<std::string, std::string> context::ask_until_answered(const std::string& target) const {
   const bool takes_work = target.starts_with(networks_current);
   const auto begun = clock::now();
@@ -88,7 +88,7 @@ std::map<std::string, std::string> context::ask_until_answered(const std::string
   std::map<std::string, std::string> answers;
   for (const auto& m : waiting) answers[m.name];
   while (!waiting.empty() && clock::now() < deadline) {
-    // Work begins anew with each question, so each gets more time.
+    // Each request restarts the work, so each retry gets more time.
     const auto more = takes_work ? clock::now() - begun : clock::duration{};
     const auto said = ask_each(
         waiting, [target](const auto&) { return target; },
@@ -101,7 +101,7 @@ std::map<std::string, std::string> context::ask_until_answered(const std::string
       else if (who.contains(waiting[i].id()))
         silent.push_back(std::move(waiting[i]));
       else
-        answers.erase(waiting[i].name);  // it has this before it is online again
+        answers.erase(waiting[i].name);  // it catches up before it is online again
     }
     if (silent.size() == waiting.size()) std::this_thread::sleep_for(std::chrono::milliseconds(20));
     waiting = std::move(silent);
@@ -109,7 +109,7 @@ std::map<std::string, std::string> context::ask_until_answered(const std::string
   return answers;
 }
 
-/// It may change while it is asked.
+/// The leader may change between attempts.
 bool context::ask_leader(const std::string& target, const std::function<bool()>& here,
                          clock::time_point deadline) const {
   while (clock::now() < deadline) {
@@ -135,7 +135,7 @@ void context::roles_rest() const {
           "/internal/roles-rest?index=" + std::to_string(index.value),
           [&] { return wait_for_roles(index); }, clock::now() + rest_deadline))
     return;
-  (void)server().wait_readable().ok();  // this member shows them, too
+  (void)server().wait_readable().ok();  // so that this member shows them too
   seen_everywhere();
 }
 

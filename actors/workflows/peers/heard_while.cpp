@@ -7,7 +7,7 @@ namespace muster::workflows {
 namespace {
 
 constexpr auto heard_every = std::chrono::seconds(1);
-constexpr int looks_silent_max = 10;  ///< its session is lost, and it does not come back
+constexpr int looks_silent_max = 10;  ///< then its session counts as lost for good
 
 }  // namespace
 

@@ -12,9 +12,9 @@ namespace muster::workflows {
 
 namespace {
 
-constexpr auto part_time_max = std::chrono::minutes(2);  ///< for the other member to take one
-constexpr auto pause = std::chrono::milliseconds(200);   ///< between attempts to go on
-/// More than what lies in the buffers of a connection.
+constexpr auto part_time_max = std::chrono::minutes(2);  ///< for the receiver to accept a part
+constexpr auto pause = std::chrono::milliseconds(200);   ///< between attempts to resume
+/// Exceeds what the buffers of a connection can hold.
 constexpr std::size_t kept_bytes = 32u << 20;
 
 }  // namespace
@@ -54,7 +54,8 @@ result<std::uint64_t> parcel_post::ask_how_much_came() const {
   return static_cast<std::uint64_t>(bytes->number("metadata"));
 }
 
-/// @errors errc::not_found: it knows nothing of it any more
+/// Resends what has not arrived.
+/// @errors errc::not_found: the receiver no longer knows the transfer
 status parcel_post::give_rest() {
   const auto came = ask_how_much_came();
   if (!came) return came.error();
@@ -70,7 +71,7 @@ status parcel_post::give_rest() {
   return ok();
 }
 
-/// For the whole cluster, not for this connection only.
+/// Returns whether the cluster considers the member offline, not just this connection.
 bool parcel_post::is_lost() const {
   const auto standing = ctx_.server().local_view()->row<member_standing>({}, {to_.id().value});
   return standing && standing->is_offline;
@@ -103,7 +104,7 @@ status parcel_post::take(std::string_view part) {
   kept_ += part;
   if (!part.empty() && body_->give(part)) return ok();
   for (;;) {
-    // Who takes no more has said why.
+    // A receiver that stops reading has sent its reason.
     const auto answer = ask_end(part.empty() ? part_time_max : limits::dial_deadline);
     const int said = answer ? answer->status : parcel_too_early;
     was_rejected_ = said != parcel_too_early && said != 200;

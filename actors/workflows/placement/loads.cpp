@@ -18,7 +18,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// What only root could still take counts as used. A pool that is not made here: the server's own.
+/// Returns a pool's disk space. Space reserved for root counts as used. A pool that is not created
+/// here reports the data directory's disk.
 scheduler::room room_of(const std::string& data_dir, const std::string& pool) {
   std::error_code failed;
   auto disk = std::filesystem::space(keeper::pool_place(data_dir, pool), failed);
@@ -27,7 +28,7 @@ scheduler::room room_of(const std::string& data_dir, const std::string& pool) {
                 : scheduler::room{disk.capacity, disk.capacity - disk.available};
 }
 
-/// By what they have used since they began.
+/// Returns the movable local instances, with their usage since they started.
 std::vector<instance_use> movable_here(const context& ctx, const state_view& s) {
   std::vector<instance_use> all;
   const auto now_ms = wall_ms();
@@ -67,7 +68,7 @@ member_load own_load(const context& ctx, bool with_movable) {
 
 std::vector<member_load> loads_of_all(const context& ctx, bool with_movable) {
   std::vector<member_load> all{own_load(ctx, with_movable)};
-  // Who says it in the older form does not look at `form`.
+  // Members that answer in the older format ignore `form`.
   const auto target =
       std::string("/internal/load?form=message") + (with_movable ? "&movable=1" : "");
   for (const auto& told : ctx.ask_others(*ctx.server().local_view(), target)) {

@@ -29,9 +29,10 @@ namespace muster::workflows {
 namespace {
 
 using strings = std::vector<std::string>;
-constexpr auto choice_time_max = std::chrono::seconds(2);   ///< of one leader
-constexpr auto leader_time_max = std::chrono::seconds(10);  ///< until there is one that answers
-constexpr auto leader_poll_interval = std::chrono::milliseconds(100);  ///< who leads
+constexpr auto choice_time_max = std::chrono::seconds(2);   ///< for one leader's answer
+constexpr auto leader_time_max = std::chrono::seconds(10);  ///< to find a leader that answers
+/// While the leader is unknown.
+constexpr auto leader_poll_interval = std::chrono::milliseconds(100);
 
 bool contains_any(const strings& of, const strings& groups) {
   return std::any_of(groups.begin(), groups.end(), [&](const std::string& g) {
@@ -43,8 +44,8 @@ bool is_supported_here(const std::string& architecture) {
   return architecture.empty() || contains_any(host::supported_architectures(), {architecture});
 }
 
-/// Who is asked for by name: it may be full, or wait for such requests only.
-/// @param allowed groups of the project; empty: all
+/// Returns the member that is requested by name. It may be full, or accept only such requests.
+/// @param allowed the project's cluster groups; empty: all
 result<member> named_member(const state_view& s, const std::string& name, const strings& allowed,
                             const instance& what) {
   auto m = s.by_name<member>({}, name);
@@ -57,6 +58,7 @@ result<member> named_member(const state_view& s, const std::string& name, const 
   return *std::move(m);
 }
 
+/// Asks the leader's scheduler.
 /// @errors errc::not_leader, errc::unavailable
 result<scheduler::placement> choose_at(const context& ctx, const member& leader,
                                        const scheduler::placement_wish& what) {
@@ -69,13 +71,14 @@ result<scheduler::placement> choose_at(const context& ctx, const member& leader,
   ask.body = encode(what);
   auto answer = tls::ask(**stream, ask, {deadline, 1u << 20, {}});
   if (!answer) return answer.error();
-  if (answer->status == 404 || answer->status == 400)  // it is of another version
+  if (answer->status == 404 || answer->status == 400)  // the leader runs another version
     return choose_here(ctx, what, true);
   if (answer->status != 200) return fail(errc::not_leader, node::error_text(answer->body));
   return decode_placement(answer->body);
 }
 
-/// Whoever leads chooses, so that a burst spreads; another leader is asked if that one is gone.
+/// Has the leader choose, so that a burst of requests is spread out. Asks the next leader if that
+/// one is gone.
 result<scheduler::placement> choose(const context& ctx, const scheduler::placement_wish& what,
                                     std::chrono::seconds within = leader_time_max) {
   const auto until = clock::now() + within;
@@ -112,8 +115,8 @@ status check_group(const state_view& s, const scheduler::wish& w) {
   return ok();
 }
 
-/// The members that have all storage volumes of an instance; none: it has no volumes.
-/// @errors errc::bad_request: they are apart
+/// Returns the members that have all storage volumes of an instance; nothing if it has no volumes.
+/// @errors errc::bad_request: no member has all of them
 result<std::optional<std::vector<member>>> members_with_volumes(const state_view& s,
                                                                 const instance& i) {
   std::optional<std::vector<member>> all;
@@ -149,7 +152,7 @@ bool may_use_any_namesake(const state_view& s, const instance& i) {
          });
 }
 
-/// An instance goes where its volumes are.
+/// Restricts the placement to the members that have the instance's volumes.
 status heed_volumes(const context& ctx, const state_view& s, instance& what,
                     scheduler::placement_wish& asked) {
   const auto all = members_with_volumes(s, what);
@@ -266,7 +269,7 @@ void give_up_choice(const context& ctx, const instance& what) {
   gone.project = what.head.project;
   gone.name = what.name;
   gone.is_given_up = true;
-  (void)choose(ctx, gone, std::chrono::seconds(0)).ok();  // else it is forgotten later
+  (void)choose(ctx, gone, std::chrono::seconds(0)).ok();  // else the reservation expires
 }
 
 result<member> choose_member(const context& ctx, const caller& by, const state_view& s,
@@ -277,7 +280,7 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
   };
   const auto& target = wish.target;
   const bool is_group = target.starts_with("@");
-  // Nobody has asked for another place: it stays within the group that it was launched into.
+  // Without an explicit target, an evacuated instance stays in the group that it was launched into.
   const bool keeps_group = target.empty() && wish.reason == "evacuation";
   const auto group = keeps_group ? value_in(what.config, group_key) : "";
   note(group_key, is_group ? target.substr(1) : wish.made ? wish.made->group : group);
@@ -306,7 +309,7 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
     if (auto able = heed_abilities(ctx, s, asked); !able) return able.error();
   if (auto able = heed_personalities(ctx, s, asked); !able) return able.error();
   const auto named = asked.target;
-  // The scriptlet sees who may be chosen; what it sets is the target from then on.
+  // The scriptlet sees the candidates. The member that it sets becomes the target.
   const auto set = ctx.choose_by_script(s, {what, asked, wish.reason, wish.source, wish.start});
   if (!set) return set.error();
   if (*set) asked.target = *set;

@@ -41,7 +41,7 @@ status may_empty(const context& ctx, const state_view& s, const project& p) {
   }
   for (const auto& v : s.all<volume>(within))
     if (auto there = check_owner("volume \"" + v.name + "\"", v.owner); !there) return there;
-  // Who runs an earlier version cannot be asked.
+  // Members of an earlier version do not support the request.
   if (!online.empty() && online != std::set<member_id>{ctx.server().self()} &&
       s.only<cluster>().value_or(cluster{}).level < levels::third)
     return fail(errc::unavailable,
@@ -52,7 +52,8 @@ status may_empty(const context& ctx, const state_view& s, const project& p) {
 
 using ender = status (*)(const context&, const caller&, const row_key&);
 
-/// By the member that has its files, also if it has moved since. @param owner_now none: it is gone
+/// Deletes an object on the member that has its files, following it if it has moved.
+/// @param owner_now returns nothing if the object is deleted
 status end_at(const context& ctx, const caller& by, const row_key& key, const char* kind,
               ender here,
               const std::function<std::optional<member_id>(const state_view&)>& owner_now) {
@@ -99,7 +100,8 @@ status empty_records(const context& ctx, const caller& by, const state_view& s, 
     empty.description.clear();
     empty.config.clear();
     empty.devices.clear();
-    // The default one goes with the project, and holds its volumes until then.
+    // The default profile is deleted with the project. It is emptied here, or it would keep its
+    // volumes in use.
     auto done = gone(ctx.submit(by, one.name == default_project
                                         ? command_body{replace_object{empty, one.head.modified}}
                                         : command_body{erase_object{key_of(one), {}}}));
@@ -118,7 +120,7 @@ status end_applications(const context& ctx, const caller& by, const state_view& 
   return ok();
 }
 
-/// Each goes before what it may name.
+/// Deletes each object before the objects that it may refer to.
 status empty_networks(const context& ctx, const caller& by, const state_view& s,
                       project_id within) {
   std::vector<command_body> steps;
@@ -129,7 +131,7 @@ status empty_networks(const context& ctx, const caller& by, const state_view& s,
     });
   };
   erase_all(table::network);
-  for (auto& acl : s.all<network_acl>(within)) {  // they can name each other
+  for (auto& acl : s.all<network_acl>(within)) {  // ACLs can refer to each other
     acl.ingress.clear();
     acl.egress.clear();
     steps.emplace_back(replace_object{acl, acl.head.modified});
@@ -139,7 +141,7 @@ status empty_networks(const context& ctx, const caller& by, const state_view& s,
   for (auto& step : steps)
     if (auto done = gone(ctx.submit(by, std::move(step))); !done) return done;
   ctx.rows().wait_until(
-      clock::now() + limits::parts_deadline, [&] {  // who is late follows by itself
+      clock::now() + limits::parts_deadline, [&] {  // late members catch up by themselves
         const auto left = ctx.server().local_view()->all<leftover>();
         return std::none_of(left.begin(), left.end(), [&](const leftover& l) {
           return l.of.project == within && l.reason.empty() && ctx.online().contains(l.on);
@@ -148,7 +150,7 @@ status empty_networks(const context& ctx, const caller& by, const state_view& s,
   return ok();
 }
 
-/// As its record is now, if this member has its files. None: it is gone.
+/// Returns the current record if this member has its files, or nothing if the object is deleted.
 template <class Row>
 result<std::optional<Row>> own_row(const context& ctx, const row_key& key) {
   const auto now = ctx.server().read(node::freshness::strict);
@@ -167,7 +169,7 @@ status end_instance(const context& ctx, const caller& by, const row_key& key) {
   if (auto may = check_protection(*ctx.server().local_view(), **i); !may) return may;
   const auto stopped =
       (*i)->wanted == power::stopped ? ok() : ctx.order(by, key, instances::orders::stop{true, 0});
-  const auto left = own_row<instance>(ctx, key);  // an ephemeral one has gone by now
+  const auto left = own_row<instance>(ctx, key);  // an ephemeral instance is deleted by now
   if (!left || !*left) return left ? ok() : status(left.error());
   const auto s = ctx.server().local_view();
   if (auto may = check_protection(*s, **left); !may) return may;

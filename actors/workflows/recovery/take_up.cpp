@@ -22,7 +22,7 @@ namespace {
 using instances::lost_one;
 using strings = std::vector<std::string>;
 
-/// Its snapshots whose files are there, as new ones: numbers may have been given to others.
+/// Returns the snapshots whose files exist, as new records: their ids may have been reused.
 template <class Snapshot>
 std::vector<object> renewed(const lost_one& lost, project_id home) {
   constexpr bool is_of_volume = std::is_same_v<Snapshot, volume_snapshot>;
@@ -38,7 +38,7 @@ std::vector<object> renewed(const lost_one& lost, project_id home) {
   return all;
 }
 
-/// The backups whose files are there.
+/// Adds the backups whose files exist.
 void add_backups(const context& ctx, const lost_one& lost, project_id home,
                  std::vector<object>& kept) {
   const auto& was = std::get<instance>(lost.was.row);
@@ -126,7 +126,7 @@ status take_up_instance(const context& ctx, const caller& by, const state_view& 
   i.owner = ctx.server().self();
   i.generation = 1;
   i.carried = 0;
-  release_replica(i.config);  // else it would be one too many, and go again
+  release_replica(i.config);  // else it would be deleted as surplus
   i.wanted = power::stopped;
   i.status = instance_status::creating;
   if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;
@@ -141,7 +141,7 @@ status take_up_instance(const context& ctx, const caller& by, const state_view& 
   if (!made) return made.error();
   i.head.id = made->id;
   const auto next = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
-  // That number may be another's by now.
+  // The old id may belong to another instance by now.
   std::error_code none;
   const auto place = instances::container_directory(ctx.server().data_dir(), before);
   const bool runs =
@@ -156,7 +156,7 @@ status take_up_instance(const context& ctx, const caller& by, const state_view& 
     return taken;
   }
   auto done = ctx.order(by, key_of(i), instances::orders::create{});
-  if (done) done = instances::own(next);  // its record stands
+  if (done) done = instances::own(next);  // the record is committed
   return done && runs ? ctx.order(by, key_of(i), instances::orders::start{}) : done;
 }
 

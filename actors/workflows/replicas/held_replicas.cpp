@@ -30,7 +30,7 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr auto round_silence_max = 2min;
-constexpr auto mirror_time_max = 60min;  ///< to read all of one, or to replay a journal
+constexpr auto mirror_time_max = 60min;  ///< to read a whole mirror, or replay a journal
 constexpr auto open_time_max = 30s;
 
 struct found_store {
@@ -38,7 +38,7 @@ struct found_store {
   std::string folder;
 };
 
-/// In the pool that its record names, if it has been in others before.
+/// Finds a replica's store. If several pools have one, prefers the pool that the record names.
 std::optional<found_store> find_store(const context& ctx, object_id id) {
   const auto& data_dir = ctx.server().data_dir();
   const auto s = ctx.server().local_view();
@@ -53,7 +53,7 @@ std::optional<found_store> find_store(const context& ctx, object_id id) {
   return found;
 }
 
-/// Where a round of it may come.
+/// Returns the directory that receives the instance's syncs.
 result<std::string> store_for(const context& ctx, const instance& i, const std::string& pool) {
   const auto& data_dir = ctx.server().data_dir();
   if (!storage::is_own_pool(data_dir, pool))
@@ -247,14 +247,14 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t round) 
 
 namespace {
 
-/// Something has come or gone there lately: an instance may be on its way.
+/// Returns whether the store has changed recently, so that an instance may be moving here.
 bool is_in_use(const std::string& store) {
   constexpr std::time_t used_for_s = 900;
   struct stat about{};
   return ::stat(store.c_str(), &about) == 0 && std::time(nullptr) - about.st_mtime < used_for_s;
 }
 
-/// Whether this member has any use for what lies there.
+/// Returns whether this member still needs the store.
 bool is_needed(const context& ctx, const state_view& s, object_id id, member_id self,
                const std::string& store) {
   const auto rows = s.referring<instance>(by_id(table::instance, id));
@@ -264,7 +264,7 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
       instances::waits_in_mirror(instances::container_directory(ctx.server().data_dir(), id)))
     return true;
   if (const auto now = find_store(ctx, id); now && now->folder != store)
-    return i.seeded.empty() && !i.holders.empty();  // it has gone to another pool
+    return i.seeded.empty() && !i.holders.empty();  // the instance has moved to another pool
   if (i.owner == self) return !i.holders.empty() || i.status == instance_status::creating;
   if (is_holder(i, self)) return true;
   const instances::former_holder here{replica_wish_of(s, i).count != 0,
@@ -272,7 +272,8 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
   return !instances::may_drop_replica(here);
 }
 
-/// An instance may be deleted before it has taken its files out of the mirror: its volumes stay.
+/// An instance may be deleted before its files were taken out of the mirror. This keeps its
+/// volumes.
 status save_volumes(const context& ctx, const state_view& s, object_id id,
                     const std::string& store) {
   const auto opened = instances::load_round(store, instances::opened_name);
@@ -287,14 +288,14 @@ status save_volumes(const context& ctx, const state_view& s, object_id id,
   return ok();
 }
 
-/// Kernels before 6.11 go on counting what has gone, until there is so much of it that btrfs slows
-/// down.
+/// Kernels before 6.11 keep accounting for deleted subvolumes, until there are so many that btrfs
+/// slows down.
 void forget_counts(const context& ctx, const std::string& pool, const std::string& folder) {
   constexpr auto count_time_max = 60s;
   if (::access(folder.c_str(), F_OK) != 0 || !ctx.replicas().may_forget_counts(pool)) return;
   const auto words = storage::forget_words(folder);
   if (!words.empty())
-    (void)instances::run_program(words, count_time_max).ok();  // it may count none
+    (void)instances::run_program(words, count_time_max).ok();  // accounting may be off
 }
 
 }  // namespace
@@ -314,7 +315,7 @@ void tend_replicas(const context& ctx) {
         if (is_holder(rows.front(), me->self)) make_ready(ctx, *me->view, rows.front(), pool);
         continue;
       }
-      // The records may be old.
+      // The local records may be stale.
       const auto now = ctx.server().wait_readable() ? ctx.server().acting() : std::nullopt;
       if (!now || is_needed(ctx, *now->view, id, now->self, entry.path())) continue;
       if (auto saved = save_volumes(ctx, *now->view, id, entry.path()); !saved) {

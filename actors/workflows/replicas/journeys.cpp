@@ -17,9 +17,10 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr int rounds_ahead_max = 6;
-constexpr auto short_round = 700ms;  ///< the last one will not be much shorter
+constexpr auto short_round = 700ms;  ///< the final sync will not be much shorter
 
-/// Custom volumes that go along: that member has none of their names.
+/// Returns the custom volumes that move with the instance: those whose names are free on the
+/// target.
 std::vector<volume> volumes_to(const context& ctx, const instance& i, const member& to) {
   const auto s = ctx.server().local_view();
   std::vector<volume> all;
@@ -28,8 +29,9 @@ std::vector<volume> volumes_to(const context& ctx, const instance& i, const memb
   return all;
 }
 
-/// Their files here stay until the new owner has said that it has them.
-/// @param there as in `carry_instance`; empty: they do not go after all
+/// Marks the volumes as moving. Their local files stay until the new owner confirms that it has
+/// them.
+/// @param there as in `carry_instance`; empty: the move is abandoned
 void note_volumes_move(const context& ctx, const std::vector<volume>& all,
                        const string_map& there) {
   const auto s = ctx.server().local_view();
@@ -109,13 +111,13 @@ bool takes_volumes(const context& ctx, const instance& i, const member& to) {
 status send_rest(const context& ctx, const caller& by, const instance& i, const member& to,
                  const std::function<status()>& is_there) {
   const auto go = volumes_to(ctx, i, to);
-  std::vector<volumes::volume_lock> rest;  // nobody else uses them on the way
+  std::vector<volumes::volume_lock> rest;  // locked for the transfer
   for (const auto& v : go) {
     auto held = take_to_replace(ctx, v);
     if (!held) return held.error();
     rest.push_back(*std::move(held));
   }
-  if (auto may = check_volumes_go(ctx, i, to); !may) return may;  // a backup may have come first
+  if (auto may = check_volumes_go(ctx, i, to); !may) return may;  // a backup may have started
   instances::parcel_wish parcel{i, "", true, to.id(), {}, is_there};
   parcel.bring = [&ctx, by, key = key_of(i), to, go]() -> result<string_map> {
     const auto last = bring_round(ctx, by, key, to, round_for::the_rest);

@@ -12,13 +12,14 @@
 #include <sstream>
 #include <unistd.h>
 
-/// Rounds where the file system keeps no moments: files are compared with a list of each mirror.
+/// Syncs on file systems without snapshots: files are compared with a list of each mirror's
+/// contents.
 namespace muster::workflows {
 
 namespace {
 
-/// The holder's mark says whether the last round has come there. If it is of no list here, the
-/// holder reads its files.
+/// The replica member's mark shows whether the last sync arrived. If the mark matches no local
+/// list, that member lists its files.
 status have_list(const context& ctx, const caller& by, const replicated& r, const round_taker& to,
                  const std::string& list) {
   if (!to.has.mark)
@@ -94,7 +95,7 @@ void forget_list(const std::string& list) {
   for (const auto& path : {list, list + instances::next_list}) ::unlink(path.c_str());
 }
 
-/// A full copy compares all files anew, and sends those that differ.
+/// A full copy compares all files again, and sends those that differ.
 result<sent_round> send_to_mirror(const context& ctx, const caller& by, const replicated& r,
                                   round_taker& to) {
   const auto list = instances::list_of_mirror(r.store, to.who.id());

@@ -266,14 +266,14 @@ void run_scheduled_sync(const context& ctx, const row_key& of, member_id to) {
   const auto row = me ? me->view->row<instance>(of.project, of.id) : std::nullopt;
   auto target = me ? me->view->row<member>({}, {to.value}) : std::nullopt;
   if (!row || !target || row->owner != me->self) return;
-  // It may have been here before, and what replica members had then no longer counts.
+  // The instance may have been here before; the replica status from that time no longer counts.
   if (row->status == instance_status::creating) ctx.replicas().put(of.id, {});
   auto r = inspect_for_replicas(ctx, of);
   const auto why = r || r.error().code == errc::not_found ? std::string{} : r.error().detail;
   if (ctx.replicas().note_failure(of.id, why) && !why.empty())
     ctx.log("warning", "Cannot sync the replicas of instance \"" + row->name + "\": " + why);
   if (!r) return;
-  // The run logs a failure, and leaves it on the board.
+  // The run logs a failure, and records it in the replica status.
   (void)sync_run(ctx, the_cluster("replica"), *std::move(r), *std::move(target)).run().ok();
   tidy_store(ctx, of);
 }
@@ -341,7 +341,7 @@ result<made_round> bring_round(const context& ctx, const caller& by, const row_k
   r->purpose = purpose;
   const auto s = ctx.server().local_view();
   for (const auto& v : volumes_of(*s, r->row))
-    if (has_namesake(*s, v.row, to.id()))  // it finds that one
+    if (has_namesake(*s, v.row, to.id()))  // the instance uses that volume
       std::erase_if(r->next.volumes, [&](const auto& one) { return one.uuid == v.row.uuid; });
   if (purpose == round_for::the_rest)
     if (auto ended = instances::ended_well(

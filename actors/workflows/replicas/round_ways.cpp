@@ -106,7 +106,7 @@ posted_sync post_round(const context& ctx, const caller& by, const replicated& r
         bytes += part.size();
         return post->take(part);
       });
-  // Also what is cut short is ended: the holder refuses it, and does not wait for the rest.
+  // An aborted sync is ended too, so that the receiver refuses it instead of waiting for the rest.
   const auto taken = ended && bytes != 0 ? post->take({}) : ok();
   auto sent = instances::ended_well(ended);
   if (sent) sent = taken;

@@ -10,12 +10,12 @@
 #include <algorithm>
 #include <unistd.h>
 
-/// Rounds on btrfs, which keeps moments and tells what differs between two.
+/// Syncs on btrfs, which takes read-only snapshots and reports the differences between two.
 namespace muster::workflows {
 
 namespace {
 
-/// A kept moment is still as the folder is now.
+/// Returns whether a kept snapshot still matches the live subvolume.
 bool is_still(const std::string& kept, const storage::subvolume_facts& now) {
   const auto then = storage::look_at_subvolume(kept);
   return then && then->parent == now.uuid && then->changed == now.changed;
@@ -40,11 +40,11 @@ bool has_changed(const replicated& r, const instances::round_note& last) {
          });
 }
 
-/// What was written shows once it is on the disk.
+/// Flushes the pool: writes become visible as changes only once they are on disk.
 clock::time_point settle_written(const context& ctx, const replicated& r) {
   const std::chrono::seconds shared_for(r.is_requested ? 0 : 2);
   return ctx.replicas().settle_pool(r.pool, clock::now() - shared_for, [&] {
-    (void)storage::written_disk(r.directory).sync().ok();  // else a round says what is wrong
+    (void)storage::written_disk(r.directory).sync().ok();  // else the sync reports the error
   });
 }
 
@@ -64,7 +64,7 @@ bool reuse_last_capture(const context& ctx, replicated& r) {
   return true;
 }
 
-/// Numbers of syncs rise, whatever the clock says.
+/// Returns the next sync number. Numbers rise even if the clock goes back.
 std::uint64_t next_number(const replicated& r, const described_replica& there) {
   auto next = wall_ms();
   if (there.whole && there.whole->of.generation == r.next.of.generation)
@@ -80,7 +80,7 @@ status capture_state(const context& ctx, replicated& r, const described_replica&
   constexpr std::chrono::seconds convert_time_max{600};  // for snapshots that are no subvolumes
   if (auto ours = claim_store_of(ctx, r); !ours) return ours;
   const bool pauses = !r.next.volumes.empty() && ctx.driver().pid_of(r.row.head.id) != 0;
-  if (pauses) (void)settle_written(ctx, r);  // so little is left to be written meanwhile
+  if (pauses) (void)settle_written(ctx, r);  // leaves little to flush during the pause
   const auto snapshots = instances::snapshots_in(r.next);
   const bool has_new = std::any_of(snapshots.begin(), snapshots.end(), [&](const auto& uuid) {
     return ::access((r.store + "/" + instances::snapshot_part(uuid)).c_str(), F_OK) != 0;
@@ -121,7 +121,7 @@ status begin_subvolumes(const context& ctx, replicated& r, const round_taker& to
     standing.parts.emplace(1, own_part(r.next));
     standing.in_use = parts_of(r.next);
     for (const auto& [name, origin] : to.has.parts) {
-      standing.parts->push_back(name);  // should no answer come, it has one of these
+      standing.parts->push_back(name);  // without an answer, the member has one of these
       standing.in_use.push_back(name);
     }
   });
@@ -186,9 +186,9 @@ result<sent_round> send_subvolumes(const context& ctx, const caller& by, const r
   return sent;
 }
 
-/// What no holder needs to get only what has changed, and what is not whole. What is kept holds
-/// deleted files on the disk: where that is nearly full, a holder that is away gets everything
-/// anew.
+/// Drops incomplete snapshots, and those that no replica member needs as the base of an incremental
+/// sync. Kept snapshots hold deleted files on disk, so if the disk is nearly full, an offline
+/// member gets a full copy instead.
 void drop_spare(const context& ctx, const replicated& r, const replica_board::of_holders& all) {
   const bool has_room = storage::check_room(r.directory, 0).ok();
   std::map<member_id, instances::may_have> told;

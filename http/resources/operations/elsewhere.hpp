@@ -30,7 +30,7 @@ public:
 private:
   struct running {
     std::string event;
-    int looks = 0;  ///< polls since then
+    int looks = 0;  ///< polls since the event
     int looks_silent = 0;
   };
   void look();

@@ -25,7 +25,7 @@ failure damaged(const web_server& at) {
               "the image server " + at.host_port + " returned no image metadata");
 }
 
-/// What `GET target` has as metadata.
+/// Sends `GET target` and returns the response's metadata.
 result<json_object> ask_for(const web_server& at, const std::string& target) {
   auto answer = ask_server(at, target, {clock::now() + answer_time_max, facts_bytes_max, {}});
   if (!answer) return answer.error();
@@ -48,13 +48,13 @@ result<image> facts_of(const json_object& shown) {
   return i;
 }
 
-// --- one function a protocol
+// --- one function for each protocol
 
 result<remote_image> find_on_incus(const web_server& at, const image_quest& quest) {
   auto query = "?project=" +
                text_rules::percent_encode(quest.project.empty() ? default_project : quest.project);
   auto name = quest.from.alias;
-  if (!storage::is_fingerprint(name)) {  // the client gives aliases as fingerprints, too
+  if (!storage::is_fingerprint(name)) {  // clients also pass aliases as fingerprints
     auto target = ask_for(at, "/1.0/images/aliases/" + text_rules::percent_encode(name) + query);
     if (!target && target.error().code != errc::not_found) return target.error();
     if (target) name = target->text("target");
@@ -73,8 +73,8 @@ result<remote_image> find_in_streams_of(const web_server& at, const image_quest&
   return find_in_streams(at, quest.from.alias, quest.architecture, quest.of_machine);
 }
 
-/// The server says in headers where the file lies, and its fingerprint. It may have one for each
-/// architecture.
+/// Looks up an image by URL. The server's response headers give the file's location and
+/// fingerprint, which may differ by architecture.
 result<remote_image> find_by_url(const web_server& at, const image_quest& quest) {
   const auto architecture = quest.architecture.empty() ? node::machine() : quest.architecture;
   auto head = ask_server(
@@ -91,7 +91,7 @@ result<remote_image> find_by_url(const web_server& at, const image_quest& quest)
   return found;
 }
 
-/// See registry.hpp: pulled anew, it would have another fingerprint.
+/// Always fails: pulled again, the image would have another fingerprint. See registry.hpp.
 result<remote_image> find_in_registry(const web_server&, const image_quest&) {
   return fail(errc::unavailable,
               "no online member has the image's file: delete the image so that it is pulled again");
@@ -150,7 +150,8 @@ result<remote_image> find_remote_image(const image_quest& quest) {
   if (!found) return found;
   if (!storage::is_fingerprint(found->what.fingerprint))
     return fail(errc::unavailable, "the image server returned no fingerprint");
-  // What has a name there may be another image next time, and who has a secret has it once.
+  // Records an update source only for aliases, which may later name another image. A secret works
+  // only once.
   if (quest.secret.empty() && !found->what.fingerprint.starts_with(quest.from.alias))
     found->what.origin = quest.from;
   return found;

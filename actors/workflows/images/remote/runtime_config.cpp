@@ -11,7 +11,7 @@ namespace {
 
 using config_words = std::vector<std::string>;
 
-/// "15", "TERM" or "SIGRTMIN+3"; empty: it is none.
+/// Parses a signal such as "15", "TERM" or "SIGRTMIN+3". Returns an empty string if it is invalid.
 std::string signal_named(const std::string& name) {
   if (name.empty() ||
       name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-") != std::string::npos)
@@ -19,7 +19,7 @@ std::string signal_named(const std::string& name) {
   return units::number(name) || name.starts_with("SIG") ? name : "SIG" + name;
 }
 
-/// Folders of the image that are to outlast it are mounts there, beside those of every container.
+/// Returns the image's volumes. They appear as mounts, besides those that every container has.
 config_words volumes_in(const json_object& all) {
   config_words folders;
   for (const auto& mount : all.objects("mounts").value_or(std::vector<json_object>{}))

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-/// Servers that publish lists of images as files: an index names lists of products, which have
-/// versions, which have files.
+/// Simplestreams servers, which publish image lists as files: an index names product lists,
+/// products have versions, and versions have files.
 namespace muster::workflows {
 
 namespace {
@@ -30,7 +30,7 @@ std::string listed_architecture(const std::string& name) {
   return architectures::debian_name(name.empty() ? node::machine() : name);
 }
 
-/// What is looked for: `debian/12` for an architecture, or `debian/12/arm64`.
+/// The image name to find: `debian/12` with an architecture, or `debian/12/arm64`.
 struct listed_name {
   std::string name;
   std::string architecture;
@@ -54,7 +54,7 @@ struct choice {
   bool of_machine = false;
 };
 
-/// All that have a fingerprint; the one to take first is the first.
+/// Returns the file sets of a version that have a fingerprint, the preferred one first.
 std::vector<choice> choices_of(const json_object& version) {
   const auto items = version.object("items");
   std::map<std::string, json_object> by_type;
@@ -107,7 +107,7 @@ remote_image described(const json_object& product, const std::string& serial, co
   return found;
 }
 
-/// The newest version first.
+/// Returns the version names, the newest first.
 std::vector<std::string> serials_of(const json_object& versions) {
   auto serials = versions.names();
   std::sort(serials.rbegin(), serials.rend());
@@ -126,7 +126,7 @@ std::optional<remote_image> find_named(const std::vector<json_object>& products,
   return std::nullopt;
 }
 
-/// Images whose fingerprint begins so, by that.
+/// Returns the images whose fingerprint has this prefix, by fingerprint.
 std::map<std::string, remote_image> find_printed(const std::vector<json_object>& products,
                                                  const std::string& beginning) {
   std::map<std::string, remote_image> found;
@@ -141,7 +141,7 @@ std::map<std::string, remote_image> find_printed(const std::vector<json_object>&
   return found;
 }
 
-/// Of all lists that the index names.
+/// Returns the products of all lists that the index names.
 result<std::vector<json_object>> products_at(const web_server& at) {
   auto index = list_at(at, "streams/v1/index.json");
   if (!index) return index.error();

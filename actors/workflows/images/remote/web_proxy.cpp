@@ -23,7 +23,8 @@ bool is_here(const std::string& host) {
   return host == "localhost" || host == "::1" || host.starts_with("127.");
 }
 
-/// `example.org` also stands for what is below it, `.example.org` only for that.
+/// Returns whether a host matches an entry. `example.org` also matches its subdomains;
+/// `.example.org` matches only those.
 bool is_meant(const std::string& host, const std::string& word) {
   if (const auto subnet = net::prefix::parse(word)) {
     const auto address = net::address::parse(host);

@@ -12,7 +12,8 @@ constexpr std::string_view scheme = "https://";
 constexpr std::string_view host_letters =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]";
 
-/// What no line of a request may hold.
+/// Returns whether the text is free of spaces and control characters, which a request line must not
+/// contain.
 bool is_harmless(std::string_view text) {
   return std::none_of(text.begin(), text.end(),
                       [](char c) { return static_cast<unsigned char>(c) <= ' ' || c == '\x7f'; });
@@ -22,7 +23,7 @@ failure of_server(const web_server& where, errc code, const std::string& why) {
   return fail(code, "the server " + where.host_port + ": " + why);
 }
 
-/// Another place is another server, which must show who it is by itself.
+/// Returns the server that a redirect points to. Another server must prove its own identity.
 result<web_server> place_behind(const web_server& here, const tls::http_response& answer,
                                 std::string& target) {
   const auto at = answer.headers.find("location");

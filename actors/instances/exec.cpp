@@ -23,7 +23,7 @@ void close_fd(int& fd) {
   fd = -1;
 }
 
-/// The child's ends; closed here once it has them.
+/// The child's ends of the streams, which this process closes once the child has them.
 struct child_ends {
   int in = -1;
   int out = -1;
@@ -46,12 +46,13 @@ bool make_pipe(int& read_end, int& write_end, bool is_ours_read) {
   return true;
 }
 
-/// The container says what lies below its root: neither a link nor another device is followed.
+/// Opens the container's ptmx. The container controls its root, so symbolic links and other devices
+/// are rejected.
 int open_ptmx(int root) {
   open_how how{};
   how.flags = O_RDWR | O_NOCTTY | O_CLOEXEC;
   how.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS;
-  // A look first: to open some devices is to use them.
+  // Inspect with O_PATH first, because opening some devices has side effects.
   open_how look = how;
   look.flags = O_PATH | O_CLOEXEC;
   const auto open = [&](open_how& by) {
@@ -72,8 +73,8 @@ int open_ptmx(int root) {
   return fd;
 }
 
-/// A terminal of the container's own, so that programs in it find its name; none if this user may
-/// not.
+/// Opens a terminal in the container's devpts, so that programs there can find its name. Returns
+/// false if this user is not allowed to.
 bool open_inner_terminal(exec_process& p, child_ends& child, pid_t init) {
   int root =
       ::open(("/proc/" + std::to_string(init) + "/root").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -101,7 +102,8 @@ bool open_outer_terminal(exec_process& p, child_ends& child) {
   return child.in >= 0;
 }
 
-/// @param init none: the container has no part in it
+/// Creates the command's terminal.
+/// @param init the container's init; 0: use a terminal of the host
 bool make_terminal(exec_process& p, child_ends& child, pid_t init, unsigned columns,
                    unsigned rows) {
   const bool is_inner = init != 0 && open_inner_terminal(p, child, init);
@@ -159,7 +161,7 @@ result<exec_process> begin_exec(const instance_driver& driver, const container& 
                 make_pipe(p.err, child.err, true);
   if (!made) return fail(errc::unavailable, "failed to create a pipe or terminal for the command");
   if (termios how{}; c.is_machine && what.with_terminal && ::tcgetattr(child.in, &how) == 0) {
-    ::cfmakeraw(&how);  // the terminal that edits lines is inside
+    ::cfmakeraw(&how);  // line editing is done by the terminal inside the instance
     ::tcsetattr(child.in, TCSANOW, &how);
   }
   auto helper = driver.exec(c, what, {child.in, child.out, child.err});

@@ -7,7 +7,7 @@ namespace muster::instances {
 
 namespace {
 
-/// As the log calls them.
+/// The names of the orders in the log.
 constexpr const char* order_words[]{"create",   "start",   "stop",   "restart", "freeze",
                                     "unfreeze", "fit",     "tidy",   "publish", "snapshot",
                                     "restore",  "back up", "drop",   "tend",    "stand still",

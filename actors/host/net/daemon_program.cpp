@@ -59,7 +59,7 @@ status daemon_program::stop() const {
   const auto process = pid();
   if (process == 0) return ok();
   const storage::descriptor handle(static_cast<int>(::syscall(SYS_pidfd_open, process, 0)));
-  if (handle.fd < 0 || pid() != process) return ok();  // it has ended meanwhile
+  if (handle.fd < 0 || pid() != process) return ok();  // the process has exited meanwhile
   for (const int signal_number : {SIGTERM, SIGKILL}) {
     ::syscall(SYS_pidfd_send_signal, handle.fd, signal_number, nullptr, 0);
     pollfd ended{handle.fd, POLLIN, 0};

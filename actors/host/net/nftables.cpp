@@ -102,7 +102,7 @@ result<std::vector<std::string>> set_names_of(const ruleset_part& part,
   });
 }
 
-/// Sorted, because the order of a hash set changes when the kernel resizes it.
+/// Returns the set's elements, sorted: the order of a hash set changes when the kernel resizes it.
 result<std::string> elements_of(const ruleset_part& part, const std::string& set) {
   auto request = nftables_request(NFT_MSG_GETSETELEM, NLM_F_DUMP, part.table.family);
   request.add_text(NFTA_SET_ELEM_LIST_TABLE, part.table.name);
@@ -123,7 +123,7 @@ result<std::string> elements_of(const ruleset_part& part, const std::string& set
   return joined;
 }
 
-/// Whether the table has the flag "dormant", which detaches all its chains.
+/// Returns whether the table has the flag "dormant", which detaches all its chains.
 result<bool> is_dormant(const ruleset_part& part) {
   auto request = nftables_request(NFT_MSG_GETTABLE, 0, part.table.family);
   request.add_text(NFTA_TABLE_NAME, part.table.name);
@@ -256,7 +256,7 @@ result<maintained_ruleset::outcome> maintained_ruleset::reconcile(const ruleset_
 
 /// Returns whether the ruleset was changed.
 result<bool> maintained_ruleset::load(const ruleset_part& part, const std::string& definition) {
-  // Parts of the host's ruleset take turns, or each would see the other's transaction as foreign.
+  // Serializes loads into the host's ruleset, or each would see the other's transaction as foreign.
   static std::mutex host_ruleset;
   std::unique_lock turn(host_ruleset, std::defer_lock);
   if (part.where.file().empty()) turn.lock();

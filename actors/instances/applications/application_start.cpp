@@ -22,7 +22,7 @@ namespace muster::instances {
 
 namespace {
 
-/// It passes signals on, and waits for orphans: a program that is the first process does neither.
+/// tini forwards signals and reaps orphans, which an ordinary program running as PID 1 does not.
 constexpr const char* tini_here = "/usr/bin/tini-static";
 constexpr const char* tini_inside = "dev/.init";
 
@@ -46,7 +46,8 @@ std::string resolver_text(const string_map& config) {
   return text + (domains.empty() ? "" : "\n");
 }
 
-/// liblxc gives its hooks the container's environment, and they run among the server's files.
+/// Returns whether the variable could influence liblxc's hooks, which get the container's
+/// environment but run in the host's file system.
 bool steers_hooks(const std::string& name, std::string value) {
   if (name == "PATH" || name == "LD_LIBRARY_PATH") {
     std::replace(value.begin(), value.end(), ':', ',');
@@ -80,7 +81,7 @@ status check_environment(const string_map& config) {
   return ok();
 }
 
-/// Whatever has its name goes. What cannot be written is missed by the program, if at all.
+/// Replaces any file at `path` with the text. Write errors are ignored.
 void replace_inside(const char* path, const std::string& text) {
   if (text.empty()) return;
   ::unlink(path);
@@ -201,9 +202,9 @@ result<lxc_lines> application_lines(const container& c, const id_range& ids) {
       {"lxc.init.cwd", set("oci.cwd", "/")},
       {"lxc.init.uid", set("oci.uid", "0")},
       {"lxc.init.gid", set("oci.gid", "0")},
-      {"lxc.console.buffer.size", ""},  // it would replace what earlier runs have said
+      {"lxc.console.buffer.size", ""},  // a buffer would overwrite the output of earlier runs
       {"lxc.console.size", std::to_string(output_file_bytes)},
-      {"lxc.log.level", "INFO"},  // there it says how the program has ended
+      {"lxc.log.level", "INFO"},  // this level logs the program's exit status
       {"lxc.mount.entry",
        std::string(tini_here) + " " + tini_inside + " none bind,ro,create=file,optional 0 0"},
       {"lxc.mount.entry", "shm dev/shm tmpfs rw,nosuid,nodev,mode=1777,create=dir,optional 0 0"},

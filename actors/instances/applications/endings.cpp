@@ -9,7 +9,7 @@ namespace muster::instances {
 
 namespace {
 
-/// As liblxc has logged it; empty: with code 0.
+/// Returns the program's failure according to liblxc's log; empty if it exited with code 0.
 std::string failure_in(const std::string& directory) {
   const auto log = storage::read_file(directory + "/lxc.log");
   if (!log) return "the application exited";

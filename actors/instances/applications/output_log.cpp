@@ -147,14 +147,14 @@ status collect_locked(const std::string& directory, bool takes_all) {
   std::string text;
   if (cursor.file != current.identity) {
     const console_file earlier(directory + "/console.log.1");
-    if (earlier.identity == current.identity) return ok();  // it is being rotated just now
+    if (earlier.identity == current.identity) return ok();  // the log is being rotated
     const bool is_known = earlier.identity == cursor.file;
     if (!is_known && !earlier.identity.empty())
       records.push_back({++cursor.last_number, earlier.written_ms, output_kind::gap, ""});
     text = earlier.from(is_known ? cursor.offset : 0);
     cursor.offset = 0;
   }
-  if (cursor.offset > current.size) cursor.offset = 0;  // somebody has cleared it
+  if (cursor.offset > current.size) cursor.offset = 0;  // the console log was cleared
   const auto added = current.from(cursor.offset);
   text += added;
   takes_all = takes_all || wall_ms() > current.written_ms + partial_line_after_ms;

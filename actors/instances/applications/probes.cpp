@@ -62,7 +62,8 @@ status probe_by_command(const instance_driver& driver, const container& c,
       running && !wait_until_ended(*running, static_cast<int>(how.patience_s * 1000));
   if (is_late) {
     constexpr int for_helper_ms = 2000;
-    ::sigqueue(*helper, SIGRTMIN, {.sival_int = SIGKILL});  // it passes this on to the check
+    // the helper forwards the signal to the check
+    ::sigqueue(*helper, SIGRTMIN, {.sival_int = SIGKILL});
     if (!wait_until_ended(*running, for_helper_ms)) ::kill(*helper, SIGKILL);
   }
   const int code = wait_for_end(*helper);

@@ -17,7 +17,7 @@ namespace muster::instances {
 
 namespace {
 
-/// No link is followed on the way.
+/// Opens a path below the directory without following symbolic links.
 int open_beneath(int folder, const std::string& path) {
   open_how how{O_RDONLY | O_NONBLOCK | O_CLOEXEC, 0, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
   return static_cast<int>(::syscall(SYS_openat2, folder, path.c_str(), &how, sizeof how));
@@ -41,9 +41,11 @@ bool are_alike(int one, const struct stat& a, int other, const struct stat& b) {
   return true;
 }
 
-/// @param taken files of others that have a name here already: two names here stay two files
+/// Replaces one file by a hard link to the identical file of another image.
+/// @param taken inodes of other images that are already linked here, so distinct files stay
+/// distinct
 void share_one(const std::filesystem::path& path, int other_image, std::set<ino_t>& taken) {
-  constexpr const char* spare_name = "shared";  // beside the root
+  constexpr const char* spare_name = "shared";  // next to the root file system
   const storage::descriptor one(open_beneath(AT_FDCWD, path));
   const storage::descriptor other(open_beneath(other_image, path));
   struct stat a{};
@@ -72,7 +74,7 @@ void share_files_with(const std::vector<std::string>& others) {
   std::set<ino_t> taken;
   for (const auto& folder : others) {
     const storage::descriptor other(::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-    if (other.fd < 0) continue;  // it is not unpacked here
+    if (other.fd < 0) continue;  // that image is not unpacked here
     for (const auto& path : files) share_one(path, other.fd, taken);
   }
 }

@@ -9,7 +9,8 @@ namespace muster::instances {
 
 namespace {
 
-/// Returns whether an online member is evacuating or restoring. It starts what it has moved.
+/// Returns whether an online member is evacuating or restoring. Such a member starts the instances
+/// that it has moved.
 bool is_maintenance_under_way(const state_view& s) {
   const auto all = s.all<member>();
   return std::any_of(all.begin(), all.end(), [&](const member& m) {

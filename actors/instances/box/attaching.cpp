@@ -23,7 +23,7 @@ namespace muster::instances {
 
 namespace {
 
-/// As shells call a command that cannot be run.
+/// Prints the reason and returns 126, the shell's exit code for a command that cannot be run.
 int report_not_runnable(const std::string& why) {
   (void)std::fprintf(stderr, "%s\n", why.c_str());
   return 126;
@@ -32,7 +32,8 @@ int report_not_runnable(const std::string& why) {
 pid_t attached = -1;
 volatile sig_atomic_t heard_early = 0;
 
-/// Any signal for the command comes as the value of SIGRTMIN; 9 and 19 would end or stop this.
+/// Forwards a signal to the command. Signals arrive as the value of SIGRTMIN, because SIGKILL and
+/// SIGSTOP would act on the helper itself.
 void pass_on(int number, siginfo_t* how, void*) {
   const int wanted = number == SIGRTMIN ? how->si_value.sival_int : number;
   if (attached > 0)
@@ -58,7 +59,7 @@ struct command_line {
 /// Runs inside the container.
 int run_command(void* argument) {
   auto& line = *static_cast<command_line*>(argument);
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // whoever kills the helper means the command
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // killing the helper must kill the command
   if (line.is_probe) ::setsid();
   if (line.with_terminal) {
     ::setsid();
@@ -79,8 +80,8 @@ status resize_console(const winsize& size) {
   return fail(errc::refused, std::string("failed to resize the console: ") + std::strerror(errno));
 }
 
-/// liblxc gives the size of this terminal only to one of its own that lies before the console. A
-/// child, which ends with this process, takes it the rest of the way.
+/// Forwards terminal size changes to the container's console, from a child that exits with this
+/// process. liblxc resizes only its own intermediate terminal.
 void pass_sizes_on(lxc_container& lxc) {
   const pid_t parent = ::getpid();
   if (::fork() != 0) return;
@@ -92,7 +93,7 @@ void pass_sizes_on(lxc_container& lxc) {
   winsize size{};
   while (::getppid() == parent && ::ioctl(0, TIOCGWINSZ, &size) == 0) {
     if (const pid_t init = lxc.init_pid(&lxc);
-        init > 0)  // a console of another size is of use, too
+        init > 0)  // the console is still usable if resizing fails
       (void)run_inside(init, ids_inside(init).count == 0, [&] {
         return resize_console(size);
       }).ok();
@@ -150,9 +151,9 @@ int run_in_container(helper_wish& w) {
 
 int be_console(const helper_wish& w) {
   constexpr int of_init = 0;
-  constexpr int no_escape = -1;  // clients have their own way out
+  constexpr int no_escape = -1;  // clients have their own escape sequence
   ::setsid();
-  ::ioctl(0, TIOCSCTTY, 0);  // a new size is told by a signal
+  ::ioctl(0, TIOCSCTTY, 0);  // needed to receive SIGWINCH
   auto lxc = open_container(w.what);
   if (!lxc || !lxc->is_running(lxc.get())) return report_not_runnable("Instance is not running");
   pass_sizes_on(*lxc);

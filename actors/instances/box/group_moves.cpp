@@ -16,7 +16,7 @@ namespace muster::instances {
 
 namespace {
 
-/// Starts come in rows. The kernel forgets a move after some milliseconds.
+/// Starts come in bursts, and the effect of a migration lasts only some milliseconds.
 constexpr auto ready_for = std::chrono::seconds(1);
 constexpr auto moves_every = std::chrono::milliseconds(3);
 
@@ -54,7 +54,7 @@ void expect_group_moves() {
         move_to_own_group();
       is_under_way = false;
     }).detach();
-  } catch (const std::system_error&) {  // no thread to be had: moves take their time
+  } catch (const std::system_error&) {  // no thread available: migrations are only slower
     is_under_way = false;
   }
 }

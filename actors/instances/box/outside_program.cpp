@@ -20,7 +20,8 @@ namespace muster::instances {
 
 namespace {
 
-/// Bytes that it has read and written. @param processes /proc
+/// Returns the bytes that the child has read and written.
+/// @param processes a descriptor of /proc
 std::uint64_t bytes_moved_by(int processes, pid_t child) {
   const storage::descriptor counts(
       ::openat(processes, (std::to_string(child) + "/io").c_str(), O_RDONLY | O_CLOEXEC));
@@ -33,10 +34,10 @@ std::uint64_t bytes_moved_by(int processes, pid_t child) {
   return all;
 }
 
-/// Until it has ended, or is to be ended.
+/// Reports progress until the child exits or has to be killed.
 status watch_outside(int processes, pid_t child, const outside_program& what) {
   constexpr int between_looks_ms = 200;
-  constexpr std::uint64_t step_bytes = 32U << 10;  // more than a program moves that only waits
+  constexpr std::uint64_t step_bytes = 32U << 10;  // more I/O than an idle program does
   const storage::descriptor ended(static_cast<int>(::syscall(SYS_pidfd_open, child, 0)));
   for (std::uint64_t told = 0; ended.fd >= 0;) {
     std::array<pollfd, 2> both{{{ended.fd, POLLIN, 0}, {STDOUT_FILENO, 0, 0}}};

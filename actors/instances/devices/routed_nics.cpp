@@ -27,11 +27,11 @@ struct routed_nic {
   std::string host_name;
   std::string parent;  ///< empty: none
   net::mac_address hwaddr;
-  net::mac_address gateway_hwaddr;  ///< of an overlay NIC
+  net::mac_address gateway_hwaddr;  ///< overlay NICs only
   unsigned mtu = 0;
   std::vector<net::address> addresses;
   std::vector<net::prefix> routes;
-  std::optional<net::prefix> static_address;  ///< of an application container
+  std::optional<net::prefix> static_address;  ///< application containers only
   std::optional<net::address> static_gateway;
 
   [[nodiscard]] std::optional<net::address> address_of(int family) const {
@@ -132,7 +132,8 @@ std::vector<std::pair<std::string, const char*>> host_side_sysctls(const routed_
   return all;
 }
 
-/// @param commands those that create or size the interface
+/// Configures the host-side interface and its routes.
+/// @param commands earlier commands that create or resize the interface
 status configure_host_side(host_net::batch commands, const routed_nic& r) {
   commands.add({"link", "set", "dev", r.host_name, "up"});
   if (r.is_overlay)

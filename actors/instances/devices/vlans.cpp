@@ -13,7 +13,7 @@ namespace {
 std::string vlan_parent(const nic& n) { return n.vlan.substr(0, n.vlan.rfind('.')); }
 std::string vlan_number(const nic& n) { return n.vlan.substr(n.vlan.rfind('.') + 1); }
 
-/// A bridge of somebody else is not changed: tagged packets would stop passing it.
+/// Enables VLAN filtering. A foreign bridge is not changed: tagged packets would stop passing it.
 status have_bridge_filter(const std::string& name) {
   const auto bridge = read_interface({}, name);
   if (!bridge) return bridge.error();
@@ -24,7 +24,7 @@ status have_bridge_filter(const std::string& name) {
   return set_interface({}, name, {"type", "bridge", "vlan_filtering", "1"});
 }
 
-/// The server itself is not in the VLAN.
+/// Keeps the host from getting IPv6 addresses in the VLAN.
 status keep_host_out_of_vlan(const nic& n) {
   const auto setting = "ipv6/conf/" + n.link + "/accept_ra";
   if (!host_net::sysctl({}, setting)) return ok();  // the interface has no IPv6

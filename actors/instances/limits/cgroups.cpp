@@ -29,12 +29,12 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr const char* root = "/sys/fs/cgroup";
-/// A group is busy for a moment after its last process has ended.
+/// A cgroup is busy for a moment after its last process has exited.
 constexpr auto removed_within = 2s;
 constexpr auto look_every = 10ms;
 
-/// The tree in each hierarchy that has it. liblxc makes groups beneath those of process 1, which
-/// are not the topmost ones where that is no system's own, as in Docker.
+/// Returns the tree's path in each hierarchy that has it. liblxc creates cgroups below those of PID
+/// 1, which are not the root cgroups if the host is itself a container, as in Docker.
 std::vector<fs::path> places_of(const std::string& tree) {
   static const auto bases = [] {
     const auto groups_of_init = storage::read_file("/proc/1/cgroup");
@@ -56,7 +56,7 @@ std::vector<fs::path> places_of(const std::string& tree) {
   return all;
 }
 
-/// A start that has failed leaves the process that tried in the monitor's group.
+/// Moves this process out of the monitor's cgroup, where a failed start leaves it.
 void leave(const fs::path& place, const std::string& tree) {
   std::ifstream in(place / "monitor/cgroup.procs");
   for (pid_t pid = 0; in >> pid;)
@@ -68,7 +68,7 @@ void leave(const fs::path& place, const std::string& tree) {
     }
 }
 
-/// From the inside out. @returns whether it is gone.
+/// Removes a cgroup tree, children first. Returns whether it is gone.
 bool remove_tree(const fs::path& place) {
   std::error_code failed;
   std::vector<fs::path> inside;
@@ -85,7 +85,7 @@ std::string first_word_in(const fs::path& file) {
   return word;
 }
 
-/// What the containers of this server that run are held to.
+/// Returns the cpusets of this member's running containers.
 std::map<object_id, cpu_list> cpus_now(const std::string& data_dir) {
   constexpr const char* file = "cpuset.cpus";
   std::map<object_id, cpu_list> all;
@@ -110,13 +110,13 @@ processors processors_here() {
   return here;
 }
 
-/// Counts a container in, or out again. Who may use all of them takes none in particular.
+/// Adds `one` (1 or -1) to the usage count of a container's CPUs, unless it may use all CPUs.
 void count(processors& server, const cpu_list& its, int one) {
   if (its != server.online)
     for (const auto cpu : its) server.taken[cpu] += one;
 }
 
-/// Not where containers are run without rights over processors, as in some engines.
+/// Returns whether the cpuset controller is available. Some container engines do not provide it.
 bool has_cpusets() {
   const auto controllers = storage::read_file(std::string(root) + "/cgroup.controllers");
   return fs::exists(std::string(root) + "/cpuset") ||
@@ -136,7 +136,8 @@ group_limit cpu_limit(const container& c) {
   return held_to(choose_cpus(c.config, server, now), server);
 }
 
-/// The disk below a path, "254:0"; empty: its file system has none of its own.
+/// Returns the disk that holds a path, such as "254:0"; empty if its file system has no block
+/// device.
 std::string disk_below(const std::string& path) {
   struct stat about{};
   if (::stat(path.c_str(), &about) != 0 || major(about.st_dev) == 0) return {};
@@ -144,7 +145,7 @@ std::string disk_below(const std::string& path) {
       std::to_string(major(about.st_dev)) + ":" + std::to_string(minor(about.st_dev));
   const auto known = "/sys/dev/block/" + device;
   if (!fs::exists(known + "/partition")) return device;
-  std::string whole;  // a part has no bounds of its own
+  std::string whole;  // a partition has no limits of its own
   std::ifstream(known + "/../dev") >> whole;
   return whole;
 }
@@ -154,7 +155,7 @@ std::string disk_below(const std::string& path) {
 std::vector<group_limit> all_limits(const container& c) {
   auto all = limits_of(c.config, memory_total_bytes(), first_word_in("/proc/sys/vm/swappiness"));
   if (const auto cpus = cpu_limit(c); !cpus.v1.value.empty()) all.push_back(cpus);
-  std::set<std::string> bound;  // the first that says something of a disk counts for all on it
+  std::set<std::string> bound;  // the first limit for a disk applies to everything on it
   for (const bool is_said : {true, false})
     for (const auto& b : c.bounds)
       if (const auto disk = disk_below(b.path);
@@ -222,7 +223,7 @@ std::uint64_t container_groups::number(std::initializer_list<const char*> files)
 }
 
 bool container_groups::is_frozen() const {
-  const auto state = text("freezer.state");  // FREEZING: who began it may have been killed
+  const auto state = text("freezer.state");  // may be FREEZING if the freezing process was killed
   return state.starts_with("FR") || text("cgroup.freeze").starts_with("1");
 }
 
@@ -263,7 +264,7 @@ void thaw(const std::string& data_dir, object_id id) {
 
 namespace {
 
-/// How a hierarchy stops the processes of a group, and says that all have.
+/// The files and values with which a cgroup version freezes a group and reports completion.
 struct freezer {
   const char* order_file;
   const char* order;
@@ -273,7 +274,7 @@ struct freezer {
 constexpr freezer freezers[]{{"freezer.state", "FROZEN", "freezer.state", "FROZEN"},
                              {"cgroup.freeze", "1", "cgroup.events", "frozen 1"}};
 
-/// The first group that has one, and which.
+/// Returns the container's first cgroup that has a freezer, and the freezer's type.
 std::optional<std::pair<fs::path, freezer>> find_freezer(const std::string& tree) {
   std::error_code ignored;
   for (const auto& way : freezers)

@@ -25,7 +25,8 @@ int taken_of(const processors& server, std::uint64_t cpu) {
   return at == server.taken.end() ? 0 : at->second;
 }
 
-/// The node where each processor has fewest containers. One that it has been given stays.
+/// Returns the CPUs of the NUMA node with the fewest containers per CPU. A container keeps the node
+/// that it already has.
 cpu_list least_busy_node(const processors& server, const cpu_list& now) {
   cpu_list best;
   double least = 0;

@@ -21,7 +21,8 @@ constexpr int not_run = 126;
 constexpr int end_unknown = 255;
 constexpr int silence_before_ping_ms = 30'000;
 
-/// @param seconds 0: as long as it takes
+/// Sets the socket's send and receive timeouts.
+/// @param seconds 0: no timeout
 void set_patience(int line, int seconds) {
   const timeval patience{seconds, 0};
   for (const int which : {SO_RCVTIMEO, SO_SNDTIMEO})
@@ -73,7 +74,7 @@ void tell_size(int line) {
                  joined({std::to_string(size.ws_col), std::to_string(size.ws_row)}));
 }
 
-/// Any signal for the command comes as the value of SIGRTMIN.
+/// Signals for the command arrive as the value of SIGRTMIN.
 int listen_to_signals() {
   sigset_t all;
   ::sigemptyset(&all);
@@ -95,7 +96,7 @@ void pass_signal_on(int signals, int line) {
 
 result<int> call_agent(const container& c, said what, std::string_view content) {
   auto line = reach_agent(c);
-  if (line) send_message(*line, what, content);  // else the next read tells
+  if (line) send_message(*line, what, content);  // the next read detects a failure
   return line;
 }
 
@@ -113,7 +114,7 @@ std::string ask_agent(const container& c, said what, int within_s) {
   const auto called = call_agent(c, what);
   if (!called) return {};
   const storage::descriptor line(*called);
-  std::string all;  // with one deadline, however slowly it is said
+  std::string all;  // one deadline for the whole answer, however slowly it arrives
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(within_s);
   set_patience(line.fd, within_s);
   char part[4096];
@@ -145,7 +146,7 @@ int run_in_machine(const helper_wish& w) {
   const int signals = listen_to_signals();
   if (w.option("terminal") == "true") {
     ::setsid();
-    ::ioctl(STDIN_FILENO, TIOCSCTTY, 0);  // a new size is told by a signal
+    ::ioctl(STDIN_FILENO, TIOCSCTTY, 0);  // needed to receive SIGWINCH
   }
   const auto line = call_agent(w.what, said::command, command_of(w));
   if (!line) return tell_client(line.error().detail, not_run);

@@ -37,7 +37,7 @@ status write_cdrom(const std::string& path, const char* label, const string_map&
 }
 
 status make_agent_cdrom(const container& c, const std::string& path) {
-  constexpr std::size_t program_bytes_max = 40U << 20;  // guests have 50 MB for it
+  constexpr std::size_t program_bytes_max = 40U << 20;  // guests have 50 MB of space for the agent
   auto program = storage::read_file(agent_program(), program_bytes_max);
   if (!program) return program.error();
   const auto files = render_templates(c);

@@ -13,7 +13,7 @@ constexpr auto copy_time_max = 24h;
 constexpr std::int64_t memory_passes_max = 50;
 constexpr auto copy_silence_max = 60s;
 
-/// Tells when a number has stayed the same for too long.
+/// Detects that a progress counter has not changed for too long.
 class stall {
 public:
   status check(std::int64_t now) {
@@ -38,7 +38,8 @@ std::vector<json_object> list_of(const result<json_object>& answer) {
                 : std::vector<json_object>{};
 }
 
-/// @errors errc::not_found: there is none
+/// Returns the QEMU job that mirrors the node.
+/// @errors errc::not_found: there is no such job
 result<json_object> look_at_mirror(qmp& of, const std::string& node) {
   const auto all = of.ask("query-jobs");
   if (!all) return all;
@@ -54,7 +55,8 @@ result<bool> is_mirror(const result<json_object>& job, const char* wanted) {
   return job->text("status") == wanted;
 }
 
-/// Modules have sizes at which an emulating QEMU misses writes: see `arguments_for`.
+/// Pauses an emulated VM that has memory modules, because QEMU misses writes to memory of their
+/// size: see `arguments_for`.
 status stop_if_writes_are_missed(qmp& of) {
   const auto kvm = of.ask("query-kvm");
   const auto modules = kvm ? of.ask("query-memory-devices") : kvm;
@@ -173,7 +175,7 @@ void drop_copies(qmp& of) {
       if (job.text("status") != "concluded") return false;
     return now->empty() || *now == "completed" || *now == "failed" || *now == "cancelled";
   };
-  // Each command fails where there is nothing to end.
+  // Errors are ignored: each command fails if there is nothing to cancel.
   const auto jobs = list_of(of.ask("query-jobs"));
   for (const auto& job : jobs)
     (void)of.tell("block-job-cancel", {{"device", job.text("id")}, {"force", true}}).ok();

@@ -175,7 +175,7 @@ result<std::string> begin_machine_tree(const std::string& tree, const std::strin
 
 status copy_idle_volumes(const volume_copies& volumes, const teller& tell) {
   for (const auto& [from, to] : volumes) {
-    ::rmdir(to.c_str());  // a new volume has an empty one
+    ::rmdir(to.c_str());  // a new volume has an empty directory
     if (auto copied = copy_tree(from + "/files", to, tell); !copied) return copied;
   }
   return ok();

@@ -29,7 +29,7 @@ bool is_beside_disk(const std::string& name) {
          (name.starts_with(templates) && is_template_name(name.substr(templates.size())));
 }
 
-/// By their names in the tree.
+/// Returns the tree's files except the disk, keyed by their relative names.
 string_map files_beside_disk(const std::string& tree) {
   string_map all;
   std::error_code failed;
@@ -48,7 +48,8 @@ status put_beside_disk(const std::string& tree, const std::string& name,
   return storage::write_file_durably(tree + "/" + name, content);
 }
 
-/// Strangers make such files, so the program has no rights but over these two.
+/// Converts a disk with qemu-img. The input is untrusted, so qemu-img can access only the two
+/// files.
 status convert_disk(int from, const char* from_format, int to, const char* to_format,
                     const std::string& folder) {
   if (auto there = check_qemu(); !there) return there;
@@ -77,7 +78,7 @@ status add_machine(storage::image_writer& out, const container& c, const std::st
   return disk.fd < 0 ? cannot("open " + files + root_name) : out.add_disk(name + ".img", disk.fd);
 }
 
-/// Zeros become holes.
+/// Extracts a disk from the tarball as a sparse file.
 status take_disk(storage::tarball& from, la_int64_t size, const std::string& tree,
                  const teller& tell) {
   constexpr std::size_t page = 4096;
@@ -109,9 +110,11 @@ status take_disk(storage::tarball& from, la_int64_t size, const std::string& tre
   return taken && ::fsync(to.fd) != 0 ? cannot("write " + tree + root_name) : taken;
 }
 
-/// @param trees where files lie, by what their disk is called without ".img"
+/// Extracts the trees of a backup.
+/// @param trees the destination directories, keyed by disk name without ".img"
 status take_trees(const std::string& file, const string_map& trees, const teller& tell) {
-  constexpr std::uint64_t any_size = 1ULL << 50;  // disks are mostly zeros; room is looked at
+  // disks are mostly zeros; free space is checked separately
+  constexpr std::uint64_t any_size = 1ULL << 50;
   constexpr std::uint64_t any_ratio = 1U << 20;
   std::error_code failed;
   auto all = storage::tarball::open({file, 0, fs::file_size(file, failed)},
@@ -218,7 +221,7 @@ status take_machine_backup(const helper_wish& w, const teller& tell) {
   }
   const storage::written_disk disk(directory);
   if (auto taken = take_trees(w.option("file"), trees, tell); !taken) return taken;
-  for (std::size_t i = 0; i + 1 < w.command.size(); i += 2) {  // its own is the last
+  for (std::size_t i = 0; i + 1 < w.command.size(); i += 2) {  // the instance's own tree comes last
     const auto to = directory + w.command[i + 1];
     if (!is_there(trees[w.command[i]] + root_name))
       return fail(errc::bad_request, "the backup contains no " + w.command[i] +

@@ -93,7 +93,7 @@ private:
     return done ? ok() : status(done.error());
   }
 
-  /// What stays after a failure here has no record, and goes with the other left-over files.
+  /// Undoes the snapshot. Files that remain have no record, and are removed with other leftovers.
   void undo() {
     locks_.clear();
     (void)of_.with.driver->drop(of_.box, {snapshot_tree(made_)}).ok();

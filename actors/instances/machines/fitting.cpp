@@ -28,7 +28,7 @@ status about_device(const std::string& name, const status& how) {
   return how ? how : fail(how.error().code, "device \"" + name + "\": " + how.error().detail);
 }
 
-/// Links lead nowhere out of the folder that a project may see.
+/// Opens a disk's host path. Symbolic links cannot leave the directory that the project may access.
 int open_of_server(const disk& d, int flags) {
   if (d.below.empty() || d.below == "/") return ::open(d.host_path.c_str(), flags);
   const storage::descriptor above(::open(d.below.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
@@ -52,7 +52,7 @@ status hold_disk_to_rates(qmp& to, const std::string& name, const part& one) {
                   {"iops_wr", write.operations}});
 }
 
-/// Guests find it as /dev/disk/by-id/…incus_NAME.
+/// Returns the `device_add` arguments of a disk. Guests find it as /dev/disk/by-id/…incus_NAME.
 arguments disk_device(const std::string& name, const part& one) {
   constexpr std::size_t serial_max = 20;
   const auto bus = value_in(one.fixed, "bus");
@@ -67,7 +67,7 @@ arguments disk_device(const std::string& name, const part& one) {
           {"device_id", known_as}};
 }
 
-/// Gives the arguments of its device.
+/// Adds the block node or tap of a part, and returns the `device_add` arguments.
 result<arguments> add_backing(const workshop& w, const std::string& name, const part& one) {
   const auto id = node_of_part(name, one);
   const auto* n = device_called(w.c.nics, name);
@@ -86,7 +86,7 @@ result<arguments> add_backing(const workshop& w, const std::string& name, const 
 
 status drop_backing(qmp& to, const std::string& name, const part& one) {
   if (one.kind() == "nic") return to.tell("netdev_del", {{"id", node_of_part(name, one)}});
-  // A device lets go of it a moment after it has gone itself.
+  // QEMU releases the block node shortly after its device is gone.
   return wait_until(
       [&]() -> result<bool> {
         return to.tell("blockdev-del", {{"node-name", node_of_part(name, one)}}).ok();
@@ -209,7 +209,7 @@ status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::
 }
 
 status set_memory(qmp& to, board& has, std::uint64_t mib) {
-  constexpr std::uint64_t module_mib = 128;  // what Linux takes at once
+  constexpr std::uint64_t module_mib = 128;  // the unit in which Linux adds memory
   const auto there = std::accumulate(has.added_mib.begin(), has.added_mib.end(), has.first_mib);
   if (mib > there) {
     const auto more = (mib - there + module_mib - 1) / module_mib * module_mib;
@@ -218,7 +218,8 @@ status set_memory(qmp& to, board& has, std::uint64_t mib) {
     if (auto added = add_memory(to, has.added_mib.size(), more); !added) return added;
     has.added_mib.push_back(more);
   }
-  // What a module has too much stays: a guest that does not use it yet would miss that elsewhere.
+  // The surplus of a new module stays available. A guest that has not brought the module online yet
+  // would otherwise lose that amount from its other memory.
   auto set = to.tell("balloon", {{"value", (mib > there ? has.most_mib : mib) << 20}});
   if (set) has.mib = mib;
   return set;

@@ -9,7 +9,7 @@ namespace muster::instances::machines {
 namespace {
 
 constexpr std::uint64_t mebibyte = 1U << 20;
-/// Images have the configuration of enp5s0.
+/// Images configure the NIC enp5s0.
 constexpr std::uint64_t first_free_port = 5;
 constexpr std::uint64_t spare_ports = 4;
 constexpr std::uint64_t ports_max = 64;
@@ -20,7 +20,7 @@ bool takes_port(const part& one) {
   return one.kind() == "nic" || value_in(one.fixed, "bus") != "virtio-scsi";
 }
 
-/// As a shell cuts them. None: a quote does not end.
+/// Splits a line into words as a shell does. Returns nothing if a quote is not closed.
 std::optional<std::vector<std::string>> words_in(const std::string& line) {
   std::vector<std::string> all;
   bool is_in_word = false;
@@ -82,7 +82,7 @@ part nic_part(const nic& n) {
 
 part own_cdrom() { return {{{"kind", "cdrom"}, {"bus", "virtio-scsi"}, {"readonly", "true"}}, {}}; }
 
-/// By `boot.priority`; without one the root disk comes first, then disks, then interfaces.
+/// Sets the boot order by `boot.priority`. The default is the root disk, other disks, then NICs.
 void order_boot(const container& c, part_map& all) {
   std::vector<std::tuple<std::int64_t, bool, std::string>> order;
   for (const auto& [name, one] : all) {
@@ -124,7 +124,7 @@ result<board> plan_board(const container& c, const host_facts& on) {
   b.firmware = *std::move(firmware);
   b.has_kvm = on.has_kvm;
   b.has_screen = on.has_screens;
-  // With `max`, emulated UEFI hangs at a reboot. What moves has a model that every member has.
+  // With `max`, emulated UEFI hangs at a reboot. A movable VM gets a model that every member has.
   const bool moves = units::is_true(value_in(c.config, "migration.stateful"));
   b.processor = !on.has_kvm ? "Nehalem" : moves ? "Westmere,enforce=on" : "host";
   b.cpus = cpus_of(c.config);
@@ -180,7 +180,7 @@ part_map parts_of(const container& c) {
 status find_slot(const hardware& there, part& one) {
   constexpr std::uint64_t scsi_max = 255;
   const bool is_port = takes_port(one);
-  // Interfaces count up and disks down, so that a new disk gives no interface another name.
+  // NICs take slots upwards and disks downwards, so that a new disk never renames a NIC.
   for (std::uint64_t n = 0; n <= (is_port ? there.base.ports - first_free_port : scsi_max); ++n) {
     one.slot = !is_port ? n : one.kind() == "nic" ? first_free_port + n : there.base.ports - n;
     if (is_slot_free(there, one) && (is_port || (n == 0) == (one.kind() == "root"))) return ok();
@@ -229,18 +229,19 @@ std::vector<std::string> arguments_for(const board& of, const container& c) {
   if (wants_cloud_init(c)) add("-smbios", "type=1,serial=ds=nocloud");
   add("-display", "none");
   add("-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
-  // By its version: members with a later QEMU build the same machine.
+  // The machine type is versioned, so that members with a later QEMU build the same VM.
   add("-machine", std::string("pc-q35-7.2,smm=") + (of.firmware == "secure" ? "on" : "off") +
                       (of.firmware == "bios" ? "" : ",pflash0=code,pflash1=variables"));
   if (of.firmware == "secure") add("-global", "driver=cfi.pflash01,property=secure,value=on");
   add("-global", "ICH9-LPC.disable_s3=1");
   add("-global", "ICH9-LPC.disable_s4=1");
-  // With a thread for each, QEMU 7.2 aborts if a processor comes while its cache is nearly full.
+  // With one thread per vCPU, QEMU 7.2 aborts if a vCPU is added while its cache is nearly full.
   add("-accel", of.has_kvm ? "kvm" : "tcg,tb-size=128,thread=single");
   add("-cpu", of.processor);
   add("-smp", "1,sockets=1,threads=1,cores=" + to_string(of.cpus_max) +
                   ",maxcpus=" + to_string(of.cpus_max));
-  // Emulating, QEMU 7.2 misses writes during a move to memory whose size is a multiple of 256 KiB.
+  // When emulating, QEMU 7.2 misses writes during a move if the memory size is a multiple of 256
+  // KiB.
   const auto kib = (of.first_mib << 10) + (of.has_kvm ? 0 : 8);
   add("-m", to_string(kib) + "K,slots=" + to_string(memory_slots) +
                 ",maxmem=" + to_string(of.most_mib) + "M");
@@ -259,7 +260,7 @@ std::vector<std::string> arguments_for(const board& of, const container& c) {
   if (of.has_screen) {
     add("-device", "virtio-tablet-pci,bus=port1,addr=0.3");
     add("-device", "virtio-vga,bus=port3");
-    add("-spice", "port=0,disable-ticketing=on");  // clients are handed in
+    add("-spice", "port=0,disable-ticketing=on");  // clients are passed in as descriptors
   }
   all.insert(all.end(), of.raw.begin(), of.raw.end());
   return all;

@@ -19,7 +19,7 @@ namespace muster::instances::machines {
 
 namespace {
 
-/// In the data directory.
+/// A marker file in the data directory.
 constexpr const char* kvm_worked_name = "/kvm-has-worked";
 
 /// Returns a small VM with the same processor and SMM setting. A BIOS writes nothing to the serial
@@ -143,7 +143,7 @@ status try_kvm(const board& like, const std::string& data_dir) {
     return fail(errc::refused, "KVM does not work: " + why);
   if (has_worked || data_dir.empty()) return ok();
   (void)storage::write_file_durably(data_dir + kvm_worked_name, "")
-      .ok();  // else the next call does
+      .ok();  // on failure, the next call tries again
   return ok();
 }
 

@@ -16,14 +16,15 @@ namespace muster::instances::machines {
 
 namespace {
 
-/// What QEMU and its monitor are handed; the helper's own are closed with this.
+/// The descriptors and arguments for QEMU and its monitor. The destructor closes the helper's
+/// copies.
 struct handed {
   std::deque<storage::descriptor> held;
   std::vector<int> qemu;
-  std::vector<int> monitor;  ///< console, agent, events; then where clients come for the first two
+  std::vector<int> monitor;  ///< console, agent, events; then listeners for the first two
   std::vector<std::string> words;
 
-  /// Gives the number that it has in QEMU.
+  /// Passes a descriptor to QEMU, and returns its number there.
   std::string to_qemu(int fd) {
     qemu.push_back(held.emplace_back(fd).fd);
     return std::to_string(STDERR_FILENO + qemu.size());
@@ -55,7 +56,7 @@ status add_sockets(handed& to, const std::string& folder) {
   return ok();
 }
 
-/// Its variables begin as Debian's, and are its own from then on.
+/// Adds the UEFI firmware. The VM's variables start as a copy of Debian's.
 status add_firmware(handed& to, const board& of, const std::string& tree) {
   constexpr std::size_t variables_bytes_max = 4U << 20;
   if (firmware_code(of).empty()) return ok();
@@ -75,7 +76,7 @@ status add_firmware(handed& to, const board& of, const std::string& tree) {
   return ok();
 }
 
-/// A new group of processors has none.
+/// Copies the parent's CPUs and memory nodes, because a new cpuset cgroup has none.
 void inherit_cpus(const std::filesystem::path& group) {
   for (const char* file : {"cpuset.cpus", "cpuset.mems"}) {
     const auto own = storage::read_file(group / file);
@@ -84,7 +85,8 @@ void inherit_cpus(const std::filesystem::path& group) {
   }
 }
 
-/// This process leaves the groups of musterd, whose service may end them, for such as liblxc makes.
+/// Moves this process to cgroups like those of liblxc. Stopping musterd's service may kill the
+/// processes in its cgroups.
 /// @param which "monitor" or "container"
 void join_groups(const container& c, const char* which) {
   namespace fs = std::filesystem;

@@ -32,7 +32,7 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr int killed_within_ms = 10'000;
-/// In the folder of an incoming one: its process, and which file is its disk.
+/// File in an incoming VM's run directory: its QEMU process and the identity of its disk file.
 constexpr const char* waiting_name = "/waiting";
 constexpr const char* whole_name = "/whole";
 
@@ -50,7 +50,7 @@ status end_process(const process_mark& one) {
               "process " + std::to_string(one.pid) + " of the VM was killed but did not exit");
 }
 
-/// Whatever is left of its last run ends.
+/// Kills the processes that are left from the VM's last run.
 status end_run(const container& c) {
   const auto directory = directory_of(c);
   if (const auto run = load_run_mark(directory); run && run->init.pid != 0) {
@@ -67,8 +67,8 @@ status end_run(const container& c) {
   return ok();
 }
 
-/// Projects count the size that is set: a backup, or a profile that was changed, may say less than
-/// the disk has.
+/// Checks the root disk against its configured size, which project limits count. A backup or a
+/// changed profile may specify less than the disk has.
 status check_root_size(const container& c) {
   constexpr std::uint64_t rounded_by = 16U << 20;  // pools of other servers round sizes up
   std::error_code none;
@@ -107,14 +107,15 @@ status boot(const container& c) {
   if (!qemu) return qemu.error();
   done = store_run_mark(directory, *qemu);
   qmp to(folder);
-  if (auto answers = to.tell("query-status"); !answers || !done) {  // its own words say more
+  // QEMU's own message is more useful
+  if (auto answers = to.tell("query-status"); !answers || !done) {
     ::kill(*qemu, SIGKILL);
     return answers ? done : answers;
   }
   done = assemble({c, folder, tree, to}, *all);
   if (done) done = store_hardware(folder, *all);
   if (done) done = connect_all(c);
-  if (done) done = to.tell("system_reset");  // firmware learns what has come since
+  if (done) done = to.tell("system_reset");  // lets the firmware see the added devices
   return done ? to.tell("cont") : done;
 }
 
@@ -136,7 +137,8 @@ std::optional<waiting_machine> waiting_in(const std::string& folder) {
   return is_alive(one.qemu) ? std::optional(one) : std::nullopt;
 }
 
-/// It is the one that has this very disk: its files may have come another way since.
+/// Returns the QEMU of a completely received VM, if it uses the current disk file. The files may
+/// have been replaced by another transfer since.
 std::optional<process_mark> whole_incoming(const container& c) {
   const auto folder = directory_of(c) + incoming_name;
   const auto one = waiting_in(folder);
@@ -156,10 +158,10 @@ status take_over(const container& c, const process_mark& qemu) {
   if (::rename((directory + incoming_name).c_str(), folder.c_str()) != 0)
     return cannot("create " + folder);
   if (auto runs = qmp(folder).tell("cont"); !runs) return runs;
-  // The guest has no other home any more, so nothing below may end it.
+  // The guest now runs only here, so no failure below may stop it.
   if (auto has = load_hardware(folder)) {
     connect_after_move(c, *has);
-    (void)store_hardware(folder, *has).ok();  // then a failure is found at the next change
+    (void)store_hardware(folder, *has).ok();  // a failure is detected at the next change
   }
   return ok();
 }
@@ -211,7 +213,7 @@ status try_connections(const container& c) {
   return done;
 }
 
-/// What was sent ahead, with the parts that this member has in the same places.
+/// Returns the hardware that was sent ahead, with this member's devices in the same slots.
 result<hardware> take_ahead(const container& c, const std::string& tree,
                             const std::string& folder) {
   std::error_code failed;
@@ -277,7 +279,7 @@ status start_machine(const helper_wish& w) {
 }
 
 status stop_machine(const helper_wish& w) {
-  constexpr int press_every_ms = 3000;  // a guest that boots does not listen yet
+  constexpr int press_every_ms = 3000;  // a booting guest ignores the button
   const auto directory = directory_of(w.what);
   const auto qemu = qemu_of(w.what);
   const auto why = storage::read_file(directory + halted_name);
@@ -286,7 +288,7 @@ status stop_machine(const helper_wish& w) {
     const auto timeout_s = static_cast<int>(std::strtol(w.option("timeout").c_str(), nullptr, 10));
     for (std::int64_t left_ms = 1000LL * timeout_s; is_alive(*qemu); left_ms -= press_every_ms) {
       if (left_ms <= 0) return fail(errc::refused, not_stopped_within(timeout_s));
-      (void)qmp(directory + run_name).tell("system_powerdown").ok();  // it may have ended
+      (void)qmp(directory + run_name).tell("system_powerdown").ok();  // QEMU may have exited
       wait_until_ended(*qemu, static_cast<int>(std::min<std::int64_t>(left_ms, press_every_ms)));
     }
   }
@@ -305,7 +307,7 @@ status pause_machine(const helper_wish& w) {
 }
 
 status resume_machine(const helper_wish& w) {
-  thaw(w.what.data_dir, w.what.id);  // a round of its replicas may have been cut short
+  thaw(w.what.data_dir, w.what.id);  // a replica sync may have been interrupted
   return go_on(directory_of(w.what));
 }
 

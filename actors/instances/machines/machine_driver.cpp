@@ -15,7 +15,8 @@ namespace muster::instances::machines {
 
 namespace {
 
-/// What groups of the kernel hold QEMU to; the rest is its hardware.
+/// Returns the configuration with only the limits that cgroups enforce on QEMU. The other limits
+/// are virtual hardware.
 container held_from_outside(container c) {
   std::erase_if(c.config, [](const auto& item) {
     const std::string& key = item.first;
@@ -33,7 +34,7 @@ std::pair<std::string, std::string> machine_driver::program() const {
   return version.empty() ? both : std::pair(both.first + " | qemu", both.second + " | " + version);
 }
 
-/// One that has its tree, or gets it from elsewhere, needs no image.
+/// A VM that already has its tree, or receives it from elsewhere, needs no image.
 status machine_driver::create(const container& c) {
   const auto directory = container_directory(c.data_dir, c.id);
   if (!c.is_machine || (c.tree.empty() && !is_there(directory + "/rootfs") &&
@@ -45,7 +46,7 @@ status machine_driver::create(const container& c) {
 
 status machine_driver::start(const container& c) {
   auto started = lxc_driver::start(c);
-  if (started && c.is_machine) (void)limit(c).ok();  // the next look tells what the kernel refuses
+  if (started && c.is_machine) (void)limit(c).ok();  // the next reconcile reports rejected limits
   return started;
 }
 

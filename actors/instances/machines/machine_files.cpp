@@ -19,7 +19,7 @@ result<int> socket_in(const std::string& folder, const std::string& name, bool l
   path.copy(at.sun_path, sizeof at.sun_path - 1);
   const auto* address = reinterpret_cast<const sockaddr*>(&at);
   storage::descriptor one(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const timeval patience{10, 0};  // of whoever connects or writes
+  const timeval patience{10, 0};  // timeout for connecting and writing
   if (listens)
     ::unlink(path.c_str());
   else

@@ -22,13 +22,13 @@ namespace muster::instances::machines {
 
 namespace {
 
-/// Whoever waits knows that it gets on.
+/// Reports progress to the waiting process.
 void tell_progress() {
   (void)::signal(SIGPIPE, SIG_IGN);
   (void)storage::write_all(STDOUT_FILENO, ".");
 }
 
-/// A tree of its image; one without an image has an empty disk.
+/// Creates the VM's tree from its image. A VM without an image gets an empty disk.
 status make_first_tree(const helper_wish& w) {
   const auto& c = w.what;
   const auto image = unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image) + "/rootfs";
@@ -69,7 +69,8 @@ status keep_tree(const helper_wish& w) {
   return files ? copy_tree(files_of(c), *files, tell_progress) : files.error();
 }
 
-/// What goes ahead of a live move: its tree with an empty disk, its hardware and its CD-ROMs.
+/// Prepares what is sent ahead of a live move: the tree with an empty disk, the hardware and the
+/// CD-ROMs.
 status keep_ahead(const helper_wish& w) {
   const auto directory = container_directory(w.what.data_dir, w.what.id);
   auto has = load_hardware(directory + run_name);
@@ -103,7 +104,7 @@ status of_own(const helper_wish& w) {
   return own ? Verb(w) : own;
 }
 
-/// Before the verb of containers throws its files away.
+/// Cleans up a VM before the container command discards its files.
 status end_before_removal(const helper_wish& w) {
   if (is_of_another(w.what)) return ok();
   if (qemu_of(w.what)) return fail(errc::refused, "The instance is running");
@@ -122,7 +123,7 @@ int tell_of_kvm(const std::string& data_dir) {
 std::optional<int> run_verb(const std::string& verb, const helper_wish& w, locker locked) {
   if (verb == "try-kvm") return tell_of_kvm(w.what.data_dir);
   const auto directory = container_directory(w.what.data_dir, w.what.id);
-  // What has no record any more is known by its files.
+  // A VM that no longer has a record is recognized by its files.
   if (w.what.uuid.empty() ? !has_run_here(directory) : !w.what.is_machine) return std::nullopt;
   if (verb == "exec") return run_in_machine(w);
   if (verb == "console") return be_machine_console(w);

@@ -23,14 +23,14 @@ namespace muster::instances::machines {
 
 namespace {
 
-/// As `launch` hands them over.
+/// The descriptors that `launch` passes to the monitor.
 enum : int { console_line = 3, agent_line, events_line, console_door, agent_door };
 
 constexpr off_t log_bytes_max = 128
-                                << 10;  ///< then the file begins anew, and the one before is kept
+                                << 10;  ///< the log is rotated at this size; one old file is kept
 constexpr std::uint64_t begun_within_ms = 120'000;
 
-/// Empty: nothing has come. None: nothing will.
+/// Reads without blocking. Returns an empty string if there is no data, and nothing at the end.
 std::optional<std::string> read_some(int fd) {
   char part[16 << 10];
   const auto n = ::recv(fd, part, sizeof part, MSG_DONTWAIT);
@@ -101,7 +101,7 @@ private:
       const auto said = json_object::parse(events_.substr(0, end));
       events_.erase(0, end + 1);
       const auto event = said ? said->text("event") : "";
-      // The port may be open again by now: an agent that is there says so once more.
+      // The port may be open again by now. A running agent answers the new hello.
       const bool has_gone =
           event == "RESET" || (event == "VSERPORT_CHANGE" && !said->object("data").flag("open"));
       const bool has_come = event == "RESUME" && !std::exchange(has_begun_, true) && is_incoming_;
@@ -110,7 +110,7 @@ private:
         if (has_come || event != "RESET") agent_.say(channels::kind::hello);
       }
       if (event == "RESET" && said->object("data").flag("guest")) deflate_for_boot();
-      if (has_come) is_balloon_due_ = true;  // it may have been moved during a boot
+      if (has_come) is_balloon_due_ = true;  // the VM may have been moved while booting
       if (event == "DEVICE_DELETED" && said->object("data").has("device"))
         (void)storage::write_passing_file(directory_ + run_name + unplugged_name, "").ok();
       if (event == "BLOCK_IO_ERROR" && said->object("data").text("action") == "stop" &&
@@ -158,7 +158,7 @@ private:
     (void)storage::write_all(log_, text);
   }
 
-  /// A client that takes nothing misses what comes meanwhile: the guest never waits for it.
+  /// Forwards console data. A client that does not read misses output, so the guest never blocks.
   void carry_console() {
     if (const auto shown = read_some(console_line).value_or(""); !shown.empty()) {
       note_on_console(shown);
@@ -173,7 +173,7 @@ private:
     if (n > 0) typed_.erase(0, static_cast<std::size_t>(n));
   }
 
-  /// Who comes has the console: musterd lets one come at a time.
+  /// Gives the console to a new client. musterd admits one client at a time.
   void admit_to_console() {
     if (client_ >= 0) ::close(client_);
     client_ = ::accept4(console_door, nullptr, nullptr, SOCK_CLOEXEC);
@@ -189,7 +189,8 @@ private:
     agent_.add(channel_, std::exchange(client.fd, -1));
   }
 
-  /// QEMU stops a machine whose disk finds no room, and does not try again by itself.
+  /// Resumes a VM that QEMU paused because its disk ran out of space. QEMU does not retry by
+  /// itself.
   void write_again() {
     const auto alone = container_lock::take(directory_, container_lock::when_held::refuse);
     if (!alone || !why_halted().empty()) return;
@@ -199,7 +200,7 @@ private:
     if (now && *now == "running") waits_for_room_ = false;
   }
 
-  /// A mirror that nobody ends has each write wait for its copy, and holds that copy's room.
+  /// Cancels an abandoned disk mirror, which would slow down every write and occupy space.
   void drop_left_mirror() const {
     const auto mark = directory_ + run_name + mirrored_name;
     if (!is_there(mark)) return;
@@ -209,10 +210,10 @@ private:
     drop_copies(to);
   }
 
-  /// Whoever began a start, a snapshot or a move may have been killed.
+  /// Cleans up after a start, snapshot or move whose process was killed.
   void look_around() {
     looked_ms_ = steady_ms();
-    if (::lseek(STDERR_FILENO, 0, SEEK_END) > log_bytes_max)  // a guest can have QEMU complain
+    if (::lseek(STDERR_FILENO, 0, SEEK_END) > log_bytes_max)  // a guest can make QEMU log errors
       (void)!::ftruncate(STDERR_FILENO, 0);
     if (struct stat about{}; !has_begun_) {
       const bool is_left = is_incoming_

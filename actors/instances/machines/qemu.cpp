@@ -18,7 +18,7 @@ namespace muster::instances::machines {
 
 namespace {
 
-/// Above what systemd and /etc/subuid give to containers.
+/// Above the ids that systemd and /etc/subuid give to containers.
 constexpr unsigned first_user = 1'900'000'000;
 constexpr unsigned users = 200'000'000;
 

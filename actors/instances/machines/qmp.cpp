@@ -54,7 +54,7 @@ qmp::qmp(std::string of, const char* socket) : folder_(std::move(of)) {
   if (const auto fd = connect_in(folder_, socket)) line_.fd = *fd;
 }
 
-/// With its last words.
+/// Returns the failure for a QEMU that has exited, with the end of its log.
 failure qmp::gone() const {
   constexpr std::size_t words_max = 600;
   auto log = storage::read_file(folder_ + "/qemu.log");
@@ -63,7 +63,7 @@ failure qmp::gone() const {
   return fail(errc::unavailable, "QEMU has exited" + (last.empty() ? "" : ": " + last));
 }
 
-/// Its greeting and events are passed over.
+/// Returns the next reply, skipping QEMU's greeting and events.
 result<json_object> qmp::next_answer() {
   for (;;) {
     if (const auto end = heard_.find('\n'); end != std::string::npos) {
@@ -79,7 +79,7 @@ result<json_object> qmp::next_answer() {
     const auto n = has_more ? ::recv(line_.fd, part, sizeof part, MSG_DONTWAIT) : 0;
     if (n > 0) heard_.append(part, static_cast<std::size_t>(n));
     if (n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR))) continue;
-    ::close(std::exchange(line_.fd, -1));  // a late answer would be taken for the next
+    ::close(std::exchange(line_.fd, -1));  // a late reply would be mistaken for the next one
     return has_more ? gone() : fail(errc::unavailable, "QEMU does not respond");
   }
 }
@@ -120,7 +120,7 @@ status qmp::add_file(const std::string& node, int fd, const std::string& cache) 
        {"read-only", (::fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY},
        {"discard", "unmap"},
        argument::object("cache", {{"direct", cache == "none"}, {"no-flush", cache == "unsafe"}})});
-  (void)tell("remove-fd", {{"fdset-id", set}}).ok();  // the node has its own
+  (void)tell("remove-fd", {{"fdset-id", set}}).ok();  // the node has its own descriptor
   return made;
 }
 

@@ -45,7 +45,8 @@ public:
     record("limits.cpu", "", update_cpus());
     if (const auto mib = mib_of(w_.c.config, memory_total_bytes()); mib != has_.base.mib)
       record("limits.memory", "", set_memory(w_.to, has_.base, mib));
-    // Without an agent, the guest's own rules or its administrator bring them online.
+    // Without an agent, the guest's own rules or its administrator bring new CPUs and memory
+    // online.
     if (has_.base.cpus > before.cpus || has_.base.mib > before.mib)
       (void)ask_agent(w_.c, said::wake, 5);
     return errors_.empty() ? ok() : status(fail(errc::refused, errors_));
@@ -96,7 +97,7 @@ private:
 
   status update_nic(const std::string& name, part& one, const part& next) {
     const auto* configured = device_called(w_.c.nics, name);
-    if (!configured) return ok();  // it becomes a disk at the next start
+    if (!configured) return ok();  // the device becomes a disk at the next start
     const auto n = with_running_mtu(*configured, one);
     if (one.fixed == next.fixed && one.is_connected) return tune_tap(w_.c, n);
     const auto was = tap_of(name, one);
@@ -146,7 +147,7 @@ private:
     if (cpus < base.cpus && !base.has_kvm)  // QEMU 7.2 may hang then
       return fail(errc::refused,
                   "vCPUs cannot be removed from a running emulated VM: stop it first");
-    // Its firmware greets a new processor in SMM, and waits for ever if QEMU 7.2 emulates that.
+    // The firmware initializes a new vCPU in SMM, which hangs when QEMU 7.2 emulates it.
     if (cpus > base.cpus && !base.has_kvm && base.firmware == "secure")
       return fail(errc::refused,
                   "vCPUs cannot be added to a running emulated VM with secure boot: stop it first");

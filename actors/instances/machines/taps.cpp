@@ -113,7 +113,7 @@ status tune_tap(const container& c, const nic& n) {
 }
 
 void forget_taps(const std::string& directory, const std::string& device) {
-  // What cannot be removed stays noted, and is removed when the machine ends or starts.
+  // What cannot be removed stays recorded, and is removed when the VM stops or starts.
   if (device.empty())
     remove_all_device_rules(directory, device_rules::kind::filter);
   else

@@ -14,8 +14,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// From here on it is no replica any more. Gives the round that was opened: a later one of the same
-/// files may have come since, and does as well.
+/// Ends the mirror's use as a replica, and returns the opened sync. A later sync of the same
+/// lineage may have arrived since, and is accepted too.
 result<round_note> begin_going(const std::string& store) {
   if (auto finished = finish_journal(store); !finished) return finished.error();
   if (const auto round = load_round(store, round_name)) {
@@ -33,7 +33,8 @@ result<round_note> begin_going(const std::string& store) {
   return load_round(store, opened_name);
 }
 
-/// Only in the pool `default` can an instance lie on another file system than its store.
+/// Moves a part to `to`. Only in the pool `default` can an instance be on another file system than
+/// its store.
 status move_tree(const std::string& part, const std::string& to,
                  const std::function<void()>& tell) {
   const auto from = storage::is_counted(part) ? part : part + "/files";
@@ -48,7 +49,8 @@ status move_tree(const std::string& part, const std::string& to,
   return std::rename(unfinished.c_str(), to.c_str()) == 0 ? ok() : cannot_make_part(to);
 }
 
-/// What has gone already is left out, and so is a snapshot that a later round has dropped.
+/// Moves the parts out of the mirror. Skips those already moved, and snapshots that a later sync
+/// has dropped.
 status move_parts(const std::string& store, const std::string& directory, bool only_volumes,
                   const std::function<void()>& tell) {
   const auto note = begin_going(store);

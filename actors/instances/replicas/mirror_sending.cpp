@@ -14,7 +14,7 @@ namespace muster::instances {
 
 namespace {
 
-/// Snapshots of which only the record is there are left out of the note.
+/// Returns the trees to send. Removes snapshots that have a record but no files from the note.
 std::vector<storage::tree_place> trees_to_mirror(round_note& note, const std::string& directory,
                                                  const std::string& volumes) {
   const auto leave_out_lost = [](std::vector<std::string>& all, const std::string& above) {
@@ -32,7 +32,7 @@ std::vector<storage::tree_place> trees_to_mirror(round_note& note, const std::st
   return all;
 }
 
-/// Not synced: a list that is lost is asked of the holder.
+/// Stores the list without fsync: a lost list is requested from the replica member.
 status keep_list(const storage::tree_list& list, const std::string& path) {
   const auto unfinished = path + ".new";
   const storage::descriptor file(
@@ -43,7 +43,7 @@ status keep_list(const storage::tree_list& list, const std::string& path) {
   return is_kept ? ok() : cannot_make_part(path);
 }
 
-/// What this server held before the instance came here another way.
+/// Removes the mirror that this member held before the instance arrived by another transfer.
 void drop_own_mirror(const std::string& store) {
   const auto alone = container_lock::take(store, container_lock::when_held::refuse);
   if (!alone || parts_in(store).empty()) return;
@@ -110,7 +110,7 @@ status send_changes(const std::string& store, const std::string& directory,
   if (!has_read) return has_read.error();
   if (!has_begun && !has_other_parts) return *has_read ? keep_list(*list, list_path) : ok();
   list->mark = note->mark;
-  (void)keep_list(*list, list_path + next_list).ok();  // a full disk keeps nobody from leaving it
+  (void)keep_list(*list, list_path + next_list).ok();  // a full disk must not prevent a move
   return steps.end()
              ? ok()
              : fail(errc::unavailable, "Failed to send replica data: the output stream was closed");

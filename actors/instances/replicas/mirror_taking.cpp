@@ -22,7 +22,8 @@ namespace {
 
 bool is_in_store(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
 
-/// Gives where its files lie. It is counted from its first byte, so a size holds once it runs.
+/// Creates a part and returns the directory of its files. Its usage is counted from the first byte,
+/// so that a size limit applies once the instance runs.
 result<std::string> begin_part(const std::string& store, const std::string& name) {
   constexpr mode_t passage = 0711;
   const auto part = store + "/" + name;
@@ -35,7 +36,7 @@ result<std::string> begin_part(const std::string& store, const std::string& name
   return part + "/files";
 }
 
-/// Parts that the round has not go first: they may take the room that it needs.
+/// Replays a sync. Parts that it does not contain are deleted first, to free their space.
 status replay_round(const std::string& store, const round_note& note, int from, bool is_again) {
   const auto parts = mirror_parts(note);
   const auto is_part = [&](const std::string& name) {
@@ -52,7 +53,7 @@ status replay_round(const std::string& store, const round_note& note, int from, 
       return fail(errc::corrupt, "the replica sync contains a part that its header does not list");
     return begin_part(store, name);
   };
-  const auto goes_on = [&] {  // a journal has asked for its room before
+  const auto goes_on = [&] {  // a journal's space was checked earlier
     auto room = from == STDIN_FILENO ? storage::check_room(store, 0) : ok();
     return room ? disk.sync() : room;
   };
@@ -70,7 +71,7 @@ status replay_round(const std::string& store, const round_note& note, int from, 
   return storage::write_passing_file(store + mirror_mark_name, note.mark);
 }
 
-/// One that can never be replayed leaves a mirror that is not whole, and says so.
+/// Replays the journal. One that can never be replayed leaves the mirror marked as incomplete.
 status replay_journal(const std::string& store, bool is_again) {
   const auto path = store + journal_name;
   const storage::descriptor journal(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
@@ -87,7 +88,8 @@ status replay_journal(const std::string& store, bool is_again) {
   return done;
 }
 
-/// It has no name until it is whole and on the disk, with room for its replay.
+/// Stores the journal. The file gets its name only when it is complete and on disk, and there is
+/// space to replay it.
 status keep_journal(const std::string& store, const round_note& note) {
   constexpr std::uint64_t sync_each_bytes = 32U << 20;
   const storage::descriptor file(::open(store.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
@@ -119,7 +121,7 @@ status keep_journal(const std::string& store, const round_note& note) {
              : cannot_make_part(path);
 }
 
-/// Where this server still has the folder with that uuid, in its place or thrown away.
+/// Returns this member's former directory with that UUID, in its usual place or in the trash.
 std::string find_former(const std::string& place, const std::string& uuid,
                         const std::string& data_dir) {
   const auto is_it = [&](const std::string& folder) {
@@ -137,17 +139,17 @@ bool can_share_blocks(const std::string& store) {
   return ::statfs(store.c_str(), &disk) == 0 && storage::shares_blocks(disk);
 }
 
-/// A former owner copies what it had, if both fit on the disk. Whatever comes of that is listed,
-/// and put right by a sync.
+/// Seeds the mirror on a former owner with a copy of its old files, if both fit on the disk. The
+/// result is listed, and the next sync corrects it.
 void seed_mirror(const std::string& store, const std::string& directory) {
   const auto had = load_round(store, sent_name);
   if (!had) return;
   const auto data_dir = data_dir_above(directory);
   const bool can_share = can_share_blocks(store);
-  std::map<std::string, std::string> sources;  // by part
+  std::map<std::string, std::string> sources;  // keyed by part
   std::uint64_t bytes = 0;
   for (const auto& part : mirror_parts(*had)) {
-    if (part.is_volume && part.is_snapshot) continue;  // it has another name by now
+    if (part.is_volume && part.is_snapshot) continue;  // the snapshot has another name by now
     const auto former = part.is_volume ? find_former(volumes_beside(store) + "/" + part.folder,
                                                      part.folder, data_dir)
                                        : find_former(directory, had->instance, data_dir);

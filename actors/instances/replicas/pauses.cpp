@@ -21,7 +21,7 @@ bool is_paused_for_round(const std::string& directory) {
   return ::access((directory + paused_name).c_str(), F_OK) == 0;
 }
 
-/// Its lock is held.
+/// Resumes a container that a sync has left frozen. The caller holds its lock.
 void thaw_if_left(const std::string& directory) {
   if (!is_paused_for_round(directory)) return;
   thaw(data_dir_above(directory), id_in(directory));

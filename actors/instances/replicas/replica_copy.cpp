@@ -18,7 +18,7 @@ status copy_replica(const std::string& store, const std::string& to,
   if (auto finished = finish_journal(store); !finished) return finished;
   const auto note = load_round(store, round_name);
   if (!note) return fail(errc::not_found, "the instance has no complete replica");
-  std::vector<std::string> parts;  // the instance's own, then those of its volumes
+  std::vector<std::string> parts;  // the instance's part, then those of its volumes
   for (const auto& chain : chains_of(*note))
     if (note->mark.empty()) parts.push_back(chain.last);
   for (const auto& part : mirror_parts(*note))

@@ -19,7 +19,7 @@ constexpr const char* whose_name = "/whose";
 constexpr const char* list_prefix = "/list-";
 constexpr std::size_t note_bytes_max = 1U << 20;
 
-/// Whether the note says so of its store.
+/// Returns whether the store's ownership file has this key and value.
 bool says(const std::string& whose, const std::string& key, const std::string& value) {
   return ("\n" + whose).find("\n" + key + ": " + value + "\n") != std::string::npos;
 }

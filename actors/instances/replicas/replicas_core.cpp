@@ -11,7 +11,7 @@ namespace {
 constexpr std::string_view own_prefix = "round-";
 constexpr std::string_view snapshot_prefix = "snapshot-";
 constexpr std::string_view volume_prefix = "volume-";
-constexpr std::size_t recent_kept = 3;  ///< a holder may have one of these, and has not said it
+constexpr std::size_t recent_kept = 3;  ///< a replica member may have one of these unreported
 
 std::optional<std::uint64_t> number_in(std::string_view text) {
   std::uint64_t n = 0;
@@ -21,7 +21,7 @@ std::optional<std::uint64_t> number_in(std::string_view text) {
   return n;
 }
 
-/// It becomes the name of a file.
+/// Returns whether the text is safe to use as a file name.
 bool is_plain_name(std::string_view text) {
   constexpr std::size_t bytes_max = 100;
   return !text.empty() && text.size() <= bytes_max &&
@@ -30,7 +30,8 @@ bool is_plain_name(std::string_view text) {
          });
 }
 
-/// A volume, or a snapshot of the last one. False: the line is damaged.
+/// Parses the line of a volume, or of a snapshot of the last volume. Returns false if it is
+/// damaged.
 bool take_volume(round_note& note, std::string_view key, std::string_view value) {
   if (key == "volume") {
     const auto space = std::min(value.find(' '), value.size());
@@ -44,7 +45,7 @@ bool take_volume(round_note& note, std::string_view key, std::string_view value)
   return is_plain_name(value);
 }
 
-/// False: the line is damaged.
+/// Parses one line of a sync's note. Returns false if it is damaged.
 bool take_line(round_note& note, std::string_view key, std::string_view value) {
   const std::pair<std::string_view, std::string round_note::*> names[]{
       {"cluster", &round_note::cluster}, {"instance", &round_note::instance},
@@ -76,7 +77,7 @@ bool take_line(round_note& note, std::string_view key, std::string_view value) {
       *to = n.value_or(0);
       return n.has_value();
     }
-  return true;  // of a newer build
+  return true;  // ignore keys of newer builds
 }
 
 bool contains(const std::vector<std::string>& all, const std::string& one) {
@@ -133,7 +134,7 @@ std::string prefix_of(std::uint64_t volume) {
                      : std::string(volume_prefix) + std::to_string(volume) + "-";
 }
 
-/// The round that a part was kept in, of the instance's own or of any volume.
+/// Returns the sync in which a part of the instance or of any volume was created.
 std::optional<round_number> round_with(const std::string& name) {
   if (!name.starts_with(volume_prefix)) return number_of_part(name);
   const auto id = std::string_view(name).substr(volume_prefix.size());
@@ -264,7 +265,7 @@ std::vector<member_id> choose_holders(std::size_t wanted, const std::vector<hold
   std::stable_partition(able.begin(), able.end(), [](const holder_now& h) { return h.is_seeded; });
   const bool has_enough = able.size() >= wanted && able[wanted - 1].is_seeded;
   if (has_enough) able.resize(wanted);
-  // Who is surplus, or away, keeps what it has until others have as much.
+  // Surplus and offline members keep their replicas until enough others are complete.
   std::vector<member_id> all;
   for (const auto& h : now)
     if (!has_enough || h.is_home ||

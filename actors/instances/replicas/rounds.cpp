@@ -29,7 +29,7 @@ namespace {
 namespace fs = std::filesystem;
 using names = std::vector<std::string>;
 
-/// It says what is wrong itself.
+/// Runs btrfs, which prints its own error messages.
 status run_btrfs(names words) {
   const pid_t child = ::fork();
   if (child < 0)
@@ -52,7 +52,7 @@ status run_btrfs(names words) {
                                  : "btrfs failed to transfer the changes");
 }
 
-/// What the holder has, by name.
+/// Parses the replica member's parts into a map from name to origin.
 std::map<std::string, std::string> read_held(const std::string& text) {
   std::map<std::string, std::string> held;
   std::istringstream lines(text);
@@ -60,8 +60,8 @@ std::map<std::string, std::string> read_held(const std::string& text) {
   return held;
 }
 
-/// The newest part of a chain that both have: all that has changed since is sent. Empty: there is
-/// none.
+/// Returns the newest part of a chain that both members have, as the base of an incremental send.
+/// Empty if there is none.
 std::string common_base(const std::string& store, const std::map<std::string, std::string>& held,
                         std::uint64_t volume) {
   std::string base;
@@ -111,7 +111,7 @@ struct send_plan {
       const auto part = store + "/" + name;
       if (!storage::look_at_subvolume(part))
         return fail(errc::changed, part + " was deleted in the meantime");
-      // A snapshot never changes, so one that came there by another path is as good.
+      // A snapshot never changes, so a copy that arrived by another transfer is equivalent.
       const bool is_sent = !held.contains(name);
       if (is_sent) {
         names words{"btrfs", "-q", "send"};
@@ -157,19 +157,19 @@ void offer_own_syncs_as_parents(const std::string& store) {
         storage::write_all(STDERR_FILENO, marked.error().detail + "\n");
 }
 
-/// What `goes`; if it cannot, the next round tries again.
+/// Deletes the parts that `goes` selects. After a failure, the next sync tries again.
 void drop_if(const std::string& store, const std::function<bool(const std::string&)>& goes) {
   for (const auto& name : parts_in(store))
     if (goes(name)) (void)storage::drop_subvolume(store + "/" + name).ok();
 }
 
-/// Of a round that was cut short.
+/// Deletes the parts of an interrupted sync.
 void drop_unfinished(const std::string& store) {
   const auto whole = held_parts(store);
   drop_if(store, [&](const std::string& name) { return !whole.contains(name); });
 }
 
-/// It is not on the disk when btrfs has ended.
+/// Verifies a received sync and makes it durable. The data is not yet on disk when btrfs exits.
 status settle_round(const std::string& store, const round_note& note,
                     const storage::written_disk& disk) {
   for (const auto& name : parts_of(note))
@@ -185,7 +185,7 @@ status settle_round(const std::string& store, const round_note& note,
   return ok();
 }
 
-/// Folders, and the parts that they are kept as.
+/// Directories, each with the part that is its snapshot.
 using kept_folders = std::vector<std::pair<std::string, std::string>>;
 
 status keep_all(const kept_folders& all) {
@@ -220,7 +220,7 @@ status begin_round(const std::string& store, const std::string& directory, bool 
   if (!alone) return alone.error();
   const auto volumes = volumes_beside(store) + "/";
   const auto leave_out_lost = [&](std::vector<std::string>& all, const std::string& above) {
-    std::erase_if(all, [&](const std::string& uuid) {  // its record is there alone
+    std::erase_if(all, [&](const std::string& uuid) {  // the snapshot has a record but no files
       return ::access((above + uuid).c_str(), F_OK) != 0 &&
              ::access((store + "/" + snapshot_part(uuid)).c_str(), F_OK) != 0;
     });
@@ -269,11 +269,11 @@ status take_round(const std::string& store, const std::string& came_ms) {
 
 namespace {
 
-/// A part becomes the folder of a volume. It is left over until a record names it.
+/// Turns a part into a volume's directory, which counts as leftover until a record names it.
 status lay_volume(const std::string& store, const std::string& part, const container_identity& who,
                   const std::string& data_dir) {
   const auto there = volumes_beside(store) + "/" + who.instance;
-  if (::access(there.c_str(), F_OK) == 0) return ok();  // an earlier try has laid it
+  if (::access(there.c_str(), F_OK) == 0) return ok();  // an earlier attempt created it
   std::error_code failed;
   const auto coming = store + "/coming-" + who.instance;
   if (fs::exists(coming, failed))
@@ -282,7 +282,7 @@ status lay_volume(const std::string& store, const std::string& part, const conta
   return settle_volume(coming, there, who, data_dir);
 }
 
-/// Snapshots that were made since the round are not in it.
+/// Creates the directories of a sync's volumes. Snapshots taken after the sync are not included.
 status lay_volumes(const std::string& store, const round_note& note, const std::string& data_dir) {
   const auto names_there = volumes_there(note);
   const auto lay = [&](const std::string& part, const std::string& uuid) {

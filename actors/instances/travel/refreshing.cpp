@@ -18,11 +18,12 @@ namespace muster::instances {
 namespace {
 
 namespace fs = std::filesystem;
-constexpr const char* offered_mark = "/mark";  ///< of the list that is true of the offered trees
+/// mark of the list that describes the offered trees
+constexpr const char* offered_mark = "/mark";
 
 std::string offered_in(const std::string& directory) { return directory + "/" + offered_name; }
 
-/// An instance that has never run has no files of its own.
+/// Creates `to` as a copy of the tree. An instance that has never run has no files of its own.
 status begin_like(const std::string& tree, const std::string& to) {
   if (storage::make_like(tree, to)) return ok();
   const auto files = begin_files(to);

@@ -23,7 +23,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// What the server mounts later is seen here, too: a NAS may be mounted when it is asked for.
+/// Creates restic's mount namespace. Later host mounts propagate into it, because a NAS may be
+/// automounted.
 status begin_restic_stage() {
   if (::unshare(CLONE_NEWNS) != 0 || ::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0)
     return fail(errc::refused,

@@ -12,7 +12,7 @@ namespace muster::instances {
 namespace {
 
 using namespace std::chrono_literals;
-/// The kernel takes interfaces away a moment after the container that had them.
+/// The kernel removes a container's interfaces shortly after the container has stopped.
 constexpr auto gone_within = 1s;
 constexpr auto try_every = 10ms;
 
@@ -61,7 +61,7 @@ bool is_own_end(const std::string& uuid, const nic& n) {
   const auto end = read_interface({}, n.host_name);
   if (!end) return false;
   if (!end->alias.empty() || n.link.empty()) return end->alias == end_alias(uuid, n);
-  // An earlier build has made it, and marked none.
+  // Earlier builds did not mark their interfaces.
   return end->master != 0 && end->master == interface_index({}, n.link);
 }
 
@@ -80,7 +80,7 @@ status check_name_is_free(const std::string& uuid, const nic& n) {
     if (!there->alias.starts_with("muster ") || std::chrono::steady_clock::now() > end)
       return fail(errc::refused, "device \"" + n.device + "\": an interface named " + n.host_name +
                                      " already exists on this server: choose another host_name");
-    if (there->alias == end_alias(uuid, n))  // it was in a container that has ended
+    if (there->alias == end_alias(uuid, n))  // left over from a stopped container
       return delete_interface({}, n.host_name);
     std::this_thread::sleep_for(try_every);
   }
@@ -94,7 +94,7 @@ status mark_end(const std::string& uuid, const nic& n) {
 status name_end(const std::string& uuid, const nic& was, const nic& n) {
   if (auto free = check_name_is_free(uuid, n); !free) return free;
   if (set_interface({}, was.host_name, {"name", n.host_name})) return mark_end(uuid, n);
-  // Older kernels rename none that is up.
+  // Older kernels cannot rename an interface that is up.
   if (auto down = set_interface({}, was.host_name, {"down"}); !down) return down;
   auto named = set_interface({}, was.host_name, {"name", n.host_name});
   auto up = set_interface({}, named ? n.host_name : was.host_name, {"up"});

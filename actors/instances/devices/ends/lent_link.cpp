@@ -20,23 +20,23 @@ namespace muster::instances {
 namespace {
 
 constexpr const char* lent_name = "lent.";
-constexpr const char* held_name = "held.";  ///< the network that it is in
+constexpr const char* held_name = "held.";  ///< pins the interface's network namespace
 
 std::string lent_file(const container& c, const std::string& device) {
   return container_directory(c.data_dir, c.id) + "/" + lent_name + device;
 }
 
-/// An interface of the server as it was before a container got it. Inside it can be renamed, and
-/// another can be made that is called so: its numbers stay.
+/// The state of a host interface before it was lent to a container. The container can rename it and
+/// reuse its name, so it is identified by its indexes.
 struct lent_link {
   std::string name;
   link_sizes was;
-  unsigned index = 0;  ///< 0: an earlier build has not noted it
+  unsigned index = 0;  ///< 0: not recorded by an earlier build
   bool is_hardware = false;
-  unsigned inside = 0;  ///< its number there; 0: it has none yet
+  unsigned inside = 0;  ///< index inside the container; 0: not known yet
 };
 
-/// Without a name: nothing is noted.
+/// Reads the record of a lent interface. The name is empty if there is no record.
 lent_link read_lent(const std::string& file) {
   const auto text = storage::read_file(file);
   lent_link all;
@@ -47,18 +47,19 @@ lent_link read_lent(const std::string& file) {
   return all;
 }
 
-/// What the container calls it now. @errors errc::refused: it is not there any more
+/// Returns the interface's current name inside the container.
+/// @errors errc::refused: the interface is no longer there
 result<std::string> name_inside(const lent_link& link, const netns& network) {
   const auto all = host_net::links(network);
   if (!all) return all.error();
-  for (const auto& one : *all)  // only what somebody has made is of a kind
+  for (const auto& one : *all)  // only virtual interfaces have a kind
     if (one.index == link.inside && (!link.is_hardware || one.kind.empty())) return one.name;
   return fail(errc::refused,
               "cannot find the interface " + link.name +
                   " in the instance: it returns to the host when the instance stops");
 }
 
-/// By what it is called there.
+/// Moves the interface `name` from `network` to the host, and renames it to `as`.
 status bring(const std::string& name, const netns& network, const std::string& as) {
   if (auto down = set_interface(network, name, {"down"}); !down) return down;
   // This process is in the other namespace while `ip` runs, so its id cannot name the host's.
@@ -67,7 +68,7 @@ status bring(const std::string& name, const netns& network, const std::string& a
   return set_interface(network, name, {"name", as, "netns", host_file});
 }
 
-/// Out of the network that is held for it, if it is there still.
+/// Moves the interface out of its pinned namespace, if it is still there, and unpins the namespace.
 void leave_held(const lent_link& link, const std::string& held) {
   if (::access(held.c_str(), F_OK) != 0) return;
   if (const auto name = name_inside(link, netns(held)))
@@ -81,7 +82,7 @@ std::string held_for(const std::string& lent) {
   return lent.substr(0, slash) + held_name + lent.substr(slash + std::strlen(lent_name));
 }
 
-/// Of a container that has ended, it may have the name that it had there.
+/// Restores an interface of a stopped container. It may still have the name that it had inside.
 void give_back(const std::string& file) {
   const auto link = read_lent(file);
   leave_held(link, held_for(file));

@@ -48,7 +48,7 @@ void channels::reset(std::uint32_t session) {
   for (const auto& [channel, one] : ends_) ::close(one.fd);
   ends_.clear();
   session_ = session;
-  // The other end may wait for the rest of a frame.
+  // Padding completes any partial frame that the other end is waiting for.
   out_.assign(sizeof(frame_head) + frame_bytes_max, '\0');
 }
 
@@ -70,14 +70,15 @@ void channels::take(kind what, std::uint32_t channel, std::string_view content,
   if (at == ends_.end()) return;
   auto& one = at->second;
   if (what == kind::data && one.waiting.size() + content.size() > window_bytes)
-    one.is_closed = true;  // a guest may say anything
+    one.is_closed = true;  // the guest is not trusted
   else if (what == kind::data && !one.is_closed)
     one.waiting += content;
   if (what == kind::credit) one.may_send = std::min(one.may_send + credit_bytes, window_bytes);
   if (what == kind::close) one.is_closed = true;
 }
 
-/// Up to the first frame that the owner has to see to: what follows may be for what that opens.
+/// Parses frames up to the first control frame, because later ones may be for a channel that it
+/// opens.
 void channels::read_line(std::vector<word>& heard) {
   std::size_t at = 0;
   while (heard.empty()) {
@@ -105,7 +106,8 @@ bool channels::carry(std::uint32_t channel, end& one, short ready) {
   if (!one.waiting.empty()) {
     const auto n =
         ::send(one.fd, one.waiting.data(), one.waiting.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    // What nobody takes any more is dropped: they may have said something before they went.
+    // Drop data that the peer no longer accepts, but keep reading: it may have written before
+    // closing.
     const auto gone = n >= 0 ? static_cast<std::size_t>(n) : is_passing() ? 0 : one.waiting.size();
     one.waiting.erase(0, gone);
     for (one.taken += gone; one.taken >= credit_bytes; one.taken -= credit_bytes)
@@ -137,7 +139,7 @@ std::vector<channels::word> channels::turn(std::vector<pollfd>& others, int wait
   std::copy_n(all.begin(), others.size(), others.begin());
   auto ready = all.begin() + static_cast<std::ptrdiff_t>(others.size());
   if (((ready++)->revents & ~POLLOUT) != 0 && heard.empty()) {
-    constexpr int alone_ms = 20;  // a port without its other end is always ready
+    constexpr int alone_ms = 20;  // a disconnected port always polls as ready
     char part[4 * frame_bytes_max];
     const auto n = ::read(line_, part, sizeof part);
     if (n > 0) in_.append(part, static_cast<std::size_t>(n));

@@ -8,7 +8,7 @@ namespace muster::storage {
 
 namespace {
 
-/// Always as long, and within one sector: it is written over whole or not at all.
+/// The mark has a fixed size within one sector, so it is overwritten atomically.
 constexpr std::size_t applied_mark_bytes = 256;
 
 }  // namespace

@@ -74,7 +74,7 @@ std::vector<std::pair<job_queue::waiter_id, bool>> job_queue::finish(const row_k
   if (!result.is_finished) return answered;
   if (!one.pending) entries_.erase(key);
   for (const auto& [other, blocked] :
-       entries_)  // one that runs may be about to find the name taken
+       entries_)  // a running job may be about to find the name taken
     if (blocked.is_blocked || blocked.is_running) request(other, {});
   return answered;
 }

@@ -24,7 +24,7 @@ namespace muster::networks {
 
 namespace {
 
-/// @param inherited of the network, if `config` is a NIC's
+/// @param inherited the network's policy, if `config` belongs to a NIC
 acl_policy policy_of(const string_map& config, acl_policy inherited) {
   for (auto& name : units::words(value_in(config, "security.acls")))
     inherited.acls.insert(std::move(name));

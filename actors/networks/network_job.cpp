@@ -24,7 +24,7 @@ using steady_time = std::chrono::steady_clock::time_point;
 constexpr auto absence_tolerated = std::chrono::minutes(1);
 constexpr auto repair_reported_every = std::chrono::minutes(1);
 
-/// The stored row, with this member's own keys among the others.
+/// Returns the stored row, with this member's keys merged into its configuration.
 network with_own_keys(const keeper::made& built) {
   auto row = std::get<network>(built.row);
   for (const auto& [id, own] : row.across.parts)
@@ -52,7 +52,7 @@ public:
                 .has_failed = !removed,
                 .is_reported = true,
                 .is_finished = removed.ok()};
-      built.reset();  // the id is that of a network of the new cluster, too
+      built.reset();  // the new cluster has a network with the same id
     }
     absent_since_.reset();
     if (!row) {
@@ -113,7 +113,8 @@ private:
     return removed;
   }
 
-  /// A member that was removed wants nothing, but its bridges stay while instances run on it.
+  /// Removes the network after this member was removed. Bridges stay while instances run on the
+  /// member.
   job_result remove_after_leaving(const std::optional<keeper::made>& built) {
     if (built && !kind_of_network(kind_of(built->row)).is_cluster_wide &&
         !instances::running_in(access().data_dir).empty())
@@ -155,8 +156,8 @@ private:
     return context_.built.store({me.cluster, row});
   }
 
-  /// The interfaces that the current model isolates and `next` does not, if they are still attached
-  /// to the network. An interface that cannot be read counts as attached.
+  /// Returns the interfaces that the current model isolates and `next` does not, if they are still
+  /// attached to the network. An interface that cannot be read counts as attached.
   [[nodiscard]] std::set<std::string> still_plugged(const network_model& next) const {
     std::set<std::string> plugged;
     if (!model_) return plugged;
@@ -283,7 +284,7 @@ private:
   bool has_new_records_ = true;
   std::string router_;
   std::vector<backend_check> checks_;
-  std::uint64_t working_version_ = 0;  ///< of the row, when the last run built the network
+  std::uint64_t working_version_ = 0;  ///< row version that the last run built
   warning_reporter warnings_;
   std::string logged_failure_;
   std::optional<steady_time> absent_since_;

@@ -89,7 +89,8 @@ public:
   void on_period() {
     if (find_networks(true)) watch_firewall();
     if (!is_confirmed_ && acts_as_member_) queue_.request(quorum_key, {});
-    // Before the confirmation, periods are short and most of them only ask for it.
+    // Until a quorum confirms the records, periods are short and most only request that
+    // confirmation.
     constexpr unsigned short_periods = check_period / period_until_confirmed;
     if (is_confirmed_ || unconfirmed_periods_++ % short_periods == 0) queue_.request_periodic();
   }

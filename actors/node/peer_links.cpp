@@ -15,7 +15,8 @@ result<std::shared_ptr<tls::stream>> node::dial_member(const std::string& addres
   with.own = &own_;
   with.deadline = deadline;
   auto stream = tls::dial(with);
-  if (stream) (*stream)->probe_while_silent();  // the line may be cut while the leader hears both
+  // the link may fail while the leader still reaches both
+  if (stream) (*stream)->probe_while_silent();
   return stream;
 }
 
@@ -80,8 +81,8 @@ link::links_settings node::link_settings() {
   return links;
 }
 
-/// A member of another epoch: the cluster was recovered, without it or without this one. Said once
-/// of each.
+/// Reports, once per member, that it has another epoch: the cluster was recovered without that
+/// member or without this one.
 void node::note_epoch(const link::peer& of, const codec::hello& own, const codec::hello& theirs) {
   {
     const std::lock_guard guard(refused_lock_);
@@ -106,7 +107,8 @@ bool node::shows_known_certificate() const {
   return !known || known->fingerprint == *tls::fingerprint_of(own_.certificate);
 }
 
-/// Said once of each. The first refusals are usual: who has just joined is not known everywhere.
+/// Reports, once per member, that it keeps refusing this server. The first refusals are normal,
+/// because a new member is not known everywhere yet.
 void node::note_refusal(const link::peer& by) {
   if (is_removed_) return;
   {

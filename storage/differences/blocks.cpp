@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::uint64_t read_bytes = 256U << 10;
 
-/// Pages of most programs; larger ones where the list would be large.
+/// Returns the block size: the usual page size, or more for large files to keep the list small.
 std::uint64_t block_bytes_for(std::uint64_t size) {
   constexpr std::uint64_t large = 2ULL << 30;
   return size < large ? 4U << 10 : 16U << 10;
@@ -22,7 +22,7 @@ bool is_all_zeros(std::string_view block) {
   return block.front() == 0 && std::memcmp(block.data(), block.data() + 1, block.size() - 1) == 0;
 }
 
-/// On ext4 this also waits for a write that is under way.
+/// Returns the offset of the next data. On ext4 this also waits for a write in progress.
 std::uint64_t next_content(int fd, std::uint64_t from, std::uint64_t size) {
   const auto at = ::lseek(fd, static_cast<off_t>(from), SEEK_DATA);
   if (at >= 0) return static_cast<std::uint64_t>(at);
@@ -49,7 +49,7 @@ bool compare_blocks(int fd, listed_file& listed, std::uint64_t seed, const block
     const auto end = std::min(size, at + piece.size());
     const auto got = read_at(fd, at, piece.data(), end - at);
     if (!got || !tell.goes_on()) return false;
-    // The last block counts with the zeros that it has when the file grows.
+    // The last block is padded with the zeros that it would have if the file grew.
     std::memset(piece.data() + *got, 0, piece.size() - *got);
     for (std::string_view rest = piece; at < end; at += each, rest.remove_prefix(each)) {
       const auto block = rest.substr(0, each);

@@ -15,8 +15,8 @@ namespace {
 
 constexpr std::uint64_t disk_block = 4096;
 
-/// File systems differ in how large files, attributes and links may be: what is above the bounds
-/// that all have is tried. False: errno says why not.
+/// Returns whether the file system supports the file's size, attributes and link target. Values
+/// above the limits common to all file systems are tested. Sets errno if not.
 bool can_have(const file_facts& facts, const std::string& folder) {
   constexpr std::size_t all_take_bytes = 1000;
   constexpr std::uint64_t all_take_size = 16ULL << 30;

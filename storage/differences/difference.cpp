@@ -19,10 +19,10 @@ constexpr auto sign_of_life_every = 5s;
 constexpr auto held_time_max = 3s;
 constexpr std::uint64_t held_bytes_max = 2ULL << 30;
 constexpr std::uint64_t little_bytes = 32U << 20;  ///< not worth another pass before the pause
-constexpr std::uint64_t few_files = 500;           ///< the same
+constexpr std::uint64_t few_files = 500;           ///< not worth another pass either
 constexpr int passes_max = 4;
 constexpr std::uint64_t shared_bytes_min = 256U << 10;
-constexpr std::size_t shared_files_max = 400;  ///< a descriptor each
+constexpr std::size_t shared_files_max = 400;  ///< each needs a descriptor
 
 int open_scratch(const std::string& folder) {
   return ::open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
@@ -49,8 +49,8 @@ result<bool> scan_all(const std::vector<tree_place>& trees, tree_list& list, con
   return has_read;
 }
 
-/// Steps that are found while somebody waits, kept in a file without a name. Where the file system
-/// shares blocks, large files are only shared meanwhile.
+/// The steps found while the trees are paused, buffered in an unnamed file. Where the file system
+/// supports reflinks, large files are only cloned during the pause.
 class held_pass {
 public:
   explicit held_pass(std::string scratch)
@@ -83,7 +83,7 @@ private:
     explicit shared_file(int fd) : copy(fd) {}
     descriptor copy;
     listed_file* listed = nullptr;
-    std::uint64_t at = 0;  ///< among the steps
+    std::uint64_t at = 0;  ///< position among the steps
   };
 
   std::uint64_t kept_bytes() {
@@ -121,7 +121,7 @@ private:
   std::uint64_t told_ = 0;
 };
 
-/// Passes for as long as each leaves much less to the next. Gives what is left.
+/// Repeats scans while each greatly reduces the remaining work. Returns what remains.
 result<unread> catch_up(const std::vector<tree_place>& trees, tree_list& list,
                         const scan_wish& how) {
   std::optional<unread> before;
@@ -140,7 +140,7 @@ status end_at_one_moment(const std::vector<tree_place>& trees, tree_list& list,
                          const scan_wish& how, const pause_wish& pause) {
   const auto left = catch_up(trees, list, how);
   if (!left) return left.error();
-  if (left->files == 0) return ok();  // all was as it is listed when the last pass ended
+  if (left->files == 0) return ok();  // nothing had changed when the last scan ended
   const bool shares = shares_blocks(pause.scratch);
   if (!shares && left->bytes > held_bytes_max)
     return too_busy("files of more than 2 GiB keep changing");

@@ -13,7 +13,8 @@ namespace muster::storage {
 
 namespace {
 
-/// Labels are each server's own, and XFS shows access lists a second time.
+/// Returns whether an extended attribute is replicated. SELinux labels are specific to each host,
+/// and XFS exposes ACLs a second time.
 bool is_carried(std::string_view attribute) {
   return attribute != "security.selinux" && !attribute.starts_with("trusted.SGI_") &&
          !attribute.starts_with("btrfs.");
@@ -60,7 +61,7 @@ std::optional<file_facts> facts_of(int fd, const struct stat& about) {
   return facts;
 }
 
-/// A new owner ends capabilities and the bits of set-user-id: it comes first.
+/// The owner is set first, because changing it clears capabilities and set-user-id bits.
 bool give_facts(int fd, const file_facts& facts) {
   if (::fchownat(fd, "", static_cast<uid_t>(facts.user), static_cast<gid_t>(facts.group),
                  AT_EMPTY_PATH) != 0)

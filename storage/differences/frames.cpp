@@ -12,7 +12,7 @@ namespace {
 constexpr std::size_t frame_bytes_usual = 256U << 10;
 constexpr std::size_t frame_bytes_max = 4U << 20;
 constexpr std::size_t word_bytes = 8;
-constexpr unsigned more_follows = 0x80;  ///< bit of a number's byte
+constexpr unsigned more_follows = 0x80;  ///< continuation bit of a varint byte
 
 void add_word(std::string& to, std::uint64_t n) {
   for (std::size_t i = 0; i < word_bytes; ++i) to += static_cast<char>(n >> (8 * i));

@@ -19,7 +19,7 @@ bool is_one_name(std::string_view name) {
          name.find_first_of(std::string_view("/\0", 2)) == std::string_view::npos;
 }
 
-/// Its functions give false with errno; EBADMSG: the steps make no sense.
+/// Applies the steps. On failure its functions return false and set errno; EBADMSG: invalid steps.
 class replay {
 public:
   replay(frame_reader& steps, const replay_wish& how) : steps_(steps), how_(how) {}
@@ -113,7 +113,7 @@ private:
     const auto there = what_is_there();
     if (!there || !steps_.is_good()) return false;
     const bool is_it = S_ISREG(there->st_mode) && there->st_nlink == 1;
-    errno = ESTALE;  // somebody has changed the tree
+    errno = ESTALE;  // the tree was modified from outside
     if (!is_new && !is_it && !how_.is_again) return false;
     if ((is_new || !is_it) && !remove_below(here(), name_)) return false;
     way_.emplace_back(::openat(here(), name_.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC,
@@ -121,7 +121,7 @@ private:
     return here() >= 0 && ::ftruncate(here(), size) == 0;
   }
 
-  /// Blocks that follow each other are one write.
+  /// Merges adjacent blocks into one write.
   bool gather_bytes() {
     constexpr std::size_t gathered_max = 256U << 10;
     const auto at = steps_.number();
@@ -181,7 +181,8 @@ private:
     return next.fd >= 0 && link_from(next.fd, path.substr(slash + 1));
   }
 
-  /// Where a later step has taken its first name away, another one says what this name is.
+  /// Creates a hard link. In a repeated replay, a later step may have removed the link's target;
+  /// another step then defines this name.
   bool make_alias() {
     if (!remove_below(here(), name_)) return false;
     return link_from(way_.front().fd, steps_.text()) ||
@@ -191,8 +192,8 @@ private:
 
   frame_reader& steps_;
   const replay_wish& how_;
-  std::deque<descriptor> way_;  ///< from the tree to what is being written
-  std::string name_;            ///< the last that was told
+  std::deque<descriptor> way_;  ///< open path from the tree's root to the current file
+  std::string name_;            ///< the name in the last step
   std::string gathered_;
   std::uint64_t gathered_at_ = 0;
   std::uint64_t written_ = 0;

@@ -22,7 +22,8 @@ file_stamp stamp_of(const struct stat& about) {
   return {about.st_ino, static_cast<std::uint64_t>(nanoseconds_of(about.st_ctim))};
 }
 
-/// Two changes within a tick of the file system's clock have the same time.
+/// Returns the file's stamp, or an empty one if the file changed too recently: two changes within a
+/// tick of the file system's clock have the same timestamp.
 file_stamp lasting_stamp(const struct stat& about) {
   const std::int64_t tick_ns = about.st_ctim.tv_nsec == 0 ? 1'100'000'000 : 20'000'000;
   timespec now{};
@@ -31,7 +32,7 @@ file_stamp lasting_stamp(const struct stat& about) {
   return std::abs(age_ns) > tick_ns ? stamp_of(about) : file_stamp{};
 }
 
-/// On others a store into a mapped page may never change a time.
+/// Returns whether timestamps show all writes. Some file systems miss stores into mapped pages.
 bool times_show_all(int fd) {
   struct statfs disk{};
   return ::fstatfs(fd, &disk) == 0 && timestamps_show_all_writes(disk);
@@ -43,7 +44,7 @@ bool has_other_names(const struct stat& about) {
   return !S_ISDIR(about.st_mode) && !is_whiteout && about.st_nlink > 1;
 }
 
-/// Those of the list, unless the folder has changed.
+/// Returns the names in a directory, taken from the list unless the directory has changed.
 std::optional<std::vector<std::string>> names_now(int folder, const struct stat& about,
                                                   const listed_file& listed) {
   if (listed.stamp != stamp_of(about)) return names_in_folder(folder);
@@ -53,7 +54,8 @@ std::optional<std::vector<std::string>> names_now(int folder, const struct stat&
   return all;
 }
 
-/// @param writer gives where a step goes; null: nowhere
+/// Writes the steps for a file's changed blocks.
+/// @param writer returns the destination of a step; null: the step is discarded
 status tell_blocks(int fd, listed_file& listed, const scan_wish& how,
                    const std::function<frame_writer*()>& writer) {
   status goes_on = ok();
@@ -83,7 +85,8 @@ public:
   }
 
 private:
-  /// A folder or file that the pass is in. It is told once something in it differs.
+  /// A directory or file that the scan has entered. Its step is written once something in it
+  /// differs.
   struct opened {
     step as;
     std::string name;
@@ -184,8 +187,8 @@ private:
     return ok();
   }
 
-  /// A store into a mapped page changes no time while that page is dirty: all are written back
-  /// between the look at its time and the reading.
+  /// A store into a dirty mapped page changes no timestamp. So all pages are written back after the
+  /// timestamp is taken and before the file is read.
   status scan_file(int place, const struct stat& about, const std::string& name,
                    listed_file& listed, bool tells) {
     constexpr unsigned write_back =
@@ -210,8 +213,8 @@ private:
     return done;
   }
 
-  /// A file with several names is made anew if anything of it differs: a replay that is begun again
-  /// would else write into what has become another file's.
+  /// A hard-linked file is recreated if anything in it differs. A repeated replay would otherwise
+  /// write into an inode that now belongs to another file.
   status scan_linked(int fd, const struct stat& about, const std::string& name,
                      listed_file& listed) {
     const auto [at, is_first] =
@@ -247,7 +250,8 @@ private:
   bool has_read_ = false;
 };
 
-/// What cannot be looked at counts as changed: a pass says what is wrong.
+/// Counts the unread files. One that cannot be inspected counts as changed; the scan reports the
+/// error.
 void count_below(int above, const std::string& name, const listed_file& listed, std::size_t depth,
                  unread& all) {
   constexpr std::uint64_t sector = 512;

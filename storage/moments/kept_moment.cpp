@@ -19,7 +19,7 @@ failure cannot(const std::string& what, const std::string& folder) {
   return fail(errc::refused, "cannot " + what + " " + folder + ": " + std::strerror(errno));
 }
 
-/// Empty for none.
+/// Formats a UUID. Returns an empty string for the null UUID.
 std::string text_of_uuid(const std::uint8_t* bytes) {
   constexpr const char* digits = "0123456789abcdef";
   std::string text;
@@ -41,7 +41,7 @@ std::optional<subvolume_facts> look_at_subvolume(const std::string& folder) {
   struct stat about{};
   btrfs_ioctl_get_subvol_info_args info{};
   if (it.fd < 0 || ::fstat(it.fd, &about) != 0 || about.st_ino != BTRFS_FIRST_FREE_OBJECTID ||
-      ::ioctl(it.fd, BTRFS_IOC_GET_SUBVOL_INFO, &info) < 0)  // it gives 1, too
+      ::ioctl(it.fd, BTRFS_IOC_GET_SUBVOL_INFO, &info) < 0)  // success may also return 1
     return std::nullopt;
   subvolume_facts facts{text_of_uuid(info.uuid), text_of_uuid(info.parent_uuid),
                         text_of_uuid(info.received_uuid), info.ctransid};
@@ -101,7 +101,8 @@ void drop_moments_in(const std::string& folder) {
   for (const auto& entry : std::filesystem::directory_iterator(folder, failed))
     if (const auto facts = look_at_subvolume(entry.path()); facts && facts->is_kept)
       all.push_back(entry.path());
-  for (const auto& one : all) (void)drop_subvolume(one).ok();  // else it is found again
+  // a failure is retried on a later call
+  for (const auto& one : all) (void)drop_subvolume(one).ok();
 }
 
 }  // namespace muster::storage

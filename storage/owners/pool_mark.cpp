@@ -17,7 +17,7 @@ namespace {
 constexpr const char* number_file = "/number";
 constexpr std::size_t mark_bytes_max = 16u << 10;
 
-/// Of root nobody else reads or writes it.
+/// Returns the attribute's name. Root uses the trusted namespace, which other users cannot access.
 const char* attribute() { return ::geteuid() == 0 ? "trusted.muster.pool" : "user.muster.pool"; }
 
 std::optional<std::string> content_of(const std::string& folder) {

@@ -13,7 +13,7 @@ namespace {
 constexpr std::uint64_t stored_every_s = 300;
 constexpr const char* running_file = "/running-clock";
 
-/// What it was at a second since a boot.
+/// The clock's value at a given second since a boot.
 struct clock_reading {
   std::uint64_t at = 0;
   std::uint64_t steady = 0;

@@ -18,13 +18,13 @@ namespace {
 constexpr const char* note = "/set-back";
 constexpr const char* beginnings = "/begun/";
 constexpr const char* old_are_noted = "/begun/old-ones-are-noted";
-constexpr const char* gathered = ".coming";  ///< until such a folder takes its place
+constexpr const char* gathered = ".coming";  ///< temporary, until the directory is moved into place
 constexpr std::size_t beginning_bytes_max = 1u << 20;
 constexpr std::string_view life_label = "Life ";
 
 std::int64_t ns_of(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv_nsec; }
 
-/// Earlier versions went by the time at which it was changed last.
+/// Returns whether the path predates the current life by its ctime, the test of earlier versions.
 bool is_older_than_note(const std::string& data_dir, const std::string& path) {
   struct stat since{};
   struct stat about{};
@@ -92,7 +92,8 @@ status store_beginning(const std::string& data_dir, const std::string& folder,
 
 std::string birth_of(const std::string& data_dir, const std::string& folder) {
   const auto birth = fresh_word();
-  (void)store_beginning(data_dir, folder, {life_of(data_dir), birth}).ok();  // else it stays
+  // on failure, the directory is kept
+  (void)store_beginning(data_dir, folder, {life_of(data_dir), birth}).ok();
   return birth;
 }
 
@@ -116,7 +117,7 @@ void note_old_beginnings(const std::string& data_dir, const std::vector<std::str
         !is_older_than_note(data_dir, folder + "/identity"))
       (void)store_beginning(data_dir, folder, {}).ok();
   fs::create_directories(data_dir + beginnings, failed);
-  (void)write_file_durably(data_dir + old_are_noted, "").ok();  // else once more
+  (void)write_file_durably(data_dir + old_are_noted, "").ok();  // on failure, this is repeated
 }
 
 status note_arrival(const std::string& data_dir, const std::string& folder) {

@@ -35,7 +35,7 @@ std::uint64_t settled_clock::read(std::uint64_t wall_ms, std::uint64_t steady_ms
   }
   if (steady_ms - doubted_at_ < doubt_ms) return at_ms_ = expected;
   doubted_at_ = 0;
-  if (went_on_from_ms_ != 0)  // else the server was off for so long
+  if (went_on_from_ms_ != 0)  // otherwise the gap is the server's downtime
     jumps_.push_back({went_on_from_ms_, expected, wall_ms - expected});
   went_on_from_ms_ = wall_ms;
   return at_ms_ = wall_ms;
@@ -52,7 +52,7 @@ struct kept_clock {
   settled_clock clock;
   std::uint64_t kept_at = 0;
   std::vector<clock_jump> earlier{};
-  std::size_t jumps_kept = 0;  ///< of this run
+  std::size_t jumps_kept = 0;  ///< number of this run's jumps that are stored
 };
 
 std::vector<clock_jump> all_jumps(const kept_clock& of) {
@@ -78,7 +78,7 @@ void keep_jumps(const std::string& data_dir, kept_clock& of) {
   if (write_file_durably(data_dir + jumps_file, text)) of.jumps_kept = of.clock.jumps().size();
 }
 
-/// Earlier versions kept none: then it is when the server was started last.
+/// Loads the stored clock. Earlier versions stored none; the server's last start time is used then.
 kept_clock load_clock(const std::string& data_dir) {
   const auto text = read_file(data_dir + clock_file, 64);
   const auto known = text ? units::number(*text) : std::nullopt;

@@ -15,8 +15,9 @@ namespace muster::instances {
 
 namespace {
 
-constexpr std::uint64_t left_least_ms = 20'000;      ///< no record is on the way any more
-constexpr std::uint64_t arrived_least_ms = 900'000;  ///< its record is said to come
+constexpr std::uint64_t left_least_ms = 20'000;  ///< no record can still be pending after this time
+/// for received files whose record was announced
+constexpr std::uint64_t arrived_least_ms = 900'000;
 constexpr std::uint64_t minute_ms = 60'000;
 
 bool is_owed(const acting_member& me, const volume& v) {
@@ -27,8 +28,8 @@ void settle(const instances_settings& with, member_id self, const volume& v) {
   (void)with.write(settle_warning{snapshot_waits, self, key_of(v)}, {}, "schedule").ok();
 }
 
-/// Whether a snapshot is to be taken now: as its schedule says, or because an earlier version has
-/// put one off until nobody runs with the volume.
+/// Returns whether a snapshot is due: by its schedule, or because an earlier version deferred one
+/// until no running instance used the volume.
 bool is_time(const instances_settings& with, const acting_member& me, const volume& v,
              std::uint64_t began_ms, std::uint64_t now_ms) {
   const bool owed = is_owed(me, v);
@@ -37,13 +38,14 @@ bool is_time(const instances_settings& with, const acting_member& me, const volu
   return is_scheduled && (owed || volumes::is_snapshot_due(*me.view, v, began_ms, now_ms));
 }
 
-/// A folder without a record, and since when it may go.
+/// A directory without a record, and how long it must be kept.
 struct left_over {
-  std::string seen_as;  ///< another one when its sender has asked for it
+  std::string seen_as;  ///< changes when the sender announces another arrival
   std::uint64_t least_ms;
 };
 
-/// @param behind what went on elsewhere: its record is there
+/// Describes a directory without a record.
+/// @param behind directories of volumes that have continued on another member and have a record
 left_over look_at(const volumes::place& place, const std::set<std::string>& behind) {
   const auto folder = place.directory();
   const auto was = storage::load_beginning(place.data_dir, folder);
@@ -62,12 +64,12 @@ std::set<std::string> left_behind(const state_view& s, const volumes::places& al
   return volumes_left_behind(s, folders);
 }
 
-/// Unless somebody works on it: then its record may be about to come.
+/// Locks the volume without waiting. If it is locked, its record may be about to be written.
 result<volumes::volume_lock> take_alone(const volumes::place& place) {
   return volumes::volume_lock::take(place.directory(), container_lock::when_held::refuse);
 }
 
-/// A volume and its snapshots.
+/// Claims the directories of a volume and its snapshots for this server.
 void own_all(const state_view& s, const volume& v, volumes::place files) {
   volumes::own(files);
   for (const auto& one : s.all<volume_snapshot>(project_id{v.head.id.value})) {
@@ -76,7 +78,7 @@ void own_all(const state_view& s, const volume& v, volumes::place files) {
   }
 }
 
-/// The one that has files of that uuid, its own or a snapshot's.
+/// Returns the volume that has this UUID itself or in one of its snapshots.
 std::optional<volume> holder_of(const state_view& s, const std::string& uuid) {
   for (auto& v : s.all<volume>())
     if (v.uuid == uuid) return std::move(v);
@@ -85,8 +87,8 @@ std::optional<volume> holder_of(const state_view& s, const std::string& uuid) {
   return std::nullopt;
 }
 
-/// Whatever has taken its place went before its owner had said that it has the files: these may be
-/// the only ones.
+/// Keeps the files permanently. The moved volume was lost before its new owner confirmed the files,
+/// so these may be the only copy.
 void keep_for_good(const instances_settings& with, const volumes::place& files) {
   storage::forget_beginning(with.data_dir, files.directory());
   with.log(files.directory() +
@@ -94,7 +96,7 @@ void keep_for_good(const instances_settings& with, const volumes::place& files) 
            "recover` to recover it");
 }
 
-/// What has moved away from here goes once its new owner says that it has the files.
+/// Removes the files of moved volumes once their new owners confirm that they have them.
 void drop_moved(const instances_settings& with, const std::vector<volumes::moved>& all) {
   if (!with.readable()) return;
   std::map<object_id, std::pair<row_key, status>> told;
@@ -102,7 +104,8 @@ void drop_moved(const instances_settings& with, const std::vector<volumes::moved
     const auto me = with.acting();
     if (!me) return;
     const auto now = holder_of(*me->view, one.uuid);
-    if (!now && holder_of(*me->view, one.from.uuid)) {  // the move was cut short, and it is here
+    // the move was interrupted, and the volume is still here
+    if (!now && holder_of(*me->view, one.from.uuid)) {
       if (take_alone(one.from)) volumes::note_move(one.from, "");
       continue;
     }
@@ -154,7 +157,8 @@ void drop_left_volumes(const instances_settings& with, const acting_member& befo
   const auto all = volumes::left_over(*me->view, with.data_dir);
   const auto behind = left_behind(*me->view, all);
   for (const auto& folder : behind)
-    (void)storage::write_passing_file(folder + lost_name, "").ok();  // else it stays an hour
+    // otherwise it is kept for an hour
+    (void)storage::write_passing_file(folder + lost_name, "").ok();
   for (const auto& place : all) {
     const auto alone = take_alone(place);
     if (!alone) continue;

@@ -10,7 +10,7 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
-/// Pools in memory: after a restart of the server they are there again, and empty.
+/// Pools in memory. After a reboot they are recreated empty.
 namespace muster::keeper {
 
 namespace fs = std::filesystem;
@@ -23,7 +23,8 @@ constexpr std::uint64_t size_min = 1u << 20;
 
 bool is_size_in_memory(std::string_view v) { return units::bytes(v).value_or(0) >= size_min; }
 
-/// Of a pool that has none, half of the memory; never more than there is, nor less than it holds.
+/// Returns the tmpfs size option: half of the memory by default, at most all of it, and at least
+/// the bytes in use.
 std::string size_option(const wish& w, std::uint64_t held) {
   const auto bytes = units::bytes(w.value("size"));
   if (!bytes) return "size=50%";
@@ -47,7 +48,7 @@ status begin_in_memory(const wish& w, const std::string& place) {
   return mount_memory("mode=0711," + size_option(w, 0), place);
 }
 
-/// What is there stays.
+/// Resizes the tmpfs and keeps its contents.
 status resize_memory(const wish& w, const std::string& place) {
   struct statfs on{};
   if (::statfs(place.c_str(), &on) != 0 || on.f_type != TMPFS_MAGIC)
@@ -56,7 +57,7 @@ status resize_memory(const wish& w, const std::string& place) {
   return mount_memory("remount," + size_option(w, held), place);
 }
 
-/// An empty one has nothing to do with what was there before the restart, nor with its mark.
+/// Claims the pool. An empty tmpfs is treated as new, whatever was recorded before the reboot.
 status claim_memory(wish w, const std::string& place) {
   std::error_code failed;
   if (fs::is_empty(place, failed)) {

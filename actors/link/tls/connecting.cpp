@@ -100,7 +100,7 @@ private:
 
   const std::string& host_port_;
   std::vector<pollfd> sockets_;
-  std::vector<const addrinfo*> targets_;  ///< of `sockets_`
+  std::vector<const addrinfo*> targets_;  ///< the address of each socket in `sockets_`
   std::string reasons_;
 };
 

@@ -15,16 +15,17 @@ namespace {
 
 using clock = std::chrono::steady_clock;
 using looked_up = result<address_list>;
-constexpr auto patience = std::chrono::milliseconds(500);  ///< where the last answer will do
+/// wait time if an earlier answer is cached
+constexpr auto patience = std::chrono::milliseconds(500);
 constexpr std::size_t known_max = 4096;
 
 struct book {
   std::mutex lock;
   std::map<std::string, address_list> known;                    ///< last answers
-  std::map<std::string, std::shared_future<looked_up>> asking;  ///< each name by one thread
+  std::map<std::string, std::shared_future<looked_up>> asking;  ///< one lookup thread per name
 };
 
-/// Lives as long as threads may that wait for a name server.
+/// Returns the cache. It is never destroyed, because threads may still wait for a name server.
 book& names() {
   static auto* all = new book;
   return *all;
@@ -41,7 +42,7 @@ looked_up look_up(const std::string& host_port, int flags) {
   return address_list(found, [](const addrinfo* a) { ::freeaddrinfo(const_cast<addrinfo*>(a)); });
 }
 
-/// With the lock held.
+/// Starts a lookup, or returns the one in progress. The caller holds the lock.
 std::shared_future<looked_up> begin(book& all, const std::string& host_port) {
   if (const auto under_way = all.asking.find(host_port); under_way != all.asking.end())
     return under_way->second;

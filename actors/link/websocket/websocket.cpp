@@ -11,7 +11,7 @@ namespace muster {
 
 namespace {
 
-/// Bytes that wait for those who must keep up.
+/// The total queued bytes of all sockets with `must_keep_up`.
 std::atomic<std::size_t> backlog_of_all{0};
 
 std::string base64_of(const unsigned char* bytes, int size) {
@@ -87,11 +87,11 @@ bool websocket::queue(std::string_view frames) {
 void websocket::count_backlog() {
   if (!keeps_up_) return;
   const auto now = out_.size() - written_;
-  backlog_of_all += now - counted_;  // modulo: it may be less
+  backlog_of_all += now - counted_;  // unsigned wraparound handles a decrease
   counted_ = now;
 }
 
-/// Writes what the socket takes; false if it is broken.
+/// Writes as much as the socket accepts. Returns false if the connection is broken.
 bool websocket::flush() {
   bool takes = true;
   while (takes && written_ < out_.size()) {
@@ -157,7 +157,8 @@ bool websocket::tend(std::chrono::steady_clock::time_point now) {
     if (keeps_up_ && !out_.empty() && now > last_taken_ + limits::listener_silence_max)
       return false;
     if (now < last_sent_ + limits::websocket_ping_period) return true;
-    if (!queue(frame_of(ws_op::ping, "keepalive"))) return true;  // much waits: it is not quiet
+    // the queue is full, so the connection is not idle
+    if (!queue(frame_of(ws_op::ping, "keepalive"))) return true;
     if (!flush()) return false;
     more = !out_.empty();
   }

@@ -66,8 +66,8 @@ result<websocket_line::message> websocket_line::receive(deadline_at deadline) {
   }
 }
 
-/// Who has asked masks what it sends, for the sake of proxies that see it; here TLS hides it, and
-/// zeros will do.
+/// A client must mask its frames to protect proxies. TLS already hides the data, so the mask is
+/// zero.
 status websocket_line::send(ws_op op, std::string_view data, deadline_at deadline) {
   auto bytes = websocket::frame_of(op, data);
   if (has_asked_) {

@@ -24,7 +24,7 @@ namespace {
 
 constexpr unsigned default_bridge_mtu = 1500;
 
-/// The same after every reboot. A bridge without an address of its own would take that of a port.
+/// Returns a MAC address that is stable across reboots. A bridge without one would take a port's.
 std::string default_hwaddr(const network_task& task) {
   const auto& hosts = task.model.hosts;
   const auto self = std::find_if(hosts.begin(), hosts.end(),
@@ -180,7 +180,7 @@ status bridge_link::set_addresses(const network_task& task, const host_net::link
   return removed ? new_addresses.run({}) : removed;
 }
 
-/// Running instances lose their place on a bridge that somebody deletes.
+/// Reattaches running instances, which lose their ports when the bridge is deleted.
 status bridge_link::reconnect_instances() const {
   status all = ok();
   std::error_code none;

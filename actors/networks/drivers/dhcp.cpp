@@ -39,7 +39,7 @@ status dhcp_server::prepare_directories(uid_t reader) const {
       return fail(errc::refused, "Failed to create " + directory + ": " + failed.message());
     ::chmod(directory.c_str(), 0755);
   }
-  std::filesystem::remove_all(directory_ + "/hosts", failed);  // of an earlier release
+  std::filesystem::remove_all(directory_ + "/hosts", failed);  // left by an earlier release
   ::chmod((data_dir_ + "/networks").c_str(), 0711);
   ::chmod(directory_.c_str(), 0711);
   for (const auto& file : std::filesystem::directory_iterator(hosts, failed))
@@ -112,7 +112,7 @@ status dhcp_server::remove() const {
 
 namespace {
 
-/// Lines of dnsmasq's file: when it ends, MAC, address, name, client id.
+/// Parses dnsmasq's lease file. Each line has: expiry, MAC, address, name, client id.
 std::vector<lease> leases_in(const std::string& data_dir, const std::string& network) {
   std::vector<lease> all;
   auto text = storage::read_file(network_directory(data_dir, network) + "/dnsmasq.leases");

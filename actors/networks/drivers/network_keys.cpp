@@ -37,7 +37,7 @@ std::vector<config_key> zone_keys() {
            "Reverse DNS zone for the IPv6 addresses of instances"}};
 }
 
-/// A /24 in 10.0.0.0/8, or in 172.16.0.0/12 if a member's link takes up the former.
+/// Returns a free /24 in 10.0.0.0/8, or in 172.16.0.0/12 if a member's link takes up the former.
 net::prefix free_subnet4(const state_view& state, const keeper::any_number& random) {
   constexpr unsigned attempts = 256;
   const auto hosts = state::member_hosts(state);
@@ -61,7 +61,7 @@ net::prefix free_subnet4(const state_view& state, const keeper::any_number& rand
   return gateway;  // if none was free, apply refuses this subnet with the reason
 }
 
-/// A unique local subnet with 48 random bits.
+/// Returns a unique local subnet with 48 random bits.
 net::prefix random_subnet6(std::uint64_t random) {
   auto gateway = *net::prefix::parse("fd42::1/64");
   for (std::size_t i = 2; i < 8; ++i, random >>= 8)
@@ -69,7 +69,7 @@ net::prefix random_subnet6(std::uint64_t random) {
   return gateway;
 }
 
-/// The key whose list does not fit into the 255 bytes of a DHCP option; null if all fit.
+/// Returns the key whose list does not fit into the 255 bytes of a DHCP option; null if all fit.
 const char* oversized_option(const net::network_config& config) {
   constexpr std::size_t option_bytes_max = 255;
   std::size_t search = 0;

@@ -39,7 +39,7 @@ public:
   network_outcome reconcile(const network_task& task) override {
     if (::geteuid() != 0)
       return {fail(errc::refused, "a network needs root: this server runs as an ordinary user")};
-    // Without it, an address that another NIC had is not given out until that lease ends.
+    // Without dhcp_release, an address that another NIC had is not given out until that lease ends.
     if (!instances::has_program("dhcp_release"))
       return {
           fail(errc::refused,
@@ -138,7 +138,7 @@ private:
   std::set<host_net::route> routes_;
 };
 
-/// Only the addresses that the log has given out: dnsmasq also remembers deleted instances.
+/// Returns only the addresses that the cluster assigned: dnsmasq also remembers deleted instances.
 std::vector<lease> overlay_leases(const std::string& data_dir, const network& row) {
   auto all = leases_on(data_dir, row);
   std::erase_if(all, [](const lease& one) { return std::string_view(one.type) == "dynamic"; });

@@ -177,8 +177,8 @@ private:
   std::vector<int> families_{4};
 };
 
-/// A member resolves its own host name and reports the address, so this lasts only while it is
-/// away.
+/// A member resolves its own host name and reports the address, so one is missing only while its
+/// member is offline.
 status check_all_have_addresses(const network_model& model) {
   for (const auto& host : model.hosts)
     if (!host.tunnel_address && model.hosts.size() > 1)

@@ -27,7 +27,7 @@ status set_uplink_pair(const overlay_router& router, const uplink& link) {
   if (*outside && (*outside)->alias != uplink_mark(router))
     return fail(errc::refused, "The uplink needs the interface name " + link.host_name +
                                    ", which another interface of this member has: rename it");
-  // It belongs to a former router of this network, which some process keeps alive.
+  // The interface belongs to a former router of this network, which some process keeps alive.
   if (*outside) commands.add({"link", "del", "dev", link.host_name});
   if (auto gone = commands.run({}); !gone) return gone;
   return host_net::run({}, {"ip", "link", "add", "dev", link.host_name, "type", "veth", "peer",
@@ -49,7 +49,7 @@ status set_uplink_end(const host_net::netns& where, const std::string& name,
   return commands.run(where);
 }
 
-/// The subnets without NAT, the external routes of NICs, and the inner addresses.
+/// Returns the subnets without NAT, the external routes of NICs, and the inner addresses.
 std::set<net::prefix> uplink_destinations(const network_model& model) {
   const auto routed = net::host_routes_of(model.row);
   std::set<net::prefix> all(routed.begin(), routed.end());
@@ -79,7 +79,8 @@ std::string host_route_conflict(const network_model& model, const net::prefix& d
   return {};
 }
 
-/// Whether another member on this host routes the destination into its router of the network.
+/// Returns whether another member on this host routes the destination into its router of the
+/// network.
 bool is_routed_by_sibling(const overlay_router& router, const net::prefix& destination,
                           const std::vector<host_net::route>& others) {
   const auto id = ":" + std::to_string(router.model.row.head.id.value);

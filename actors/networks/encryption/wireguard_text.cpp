@@ -15,7 +15,7 @@ bool is_base64_key(std::string_view key) {
              "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=") == key.npos;
 }
 
-/// Empty if the member has not reported a key yet.
+/// Returns the member's public key; empty if it has not reported one yet.
 std::string public_key_of(const std::vector<network>& networks, member_id of) {
   for (const auto& row : networks) {
     const auto part = row.across.parts.find(of);

@@ -11,7 +11,8 @@ namespace muster::networks {
 
 namespace {
 
-/// Each member asks, so a replica is asked at most twenty times a second.
+/// Every member runs the check, so the interval limits a replica to twenty probes a second in
+/// total.
 backend_check quick_check(std::size_t members) {
   using std::chrono::milliseconds;
   return {.protocol = {},

@@ -17,7 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr auto looked_at_every = 50ms;
-/// Nobody answers an empty datagram; only an error tells something.
+/// An empty datagram gets no reply, so only an error is informative.
 constexpr auto silence_of_udp = 1s;
 
 const char* word_of(backend_health is) {
@@ -26,7 +26,7 @@ const char* word_of(backend_health is) {
                                          : "unknown";
 }
 
-/// A socket whose connection has begun; -1: it could not.
+/// Starts a connection to the backend and returns the socket, or -1 on failure.
 int begin_to(const backend_check& to) {
   const bool is_tcp = to.protocol == "tcp";
   const bool is_v4 = to.address.find(':') == std::string::npos;
@@ -56,7 +56,7 @@ int begin_to(const backend_check& to) {
   return -1;
 }
 
-/// This thread's sockets are made there from now on.
+/// Moves this thread into the router's network namespace.
 bool enter(const std::string& router) {
   const int file = ::open(router.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) return false;
@@ -137,7 +137,7 @@ void health_watch::ask_due() {
   for (auto& [k, w] : all_) {
     if (w.socket >= 0 || now < w.due) continue;
     w.due = now + w.how.every;
-    if (in != k.first && !enter(k.first)) continue;  // it is being made
+    if (in != k.first && !enter(k.first)) continue;  // the router is being created
     in = k.first;
     w.socket = begin_to(w.how);
     if (w.socket < 0) conclude(w, false);

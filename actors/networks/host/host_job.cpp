@@ -155,7 +155,7 @@ private:
       found[{rules_missing, instance}] = why;
   }
 
-  /// The namespaces in which a rule or a default action may log.
+  /// Returns the namespaces in which a rule or a default action may log.
   std::map<log_place, std::uint64_t> places_with_logs(const acting_member& me,
                                                       const std::vector<network>& networks) {
     std::map<log_place, std::uint64_t> places;

@@ -14,14 +14,14 @@ namespace muster::networks {
 
 namespace {
 
-/// Linux gives the ports from here on to clients, whose sockets come and go.
+/// Linux assigns ports from this number on to short-lived client sockets.
 constexpr unsigned first_ephemeral_port = 32768;
 
 bool is_ordinary(const net::address& address) {
   return net::reserved_use(net::range::of(address)).empty();
 }
 
-/// Uplinks, the host ends of NICs, and the bridges of other members on this host.
+/// Returns whether the link is an uplink, a NIC's host side, or another local member's bridge.
 bool is_internal(const std::string& data_dir, const host_net::link& link) {
   return link.name.starts_with("muo") || instances::is_named_here(link.name) ||
          (link.alias.starts_with("muster") && link.alias != interface_mark(data_dir));
@@ -71,7 +71,7 @@ status add_listeners(host_report& report, const std::set<net::prefix>& addresses
   return ok();
 }
 
-/// The address of this host that the name stands for; IPv4 is preferred.
+/// Returns the address of this host that the name resolves to, preferring IPv4.
 std::optional<net::address> own_address_named(const std::string& name, const host_links& host) {
   addrinfo* found = nullptr;
   if (::getaddrinfo(name.c_str(), nullptr, nullptr, &found) != 0) return std::nullopt;

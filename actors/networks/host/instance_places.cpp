@@ -23,8 +23,8 @@ void add_ranges(link_routes& to, const std::string& ranges, const std::string& l
     if (const auto parsed = net::prefix::parse_route(range)) to.try_emplace(parsed->subnet(), link);
 }
 
-/// What leads to bridges and to interfaces on them, or to the end of one that has a link of its
-/// own.
+/// Adds the routes of an instance's veth NICs. They lead to the NIC's bridge, or to its host-side
+/// interface if it has no bridge.
 void add_routes_of(const instances::container& c, link_routes& to) {
   for (const auto& n : c.nics)
     if (n.type == "veth") add_ranges(to, n.routes, n.link.empty() ? n.host_name : n.link);
@@ -44,7 +44,7 @@ void instance_places::read_records(const acting_member& me, bool is_whole) {
   for (const auto& i : me.view->referring<instance>(by_id(table::member, me.self))) {
     if (i.owner != me.self || (!is_whole && i.head.modified <= seen_)) continue;
     const auto c = instances::container_of(*me.view, i, data_dir_);
-    // Its start may have taken an address, and written that, since these records were read.
+    // The instance's start may have leased and reserved an address since these records were read.
     const auto is_wire = [](const instances::nic& n) { return n.type == instances::wire_type; };
     if (std::none_of(c.nics.begin(), c.nics.end(), is_wire) || state::has_leases(*me.view, i))
       instances::reserve(c);
@@ -65,7 +65,8 @@ void instance_places::read_records(const acting_member& me, bool is_whole) {
   links_ = std::move(links);
 }
 
-/// One that was made since these records were read is wanted at the next look.
+/// Removes reservation files that were unused in two passes. A file may be newer than the records
+/// of one pass.
 void instance_places::drop_strays(const std::set<std::string>& wanted) {
   std::set<std::string> now;
   for (auto& file : instances::all_reservation_files(data_dir_)) {
@@ -76,12 +77,12 @@ void instance_places::drop_strays(const std::set<std::string>& wanted) {
       now.insert(std::move(file));
   }
   strays_ = std::move(now);
-  if (!strays_.empty()) seen_ = {};  // they are looked at again
+  if (!strays_.empty()) seen_ = {};  // check them again in the next pass
 }
 
-/// Nothing that others have made is replaced.
+/// Updates the routes to instances. Routes that muster did not add are never replaced.
 status instance_places::reconcile_routes() const {
-  const auto mark = data_dir_ + "/networks/.routes";  // also of an earlier run
+  const auto mark = data_dir_ + "/networks/.routes";  // may be left from an earlier run
   const bool is_marked = ::access(mark.c_str(), F_OK) == 0;
   if (routes_.empty() && (!is_marked || !seen_)) return ok();
   if (auto noted = is_marked ? ok() : storage::write_passing_file(mark, {}); !noted) return noted;

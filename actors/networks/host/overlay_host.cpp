@@ -38,7 +38,7 @@ firewall_openings openings_for(const acting_member& me, const std::vector<networ
   return openings;
 }
 
-/// The inner address that the host's table gives the connection; no value if it gives none.
+/// Returns the inner address that the host's table gives the connection, if any.
 std::optional<net::address> inner_for(const std::vector<network_service>& services,
                                       const host_net::tracked_connection& connection) {
   for (const auto& [published, inner] : services) {

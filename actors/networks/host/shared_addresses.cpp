@@ -25,7 +25,7 @@ std::vector<const state::member_host*> candidates_among(
   return candidates;
 }
 
-/// This member's own address on the link that the shared address belongs to; null if it has none.
+/// Returns this member's own address on the link of the shared address; null if it has none.
 const host_net::link_address* address_on_link(const host_links& host, const net::address& shared) {
   for (const auto& own : host.addresses) {
     const auto* link = host.by_index(own.link_index);
@@ -45,8 +45,8 @@ std::optional<net::address> lowest_on_link(const state::member_host& host,
   return lowest;
 }
 
-/// For an address that is on none of this member's links. If it is on no member's link, a router
-/// sends it to any member, and nobody has to hold it.
+/// Returns the problem with an address that is on none of this member's links. If it is on no
+/// member's link, a router sends it to any member, and no member has to hold it.
 std::string why_unanswered(const shared_addresses::task& wanted,
                            const std::vector<const state::member_host*>& candidates,
                            const net::address& address) {

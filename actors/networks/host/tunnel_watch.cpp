@@ -12,9 +12,9 @@ using namespace std::chrono_literals;
 constexpr auto round_every = 15s;
 /// A new network or member needs a moment until all members have their routes.
 constexpr auto first_round_after = 5s;
-constexpr std::uint64_t headers = 28;  ///< of IPv4 and ICMP
+constexpr std::uint64_t headers = 28;  ///< IPv4 and ICMP header bytes
 
-/// Three tries, of which one has to succeed.
+/// Pings the address three times, and returns whether any ping was answered.
 bool is_answered(const host_net::netns& router, const net::address& address, std::uint64_t bytes) {
   return host_net::run(router, {"ping", "-q", "-c", "3", "-i", "0.2", "-W", "1", "-M", "do", "-s",
                                 std::to_string(bytes), address.text()})
@@ -27,7 +27,8 @@ std::string wrong_with(const tunnel_probe& by, const state::member_host& p, bool
   constexpr std::uint64_t small = 56;
   if (is_answered(router, address, mtu - headers)) return {};
   const bool takes_small = is_answered(router, address, small);
-  if (takes_small && is_answered(router, address, mtu - headers)) return {};  // it has just come
+  // the tunnel has just come up
+  if (takes_small && is_answered(router, address, mtu - headers)) return {};
   if (takes_small)
     return "packets of " + std::to_string(mtu) +
            " bytes are dropped between the members: set bridge.mtu of the networks to " +
@@ -48,7 +49,7 @@ void tunnel_watch::look(const tunnel_probes& by, const std::vector<state::member
                         member_id self) {
   const auto now = std::chrono::steady_clock::now();
   if (by.empty() || last_ == decltype(last_){}) last_ = now - round_every + first_round_after;
-  if (by.empty()) {  // no way is needed
+  if (by.empty()) {  // no tunnel is needed
     const std::lock_guard guard(lock_);
     for (auto& [id, why] : found_) why.clear();
     return;

@@ -28,14 +28,14 @@ namespace muster::networks {
 
 namespace {
 
-constexpr std::size_t file_bytes_max = 1u << 20;  ///< of each ACL; the one before is kept, too
-constexpr std::uint32_t packet_bytes = 96;        ///< headers
+constexpr std::size_t file_bytes_max = 1u << 20;  ///< per ACL; one older file is also kept
+constexpr std::uint32_t packet_bytes = 96;        ///< enough for the headers
 
 std::string log_file(const std::string& data_dir, project_id home, const std::string& acl) {
   return data_dir + "/network-logs/" + std::to_string(home.value) + "." + acl;
 }
 
-/// A message to the kernel with one attribute.
+/// Sends a netlink message with one attribute to the kernel.
 template <class Value>
 bool tell_kernel(int to, std::uint16_t attribute, const Value& value) {
   struct {
@@ -56,7 +56,7 @@ bool tell_kernel(int to, std::uint16_t attribute, const Value& value) {
   return ::send(to, &m, m.head.nlmsg_len, 0) >= 0;
 }
 
-/// Opened in the network of the thread, and good from everywhere then.
+/// Opens the log socket in the calling thread's network namespace. Any thread can then use it.
 int open_here() {
   const int s = ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
   const nfulnl_msg_config_cmd bind{NFULNL_CFG_CMD_BIND};
@@ -70,7 +70,7 @@ int open_here() {
   return -1;
 }
 
-/// In a thread that ends there.
+/// Opens the log socket in a router's namespace, from a temporary thread.
 int open_in(const std::string& router) {
   int s = -1;
   std::thread([&] {
@@ -103,7 +103,7 @@ void keep_line(const std::string& file, const std::string& line) {
   std::ofstream(file, std::ios::app) << line;
 }
 
-/// One packet: attributes behind the head of the message.
+/// Logs one packet, given the attributes that follow the message header.
 void take_packet(const std::string& data_dir, project_id home, std::string_view attributes) {
   std::string_view prefix;
   std::string_view packet;

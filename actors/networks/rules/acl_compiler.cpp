@@ -115,7 +115,8 @@ private:
     return known->second;
   }
 
-  /// The matches of which a packet must satisfy one. @param field "saddr" or "daddr"
+  /// Returns the matches of which a packet must satisfy one.
+  /// @param field "saddr" or "daddr"
   std::vector<std::string> alternatives(const state::acl_subjects& subjects, int family,
                                         const char* field) {
     if (subjects.is_any()) return {""};
@@ -219,7 +220,7 @@ private:
     return lines;
   }
 
-  /// The matches of which one holds for the packets of these NICs.
+  /// Returns alternative matches that together select the packets of these NICs.
   [[nodiscard]] std::vector<std::string> selectors(const std::vector<const network_port*>& ports,
                                                    direction which) const {
     const bool is_egress = which == direction::egress;

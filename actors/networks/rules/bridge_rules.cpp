@@ -60,7 +60,7 @@ struct bridge_writer {
                           to + ingress_default);
   }
 
-  /// The host ends of this member's NICs.
+  /// Returns the host-side interfaces of this member's NICs.
   [[nodiscard]] std::string interfaces(bool only_isolated) const {
     std::set<std::string> names;
     for (const auto& isolated : model.isolated_interfaces) names.insert(nft::quoted(isolated));

@@ -81,7 +81,8 @@ std::string nat_chains(const network_model& model) {
   return chains + nft::chain("outgoing", "nat hook postrouting priority srcnat", outgoing);
 }
 
-/// The match for packets that isolated NICs send to the uplink; empty if no NIC is isolated.
+/// Returns the match for packets that isolated NICs send to the uplink; empty if no NIC is
+/// isolated.
 std::string from_isolated(const network_model& model) {
   if (model.isolated == state::isolation::everybody) return "oifname \"out0\" ";
   std::vector<std::string> interfaces;
@@ -90,7 +91,8 @@ std::string from_isolated(const network_model& model) {
   return interfaces.empty() ? "" : "oifname \"out0\" iifname " + nft::one_or_set(interfaces) + " ";
 }
 
-/// A number from 1 to 65534 that differs for different rules, but for a chance of 1 in 65534.
+/// Hashes the rules to a number from 1 to 65534. Different rules collide with a chance of 1 in
+/// 65534.
 std::string version_of(const std::string& rules) {
   constexpr std::size_t versions = 65534;
   return std::to_string(1 + std::hash<std::string>{}(rules) % versions);

@@ -22,7 +22,7 @@ bool names_zone(const network& n, const char* key, const std::string& zone) {
   return std::find(all.begin(), all.end(), zone) != all.end();
 }
 
-/// One network, seen from one zone.
+/// Collects the hosts that one network contributes to one zone.
 struct zone_network {
   const acting_member& me;
   const network_zone& zone;

@@ -10,8 +10,7 @@ namespace muster::storage {
 
 namespace {
 
-/// Refuses what is small and grows when it is read: a name for a part that is used again and again,
-/// parts within parts.
+/// Rejects YAML that is small but expands when it is parsed: aliases and deep nesting.
 class modest_yaml final : public YAML::EventHandler {
 public:
   void OnDocumentStart(const YAML::Mark&) override {}
@@ -49,7 +48,7 @@ private:
   int depth_ = 0;
 };
 
-/// The first, from 0.
+/// Returns the zero-based number of the first line that is indented with a tab.
 std::optional<int> line_indented_by_tab(const std::string& content) {
   std::istringstream lines(content);
   int number = 0;

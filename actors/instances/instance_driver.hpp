@@ -74,7 +74,7 @@ public:
   /// Returns the name and version of the runtime, as reported to clients.
   [[nodiscard]] virtual std::pair<std::string, std::string> program() const = 0;
 
-  /// Restores the path to the instance's files in its pool, which a power failure may have removed.
+  /// Recreates the symbolic link to the instance's pool, which a power failure may have removed.
   virtual void find_again(const container& c) const = 0;
   /// Creates the files of a new container, and unpacks the image if necessary. Idempotent.
   /// @errors errc::refused: the directory contains the files of another instance
@@ -194,8 +194,8 @@ public:
 
   /// Assigns the least used CPUs to running instances that are limited to a number of CPUs.
   virtual void spread_over_cpus(const std::map<object_id, string_map>& configs) = 0;
-  /// Returns a value that changes when the running instances' view of the host has to be set up
-  /// again.
+  /// Returns a value that changes when LXCFS restarts, and so has to be mounted in running
+  /// instances again.
   [[nodiscard]] virtual std::string shown_since() const = 0;
 };
 

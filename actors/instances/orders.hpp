@@ -131,7 +131,7 @@ struct order {
   std::promise<status> answer{};
   bool is_own = false;               ///< issued by the actor itself to reconcile the state
   std::uint64_t failing_for_ms = 0;  ///< for own orders; measured by a monotonic clock
-  bool may_be_done = false;          ///< for a stop: other orders were in progress when it arrived
+  bool may_be_done = false;          ///< a concurrent order may already have stopped the instance
   std::uint64_t forced_ends = 0;     ///< the guard's count when the work began
 };
 using order_ptr = std::shared_ptr<order>;

@@ -2,7 +2,7 @@
 #include "actors/instances/instances_actor.hpp"
 
 /// How a new order is scheduled. Orders for one instance run in sequence, but a forced stop does
-/// not wait for orders that also stop the container, or that do not affect it.
+/// not wait for orders that also stop the container, or that only read its files.
 namespace muster::instances {
 
 enum class turn : unsigned char {

@@ -26,7 +26,8 @@ public:
   result<storage::identity> begin_run();
   void stop();
 
-  // Returns why this server must not act as its member, and what to do about it.
+  // --- this server
+  /// Returns why this server must not act as its member, and what to do about it.
   [[nodiscard]] std::optional<failure> exclusion() const;
   [[nodiscard]] bool is_excluded() const { return is_excluded_; }
   /// Excludes this server until it is reset or recovers the cluster. Does not block.
@@ -45,10 +46,11 @@ public:
                                             const tls::http_options& options);
   [[nodiscard]] std::string claim_for(member_id receiver) const;
 
-  // Decides whether another server, the sender of a claim, may act as the member `who`. Blocks.
-  // @param new_address the address that the sender asks to have recorded, if any
-  // @errors errc::conflict: rejected permanently, with a warning; errc::busy, errc::unavailable:
-  // try again later
+  // --- other servers
+  /// Decides whether the sender of a claim may act as the member `who`. Blocks.
+  /// @param new_address the address that the sender asks to have recorded, if any
+  /// @errors errc::conflict: rejected permanently, with a warning; errc::busy, errc::unavailable:
+  /// try again later
   status admit(member_id who, const std::string& header, const std::string& new_address = {});
   /// Leader: resolves the warnings about servers that have stopped making their claims.
   void resolve_old_warnings(const state_view& view) const;

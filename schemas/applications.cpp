@@ -12,11 +12,12 @@ namespace muster {
 
 namespace {
 
-/// What $'…' has behind a backslash, and what that stands for.
+/// The characters that may follow a backslash in $'…', and their meanings.
 constexpr std::string_view escaped = "nrt'\\";
 constexpr std::string_view unescaped = "\n\r\t'\\";
 
-/// Takes what is in quotes from the beginning of `rest`. False: they do not end.
+/// Moves the quoted text at the start of `rest` to `word`. Returns false if the quote is not
+/// closed.
 bool take_quoted(std::string_view& rest, std::string& word) {
   const bool has_escapes = rest.front() == '$';
   if (has_escapes) rest.remove_prefix(1);
@@ -47,7 +48,7 @@ std::string quoted_word(const std::string& word) {
   return text + "'";
 }
 
-/// The key of an instance that a property of its image is for; empty: none.
+/// Returns the instance key that an image property sets; empty if there is none.
 std::string key_for(std::string_view property) {
   constexpr std::string_view of_image = "image.";
   const bool is_one = property.starts_with("image.environment.") ||
@@ -148,7 +149,7 @@ string_map properties_of_application(const string_map& config) {
   string_map all;
   if (!is_application(config)) return all;
   for (const auto& [key, value] : config) {
-    // Of its environment only what its image had: the rest may be secret.
+    // Only the image's environment variables are included: the others may be secret.
     if (key.starts_with("oci.") && !key_for(std::string(of_image) + key).empty()) all[key] = value;
     if (key.starts_with(of_image) && key != "image.oci.digest")
       all.try_emplace(key.substr(of_image.size()), value);

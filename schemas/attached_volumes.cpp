@@ -11,7 +11,7 @@ namespace {
 
 using volume_place = std::pair<std::string, std::string>;  ///< pool and name
 
-/// A device may show a folder of a volume: "VOLUME/FOLDER".
+/// Returns the volumes of the devices. A source may name a subdirectory: "VOLUME/DIRECTORY".
 std::vector<volume_place> places_in(const device_map& devices) {
   std::vector<volume_place> all;
   for (const auto& [name, device] : devices) {
@@ -24,7 +24,7 @@ std::vector<volume_place> places_in(const device_map& devices) {
   return all;
 }
 
-/// All of its name and pool: each member may have one.
+/// Returns all volumes with this name and pool: each member may have one.
 std::vector<volume> namesakes(const state_view& s, project_id home, const std::string& pool,
                               const std::string& name) {
   const auto in = s.find(table::storage_pool, {}, pool);

@@ -8,7 +8,7 @@
 namespace muster {
 
 const config_key* find_key(std::span<const config_key> all, std::string_view key) {
-  // What users write below "user." is theirs, but what is read here has no other names.
+  // Keys below "user." are free-form, except "user.placement.", where only known keys match.
   const bool is_free = !key.starts_with("user.placement.");
   const auto at = std::find_if(all.begin(), all.end(), [&](const config_key& k) {
     return k.name.ends_with('.') && is_free ? key.starts_with(k.name) : key == k.name;
@@ -27,7 +27,7 @@ bool values::is_seconds(std::string_view value) {
 }
 bool values::is_priority(std::string_view value) { return units::number(value, 10).has_value(); }
 
-/// Of one interface: not that of a group, nor of nobody.
+/// Accepts only a unicast MAC address that is not all zeros.
 bool values::is_mac(std::string_view value) {
   if (value.size() != 17 || value.find_first_not_of("0:") == std::string_view::npos ||
       std::string_view("02468aceACE").find(value[1]) == std::string_view::npos)

@@ -23,7 +23,7 @@ failure no_place(std::string_view to) {
                                      "sftp://USER@HOST[:PORT]/DIRECTORY or s3:https://HOST/BUCKET");
 }
 
-/// Nothing of it is an option to ssh.
+/// Validates a login, which ssh must not read as an option.
 bool is_login(std::string_view text) {
   constexpr std::string_view letters =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@";
@@ -31,7 +31,7 @@ bool is_login(std::string_view text) {
          !text.starts_with('-') && !text.starts_with('@') && !text.ends_with('@');
 }
 
-/// sftp://LOGIN[:PORT]/FOLDER, or LOGIN:FOLDER as restic and scp have it.
+/// Parses sftp://LOGIN[:PORT]/DIRECTORY, or LOGIN:DIRECTORY as restic and scp write it.
 result<vault_place> read_sftp(std::string_view to) {
   auto rest = to.substr(to.find(':') + 1);
   const bool is_url = rest.starts_with("//");
@@ -171,7 +171,7 @@ bool is_chosen(const state_view& s, const vault_plan& plan, const instance& i) {
                      [&](const std::string& name) { return is_listed(plan.profiles, name); });
 }
 
-/// A time that is ahead of the clock says nothing.
+/// Returns whether the span has passed. A start time well ahead of the clock is ignored.
 bool has_passed(std::uint64_t since_ms, std::uint64_t span_ms, std::uint64_t now_ms) {
   return since_ms > now_ms + vault_hour_ms || since_ms + span_ms <= now_ms;
 }

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/// Where the daemon listens.
+/// The daemon's listening sockets.
 namespace muster::tools {
 
 void daemon::make_listeners() {
@@ -42,7 +42,7 @@ void daemon::follow_address() {
                            [this] { return is_stopping_.load(); }));
 }
 
-/// A name that stays may mean another place, which is opened anew.
+/// Changes the listen address. An unchanged name may resolve differently, and is then opened again.
 status daemon::move_to(const std::string& address) {
   if (is_stopping_) return fail(errc::unavailable, "This server is shutting down");
   if (address != node_->address()) return addresses_->set({address, address});
@@ -62,7 +62,8 @@ status daemon::give_to_group(const std::string& path) const {
   return ok();
 }
 
-/// At a socket of their own, in a folder that every instance is shown: nothing else answers there.
+/// Serves the guest API on a socket of its own, in a directory that every instance can see. No
+/// other API answers there.
 status daemon::serve_guests() {
   const auto folder = with_.data_dir + "/guestapi";
   std::error_code failed;

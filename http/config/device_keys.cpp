@@ -26,7 +26,7 @@ bool is_minor(std::string_view v) { return units::number(v, (1 << 20) - 1).has_v
 
 bool is_interface_name(std::string_view v) { return net::interface_name::parse(v).has_value(); }
 
-/// A path as it is meant: "/mnt" for "/mnt/", "//mnt" and "/mnt/.".
+/// Normalizes a path: "/mnt" for "/mnt/", "//mnt" and "/mnt/.".
 std::string place_of(const std::string& path) {
   std::string place;
   for (const auto& part : std::filesystem::path(path).relative_path().lexically_normal())
@@ -34,10 +34,11 @@ std::string place_of(const std::string& path) {
   return place.empty() ? "/" : place;
 }
 
-/// That one is there already, wherever it is made.
+/// Validates the name of a new interface. "lo" exists already in every namespace.
 bool is_new_interface(std::string_view v) { return v != "lo" && is_interface_name(v); }
 
-/// What the server makes up itself is taken for the container's own without a mark.
+/// Refuses names of the form that the server generates: such interfaces count as the container's
+/// own without a mark.
 bool is_name_on_server(std::string_view v) {
   return is_new_interface(v) && !instances::is_named_here(std::string(v));
 }
@@ -50,7 +51,7 @@ bool is_disk_rate(std::string_view v) { return instances::disk_rate_of(v).has_va
 
 bool is_bit_rate(std::string_view v) { return instances::bit_rate(v).has_value(); }
 
-/// Interfaces of type "routed" have several.
+/// Validates a list of addresses. NICs of type "routed" can have several.
 template <int Family>
 bool is_address_list(std::string_view v) {
   const auto all = units::words(std::string(v));
@@ -63,7 +64,8 @@ bool is_address_list(std::string_view v) {
 constexpr auto is_address4 = is_address_list<4>;
 constexpr auto is_address6 = is_address_list<6>;
 
-/// Not all there is: that would be the server's own way out.
+/// Validates a list of subnets. The whole address space is refused: it would replace the host's
+/// default route.
 template <int Family>
 bool is_ranges(std::string_view v) {
   const auto all = units::words(std::string(v));
@@ -84,7 +86,8 @@ bool is_place_inside(std::string_view v) {
          !v.ends_with("/..");
 }
 
-/// Also without the first slash: it is seen from the root of the instance.
+/// Validates a mount point. The leading slash is optional: the path is relative to the instance's
+/// root.
 bool is_mount_point(std::string_view v) {
   return !v.empty() && is_place_inside(v.starts_with('/') ? std::string(v) : "/" + std::string(v));
 }
@@ -94,7 +97,8 @@ bool is_propagation(std::string_view v) {
                                "rslave", "runbindable"});
 }
 
-/// The firewall changes where packets go, and nothing in them.
+/// Checks a proxy device with `nat`. The firewall changes only the destination of packets, not
+/// their contents.
 status check_forward(const string_map& device) {
   using enum instances::proxy_address::kind;
   const auto from = instances::parse_proxy_address(value_in(device, "listen"));
@@ -113,7 +117,8 @@ status check_forward(const string_map& device) {
   return ok();
 }
 
-/// Whom nobody gives addresses has to name them; others have one of each family.
+/// Checks a NIC's addresses. A routed NIC gets none assigned and must name them; others have one
+/// per family.
 status check_addresses_of(const string_map& device, const std::string& kind) {
   const bool is_routed = kind == "routed";
   bool has_any = false;
@@ -374,7 +379,7 @@ constexpr config_key disk_table[] = {
 
 std::vector<config_key> disk_keys() { return {std::begin(disk_table), std::end(disk_table)}; }
 
-/// Of devices that are files of the server.
+/// Returns the keys of devices that are device files of the host.
 std::vector<config_key> node_keys() {
   using namespace key_columns;
   return {
@@ -449,7 +454,8 @@ const std::vector<key_table>& device_keys() {
 
 namespace {
 
-/// A filter needs to know the addresses: those that are set, or that networks of this cluster give.
+/// Checks that an IP filter knows the addresses: they must be set, or assigned by a network of this
+/// cluster.
 status check_filtered(const state_view& s, project_id of, const std::string& name,
                       const string_map& device) {
   const auto on = find_network(s, of, state::link_of(device));
@@ -477,7 +483,7 @@ status check_fixed_address(const state_view& s, project_id of, const string_map&
     return family == "ipv4" ? net::without_leading_zeros(value) : value;
   };
   const auto subnet = net::prefix::parse(setting(".address"));
-  // Where nobody gives addresses, it is the one that the filter lets through.
+  // Where no addresses are assigned, this is the address that the filter allows.
   const bool is_bare_bridge = !on || (!subnet && on->type == "bridge");
   const bool is_filtered = units::is_true(value_in(device, "security.ipv4_filtering")) ||
                            (on && !value_in(device, "security.acls").empty());
@@ -487,7 +493,7 @@ status check_fixed_address(const state_view& s, project_id of, const string_map&
       (address == subnet->host || address == net::address::parse(setting(".dhcp.gateway"))))
     return fail(errc::bad_request,
                 "IP address " + in_quotes(text) + " is that of the network's gateway");
-  // The first and the last of a subnet are nobody's.
+  // The first and the last address of a subnet are not assignable.
   if (address && subnet && subnet->addresses().first < *address &&
       *address < subnet->addresses().last)
     return ok();

@@ -6,7 +6,7 @@ namespace muster::http {
 
 namespace {
 
-/// Volumes do not start.
+/// Validates a volume's schedule. Volumes do not start, so a schedule on start is refused.
 bool is_volume_schedule(std::string_view v) {
   return instances::is_schedule(v) && !instances::names_start(v);
 }

@@ -9,14 +9,14 @@ namespace muster::http {
 
 namespace {
 
-/// What may be sent to a path, by POST, PUT or PATCH. Names are parted by blanks.
+/// The fields that POST, PUT or PATCH may send to a path. Names are separated by spaces.
 struct body_fields {
   std::string_view path;
   std::string_view texts;
   std::string_view flags{};
   std::string_view numbers{};
-  std::string_view lists{};    ///< of texts
-  std::string_view objects{};  ///< one each, whatever is in them
+  std::string_view lists{};    ///< lists of strings
+  std::string_view objects{};  ///< single objects with any contents
   std::string_view rows{};     ///< lists of objects
 };
 
@@ -147,7 +147,7 @@ status check_fields(const request& r) {
   const auto* const all = r.way ? fields_of(r.way->row->path) : nullptr;
   if (!all || r.body.empty()) return ok();
   const auto body = json_object::parse(r.body);
-  if (!body) return ok();  // whoever reads it says why
+  if (!body) return ok();  // the handler reports the error
   each_name(all->texts, [&](auto name) { (void)body->maybe_text(name); });
   each_name(all->flags, [&](auto name) { (void)body->flag(name); });
   each_name(all->numbers, [&](auto name) { (void)body->number(name); });

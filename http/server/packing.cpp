@@ -11,7 +11,7 @@ constexpr std::size_t worth_it = 16u << 10;
 constexpr int with_gzip_head = 16 + MAX_WBITS;
 constexpr int usual_memory = 8;
 
-/// Empty if there is no memory for it.
+/// Compresses the text. Returns an empty string if there is not enough memory.
 std::string gzip(const std::string& text) {
   z_stream s{};
   if (deflateInit2(&s, Z_BEST_SPEED, Z_DEFLATED, with_gzip_head, usual_memory,

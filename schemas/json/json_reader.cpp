@@ -9,8 +9,8 @@ namespace dom = simdjson::dom;
 namespace {
 constexpr std::size_t depth_max = 64;
 
-/// Line and column of the first byte that cannot be JSON. simdjson tells that a body is wrong, not
-/// where: a plain walk over brackets, strings and words finds the place.
+/// Finds the line and column of the first invalid byte. simdjson reports only that a body is
+/// invalid, so this class scans its brackets, strings and words.
 class locator {
 public:
   explicit locator(std::string_view text) : text_(text) {}

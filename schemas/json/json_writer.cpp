@@ -95,7 +95,7 @@ json_writer& json_writer::value(const std::vector<std::string>& list) {
 
 namespace {
 
-/// Of each byte whether it stands in a string as it is.
+/// Returns for each byte whether it needs no escaping in a string.
 constexpr std::array<bool, 256> plain_bytes() {
   std::array<bool, 256> all{};
   for (std::size_t c = 0x20; c < 0x80; ++c)
@@ -126,7 +126,7 @@ void escape(std::string& out, char c) {
 
 void json_writer::quote(std::string_view text) {
   static constexpr auto is_plain = plain_bytes();
-  std::optional<bool> is_utf8;  // most have only ASCII
+  std::optional<bool> is_utf8;  // most strings are ASCII
   out_ += '"';
   std::size_t written = 0;
   for (std::size_t i = 0; i < text.size(); ++i) {

@@ -24,7 +24,7 @@ namespace {
 namespace instance_rows {
 
 constexpr std::uint64_t cpus_max = 4096;
-constexpr std::uint64_t some_memory = 1ULL << 40;  // any: what a percentage is of
+constexpr std::uint64_t some_memory = 1ULL << 40;  // arbitrary base for percentages
 
 bool is_cpus(std::string_view v) {
   return units::cpu_set(v) || units::number(v, cpus_max).value_or(0) != 0;
@@ -43,7 +43,7 @@ bool is_memory(std::string_view v) {
   return units::bytes_or_percent(v, some_memory).value_or(0) >= instance_memory_bytes_min;
 }
 bool is_positive(std::string_view v) { return units::number(v, 1ULL << 31).value_or(0) != 0; }
-/// The kernel has no more ids for them.
+/// The upper bound is the kernel's maximum number of process ids.
 bool is_process_count(std::string_view v) { return units::number(v, 1 << 22).value_or(0) != 0; }
 bool is_shutdown(std::string_view v) {
   return values::is_one_of(v, {"stop", "stateful-stop", "force-stop"});
@@ -55,7 +55,7 @@ bool is_allowance(std::string_view v) {
   if (v.ends_with('%')) return units::number(v.substr(0, v.size() - 1), 100).value_or(0) != 0;
   const auto slash = v.find('/');
   if (slash == std::string_view::npos) return false;
-  constexpr std::uint64_t period_ms_max = 1000;  // of the kernel
+  constexpr std::uint64_t period_ms_max = 1000;  // the kernel's limit
   for (const auto part : {v.substr(0, slash), v.substr(slash + 1)})
     if (!part.ends_with("ms") ||
         units::number(part.substr(0, part.size() - 2), period_ms_max).value_or(0) == 0)

@@ -64,7 +64,7 @@ status api_server::await(const result<json_object>& answer) const {
   const auto operation = "/1.0/operations/" + answer->object("metadata").text("id");
   for (const auto end = from_now(24h); tls::clock::now() < end;) {
     const auto now = show(operation + "/wait?timeout=20");
-    // Incus answers a wait that is over with an error.
+    // Incus answers a wait that has timed out with an error.
     const auto still = now ? now : show(operation);
     if (!still) return now.error();
     if (still->text("status") == "Success") return ok();
@@ -94,7 +94,7 @@ status api_server::upload(const std::string& target,
   for (ssize_t n = 0; given && (n = ::read(ends[0], part.data(), part.size())) > 0;)
     given = body->give({part.data(), static_cast<std::size_t>(n)});
   ::close(ends[0]);
-  if (auto whole = written.get(); !whole && given) return whole;  // without its end nobody takes it
+  if (auto whole = written.get(); !whole && given) return whole;  // an incomplete body is rejected
   return await(read_answer(body->end({from_now(1h), answer_bytes_max, {}})));
 }
 

@@ -8,7 +8,7 @@
 #include <archive.h>
 #include <archive_entry.h>
 
-/// Tarballs: exports of Incus and LXD, and what Proxmox's have in common with them.
+/// Imports tarballs: exports of Incus and LXD, and the parts that Proxmox backups share with them.
 namespace muster::adopt {
 
 namespace {
@@ -127,7 +127,7 @@ status bring_export(const wishes& with, const std::string& file, const json_obje
     auto then = read_newcomer(shown, one.type);
     sift(with, then);
     then.profiles = one.profiles;
-    then.devices = one.devices;  // what they name is here
+    then.devices = one.devices;  // their references exist here
     write_fields(w.begin_object(), then);
     w.field("created_at", shown.text("created_at"))
         .field("expires_at", shown.text("expires_at"))
@@ -152,7 +152,7 @@ status adopt_export(const wishes& with) {
         errc::bad_request,
         "The file is not the export of an instance. For a volume, use incus storage volume import");
   auto one = read_newcomer(shown, shown.text("type", "container"));
-  // What a profile that is not here gave it becomes its own.
+  // Settings from profiles that do not exist here become the instance's own.
   for (const auto& p :
        index->object("config").objects("profiles").value_or(std::vector<json_object>{})) {
     const auto from = read_newcomer(p, "");

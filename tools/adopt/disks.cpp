@@ -25,7 +25,7 @@ result<std::string> qemu_img(std::vector<std::string> words) {
   return fail(said.error().code, said.error().detail.substr(prefix.size()));
 }
 
-/// Whether its first bytes name a partition for UEFI. None: they are those of no disk that boots.
+/// Returns whether the first bytes declare a UEFI partition; nothing if the disk is not bootable.
 std::optional<bool> has_efi_partition(const std::string& head) {
   constexpr std::size_t first_type = 450;
   constexpr std::size_t entry = 16;
@@ -38,7 +38,8 @@ std::optional<bool> has_efi_partition(const std::string& head) {
   return head.find(in_gpt) != std::string::npos;
 }
 
-/// The text at the head of a vmdk may name any file of this server as a part of the disk.
+/// Checks a vmdk's extents: its descriptor could name any file of this server as a part of the
+/// disk.
 status check_extents(const json_object& about, const std::filesystem::path& file) {
   const auto data = about.object("format-specific").object("data");
   for (const auto& part : data.objects("extents").value_or(std::vector<json_object>{})) {

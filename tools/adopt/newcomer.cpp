@@ -15,7 +15,7 @@ namespace muster::adopt {
 
 namespace {
 
-/// Archives of strangers say what they like, and this goes to a terminal.
+/// Sanitizes text for the terminal, since archives are untrusted.
 std::string shown(std::string text) {
   constexpr std::size_t line_max = 200;
   std::replace_if(
@@ -35,7 +35,7 @@ bool has(const wishes& with, const std::string& what, const std::string& name) {
       .ok();
 }
 
-/// Why it has no place; empty: it has.
+/// Returns why the device cannot be adopted; empty if it can.
 std::string why_not(const newcomer& of, const std::string& name, const string_map& device) {
   constexpr std::string_view before = "\": ";
   if (const auto good = http::check_devices({{name, device}}); !good) {
@@ -260,7 +260,7 @@ std::string taken_from(string_map& config, const std::string& key, const std::st
 }
 
 result<int> scratch_file(const wishes& with) {
-  const int fd = ::open(with.work_dir.c_str(), O_TMPFILE | O_RDWR, 0600);  // programs get it, too
+  const int fd = ::open(with.work_dir.c_str(), O_TMPFILE | O_RDWR, 0600);  // children inherit it
   if (fd >= 0) return fd;
   return fail(errc::refused, "cannot write to " + with.work_dir + ": " + std::strerror(errno) +
                                  "; choose another --work-dir");

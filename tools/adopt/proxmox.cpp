@@ -50,7 +50,7 @@ void note_firewall(const std::string& rules, newcomer& to) {
       to.left_out.push_back("of its firewall: " + line);
 }
 
-/// "a=b,c=d"; a value without a name has the empty one.
+/// Parses "a=b,c=d". A value without a name gets the empty name.
 string_map options_in(const std::string& value) {
   string_map all;
   for (const auto& one : units::words(value)) {
@@ -108,7 +108,7 @@ void add_container_root(string_map& config, std::uint64_t used, newcomer& to) {
                         {"size", std::to_string((total + mebibyte - 1) / mebibyte) + "MiB"}};
 }
 
-/// On the bridge that it was on, if this server has one of that name.
+/// Adds a NIC on its former bridge, if this server has a bridge of that name.
 void add_interface(const wishes& with, newcomer& to, const std::string& key,
                    const std::string& value) {
   auto options = options_in(value);
@@ -140,7 +140,7 @@ void add_interface(const wishes& with, newcomer& to, const std::string& key,
   to.devices["eth" + key.substr(3)] = nic;
 }
 
-/// What both kinds have; all else that is in `config` by then has no place.
+/// Takes the settings that containers and VMs share. Whatever then remains in `config` is left out.
 void take_common(const wishes& with, string_map config, newcomer& to) {
   to.profiles = {"default"};
   if (const auto dot = to.name.find('.'); dot != std::string::npos) {
@@ -165,7 +165,7 @@ void take_common(const wishes& with, string_map config, newcomer& to) {
       to.left_out.push_back(key + ": " + value);
 }
 
-/// The first of the order of booting that the archive has, else its first disk.
+/// Returns the first disk in the boot order that the archive has, else the archive's first disk.
 unsigned boot_disk_of(const vma_header& in, string_map& config) {
   auto order = value_in(options_in(taken_from(config, "boot")), "order") + ";" +
                taken_from(config, "bootdisk");

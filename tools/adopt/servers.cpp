@@ -10,8 +10,9 @@
 #include <filesystem>
 #include <set>
 
-/// All of a running Incus or LXD server. A repeated run transfers the changes to what an earlier
-/// run has adopted, unless that has been started here. What fails holds up nothing else.
+/// Adopts everything from a running Incus or LXD server. A repeated run transfers the changes to
+/// what an earlier run has adopted, unless that has been started here. A failure does not hold up
+/// other objects.
 namespace muster::adopt {
 
 namespace {
@@ -73,7 +74,7 @@ private:
     print("    failed: " + how.error().detail, {});
   }
 
-  /// Of a project that is not here yet, the default one's may show through.
+  /// For a project that does not exist here yet, the default project's objects may show through.
   [[nodiscard]] bool is_here(const std::string& collection, const std::string& name) const {
     if (is_new_ && !with_.does_it) return false;
     const bool is = with_.here.show(path(collection + "/" + percent_encode(name))).ok();
@@ -116,7 +117,7 @@ private:
         print("    left out, as the project is here already: " + key + "=" + value, {});
     string_map features{
         {unfinished,
-         "true"}};  // limits and restrictions come last: what is there may be older than they
+         "true"}};  // limits and restrictions come last: existing objects may predate them
     for (const std::string what :
          {"images", "networks", "networks.zones", "profiles", "storage.buckets", "storage.volumes"})
       features["features." + what] = own(what.c_str()) ? "true" : "false";
@@ -168,7 +169,7 @@ private:
         body_of(shown, config, "\"type\":" + json_writer().value(type).take())));
   }
 
-  /// The other server brings its files to the operation that waits for them here.
+  /// Has the source server push its files to the operation that waits for them here.
   status have_pushed(const std::string& to, const std::string& body, const std::string& from,
                      const std::string& name) const {
     const auto waits = with_.here.ask("POST", to, body);
@@ -187,7 +188,7 @@ private:
     w.field("secrets", waits->object("metadata").map("metadata").value_or(string_map{}));
     const auto sends = with_.there.ask("POST", from, w.end_object().end_object().take());
     if (!sends) {
-      (void)with_.here.ask("DELETE", operation).ok();  // else it gives up by itself
+      (void)with_.here.ask("DELETE", operation).ok();  // else it times out
       return sends.error();
     }
     const auto taken = with_.here.await(waits);
@@ -231,7 +232,7 @@ private:
     std::vector<std::string> left_out;
     const auto shift = value_in(config, "volatile.idmap.last");
     sift_keys(http::volume_keys().of, "", config, left_out);
-    if (!shift.empty()) config["volatile.idmap.last"] = shift;  // by it, its owners are put right
+    if (!shift.empty()) config["volatile.idmap.last"] = shift;  // used to unshift the owners
     config[origin_key] = origin_on_server(server_, with_.project + "/" + pool + "/" + name, shown);
     const auto pool_here = pool_for(with_, pool);
     const auto here = "storage-pools/" + percent_encode(pool_here) + "/volumes/custom";
@@ -266,7 +267,7 @@ private:
     w.field("refresh", is_refresh).end_object();
   }
 
-  /// @param started what has run here, if anything
+  /// @param started the instance that has been started here, if any
   static void print_repetition(const std::string& started) {
     print("    it is here already" +
               (started.empty() ? ", and gets the changes made since"
@@ -322,7 +323,7 @@ private:
     }
   }
 
-  /// Where another profile has its name here, it gets one of its own.
+  /// Adopts a profile. If a different profile has its name here, it gets a new name.
   void take_profile(const json_object& shown) {
     auto one = read_newcomer(shown, "");
     const auto theirs = one.name;
@@ -358,7 +359,8 @@ private:
     return unprotected ? with_.here.carry_out("DELETE", target) : unprotected;
   }
 
-  /// As `incus export` does. An earlier copy is replaced once the backup is here.
+  /// Adopts an instance through a backup, as `incus export` does. An earlier copy is replaced once
+  /// the backup is here.
   status take_by_backup(const newcomer& one, bool replaces) const {
     const auto backups = "instances/" + percent_encode(one.name) + "/backups";
     const auto name = "adopt-" + std::to_string(wall_ms());
@@ -465,7 +467,7 @@ private:
     return has_all ? check_import(with_, one) : ok();
   }
 
-  /// The member that is asked has the volumes.
+  /// Returns the target parameter that puts volumes on the member that is asked.
   [[nodiscard]] std::string own_target() const {
     const auto ours = with_.here.show("/1.0");
     if (!ours || !ours->object("environment").flag("server_clustered")) return {};
@@ -476,8 +478,8 @@ private:
   std::string address_;
   std::string certificate_;
   bool is_cluster_ = false;
-  bool is_new_ = false;  ///< the project
-  std::string home_;     ///< of its profiles
+  bool is_new_ = false;  ///< the project does not exist here yet
+  std::string home_;     ///< the project that has the profiles
   string_map renamed_;
   std::set<std::string> volumes_;
   std::set<std::string> failed_profiles_;

@@ -26,7 +26,7 @@ std::uint64_t big_endian(std::string_view bytes, std::size_t at, std::size_t siz
   return n;
 }
 
-/// The sum was made with zeros in its place.
+/// Verifies a checksum, which was computed with zeros in its own place.
 bool has_right_sum(std::string bytes, std::size_t at) {
   const auto told = bytes.substr(at, sum_bytes);
   bytes.replace(at, sum_bytes, sum_bytes, '\0');
@@ -35,7 +35,7 @@ bool has_right_sum(std::string bytes, std::size_t at) {
          std::memcmp(made, told.data(), sum_bytes) == 0;
 }
 
-/// Its length, alone in this format, is little endian.
+/// Returns the blob at an offset. Its length is the only little-endian number in this format.
 std::string blob_at(std::string_view blobs, std::uint64_t at) {
   if (at == 0 || at + 2 > blobs.size()) return {};
   const std::string blob(

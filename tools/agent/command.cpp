@@ -79,7 +79,7 @@ public:
     has_terminal_ = !words[3].empty();
     if (has_terminal_ ? !open_terminal(theirs) : !open_pipes(theirs))
       return refuse("no pipe or terminal could be made");
-    if (has_terminal_) hear();  // its size
+    if (has_terminal_) hear();  // reads the terminal size
     child_ = ::fork();
     if (child_ == 0) become_command(words, theirs);
     if (child_ < 0) return refuse("no process could be started");
@@ -88,7 +88,7 @@ public:
     int state = 0;
     while (::waitpid(child_, &state, WNOHANG) == 0)
       if (!carry(ends)) return hang_up();
-    constexpr int last_parts_max = 64;  // what it has left behind may write for ever
+    constexpr int last_parts_max = 64;  // leftover children may write forever
     for (int n = 0; n < last_parts_max && (pass_on(0) || pass_on(1));) ++n;
     send_message(line_, said::ended,
                  std::to_string(WIFEXITED(state) ? WEXITSTATUS(state) : 128 + WTERMSIG(state)));
@@ -118,7 +118,7 @@ private:
     send_message(line_, said::ended, "126");
   }
 
-  /// As for containers: a command has no use without its client.
+  /// Ends the command. As in containers, a command is useless without its client.
   void hang_up() const { ::kill(child_, has_terminal_ ? SIGHUP : SIGKILL); }
 
   bool hear() {
@@ -147,14 +147,14 @@ private:
     }
   }
 
-  /// Whether there was something.
+  /// Forwards pending output. Returns whether there was any.
   bool pass_on(int which) {
     char part[32 << 10];
     const auto n = out_[which] < 0 ? 0 : ::read(out_[which], part, sizeof part);
     if (n > 0)
       return send_message(line_, which == 0 ? said::output : said::errors,
                           {part, static_cast<std::size_t>(n)});
-    if (n == 0 || errno != EAGAIN) out_[which] = -1;  // a terminal that is closed would hang up
+    if (n == 0 || errno != EAGAIN) out_[which] = -1;  // closing a terminal would hang it up
     return false;
   }
 

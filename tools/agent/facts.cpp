@@ -15,7 +15,7 @@ namespace muster::agent {
 
 namespace {
 
-/// What follows `start` at the beginning of a line, without quotes.
+/// Returns the rest of the line that begins with `start`, without quotes.
 std::string behind(const std::string& text, const std::string& start) {
   const auto at = ("\n" + text).find("\n" + start);
   if (at == std::string::npos) return {};

@@ -25,8 +25,8 @@ bool put(const std::string& path, const std::string& text) {
   return file.fd >= 0 && storage::write_all(file.fd, text);
 }
 
-/// What is there keeps its owner and mode. @param of path, whether only if missing, user, group,
-/// mode, text
+/// Writes a template file. An existing file keeps its owner and mode.
+/// @param of path, whether only if missing, user, group, mode, text
 void write_first_file(const std::string* of) {
   const auto number = [&](int n) {
     return static_cast<unsigned>(std::strtoul(of[n].c_str(), nullptr, 10));
@@ -48,12 +48,12 @@ void hold_frozen(int line) {
   constexpr int frozen_ms_max = 30'000;
   sigset_t all;
   ::sigfillset(&all);
-  ::sigprocmask(SIG_BLOCK, &all, nullptr);  // who stops the agent leaves nothing frozen
+  ::sigprocmask(SIG_BLOCK, &all, nullptr);  // stopping the agent must leave nothing frozen
   std::vector<int> mounted;
   auto* list = ::setmntent("/proc/mounts", "r");
   while (const auto* one = list ? ::getmntent(list) : nullptr)
     if (std::string_view(one->mnt_fsname)
-            .starts_with("/dev/"))  // the last first: it may lie on others
+            .starts_with("/dev/"))  // reverse order: a mount may be on top of others
       mounted.insert(mounted.begin(), ::open(one->mnt_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   std::erase_if(mounted, [](int fd) { return ::ioctl(fd, FIFREEZE, 0) != 0; });
   pollfd ended{line, POLLIN, 0};

@@ -1,5 +1,5 @@
-/// The program inside a virtual machine. Units of images for Incus find it on a CD-ROM under the
-/// name incus-agent, and start it as root. It is linked statically, and needs nothing but the port.
+/// The guest agent of VMs. The systemd units of Incus images find it on a CD-ROM under the name
+/// incus-agent, and start it as root. It is linked statically, and needs only the virtio port.
 #include "actors/instances/files/server.hpp"
 #include "actors/instances/machines/agent/channels.hpp"
 #include "actors/instances/machines/agent/messages.hpp"
@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
-/// The file server asks this before it writes. A guest keeps no room for the log of a cluster.
+/// The file server calls this before it writes. A guest reserves no space for a Raft log.
 muster::status muster::storage::check_room(const std::string&, std::uint64_t) { return ok(); }
 
 namespace muster::agent {
@@ -25,7 +25,7 @@ namespace {
 using instances::machines::channels;
 using instances::machines::said;
 
-/// By its name in /sys: not every guest has udev.
+/// Opens the virtio port by its name in /sys, since not every guest has udev.
 int open_port() {
   std::error_code none;
   for (const auto& entry : std::filesystem::directory_iterator("/sys/class/virtio-ports", none))
@@ -34,7 +34,7 @@ int open_port() {
   return -1;
 }
 
-/// systemd ends a unit that does not say so, and the boot waits for it.
+/// Notifies systemd of readiness. Otherwise systemd stops the unit, and the boot waits for it.
 void say_ready() {
   const char* name = std::getenv("NOTIFY_SOCKET");
   if (!name) return;
@@ -101,7 +101,7 @@ int run() {
   const auto folder = std::filesystem::read_symlink("/proc/self/exe", none).parent_path();
   ::umask(022);
   write_first_files(folder);
-  if (::fork() == 0) {  // modules that came before a reboot are there from the beginning
+  if (::fork() == 0) {  // memory added before a reboot is present from the start
     wake_hardware();
     ::_exit(0);
   }

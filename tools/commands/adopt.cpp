@@ -20,7 +20,7 @@ struct adopt_options {
   std::string key;
 };
 
-/// By what it holds, whatever it is called.
+/// Chooses the adopter by the source's contents, whatever its name.
 result<adopt::adopter> source_of(const std::string& what) {
   namespace fs = std::filesystem;
   std::error_code none;

@@ -21,7 +21,7 @@ struct logs_options {
   bool has_timestamps = false;
 };
 
-/// The instance of that name, else the replicas of that profile.
+/// Returns the instance with that name, else the replicas of the profile with that name.
 result<std::vector<std::string>> instances_meant(const logs_options& with, const std::string& in) {
   const auto name = text_rules::percent_encode(with.name);
   const auto one = ask_member(with.data_dir, "GET", "/1.0/instances/" + name + in, "");
@@ -89,7 +89,7 @@ private:
                record.text("text") + (kind == "line" ? "\n" : ""));
   }
 
-  /// The console's log loses its beginning when it grows.
+  /// Prints the console log, which loses its beginning as it grows.
   status print_console(const std::string& name, position& read) {
     const auto now = ask_member_text(with_.data_dir, "GET", path_of(name, "/console"), "");
     if (!now) return now.error();

@@ -36,7 +36,7 @@ void print_one(const json_object& one) {
             << " snapshots\n";
 }
 
-/// The newest of that name, wherever it lies.
+/// Undeletes the newest object with that name, on any member.
 status undelete(const undelete_options& with) {
   const auto json = ask_member(with.data_dir, "GET", "/internal/deleted", "");
   if (!json) return json.error();

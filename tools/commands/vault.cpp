@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include <utility>
 
-/// `muster vault`: backups that lie elsewhere.
+/// `muster vault`: off-site backups.
 namespace muster::tools {
 
 namespace {
@@ -23,7 +23,7 @@ namespace {
 struct vault_options {
   std::string data_dir;
   std::string name;
-  string_map config;        ///< what was not said is empty
+  string_map config;        ///< options that were not given are empty
   string_map secret_files;  ///< by the name of the secret
   std::map<std::string, std::vector<std::string>> lists;
   std::vector<std::string> changes;  ///< KEY=VALUE
@@ -50,7 +50,7 @@ result<std::string> read_secret_file(const std::string& file) {
   return text ? text : fail(errc::bad_request, "Cannot use " + file + ": " + text.error().detail);
 }
 
-/// The object stays open.
+/// Writes the vault's fields, and leaves the JSON object open.
 result<json_writer> begin_vault_body(const vault_options& with) {
   string_map config;
   for (const auto& [key, value] : with.config)

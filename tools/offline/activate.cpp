@@ -10,7 +10,8 @@ namespace muster::tools {
 
 namespace {
 
-/// A server that runs is asked, else its disk is looked at.
+/// Returns why the daemon should run. Asks the server if it is running, otherwise inspects its
+/// disk.
 result<std::string> why_to_run(const std::string& data_dir) {
   if (!http::load_addresses(data_dir + "/addresses").core.empty())
     return std::string("core.https_address set");

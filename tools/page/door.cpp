@@ -27,9 +27,9 @@ constexpr std::chrono::minutes key_time_max{10};
 constexpr std::string_view key_in = "/ui/?key=";
 
 struct keys {
-  std::string once = node::random_hex(16);  ///< in the address that the shell shows
+  std::string once = node::random_hex(16);  ///< in the URL that the shell shows
   std::chrono::steady_clock::time_point until = std::chrono::steady_clock::now() + key_time_max;
-  std::string browser = node::random_hex(16);  ///< in the cookie of whoever has come by it
+  std::string browser = node::random_hex(16);  ///< in the cookie of the browser that used it
   std::atomic<bool> is_used = false;
 };
 
@@ -48,7 +48,8 @@ std::pair<std::string, std::string_view> parts_of(std::string_view line) {
   return {text_rules::lower(line.substr(0, colon)), value};
 }
 
-/// Up to its end, and what came with it; empty: none came in time.
+/// Reads the request's headers and any bytes that came with them. Returns an empty string on
+/// timeout.
 std::string read_head(int from) {
   std::string all;
   char part[8192];
@@ -62,7 +63,7 @@ std::string read_head(int from) {
   return all;
 }
 
-/// Less than 0: none serves there.
+/// Connects to the local member's socket. Returns a negative value if no server listens.
 int dial(const std::string& data_dir) {
   sockaddr_un where{};
   where.sun_family = AF_UNIX;
@@ -76,7 +77,7 @@ int dial(const std::string& data_dir) {
   return -1;
 }
 
-/// Both ways, until the member closes.
+/// Relays data in both directions until the member closes the connection.
 void carry(int browser, int member) {
   std::string part(64u << 10, '\0');
   pollfd both[2] = {{browser, POLLIN, 0}, {member, POLLIN, 0}};
@@ -95,14 +96,14 @@ std::string answer(const std::string& status, const std::string& headers, const 
          "Content-Length: " + std::to_string(text.size()) + "\r\n\r\n" + text;
 }
 
-/// What the door itself says; empty: the member may be asked.
+/// Returns the proxy's own response; empty if the request may be forwarded.
 std::string refusal(const knock& k, keys& of) {
   if (!is_this_computer(k.host))
     return answer("403 Forbidden", "",
                   "The web UI accepts only the host names 127.0.0.1 and localhost.\n");
-  if (!k.origin.empty() && k.origin != "http://" + k.host)  // cookies know no ports
+  if (!k.origin.empty() && k.origin != "http://" + k.host)  // cookies ignore ports
     return answer("403 Forbidden", "", "Requests from other web sites are refused.\n");
-  // Named by the port, or a second door would take the place of the first.
+  // The cookie's name includes the port, or a second proxy would overwrite the first one's cookie.
   const auto cookie = "muster-page-" + k.host.substr(k.host.rfind(':') + 1) + "=" + of.browser;
   if (k.target == std::string(key_in) + of.once && std::chrono::steady_clock::now() < of.until &&
       !of.is_used.exchange(true))
@@ -177,7 +178,7 @@ status keep_door(const std::string& data_dir, std::uint16_t port,
   here.sin_port = htons(port);
   socklen_t size = sizeof here;
   auto* const place = reinterpret_cast<sockaddr*>(&here);
-  const int again = 1;  // at a port that was just left
+  const int again = 1;  // allows a port that was just released
   (void)::setsockopt(door.fd, SOL_SOCKET, SO_REUSEADDR, &again, sizeof again);
   if (::bind(door.fd, place, size) != 0 || ::listen(door.fd, SOMAXCONN) != 0 ||
       ::getsockname(door.fd, place, &size) != 0)

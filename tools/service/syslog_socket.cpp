@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::size_t line_bytes_max = 8192;
 
-/// `<29> switch|program|00017|acl_log|INFO|text` says `text`; other lines are whole.
+/// Returns `text` from `<29> switch|program|00017|acl_log|INFO|text`. Other lines are returned
+/// whole.
 std::string text_of(std::string_view line) {
   while (!line.empty() && (line.back() == '\n' || line.back() == '\0')) line.remove_suffix(1);
   if (line.starts_with('<')) line.remove_prefix(std::min(line.find('>') + 1, line.size()));
@@ -47,7 +48,7 @@ status syslog_socket::serve(bool on) {
     return fail(errc::bad_request, "the path " + path_ + " is too long for a socket");
   std::memcpy(at.sun_path, path_.data(), path_.size());
   fd_ = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  ::unlink(path_.c_str());  // of a process that was killed
+  ::unlink(path_.c_str());  // left by a killed process
   if (fd_ < 0 || ::bind(fd_, reinterpret_cast<const sockaddr*>(&at), sizeof at) != 0) {
     const std::string why = std::strerror(errno);
     if (fd_ >= 0) ::close(fd_);
@@ -64,7 +65,7 @@ void syslog_socket::listen(const std::stop_token& until) const {
   while (!until.stop_requested()) {
     const auto n = ::recv(fd_, line.data(), line.size(), 0);
     if (n > 0) hear_(text_of({line.data(), static_cast<std::size_t>(n)}));
-    if (n < 0 && errno != EINTR) return;  // 0: an empty line, or the end that was asked for
+    if (n < 0 && errno != EINTR) return;  // 0: an empty line, or the requested shutdown
   }
 }
 

@@ -8,8 +8,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Gives the copy's snapshots the same separation from the source's addresses as the copy has.
-/// Otherwise no snapshot could be restored while the source exists.
+/// Replaces the source's addresses in a snapshot's devices with those of the copy. Otherwise no
+/// snapshot of the copy could be restored while the source exists.
 void part_addresses(const instance& from, const instance& to, device_map& then) {
   for (auto& [name, device] : then) {
     const auto theirs = from.devices.find(name);

@@ -43,7 +43,7 @@ status run_machine_verb(const char* verb, const instances::container& box,
                          std::chrono::minutes(1), instances::encode({box, options, {}, {}})));
 }
 
-/// One live migration. Runs in the instance's work queue.
+/// One live migration. Runs as an order of the instance, so no other order overlaps it.
 class live_move {
 public:
   live_move(const context& ctx, const caller& by, const instance& i, member to)

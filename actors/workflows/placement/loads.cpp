@@ -28,7 +28,8 @@ scheduler::room room_of(const std::string& data_dir, const std::string& pool) {
                 : scheduler::room{disk.capacity, disk.capacity - disk.available};
 }
 
-/// Returns the movable local instances, with their usage since they started.
+/// Returns the movable local instances, with their memory and their average CPU use since they
+/// started.
 std::vector<instance_use> movable_here(const context& ctx, const state_view& s) {
   std::vector<instance_use> all;
   const auto now_ms = wall_ms();

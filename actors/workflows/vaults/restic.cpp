@@ -27,7 +27,7 @@ std::chrono::seconds restic_silence_max() {
   return std::chrono::seconds(shorter ? units::number(shorter).value_or(usual_s) : usual_s);
 }
 
-/// Without files of its own, ssh uses root's.
+/// Returns the ssh command. If the vault has no key or known hosts, ssh uses root's.
 std::string ssh_command(const vault& v, const vault_place& at, instances::helper_wish& w) {
   std::string line = "ssh -o BatchMode=yes -o ConnectTimeout=20 -o ServerAliveInterval=20";
   for (const auto& [secret, option] :
@@ -49,7 +49,7 @@ std::string message_in(const std::string& line) {
   return text.empty() ? line : text;
 }
 
-/// Of restic's complaints the first and the last say most.
+/// Converts restic's error output to a message. Its first and last lines are the most informative.
 failure in_plain_words(const vault& v, failure why) {
   constexpr std::size_t line_max = 300;
   const auto to = value_in(v.config, "to");
@@ -65,7 +65,7 @@ failure in_plain_words(const vault& v, failure why) {
                 "no room is left in " + to + ", or on this server: free some disk space");
   const bool is_missing = says(no_repository);
   auto text = why.detail.substr(0, why.detail.find(no_repository));
-  text = text.substr(0, text.find("\ngithub.com/restic"));  // where in its code that was
+  text = text.substr(0, text.find("\ngithub.com/restic"));  // drops the stack trace
   text.erase(text.find_last_not_of("\r\n ") + 1);
   const auto first_end = text.find('\n');
   if (first_end != std::string::npos)
@@ -80,7 +80,7 @@ failure in_plain_words(const vault& v, failure why) {
                                    ": is it mounted, or can it be reached? " + text);
 }
 
-/// Commas would end it.
+/// Returns a restic tag. The value is percent-encoded, because a comma would end the tag.
 std::string tag_of(const std::string& name, std::string value) {
   value = text_rules::percent_encode(value);
   for (std::size_t at = 0; (at = value.find("%2F", at)) != std::string::npos;)
@@ -140,7 +140,7 @@ result<std::string> repository::run(restic_words words, instances::helper_wish w
     std::erase_if(w.options,
                   [](const auto& option) { return !option.first.starts_with("secret:"); });
     (void)instances::ask_outside("restic", w, std::chrono::seconds(10), {})
-        .ok();  // else it expires
+        .ok();  // else the lock expires
     return wanted.error();
   }
   return output ? std::move(output) : in_plain_words(of_, output.error());
@@ -219,7 +219,7 @@ result<std::vector<saved_backup>> repository::list() const {
           tag.starts_with("volume=") && slash != std::string::npos)
         volumes.push_back({value.substr(0, slash), value.substr(slash + 1)});
     }
-    if (!tags.contains("of")) continue;  // somebody else uses the repository, too
+    if (!tags.contains("of")) continue;  // another program's backup
     all.push_back({one.text("id"), node::ms_of_rfc3339(one.text("time")).value_or(0),
                    one.text("hostname"), tags["name"], tags["member"], tags["cluster"],
                    tags["vault"], std::move(volumes), tags.contains("volumes"), tags["of"]});
@@ -239,8 +239,9 @@ status repository::restore(const std::string& id, instances::helper_wish into,
   if (keeps_holes()) words.emplace_back("--sparse");
   into.options["sparse"] = "true";
   for (const auto& path : only) words.push_back("--include=" + as_pattern(path));
-  // A lock keeps what it reads from being removed. But the vault may be read-only or full, or have
-  // the lock of a server that was lost. restic would try a folder for a minute.
+  // A lock keeps the data from being pruned during the restore. But the vault may be read-only or
+  // full, or hold the lock of a lost server. restic would retry an unwritable directory for a
+  // minute.
   const auto to = value_in(of_.config, "to");
   const bool may_lock = !to.starts_with('/') || ::access(to.c_str(), W_OK) == 0;
   auto done = may_lock ? run(words, into) : fail(errc::busy, "");

@@ -166,7 +166,7 @@ private:
       plan_.next = std::move(next);
     }
     if (plan_.is_complete) return ok();
-    plan_.next->image_fingerprint.clear();  // it has all its files
+    plan_.next->image_fingerprint.clear();  // the backup has all its files
     plan_.next->tree = "tree-" + node::make_uuid({0});
     plan_.next->wanted = power::stopped;
     return ok();

@@ -67,7 +67,7 @@ status settle_restore_journal(const context& ctx, const caller& by) {
     }
     if (auto gone = ctx.submit(by, erase_object{key_of(i), i.head.modified}); !gone)
       return gone.error();
-    (void)ctx.order(by, key_of(i), instances::orders::remove{i}).ok();  // else the upkeep does
+    (void)ctx.order(by, key_of(i), instances::orders::remove{i}).ok();  // else maintenance does
   }
   for (const auto& v : now->state->all<volume>()) {
     if (std::find(unfinished.begin(), unfinished.end(), v.uuid) == unfinished.end()) continue;
@@ -138,8 +138,8 @@ private:
   struct staged_volume {
     volume row;
     volumes::place place;
-    volumes::volume_lock held;  ///< else it would be taken for left over
-    bool is_submitted = false;  ///< its record
+    volumes::volume_lock held;  ///< keeps cleanup from deleting the files
+    bool is_submitted = false;  ///< its record was submitted
   };
 
   [[nodiscard]] std::unique_ptr<state_view> now() const { return ctx_.server().local_view(); }

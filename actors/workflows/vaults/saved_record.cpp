@@ -15,7 +15,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// What all kinds have. The object stays open.
+/// Writes the fields that all kinds of records share, and leaves the JSON object open.
 template <class Row>
 json_writer& begin_saved(json_writer& w, const Row& row) {
   w.begin_object().field("name", row.name).field("description", row.description);

@@ -20,7 +20,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// Copies of files that nobody changes, and how restic is shown them.
+/// Stable copies of the files to save, and how they are exposed to restic.
 class kept_files {
 public:
   kept_files(const context& ctx, saved_record of) : record(std::move(of)), ctx_(ctx) {}
@@ -32,7 +32,7 @@ public:
     for (const auto& user : users_now())
       if (std::find(still.begin(), still.end(), user) == still.end()) still.push_back(user);
     if (still.empty()) return copy_own(what, still);
-    // It outlives the wait, should that end first.
+    // The copy outlives the wait, in case the wait ends first.
     const auto self = std::make_shared<kept_files>(*this);
     auto done = ctx_.order(
         by, still.front(),
@@ -133,7 +133,7 @@ private:
     return ok();
   }
 
-  /// Its turn has come: it is what the records say now.
+  /// Copies the files. The records are read again, since they may have changed during the wait.
   status copy_own(const row_key& what, const std::vector<row_key>& still) {
     const auto s = ctx_.server().local_view();
     auto now = record_to_save(*s, what, ctx_.server().data_dir());
@@ -165,7 +165,7 @@ private:
   std::vector<std::shared_ptr<stage>> stages_;
 };
 
-/// 0: there is none.
+/// Returns a directory's inode number, or 0 if it does not exist.
 ino_t number_of_folder(const std::string& path) {
   struct stat about{};
   return ::stat(path.c_str(), &about) == 0 ? about.st_ino : 0;

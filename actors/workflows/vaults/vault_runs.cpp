@@ -22,7 +22,7 @@ namespace {
 constexpr std::chrono::hours vault_work_max{60};
 constexpr std::size_t savers_at_once = 8;
 
-/// Held by who runs or checks it.
+/// Returns the lock that a run or a check of the vault holds.
 std::timed_mutex& turn_of_vault(object_id id) {
   static std::mutex lock;
   static std::map<object_id, std::timed_mutex> all;
@@ -48,7 +48,7 @@ public:
         plan_(std::move(plan)),
         is_asked_(is_asked) {}
 
-  /// The records come last: they say what lies there.
+  /// The cluster state is saved last, since it describes what the vault holds.
   status run() {
     if (const auto there = job_.open(v_).open(); !there) {
       complain(there.error().detail);
@@ -100,7 +100,8 @@ private:
     complaints_.push_back(text);
   }
 
-  /// What is tried again pushes out no backups of the rest.
+  /// Returns whether an object is due. A retry saves only what failed, so that it does not displace
+  /// older backups of the rest.
   [[nodiscard]] bool is_due(const vault_note& n) const {
     return is_asked_ || !n.error.empty() || n.tried_ms > began_ms_ ||
            is_backup_due(plan_, n.tried_ms, began_ms_);
@@ -122,7 +123,7 @@ private:
             static_cast<std::uint64_t>(told->number("time_ms")), told->text("error")};
   }
 
-  /// Its owner, else who has a replica, else its owner when that has time.
+  /// Saves an object on its owner, else on a replica member, else on the owner once that is free.
   void save(const vault_subject& one) {
     const auto s = ctx_.server().local_view();
     auto n = note_in(*s, v_, one.name);
@@ -182,7 +183,7 @@ private:
     std::erase_if(notes, [](const vault_note& n) { return n.flawed.empty(); });
     std::vector<std::string> flawed;
     for (const auto& n : notes) flawed.insert(flawed.end(), n.flawed.begin(), n.flawed.end());
-    const auto now = vault_now(ctx_, v_.head.id);  // somebody may want to keep more by now
+    const auto now = vault_now(ctx_, v_.head.id);  // the retention may have changed meanwhile
     const auto expired = now ? expired_backups(ctx_, job_, *now) : now.error();
     if (expired) flawed.insert(flawed.end(), expired->begin(), expired->end());
     const auto done = expired ? job_.open(*now).thin_out(flawed) : status(expired.error());
@@ -275,7 +276,7 @@ result<std::string> work_in_job(const context& ctx, const vault_job& job, const 
   return w.field("error", out.error).end_object().take();
 }
 
-/// At most one of each at a time.
+/// Starts a run or a check, unless one is in progress for this vault.
 void begin_vault_work(const context& ctx, const vault& v, bool is_check,
                       const std::shared_ptr<std::atomic<bool>>& is_at) {
   if (const std::unique_lock free(turn_of_vault(v.head.id), std::try_to_lock); !free) return;
@@ -339,7 +340,7 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
   std::erase_if(notes, [](const vault_note& n) { return !is_backup_note(n) || n.saved_ms == 0; });
   auto run = note_in(*s, *v, run_note);
   run.checked_ms = wall_ms();
-  // One that has failed is next again, until it is whole.
+  // A backup that failed its check is checked first, until it passes.
   const auto next = std::min_element(notes.begin(), notes.end(), [](const auto& a, const auto& b) {
     return std::pair(a.check_error.empty(), a.restored_ms) <
            std::pair(b.check_error.empty(), b.restored_ms);
@@ -410,7 +411,7 @@ periodic_settings vault_keeper_of(const context& ctx, raft::stop_member stop) {
       const auto run = note_in(*s, v, run_note);
       const bool is_run = is_run_due(*plan, run, wall_ms());
       const bool is_check = is_check_due(*plan, run, wall_ms());
-      // In turns, if runs take longer than they have.
+      // Runs and checks alternate if runs take longer than their interval.
       if (is_run || is_check)
         begin_vault_work(ctx, v, is_check && (!is_run || run.checked_ms < run.tried_ms), is_at);
     }

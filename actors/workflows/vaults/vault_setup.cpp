@@ -82,7 +82,7 @@ status open_or_create(const context& ctx, const vault_job& job, const vault& v,
 
 }  // namespace
 
-/// The record comes first: no repository is made with a key that nobody has.
+/// The record is created first, so that no repository has a key that nobody knows.
 status create_vault(const context& ctx, const vault_job& job, vault v, new_repository rule) {
   v.uuid = node::make_uuid({0});
   v.secrets.try_emplace(vault_key, node::random_hex(random_key_bytes));

@@ -6,11 +6,11 @@
 namespace muster::workflows {
 
 void discard(const volumes::places& all) {
-  for (const auto& one : all) (void)volumes::throw_replaced(one).ok();  // else later
+  for (const auto& one : all) (void)volumes::throw_replaced(one).ok();  // retried later
 }
 
 void remove(const volumes::places& all) {
-  for (const auto& one : all) (void)volumes::remove_unrecorded(one).ok();  // else later
+  for (const auto& one : all) (void)volumes::remove_unrecorded(one).ok();  // retried later
 }
 
 std::string target_of(const arrival& what) {

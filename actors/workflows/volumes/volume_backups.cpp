@@ -23,7 +23,7 @@ namespace muster::workflows {
 namespace {
 
 namespace fs = std::filesystem;
-/// Bit of the mode of files that go at the time that is noted as that of their last change.
+/// The mode bit that marks a backup which expires at its modification time.
 constexpr mode_t ends_by_time = S_IXUSR;
 constexpr const char* unfinished_name = ".new";
 
@@ -31,18 +31,19 @@ failure name_taken(const std::string& name) {
   return fail(errc::conflict, "Backup \"" + name + "\" already exists");
 }
 
-/// Says why from errno.
+/// Returns a creation error with the reason from errno.
 failure not_made(const fs::path& path) {
   return fail(errc::unavailable, "cannot create " + path.string() + ": " + std::strerror(errno));
 }
 
-/// Nobody makes or removes the folder of unfinished ones, or gives a name, meanwhile.
+/// Takes the lock for naming backups, and for creating or removing the directory of unfinished
+/// backups.
 std::unique_lock<std::mutex> hold_names() {
   static std::mutex names;
   return std::unique_lock(names);
 }
 
-/// The name is taken before the work begins. Gives the open file.
+/// Reserves the backup's name before the work begins. Returns the open file.
 result<int> take_name(const std::string& folder, const std::string& name) {
   const auto held = hold_names();
   const auto path = folder + unfinished_name + "/" + name;
@@ -62,7 +63,8 @@ status finish_backup(storage::steady_file& file, const volume_backup& as) {
   return file.sync();
 }
 
-/// Of one moment, also if instances write to the volume. @param fd of `path`; it is closed
+/// Writes a consistent backup, even if instances write to the volume.
+/// @param fd the open file `path`; this function closes it
 status write_backup(const context& ctx, const caller& by, const packed_volume& what,
                     const std::string& path, int fd, const volume_backup& as) {
   storage::steady_file file(path, fd);
@@ -77,7 +79,7 @@ status write_backup(const context& ctx, const caller& by, const packed_volume& w
   return packed ? finish_backup(file, as) : packed;
 }
 
-/// A file is there after a power cut if each folder above it knows the next.
+/// Syncs the directory and its ancestors, so that a file in it survives a power cut.
 status sync_names(const std::string& data_dir, fs::path folder) {
   for (; folder.string().size() >= data_dir.size(); folder = folder.parent_path())
     if (auto synced = storage::sync_directory(folder); !synced) return synced;
@@ -105,7 +107,8 @@ status store_backup(const context& ctx, const std::string& folder, const volume_
   return done;
 }
 
-/// No backup of a volume is older than the volume: its number may have been another's.
+/// Returns whether the backups can be this volume's. Its id may have been another's, but no backup
+/// is older than its volume.
 bool can_be_of(const volume& v, const std::string& folder) {
   std::error_code none;
   for (const auto& entry : fs::directory_iterator(folder, none))
@@ -115,10 +118,11 @@ bool can_be_of(const volume& v, const std::string& folder) {
   return true;
 }
 
-/// Numbers are given again once records were set back: the time of its making tells volumes apart.
+/// Returns the volume's backup directory. Ids are reused after the records were rolled back, so the
+/// creation time tells volumes apart.
 std::string backups_in_cluster(const context& ctx, const std::string& cluster, const volume& v) {
   const auto above = ctx.server().data_dir() + "/backups/custom/" + cluster + "/";
-  const auto before = above + std::to_string(v.head.id.value);  // of an earlier version
+  const auto before = above + std::to_string(v.head.id.value);  // the path in earlier versions
   const auto own = before + "-" + std::to_string(v.head.created_ms);
   std::error_code none;
   if (fs::exists(before, none) && !fs::exists(own, none) && can_be_of(v, before))
@@ -213,7 +217,7 @@ void drop_expired_backups(const context& ctx) {
   show_backup_names(ctx);
 }
 
-/// Links beside the folders of clusters, which are named by a uuid.
+/// The links are created beside the clusters' directories, which are named by uuid.
 void show_backup_names(const context& ctx) {
   static std::mutex one_at_a_time;
   const std::lock_guard guard(one_at_a_time);

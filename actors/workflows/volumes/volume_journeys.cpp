@@ -13,14 +13,14 @@ namespace muster::workflows {
 
 namespace {
 
-/// A snapshot is changed by nobody; it may go.
+/// Locks a snapshot. It cannot change, but it could be deleted.
 result<volumes::volume_lock> lock_snapshot(const context& ctx, const journey& j) {
   return volumes::volume_lock::take(places_of(ctx, j.from_pool, j.old_uuids)[0].directory());
 }
 
 arrival arriving(const journey& j) { return {j.to, j.to_pool, j.new_uuids}; }
 
-/// Files that no record names any more; else they go at a later look.
+/// Discards files that no record refers to any more. After a failure, a later reconciliation does.
 void discard_replaced(const context& ctx, const caller& by, const journey& j) {
   if (j.replaced.empty()) return;
   if (j.to.id() == ctx.server().self()) return discard(places_of(ctx, j.to_pool, j.replaced));
@@ -34,8 +34,8 @@ status send_files(const context& ctx, const caller& by, const journey& j,
   return sent ? post->take({}) : sent;
 }
 
-/// The record names the new owner by now: what is here goes once that one has the files. It may be
-/// asked again later.
+/// Discards the local files once the new owner, which the record now names, confirms that it has
+/// them. The confirmation may be requested again later.
 void give_up(const context& ctx, const caller& by, const journey& j, const volumes::places& from) {
   const bool stays = j.to.id() == ctx.server().self();
   const auto told = stays ? ok() : ask_for_files(ctx, by, arriving(j), "GET");
@@ -48,20 +48,21 @@ void give_up(const context& ctx, const caller& by, const journey& j, const volum
       .ok();
 }
 
-/// Nothing names what has come.
+/// Removes the transferred files, which no record refers to.
 void take_back(const context& ctx, const caller& by, const journey& j) {
   if (j.to.id() == ctx.server().self()) return remove(places_of(ctx, j.to_pool, j.new_uuids));
-  (void)ask_about(ctx, by, arriving(j), "DELETE", "&unrecorded=1").ok();  // else it goes later
+  (void)ask_about(ctx, by, arriving(j), "DELETE", "&unrecorded=1").ok();  // else cleaned up later
 }
 
-/// From now on they go only when the new owner has them, and can be taken up if it never does.
+/// Marks the files as moving: they are deleted only once the new owner has them, and can be
+/// recovered if it never does.
 void note_moves(const context& ctx, const journey& j, const volumes::places& from) {
   note_volume(ctx, key_of(j.of));
   for (std::size_t i = 0; i < from.size(); ++i) volumes::note_move(from[i], j.new_uuids[i]);
 }
 
-/// Files first, then one entry. @param held nobody starts with the volume meanwhile, nor changes
-/// its snapshots
+/// Transfers the files, then commits one log entry. The volume's lock keeps instances from starting
+/// with it, and its snapshots from changing.
 status carry(const context& ctx, const caller& by, const journey& j) {
   const auto from = places_of(ctx, j.from_pool, j.old_uuids);
   const auto to = places_of(ctx, j.to_pool, j.new_uuids);
@@ -86,7 +87,7 @@ status carry(const context& ctx, const caller& by, const journey& j) {
   return ok();
 }
 
-/// Of a volume that instances may be writing to.
+/// Transfers a point-in-time copy of a volume that instances may be writing to.
 status travel_as_copy(const context& ctx, const caller& by, const journey& asked,
                       const planner& plan) {
   const auto files = moment::take(ctx, by, asked.of);
@@ -99,7 +100,7 @@ status travel_as_copy(const context& ctx, const caller& by, const journey& asked
   return carry(ctx, by, *j);
 }
 
-/// What is carried is what is there when its turn has come.
+/// Plans the transfer again when its turn has come, and carries it out.
 status travel(const context& ctx, const caller& by, const journey& asked, const planner& plan) {
   if (asked.old_uuids.empty()) {
     auto done = ctx.submit(by, asked.what);
@@ -121,7 +122,7 @@ result<node::operation> begin_journey(const context& ctx, const caller& by, cons
                                       const char* description, const planner& plan) {
   const auto j = plan(s);
   if (!j) return j.error();
-  // Whoever asks hears of the project that the request names: of a move, where it was.
+  // The operation belongs to the project that the request names: for a move, the source project.
   const auto in = j->is_move ? j->of.head.project : head_of(j->what.value).project;
   auto o = ctx.new_operation(description, project_name(s, in));
   o.resources["storage_volumes"] = {state::path_of(s, j->what.value)};

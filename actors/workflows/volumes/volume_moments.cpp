@@ -18,7 +18,7 @@ failure always_changed() {
               "instances that use the storage volume keep starting and stopping: try again");
 }
 
-/// While `still` are held.
+/// Copies the volume. The caller holds the instances in `still` paused.
 status copy_beside(const context& ctx, const volume& v, const volumes::place& to,
                    const std::vector<row_key>& still) {
   const auto now = ctx.server().local_view();
@@ -101,7 +101,7 @@ result<std::unique_ptr<moment>> moment::take(const context& ctx, const caller& b
 }
 
 moment::~moment() {
-  if (is_copy_) (void)volumes::remove_unrecorded(files_).ok();  // else it goes later
+  if (is_copy_) (void)volumes::remove_unrecorded(files_).ok();  // else cleaned up later
 }
 
 }  // namespace muster::workflows

@@ -87,17 +87,18 @@ void hold_to_size(const context& ctx, const row_key& v) {
 
 namespace {
 
-/// What the record of new files has come to: without it they are nobody's, unless it may yet come.
+/// Handles the result of committing the record of new files. Without a record the files are
+/// deleted, unless the commit may still succeed.
 status settle(const context& ctx, const result<outcome>& done, const row_key& v,
               const volumes::places& made) {
   if (done) note_volume(ctx, v);
   if (done) return ok();
   if (done.error().code != errc::unknown_outcome)
-    for (const auto& one : made) (void)volumes::remove_unrecorded(one).ok();  // else later
+    for (const auto& one : made) (void)volumes::remove_unrecorded(one).ok();  // retried later
   return done.error();
 }
 
-/// Its own, and those of its snapshots.
+/// Returns the directories of the volume and its snapshots.
 volumes::places files_of(const context& ctx, const state_view& s, const volume& v) {
   volumes::places all{place_of(ctx, s, v)};
   for (const auto& one : s.all<volume_snapshot>(within(v)))
@@ -127,7 +128,7 @@ row_key new_key(const volume& v, const result<outcome>& made) {
 
 namespace {
 
-/// As its `initial.` keys say.
+/// Sets the owner and mode of the volume's directory from its `initial.` keys.
 status own_folder(const volumes::place& at, const string_map& config) {
   const auto number = [&](const char* key, int base, std::uint32_t otherwise) {
     const auto text = value_in(config, key);
@@ -187,7 +188,7 @@ status make_filled(const context& ctx, const caller& by, const volume& v,
   const auto done = filled ? ctx.submit(by, made) : result<outcome>(filled.error());
   const auto settled = settle(ctx, done, new_key(v, done), to);
   if (settled)
-    for (const auto& one : replaced) (void)volumes::throw_replaced(one).ok();  // else later
+    for (const auto& one : replaced) (void)volumes::throw_replaced(one).ok();  // retried later
   return settled;
 }
 
@@ -203,7 +204,8 @@ status snapshot_volume(const context& ctx, const caller& by, const volume& v,
                 key_of(v), {to});
 }
 
-/// The files of the snapshot under another name, then one entry; the old ones go.
+/// Copies the snapshot's files to a new directory, commits one log entry, then discards the old
+/// files.
 status restore_volume(const context& ctx, const caller& by, const volume& v,
                       const volume_snapshot& from) {
   const auto now = ctx.server().local_view();
@@ -236,7 +238,7 @@ status delete_volume(const context& ctx, const caller& by, const volume& v) {
   (void)instances::end_file_servers(files.front().directory()).ok();  // they would write to trash
   (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups_of(ctx, *s, v)).ok();
   show_backup_names(ctx);
-  for (const auto& place : files) (void)volumes::move_to_trash(place).ok();  // else later
+  for (const auto& place : files) (void)volumes::move_to_trash(place).ok();  // retried later
   return ok();
 }
 

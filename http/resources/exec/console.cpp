@@ -12,7 +12,7 @@
 #include <chrono>
 #include <future>
 
-/// Consoles of instances: a terminal, and what was said there before.
+/// Instance consoles: the terminal and the console log.
 namespace muster::http {
 
 namespace {
@@ -29,7 +29,8 @@ std::string channels_json(const exec_session& of) {
   return w.end_object().end_object().take();
 }
 
-/// A console has one client at a time. @param by_force the one that is there goes
+/// Ensures that the console is free, since it has one client at a time.
+/// @param by_force disconnects the current client
 status make_way(api& a, const std::string& instance, bool by_force) {
   auto& all = a.server().ops();
   for (const auto& o : all.list()) {

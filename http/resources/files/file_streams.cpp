@@ -9,14 +9,14 @@
 
 #include <charconv>
 
-/// Connections that speak SFTP to the files of an instance or a volume, wherever they lie.
+/// SFTP connections to the files of an instance or a volume, on any member.
 namespace muster::http {
 
 namespace {
 
 using stream_or_not = result<std::shared_ptr<tls::stream>>;
 
-/// What a member said that did not give the stream.
+/// Extracts the error of a member that refused the stream.
 failure told_by(const failure& why) {
   constexpr std::string_view before = "refused with ";
   const std::string_view text = why.detail;
@@ -33,7 +33,8 @@ failure told_by(const failure& why) {
               said.empty() ? why.detail : std::string(said));
 }
 
-/// From the member that has them. @param for_whom who asks; none: this member, which has looked
+/// Opens the stream on the member that has the files.
+/// @param for_whom the client; none: this member, which has already checked the request
 stream_or_not dial_there(api& a, const state_view& s, member_id there, const std::string& target,
                          const std::optional<workflows::caller>& for_whom) {
   const auto owner = s.row<member>({}, {there.value});
@@ -50,7 +51,7 @@ stream_or_not dial_there(api& a, const state_view& s, member_id there, const std
   return up ? stream : stream_or_not(told_by(up.error()));
 }
 
-/// Whom another member has asked passes nothing on.
+/// Returns whether another member forwarded the request. Such a request is not forwarded again.
 bool is_passed_on(const api& a, const request& r) {
   return a.is_of_member(r) && r.way && r.way->row->path.ends_with("/sftp");
 }
@@ -93,7 +94,7 @@ stream_or_not api::dial_files(const request& r, const state_view& s, const insta
                     rights == access::member ? std::nullopt : std::optional(for_whom(r)));
 }
 
-/// Of a request that may ask for it.
+/// Opens the SFTP stream for a request that is already authorized.
 upgrade_answer api::open_files(const request& r) {
   upgrade_answer answer;
   auto state = node_.read(node::freshness::usual);

@@ -18,7 +18,7 @@ namespace muster::http {
 
 namespace {
 
-/// Its space of processes, and those around it: containers may run in containers.
+/// Returns the process's PID namespace and its ancestors: containers may be nested.
 std::vector<ino_t> spaces_of(pid_t pid) {
   constexpr std::size_t depth_max = 32;
   std::vector<ino_t> all;
@@ -66,7 +66,7 @@ response as_list(const std::vector<std::string>& all) {
   return plain(w.end_array().take(), "application/json");
 }
 
-/// What is told of its configuration: what users have noted for it.
+/// Returns whether the guest may read a configuration key.
 bool is_shown(const std::string& key) {
   return key.starts_with("user.") || key.starts_with("cloud-init.");
 }
@@ -97,7 +97,7 @@ response show_devices(const device_map& devices) {
   return plain(w.end_object().take(), "application/json");
 }
 
-/// As cloud-init reads it.
+/// Returns the instance's metadata in cloud-init's format.
 response show_metadata(const instance& i, const expanded& all) {
   return plain(
       "#cloud-config\ninstance-id: " + instances::cloud_init_id(i, all.config, all.devices) +
@@ -107,7 +107,7 @@ response show_metadata(const instance& i, const expanded& all) {
 }  // namespace
 
 std::string guest_group_of(const peer_info& peer) {
-  const auto spaces = spaces_of(peer.pid);  // the last is that of this server
+  const auto spaces = spaces_of(peer.pid);  // the last is the host's
   return spaces.size() < 2 ? "" : std::to_string(spaces[spaces.size() - 2]);
 }
 
@@ -121,7 +121,7 @@ response answer_guest(const workflows::context& ctx, const request& r) {
   const auto s = ctx.server().local_view();
   const auto i = instance_of(ctx, *s, r.peer.pid);
   if (!i) return refused(403, "not authorized: the calling process belongs to no instance");
-  // Data for cloud-init hold passwords and keys.
+  // cloud-init data contains passwords and keys.
   if (r.peer.uid != 0 && r.peer.uid != instances::ids_inside(ctx.driver().pid_of(i->head.id)).base)
     return refused(401, "Access denied for non-root user");
   const auto all = expand(*s, *i);

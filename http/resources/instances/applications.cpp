@@ -39,7 +39,7 @@ std::optional<response> create_of_registry(api& a, const request& r, const state
   const auto where = api::project_of(s, r, "images");
   const auto asked = place_asked(a, r);
   if (!where || asked.only_look) return std::nullopt;
-  image unknown;  // what is wrong with the request is said before the wait
+  image unknown;  // validates the request before the pull
   unknown.properties["type"] = "oci";
   auto first = read(s, unknown);
   if (!first) return error(first.error());

@@ -5,7 +5,7 @@
 #include "http/resources/travel/incoming_parcels.hpp"
 #include "schemas/basic/units.hpp"
 
-/// What members ask of each other about instances on their way.
+/// Internal routes for instances that move between members.
 namespace muster::http {
 
 result<instance> arrival_in(api& a, const request& r) {
@@ -19,7 +19,7 @@ instances::layout layout_in(const request& r) {
 
 namespace {
 
-/// With the image that it is to have there.
+/// Returns the arriving instance, with the image that it will have on this member.
 result<instance> arriving_in(api& a, const request& r) {
   auto i = arrival_in(a, r);
   if (const auto next = r.parameter("image_is"); i && !next.empty()) i->image_fingerprint = next;

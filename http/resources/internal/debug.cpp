@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <malloc.h>
 
-/// What Incus's tools for its own developers ask.
+/// The routes that Incus's developer tools use.
 namespace muster::http {
 
 namespace {
 
-/// Numbers that Incus gives to types of warnings, of those that this server knows.
+/// Incus's numbers for the warning types that this server knows.
 constexpr std::pair<int, std::string_view> warning_types[]{
     {0, "Undefined warning"},
     {13, "Time skew detected between leader and local"},
@@ -19,7 +19,7 @@ constexpr std::pair<int, std::string_view> warning_types[]{
     {24, "Storage pool unavailable"},
     {25, "Unable to update cluster certificate"}};
 
-/// The same for what a warning is about.
+/// Incus's numbers for the entity types of warnings.
 constexpr std::pair<int, table> entity_types[]{
     {0, table::instance},    {1, table::image},    {2, table::profile}, {3, table::project},
     {4, table::certificate}, {5, table::instance}, {8, table::network}, {12, table::storage_pool}};
@@ -70,7 +70,7 @@ void add_debug_routes(router& routes, api& a) {
   routes.add("POST", "/internal/debug/warnings",
              [&a](const request& r, const captures&) { return raise(a, r); });
   routes.add("GET", "/internal/debug/gc", [](const request&, const captures&) {
-    ::malloc_trim(0);  // what is free goes back to the server
+    ::malloc_trim(0);  // returns free memory to the system
     return empty_sync();
   });
 }

@@ -5,7 +5,7 @@
 #include "actors/workflows/placement/older_loads.hpp"
 #include "http/resources/resources.hpp"
 
-/// What members, and the muster command, ask about places for instances.
+/// Internal placement routes, for members and the muster command.
 namespace muster::http {
 
 namespace {

@@ -6,12 +6,13 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 
-/// Replicas of instances that this member holds: their owners bring them, and the leader asks.
+/// Internal routes for the replicas that this member holds: owners send syncs, and the leader
+/// queries them.
 namespace muster::http {
 
 namespace {
 
-/// A former owner may still send what it had.
+/// Returns whether the current owner sent the request. A former owner may still send old data.
 bool is_from_owner(api& a, const request& r, const instance& i) {
   const auto owner = a.server().local_view()->row<member>({}, {i.owner.value});
   return owner && owner->fingerprint == r.peer.fingerprint;

@@ -19,14 +19,15 @@ namespace muster::http {
 namespace {
 
 struct guest_facts {
-  std::int64_t processes = -1;  ///< by which clients know that no agent runs
+  std::int64_t processes = -1;  ///< -1 tells clients that no agent runs
   std::uint64_t memory_used = 0;
   std::uint64_t memory_total = 0;
   std::map<std::string, host::net_interface> interfaces;
   string_map system;
 };
 
-/// Lines as tools/agent/facts.cpp writes them. Terminals will show what a guest has made up.
+/// Parses the lines that tools/agent/facts.cpp writes. Unprintable characters are replaced, because
+/// terminals will show this untrusted text.
 guest_facts read_guest_facts(std::string text) {
   std::replace_if(
       text.begin(), text.end(), [](char c) { return c != '\n' && (c < ' ' || c > '~'); }, '?');
@@ -53,7 +54,7 @@ guest_facts read_guest_facts(std::string text) {
   return all;
 }
 
-/// Without an agent: what its networks have given it.
+/// Adds the addresses that the VM's networks have assigned, for a VM without an agent.
 void add_given_addresses(const instances::container& c, guest_facts& to) {
   for (const auto& n : c.nics) {
     auto& one = to.interfaces[n.device];

@@ -6,7 +6,7 @@
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
 
-/// What members ask of each other about virtual machines.
+/// Internal routes about VMs, for other members.
 namespace muster::http {
 
 upgrade_answer api::open_machine(const request& r) {

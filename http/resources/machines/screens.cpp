@@ -27,7 +27,7 @@ public:
   const std::string data_secret = node::random_hex(32);
   const std::string control_secret = node::random_hex(32);
 
-  /// A socket whose other end is QEMU's. Blocks.
+  /// Returns a socket that is connected to QEMU. Blocks.
   [[nodiscard]] result<int> connect() {
     constexpr std::size_t pipes_max = 32;
     if (const std::lock_guard guard(lock_); pipes_.size() >= pipes_max)
@@ -45,11 +45,13 @@ public:
     return taken ? result<int>(std::exchange(ours.fd, -1)) : taken.error();
   }
 
-  /// On the front's loop. @param line null: it is the one for control
+  /// Attaches a WebSocket. Runs on the HTTP server's event loop.
+  /// @param line null for the control WebSocket
   void attach(const std::shared_ptr<websocket>& socket,
               const std::shared_ptr<storage::descriptor>& line) {
     socket->on_message = [line](ws_op, const std::string& data) {
-      // Keys and the mouse are few bytes: who sends more than QEMU takes is cut off.
+      // Keyboard and mouse input is small: a client that sends more than QEMU accepts is
+      // disconnected.
       if (line && ::send(line->fd, data.data(), data.size(), MSG_DONTWAIT | MSG_NOSIGNAL) !=
                       static_cast<ssize_t>(data.size()))
         ::shutdown(line->fd, SHUT_RDWR);
@@ -59,7 +61,7 @@ public:
     pipes_.push_back({socket, line});
   }
 
-  /// Carries what QEMU sends, until the client or the machine has gone.
+  /// Relays QEMU's output until the client disconnects or the VM stops.
   void run(const std::function<bool()>& goes_on) {
     constexpr std::chrono::seconds comes_within{30};
     const auto began = clock::now();
@@ -121,7 +123,7 @@ workflows::by_operation<screen>& screens() {
   return all;
 }
 
-/// The folder of its run, if it has a screen.
+/// Returns the VM's run directory, if the VM has a display.
 result<std::string> folder_of_screen(api& a, const instance& i) {
   auto folder = instances::container_directory(a.server().data_dir(), i.head.id) +
                 instances::machines::run_name;
@@ -132,7 +134,8 @@ result<std::string> folder_of_screen(api& a, const instance& i) {
               "member, and start it again");
 }
 
-/// QEMU may open no file, and takes a descriptor only in the mode that it would have opened.
+/// Takes a screenshot. QEMU may not open files, and accepts a descriptor only in the mode in which
+/// it would have opened the file.
 result<std::string> take_picture(const std::string& folder) {
   constexpr std::size_t picture_bytes_max = 32U << 20;
   const storage::descriptor file(::memfd_create("picture", MFD_CLOEXEC));
@@ -182,7 +185,7 @@ response show_screen(api& a, const request& r, const state_view& s, const instan
   screens().add(uuid, one);
   auto answer = a.start_operation(
       std::move(o), [&a, one, directory, id = i.head.id](node::operations::handle& h) {
-        // When QEMU stops a guest, it waits 30 s for a viewer that takes nothing.
+        // When QEMU stops a guest, it waits 30 s for a viewer that does not read.
         one->run([&] {
           return !h.is_cancelled() && a.driver().pid_of(id) != 0 &&
                  !instances::machines::is_halted(directory);

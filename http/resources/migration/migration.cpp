@@ -25,7 +25,7 @@ result<end> end_in(api& a, const request& r, const json_object& of) {
   return there ? result<end>(*std::move(there)) : result<end>(there.error());
 }
 
-/// Where files come from; none: whoever has them comes.
+/// Returns the source to pull from; none in push mode, where the source connects.
 result<end> source_in(api& a, const request& r, const json_object& source) {
   const auto mode = source.text("mode", "pull");
   if (mode == "push") return end{};
@@ -46,7 +46,7 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
   if (source.flag("live")) return error(400, none_runs);
   const auto from = source_in(a, r, source);
   if (!from) return error(from.error());
-  if (!*from) o.who = api::requestor_of(r);  // who brings files asks for the secrets again
+  if (!*from) o.who = api::requestor_of(r);  // the sender asks for the secrets again
   const auto receive = i.head.id ? workflows::receive_again : workflows::receive_instance;
   return api::begun(
       receive(a.work(), a.for_whom(r), i, std::move(o), *from, !source.flag("instance_only")));

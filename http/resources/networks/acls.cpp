@@ -31,7 +31,7 @@ void write_rules(json_writer& w, const char* name, const std::vector<acl_rule>& 
   w.end_array();
 }
 
-/// Blanks around commas are no part of a list: rules that differ in them only are the same.
+/// Removes the blanks around commas, so that rules that differ only in them are equal.
 std::string joined_words(const std::string& list) {
   std::string all;
   for (const auto& one : units::words(list)) all += (all.empty() ? "" : ",") + one;
@@ -94,7 +94,8 @@ const object_kind<address_set> set_kind{
           write_users(w, s, state::users_of_set(s, set), set.head.project, who);
         }};
 
-/// @param is_whole also of other members
+/// Returns an ACL's log.
+/// @param is_whole includes the lines of other members
 response show_log(api& a, const request& r, const state_view& s, bool is_whole) {
   const auto at = place_of_rules(s, r);
   const auto name = r.found.at("name");

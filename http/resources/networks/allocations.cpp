@@ -8,7 +8,7 @@
 
 #include <set>
 
-/// Who has which address, over all networks.
+/// Lists the address allocations of all networks.
 namespace muster::http {
 
 namespace {
@@ -31,7 +31,7 @@ struct allocations {
   }
 };
 
-/// Instances on the network, by the MAC addresses of their interfaces there.
+/// Returns the instances on the network, by the MAC addresses of their NICs on it.
 string_map users_by_hwaddr(const state_view& s, const network& n) {
   string_map all;
   const auto look = [&](const instance& i) {

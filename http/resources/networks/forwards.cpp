@@ -10,7 +10,7 @@
 #include "schemas/network_places.hpp"
 #include "schemas/projects.hpp"
 
-/// Forwards and load balancers of networks: addresses outside that lead to instances.
+/// Network forwards and load balancers: external addresses that lead to instances.
 namespace muster::http {
 
 namespace {
@@ -29,7 +29,7 @@ result<object_place> place_of_network(const state_view& s, const request& r) {
   return object_place{{n->head.id.value}, n->head.project};
 }
 
-/// The online members that answer for the listen address.
+/// Writes the online members that answer for the listen address.
 void write_holders(json_writer& w, const state_view& s, const std::string& listen) {
   const auto address = net::address::parse(listen);
   w.field("held_by", address ? state::holders_of(state::member_hosts(s), *address)
@@ -117,7 +117,7 @@ const object_kind<load_balancer> balancer_kind{
       write_holders(w, s, b.name);
     }};
 
-/// Whether backends answer, as this member sees it.
+/// Returns the health of the backends, as this member sees it.
 response show_health(api& a, const request& r, const state_view& s) {
   const auto at = place_of_network(s, r);
   if (!at) return error(at.error());
@@ -154,7 +154,8 @@ response show_health(api& a, const request& r, const state_view& s) {
   return sync(w.end_object().end_object().take());
 }
 
-/// What routers outside have to send to this server. Nobody tells them: there is no BGP.
+/// Returns the prefixes that external routers must send to this server. They are not announced:
+/// there is no BGP.
 std::string ways_here(const state_view& s, member_id here) {
   json_writer w;
   w.begin_object().key("server").begin_object().field("running", false).end_object();

@@ -15,7 +15,7 @@ const object_kind<network_zone> zone_kind{
     .shown_config =
         [](const state_view& s, const network_zone& z, const caller& who) {
           auto config = z.config;
-          if (!who.sees(project_name(s, z.head.project)))  // a secret opens the whole zone
+          if (!who.sees(project_name(s, z.head.project)))  // a secret grants the whole zone
             std::erase_if(config, [](const auto& item) {
               return item.first.starts_with("peers.") && item.first.ends_with(".key");
             });

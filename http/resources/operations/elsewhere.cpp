@@ -17,13 +17,13 @@ namespace {
 
 constexpr auto told_every = std::chrono::seconds(1);
 constexpr int times_silent_max = 10;
-constexpr int compared_every = 5;  ///< looks
+constexpr int compared_every = 5;  ///< polls
 constexpr std::size_t told_max = 10'000;
 constexpr std::size_t ends_kept = 1'000;
 constexpr std::array kept_fields{"id",         "class",      "description",
                                  "created_at", "updated_at", "location"};
 
-/// As its member would tell that it has failed.
+/// Returns the failure event that the operation's member would have sent.
 std::string as_lost(const json_object& event) {
   const auto o = event.object("metadata");
   const auto where = o.text("location");
@@ -41,7 +41,8 @@ std::string as_lost(const json_object& event) {
   return w.end_object().take();
 }
 
-/// The event that was missed. @param operation as its member shows it
+/// Returns the final event that was missed.
+/// @param operation the operation as its member shows it
 std::string as_ended(const json_object& event, const std::string& operation) {
   json_writer w;
   w.begin_object().field("type", "operation");
@@ -120,13 +121,13 @@ void operations_elsewhere::look() {
 void operations_elsewhere::tell_end(const std::string& id, const std::string& event_json) {
   {
     const std::lock_guard guard(lock_);
-    if (all_.erase(id) == 0) return;  // its own member has told it meanwhile
+    if (all_.erase(id) == 0) return;  // its member has reported the end meanwhile
   }
   if (const auto event = json_object::parse(event_json)) tell_(event->text("project"), event_json);
 }
 
-/// Members that are there are asked which operations they know, if nothing was heard of one for a
-/// while. Who gives no answer is asked again later.
+/// Asks online members which operations they know, if an operation has been silent for a while.
+/// Members that do not answer are asked again later.
 void operations_elsewhere::compare() {
   const auto online = online_();
   std::map<member_id, std::map<std::string, std::string>> events;

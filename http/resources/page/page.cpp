@@ -2,7 +2,7 @@
 #include "http/resources/resources.hpp"
 #include "http/routing/api.hpp"
 
-/// The page that each member shows, or Incus's own from the folder that INCUS_UI names.
+/// Serves the built-in web UI, or Incus's from the directory that INCUS_UI names.
 namespace muster::http {
 
 void add_page_routes(router& routes, api&) {

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t file_bytes_max = 64u << 20;
 
-/// Nothing is loaded from elsewhere, and no other page shows this one.
+/// Forbids loading from other origins, and framing by other pages.
 constexpr const char* policy =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src "
     "'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -68,7 +68,7 @@ response own_file(const request& r, std::string_view name) {
   return out;
 }
 
-/// Paths that are no file are places in that page.
+/// Serves a file of the external web UI. Paths that are not files are routes within that UI.
 response file_of(const std::string& folder, const std::vector<std::string>& parts) {
   std::filesystem::path at(folder);
   for (std::size_t i = 1; i < parts.size(); ++i) {
@@ -90,10 +90,12 @@ response file_of(const std::string& folder, const std::vector<std::string>& part
 
 response show_page(const request& r, const std::string& folder) {
   const auto& parts = r.segments;
-  // Its files are always below /ui/cluster/: `incus webui` shows the page at /ui, without a slash.
+  // The built-in UI's files are always below /ui/cluster/: `incus webui` opens /ui without a
+  // trailing slash.
   const bool is_below = parts.size() > 1 && parts[1] == "cluster";
   const std::size_t above = is_below ? 2 : 1;
-  // Incus's page has places below /ui/cluster/, too: of ours there are only its files.
+  // Incus's UI has routes below /ui/cluster/ too, so only the built-in UI's own files are served
+  // from there.
   const bool is_own =
       folder.empty() || (is_below && (parts.size() == above || find_own(parts[above])));
   if (!is_own)

@@ -11,7 +11,7 @@
 #include <algorithm>
 #include <set>
 
-/// `muster undelete`: what was deleted lies in the trash of its member for a while.
+/// `muster undelete`: deleted files stay in their member's trash for a while.
 namespace muster::http {
 
 namespace {
@@ -22,8 +22,8 @@ const char* kind_of(const deleted_one& one) {
   return table_of(one.what.was.row) == table::instance ? "instance" : "volume";
 }
 
-/// What went to the trash and has a record was not deleted: it has moved, or goes on with other
-/// files. Numbers may have been given to others.
+/// Returns the deleted objects in the trash. An object that still has a record was not deleted: it
+/// has moved, or has other files now. Ids may have been reused.
 std::vector<deleted_one> all_deleted(api& a, const state_view& s) {
   auto all = instances::find_deleted(a.server().data_dir());
   std::set<std::string> uuids;
@@ -41,7 +41,7 @@ std::vector<deleted_one> all_deleted(api& a, const state_view& s) {
   return all;
 }
 
-/// JSON objects with commas between.
+/// Returns this member's deleted objects as comma-separated JSON objects.
 std::string own_list(api& a) {
   std::string all;
   for (const auto& one : all_deleted(a, *a.server().local_view())) {
@@ -86,11 +86,12 @@ response list_deleted(api& a, const request& r) {
   return sync("[" + out.body + "]");
 }
 
-/// What may not come back can be asked for again, as long as nothing has a record.
+/// Moves a volume's files back to the trash if they got no record, so that the undelete can be
+/// retried.
 void throw_away_again(api& a, const deleted_one& one) {
   std::set<std::string> uuids{std::get<volume>(one.what.was.row).uuid};
   for (const auto& row : one.what.was.kept) uuids.insert(std::get<volume_snapshot>(row).uuid);
-  const auto now = a.server().local_view();  // whatever was made here is in it
+  const auto now = a.server().local_view();  // includes this member's own writes
   for (const auto& v : now->all<volume>())
     if (uuids.contains(v.uuid)) return;
   for (const auto& uuid : uuids)
@@ -116,13 +117,14 @@ status bring_back(api& a, const request& r, const state_view& s, const deleted_o
   return taken;
 }
 
-/// One that was left behind gets what was left of its volumes.
+/// Undeletes an object. An instance that was left behind also gets back what is left of its
+/// volumes.
 status bring_back_with_volumes(api& a, const request& r, const state_view& s, deleted_one one,
                                const std::vector<deleted_one>& all) {
   auto* i = std::get_if<instance>(&one.what.was.row);
   if (!i || !one.is_left_behind) return bring_back(a, r, s, one);
   const auto in = s.by_name<project>({}, one.what.was.in.name);
-  if (!in) return bring_back(a, r, s, one);  // which says so
+  if (!in) return bring_back(a, r, s, one);  // reports the error
   if (s.find(table::instance, {in->head.id.value}, i->name))
     return fail(errc::conflict,
                 "there is an instance \"" + i->name + "\" now: rename it, and try again");
@@ -140,7 +142,7 @@ status bring_back_with_volumes(api& a, const request& r, const state_view& s, de
              other.what.was.in.name == home && other.what.pool == v.pool &&
              name_of(other.what.was.row) == v.name;
     });
-    if (at == all.end()) continue;  // it is back already, or there was none
+    if (at == all.end()) continue;  // already restored, or never existed
     if (auto back = bring_back(a, r, s, *at); !back) return back;
   }
   return bring_back(a, r, s, one);

@@ -14,8 +14,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// Where a path of the instance lies in its backup: in the volume that is mounted nearest to it.
-/// @param left_out gets a word on volumes that are mounted below it
+/// Returns where an instance's path is in its backup: in the volume with the nearest mount point.
+/// @param left_out receives a remark on the volumes that are mounted below the path
 std::string place_in_backup(const workflows::saved_record& saved, const std::string& path,
                             std::string& left_out) {
   const auto devices = saved.devices();

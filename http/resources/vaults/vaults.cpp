@@ -11,7 +11,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/vault_secrets.hpp"
 
-/// /1.0/vaults: what `muster vault` asks.
+/// /1.0/vaults: the routes of `muster vault`.
 namespace muster::http {
 
 namespace {
@@ -25,7 +25,7 @@ response begin_told(api& a, const request& r, const std::string& description, ob
                                             id, std::move(work)));
 }
 
-/// Empty values go.
+/// Applies a request body to a vault. An empty value removes its key.
 status take_vault_fields(const json_object& body, vault& v) {
   v.description = body.text("description", v.description);
   for (const auto& [field, into] : {std::pair{"config", &v.config}, {"secrets", &v.secrets}}) {
@@ -49,7 +49,7 @@ result<std::uint64_t> time_asked(const json_object& body) {
   return ms ? result<std::uint64_t>(*ms) : fail(errc::bad_request, "Invalid date in \"at\"");
 }
 
-/// What a request about a vault that is there has at hand.
+/// The context of a request about an existing vault.
 struct asked_vault {
   api& a;
   const request& r;
@@ -165,7 +165,8 @@ response restore_of_vault(const asked_vault& q) {
       });
 }
 
-/// It listens where the others are to find it, as one that joins does.
+/// Restores this server as a member. It listens at the address for the other members, as a joining
+/// server does.
 status become_member(api& a, const workflows::vault_job& job, const vault& given,
                      const std::string& address, const workflows::recovery_request& wish) {
   if (given.config.empty() || !given.secrets.contains(vault_key))
@@ -268,7 +269,7 @@ void add_vault_routes(router& routes, api& a) {
   };
   const auto of_vault = [](response (*then)(const asked_vault&)) {
     return [then](api& on, const request& r, const json_object& body) {
-      // Without a quorum, too, people get at its key and see what lies there.
+      // Users can read the vault's key and list its backups even without a quorum.
       const auto now =
           on.server().read(r.method == "GET" ? node::freshness::usual : node::freshness::strict);
       if (!now) return error(now.error());

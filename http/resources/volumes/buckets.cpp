@@ -1,7 +1,7 @@
 #include "http/resources/resources.hpp"
 #include "http/routing/api.hpp"
 
-/// Buckets: muster has no S3 server, and says so. Pages that list them go on.
+/// Buckets: muster has no S3 server, and reports that. Web UIs that list buckets keep working.
 namespace muster::http {
 
 namespace {

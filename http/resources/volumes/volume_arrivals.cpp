@@ -12,7 +12,8 @@ namespace muster::http {
 
 namespace {
 
-/// Those that the request names. @errors errc::bad_request
+/// Returns the volume directories that the request names.
+/// @errors errc::bad_request
 result<volumes::places> places_asked(api& a, const request& r) {
   const auto uuids = units::list(r.parameter("uuids"));
   const auto is_uuid = [](const std::string& one) {
@@ -60,7 +61,7 @@ response take_volume_backup(api& a, const request& r) {
   });
 }
 
-/// Have they come, and are they still here?
+/// Reports whether the volumes' files have arrived and still exist.
 response tell_of_volumes(api& a, const request& r) {
   const auto all = places_asked(a, r);
   if (!all) return error(all.error());
@@ -68,7 +69,7 @@ response tell_of_volumes(api& a, const request& r) {
   return kept ? empty_sync() : error(409, kept.error().detail);
 }
 
-/// What a record names stays.
+/// Deletes the requested files, except those that a record refers to.
 response drop_volumes(api& a, const request& r) {
   auto gone = places_asked(a, r);
   if (!gone) return error(gone.error());

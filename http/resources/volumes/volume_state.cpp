@@ -3,7 +3,7 @@
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/expanded.hpp"
 
-/// What a volume holds, where its file system counts that.
+/// Reports a volume's disk usage, where its file system accounts for that.
 namespace muster::http {
 
 namespace {

@@ -20,7 +20,7 @@ namespace muster::http {
 
 namespace {
 
-/// What is new in a map, or has another value.
+/// Returns the entries of `after` that are new or changed.
 template <class Map>
 Map brought(const Map* before, Map after) {
   if (before)
@@ -40,7 +40,7 @@ status check_name(const std::string& name) {
   const auto bad = [](const char* why) {
     return fail(errc::bad_request, std::string("Invalid instance name: Name ") + why);
   };
-  if (name.empty()) return ok();  // one is made up
+  if (name.empty()) return ok();  // a name will be generated
   if (name.size() > 63) return bad("must be 1-63 characters long");
   for (const char c : name)
     if (!std::isalnum(static_cast<unsigned char>(c)) && c != '-')
@@ -50,7 +50,7 @@ status check_name(const std::string& name) {
   return ok();
 }
 
-/// Restricted projects see few of the server's folders.
+/// Checks the host paths of devices. Restricted projects may use only certain host directories.
 status check_paths(const state_view& s, const instance& i, const device_map& devices) {
   const auto in = s.row<project>({}, {i.head.project.value}).value_or(project{});
   for (const auto& [name, device] : devices) {
@@ -59,7 +59,7 @@ status check_paths(const state_view& s, const instance& i, const device_map& dev
       continue;
     const auto below = state::seen_below(in, source);
     const bool is_shifted =
-        units::is_true(value_in(device, "shift"));  // it could make root's files
+        units::is_true(value_in(device, "shift"));  // could create root-owned files
     if (!below || (*below != "/" && is_shifted))
       return fail(errc::forbidden, "Invalid devices: Device validation failed for \"" + name +
                                        "\": restricted projects may use only the host paths in "
@@ -68,7 +68,8 @@ status check_paths(const state_view& s, const instance& i, const device_map& dev
   return ok();
 }
 
-/// Those of others that the server has made up are in no record; `check_ties` knows the rest.
+/// Checks for conflicts with the generated MAC addresses of other instances, which are in no
+/// record. `check_ties` checks the rest.
 status check_made_up_addresses(const state_view& s, const instance& i, const device_map& devices) {
   for (const auto& [name, device] : devices) {
     const auto wanted = text_rules::lower(value_in(device, "hwaddr"));
@@ -94,7 +95,7 @@ status check_made_up_addresses(const state_view& s, const instance& i, const dev
   return ok();
 }
 
-/// With those of its profiles.
+/// Checks the instance's devices, including those of its profiles.
 status check_all_devices(const state_view& s, const instance* before, const instance& i) {
   const auto devices = expand(s, i).devices;
   const bool stays = before && before->head.project == i.head.project;
@@ -162,7 +163,7 @@ status settle_notes(const string_map& now, string_map& wanted, bool is_meant) {
   for (const auto& [key, value] : wanted) {
     const auto what = state::note_in(key);
     if (what == note::none || value_in(now, key) == value) continue;
-    if (what == note::unknown && !is_meant) continue;  // of another server, sent with all the rest
+    if (what == note::unknown && !is_meant) continue;  // another server's key, sent along
     if (what == note::unknown) return fail(errc::bad_request, "Unknown configuration key: " + key);
     if (is_meant)
       return fail(errc::bad_request, key + " is managed by the server, and cannot be set");
@@ -174,11 +175,11 @@ status settle_notes(const string_map& now, string_map& wanted, bool is_meant) {
   std::erase_if(wanted, is_kept);
   std::erase_if(wanted, [&](const auto& item) {
     const std::string_view key = item.first;
-    const bool is_shown =  // of interfaces, and found out anew each time
+    const bool is_shown =  // NIC keys, computed on each read
         key.starts_with("volatile.") && (key.ends_with(".hwaddr") || key.ends_with(".host_name"));
     return (is_shown || state::note_in(item.first) == note::unknown) && !now.contains(item.first);
   });
-  for (const auto& item : now)  // templates stay due, also for clients that leave out all notes
+  for (const auto& item : now)  // templates stay due even if a client omits all volatile keys
     if (is_kept(item) || (item.first == due_templates_key && !is_meant)) wanted.insert(item);
   return ok();
 }

@@ -25,7 +25,7 @@ inline constexpr const char* carried_volumes_key = "volatile.image.volumes";
 std::vector<std::string> image_volumes_of(const string_map& config);
 
 /// Returns the keys that the image of an application container sets: program, user, working
-/// directory, environment and health check. They lie beneath those of profiles.
+/// directory, environment and health check. Profiles override them.
 string_map image_layer_of(const string_map& config);
 /// Returns the keys of the image layer that neither a profile nor the instance overrides. The API
 /// shows them in the instance's configuration.

@@ -111,8 +111,8 @@ public:
   [[nodiscard]] bool wait_until_applied(log_index index) const;
 
 private:
-  /// Waits until the leader answers `target` with 200, or until `here` is true if this member
-  /// leads. Returns false if there is no leader.
+  /// Waits until the leader answers `target` with 200, until `here` is true if this member leads,
+  /// or until the deadline. Returns false only if there is no leader.
   bool ask_leader(const std::string& target, const std::function<bool()>& here,
                   clock::time_point deadline) const;
   [[nodiscard]] std::map<std::string, std::string> ask_until_answered(

@@ -467,7 +467,8 @@ private:
     return has_all ? check_import(with_, one) : ok();
   }
 
-  /// Returns the target parameter that puts volumes on the member that is asked.
+  /// Returns the parameter that places an instance on the member that is asked, which has the
+  /// volumes.
   [[nodiscard]] std::string own_target() const {
     const auto ours = with_.here.show("/1.0");
     if (!ours || !ours->object("environment").flag("server_clustered")) return {};

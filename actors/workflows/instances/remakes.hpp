@@ -6,7 +6,8 @@ namespace muster::workflows {
 
 /// Returns the name and the settings of the root disk device.
 std::pair<std::string, string_map> root_disk_of(const device_map& devices);
-/// Gives `i` the root disk of `like` if its profiles provide none, or one in a different pool.
+/// When `i` changes project, gives it the root disk of `like` if its profiles provide none, or one
+/// in a different pool.
 void keep_root_disk(const state_view& s, const instance& like, instance& i);
 
 /// Returns the changes to make on the current member before a move, or nothing if there are none.

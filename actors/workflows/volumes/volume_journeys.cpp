@@ -61,8 +61,8 @@ void note_moves(const context& ctx, const journey& j, const volumes::places& fro
   for (std::size_t i = 0; i < from.size(); ++i) volumes::note_move(from[i], j.new_uuids[i]);
 }
 
-/// Transfers the files, then commits one log entry. The volume's lock keeps instances from starting
-/// with it, and its snapshots from changing.
+/// Transfers the files, then commits one log entry. The caller's lock on the volume keeps instances
+/// from starting with it, and its snapshots from changing.
 status carry(const context& ctx, const caller& by, const journey& j) {
   const auto from = places_of(ctx, j.from_pool, j.old_uuids);
   const auto to = places_of(ctx, j.to_pool, j.new_uuids);

@@ -43,7 +43,7 @@ class Applications(unittest.TestCase):
         self.assertNotEqual(done.returncode, 0, arguments)
         return done.stderr
 
-    def test_images_of_many_kinds_run_as_they_say(self) -> None:
+    def test_images_of_many_kinds_run_with_their_configured_user_and_command(self) -> None:
         make = self.registry.make
         with open("/bin/busybox", "rb") as f:
             only = [[file("echo", f.read(), mode=0o755)]]
@@ -92,7 +92,7 @@ class Applications(unittest.TestCase):
         self.assertGreater(max(os.stat(f).st_nlink for f in glob.glob(f"{self.c[1].dir}/storage-pools/default/images/*/rootfs/bin/busybox")), 10)
         self.assertRegex(self.refused("launch", "ours:several:arm64", "arm"), "aarch64|architecture")
 
-    def test_keys_come_before_the_image_and_outlast_a_rebuild(self) -> None:
+    def test_keys_of_the_instance_override_the_image_and_survive_a_rebuild(self) -> None:
         for version in "12":
             self.registry.make(f"app:{version}", [], f"--config.env=V={version}", "--config.env=W=image", "--config.stopsignal=SIGUSR1",
                                *command(f"trap 'sleep 2; echo calmly; exit' USR1; echo {version} $V $W $(id -u); sleep 9999 & wait"))
@@ -110,7 +110,7 @@ class Applications(unittest.TestCase):
                     "application.replicas=2"):
             self.assertIn(key.split("=")[0], self.refused("config", "set", "app", key))
 
-    def test_they_have_addresses_and_names_without_dhcp(self) -> None:
+    def test_static_addresses_and_dns_names_work_without_dhcp(self) -> None:
         self.launch("idle", "near", "-n", "lan", "--target", "n2")
         self.launch("idle", "far", "-n", "lan", "--target", "n3")
         for name in ("far", "localhost"):
@@ -119,7 +119,7 @@ class Applications(unittest.TestCase):
         self.incus("config", "device", "add", "stated", "eth0", "nic", "nictype=p2p")
         self.assertRegex(self.c.inside("stated", "ip route; cat /etc/resolv.conf"), r"(?s)via 192.0.2.1 .*src 192.0.2.7.*nameserver 192.0.2.53")
 
-    def test_one_that_fails_is_started_again_after_growing_pauses(self) -> None:
+    def test_process_failure_restarts_the_container_with_backoff(self) -> None:
         self.launch("idle", "fails", "-c", "oci.entrypoint=sh -c 'echo try; exit 3'")
         self.launch("idle", "done", "-c", "oci.entrypoint=echo once")
         self.launch("idle", "gone", "-c", "oci.entrypoint=false", "--ephemeral")
@@ -129,7 +129,7 @@ class Applications(unittest.TestCase):
         self.incus("stop", "fails")
         self.assertNotIn("volatile.last_state.power", self.c.shown("fails")["config"])
 
-    def test_one_that_is_unhealthy_by_the_check_of_its_image_is_started_again(self) -> None:
+    def test_process_that_fails_the_health_check_of_its_image_is_restarted(self) -> None:
         self.registry.make("checked", [], *command("touch /tmp/well; echo up" + STAYS), push=DOCKER)
         self.registry.change_config("checked", Healthcheck={"Test": ["CMD-SHELL", "test -e /tmp/well"], "Interval": 10**9, "Retries": 2})
         self.launch("checked", "checked")
@@ -138,7 +138,7 @@ class Applications(unittest.TestCase):
         self.wait_log("checked", "up\nup\n")
         wait_for(lambda: "unhealthy" not in self.c.warnings() and self.c.shown("checked")["config"]["volatile.health"] == "healthy")
 
-    def test_a_private_registry_wants_its_password_and_nobody_sees_that(self) -> None:
+    def test_a_private_registry_requires_a_password_that_is_never_shown_or_logged(self) -> None:
         self.registry.make("private", [], *command("echo private" + STAYS))
         self.incus("remote", "add", "locked", self.registry.private_url, "--protocol=oci")
         self.assertIn("USER:PASSWORD", self.refused("launch", "locked:private", "p"))
@@ -148,7 +148,7 @@ class Applications(unittest.TestCase):
         self.assertNotIn("o%20p", self.incus("query", "/1.0/images?recursion=1") + "".join(m.log_text() for m in self.c.members))
         self.assertIn("unknown", self.refused("launch", "ours:nowhere", "q"))
 
-    def test_clients_with_bounds_reach_only_some_registries(self) -> None:
+    def test_clients_of_restricted_projects_pull_only_from_allowed_registries(self) -> None:
         key, certificate = f"{self.c.folder}/tenant.key", f"{self.c.folder}/tenant.crt"
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=t",
                         "-keyout", key, "-out", certificate], check=True, capture_output=True)
@@ -163,7 +163,7 @@ class Applications(unittest.TestCase):
         self.registry.make("tenants", [[file("t")]], *command("id" + STAYS), over="", push=())
         tenant.done("POST", "/1.0/instances?project=tenant", {**wish, "start": False, "source": {**wish["source"], "alias": "tenants"}})
 
-    def test_hostile_images_touch_nothing_of_the_server(self) -> None:
+    def test_hostile_images_cannot_modify_host_files(self) -> None:
         bait = os.path.join(self.c.folder, "bait")
         os.mkdir(bait)
         with open(f"{bait}/secret", "w") as f:
@@ -224,7 +224,7 @@ class Applications(unittest.TestCase):
         with open(f"{self.registry.place}/log") as log:
             self.assertNotIn("/elsewhere", log.read())
 
-    def test_a_layer_that_grows_beyond_bounds_is_refused(self) -> None:
+    def test_a_layer_that_exceeds_the_unpacked_size_limit_is_refused(self) -> None:
         with open(f"{self.c.folder}/holes", "wb") as f:
             f.truncate(100 << 30)
         sh("tar", "--sparse", "--format=posix", "-C", self.c.folder, "-cf", f"{self.c.folder}/bomb.tar", "holes")
@@ -232,7 +232,7 @@ class Applications(unittest.TestCase):
         self.assertIn("cannot be unpacked", self.refused("launch", "ours:bomb", "bomb"))
         self.assertEqual(glob.glob(f"{self.c.folder}/n?/stages"), [])
 
-    def test_an_image_steers_no_hook(self) -> None:
+    def test_an_image_cannot_pass_bash_env_to_an_lxc_hook(self) -> None:
         self.registry.make("steers", [], f"--config.env=BASH_ENV=$(touch {self.c.folder}/steered)", *command("echo runs" + STAYS))
         self.incus("init", "ours:steers", "steers", "-c", "raw.lxc=lxc.hook.mount=/bin/true", given="")
         self.addCleanup(self.incus.run, "delete", "-f", "steers")
@@ -240,7 +240,7 @@ class Applications(unittest.TestCase):
         self.incus("config", "unset", "steers", "environment.BASH_ENV")
         self.incus("start", "steers")
 
-    def test_each_tag_follows_its_own_and_a_new_check_is_a_new_version(self) -> None:
+    def test_each_tag_is_refreshed_separately_and_a_new_health_check_is_a_new_version(self) -> None:
         self.registry.make("tagged:moves", [], *command("true"), push=DOCKER)
         self.registry.make("tagged:stays", [], over="tagged-moves", push=DOCKER)
         self.registry.make("tagged", [], over="tagged-moves", push=DOCKER)
@@ -250,14 +250,14 @@ class Applications(unittest.TestCase):
         self.incus("image", "refresh", "latest")
         self.assertEqual(["oci.healthcheck" in self.incus("image", "show", tag) for tag in ("latest", "stays")], [True, False])
 
-    def test_a_disk_in_memory(self) -> None:
+    def test_a_disk_of_type_tmpfs_is_limited_and_empty_after_a_restart(self) -> None:
         self.launch("idle", "memory")
         self.incus("config", "device", "add", "memory", "t", "disk", "source=tmpfs:", "path=/t", "size=1MiB", "initial.uid=33")
         for _ in range(2):
             self.assertEqual(self.c.inside("memory", "ls /t; head -c 2000000 /dev/zero >/t/f; stat -c '%a %u' /t; wc -c </t/f"), "1777 33\n1048576")
             self.incus("restart", "-f", "memory")
 
-    def test_a_layer_that_is_not_what_its_digest_says_is_refused(self) -> None:
+    def test_a_layer_with_a_wrong_digest_is_refused(self) -> None:
         self.registry.make("forged", [[file("f", "as it was made")]])
         digest = json.load(self.registry.ask("GET", "forged/manifests/latest"))["layers"][-1]["digest"][7:]
         with open(f"{self.registry.place}/store/docker/registry/v2/blobs/sha256/{digest[:2]}/{digest}/data", "r+b") as f:
@@ -268,7 +268,7 @@ class Applications(unittest.TestCase):
 
 
 class OnABridge(unittest.TestCase):
-    def test_they_reach_each_other_and_one_says_hello(self) -> None:
+    def test_containers_on_a_bridge_reach_each_other_and_console_shows_output(self) -> None:
         registry = Registry(tempfile.mktemp(prefix="registry."))
         self.addCleanup(registry.close)
         os.environ["SSL_CERT_FILE"] = registry.certificate
@@ -294,7 +294,7 @@ class OnABridge(unittest.TestCase):
 
 
 class Replicas(unittest.TestCase):
-    def test_a_new_version_goes_out_and_a_server_dies(self) -> None:
+    def test_application_keeps_its_replicas_through_a_rollout_and_a_member_failure(self) -> None:
         with Served() as c:
             c.incus("profile", "device", "add", "default", "late", "disk", f"source={c.folder}/late", "path=/late")
             with ThreadPoolExecutor() as beside:

@@ -49,7 +49,7 @@ class Console(unittest.TestCase):
         wait_for(lambda: made.shows("To detach"), 60)
         return made
 
-    def test_it_follows_the_terminal_and_outlives_the_server(self) -> None:
+    def test_console_follows_terminal_resizes_and_its_shell_survives_a_daemon_restart(self) -> None:
         with Cluster(3) as cluster:
             cluster.wait_voters(3)
             upload_image(cluster[0].unix(60), cluster.folder)

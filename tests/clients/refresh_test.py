@@ -16,7 +16,7 @@ def bytes_sent() -> int:
 
 
 class Refresh(unittest.TestCase):
-    def test_only_what_differs_is_sent(self) -> None:
+    def test_copy_with_refresh_sends_only_the_differences(self) -> None:
         assert os.geteuid() == 0, "bytes are counted in a network of its own"
         in_libc("unshare", CLONE_NEWNET)
         sh("ip", "link", "set", "lo", "up")

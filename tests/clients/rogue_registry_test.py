@@ -89,7 +89,7 @@ class Rogue(unittest.TestCase):
             return str(why)
         return ""
 
-    def test_what_stalls_is_given_up_and_holds_up_nobody(self) -> None:
+    def test_stalled_pull_times_out_and_does_not_block_other_pulls(self) -> None:
         over = threading.Event()
         silent = self.serve({"/latest": lambda _: over.wait()})
         halted = self.offering(self.manifest, lambda a: (a.say(b"\x1f", **{"Content-Length": "99999"}), over.wait()))
@@ -104,7 +104,7 @@ class Rogue(unittest.TestCase):
         wait_for(lambda: subprocess.run(["pgrep", "-f", f"skopeo .*{self.c.folder}"], capture_output=True).returncode == 1)
         self.assertEqual(self.pull(self.registry.url, "base", "stalls2"), "")
 
-    def test_answers_without_end_are_refused(self) -> None:
+    def test_endless_responses_and_redirects_are_refused(self) -> None:
         for n, (why, server) in enumerate((
                 ("redirects", self.serve({"/latest": lambda a: a.say(b"", 307, Location=a.path)})),
                 ("maximum allowed size", self.serve({"/latest": Asked.say_without_end})),
@@ -112,24 +112,24 @@ class Rogue(unittest.TestCase):
             with self.subTest(why):
                 self.assertIn(why, self.pull(server.url, "base", f"endless{n}"))
 
-    def test_a_layer_that_is_fetched_elsewhere_is_checked_as_well(self) -> None:
+    def test_a_redirected_layer_is_verified_against_its_digest(self) -> None:
         elsewhere = self.serve({"/layer": lambda a: a.say(b"x" * self.manifest["layers"][0]["size"])})
         sends = self.offering(self.manifest, lambda a: a.say(b"", 307, Location=f"{elsewhere.url}/layer"))
         self.assertIn("igest", self.pull(sends.url, "base", "sent"))
         self.assertEqual(set(elsewhere.seen), {("/layer", None)})
 
-    def test_who_knows_the_digest_of_a_neighbours_layer_has_not_got_it(self) -> None:
+    def test_stored_layer_is_not_reused_for_a_registry_that_only_names_its_digest(self) -> None:
         self.assertEqual(self.pull(self.registry.url, "base", "owner"), "")
         names = self.offering(self.manifest, lambda a: a.say(b"{}", 404))
         self.assertIn("404", self.pull(names.url, "base", "neighbour"))
 
-    def test_a_digest_is_no_path(self) -> None:
+    def test_a_digest_with_path_traversal_is_refused(self) -> None:
         digest = f"sha256:../../../../../../..{self.c.folder}/planted"
         forged = self.offering(self.manifest | {"layers": [self.manifest["layers"][0] | {"digest": digest}]}, lambda a: a.say(b"x"))
         self.assertIn("igest", self.pull(forged.url, "base", "paths"))
         self.assertFalse(os.path.exists(f"{self.c.folder}/planted"))
 
-    def test_no_user_of_the_server_reaches_its_programs(self) -> None:
+    def test_host_users_cannot_access_unpacked_image_files(self) -> None:
         self.registry.make("setuid", [[file("raises", "#!/bin/sh\n", mode=0o4777)]])
         self.incus("remote", "add", "ours", self.registry.url, "--protocol=oci")
         self.incus("launch", "ours:setuid", "setuid", given="")
@@ -138,7 +138,7 @@ class Rogue(unittest.TestCase):
         self.assertGreater(len(found), 3)
         self.assertEqual([path for path in found if subprocess.run(["test", "-e", path], user=65534, group=65534, extra_groups=[]).returncode == 0], [])
 
-    def test_an_upload_says_what_runs_inside_and_nothing_else(self) -> None:
+    def test_an_uploaded_image_cannot_set_mounts_hooks_or_namespaces(self) -> None:
         bait = f"{self.c.folder}/bait"
         os.mkdir(bait)
         process = {"args": ["sh", "-c", "echo $(ls -A /bait) $(head -1 /proc/self/uid_map) end; exec sleep 9999"], "cwd": "/", "env": ["PATH=/bin"]}

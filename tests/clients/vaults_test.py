@@ -37,7 +37,7 @@ class Vaults(unittest.TestCase):
         self.addCleanup(self.c.vault, "delete", name)
         return place
 
-    def test_an_instance_comes_back_as_it_was(self) -> None:
+    def test_an_instance_is_restored_with_its_files_and_metadata(self) -> None:
         c = self.c
         files = c.fill("web", "n2", "-c", "user.note=a secret of ours")
         place = self.create("nas", "--keep", "5", "web")
@@ -75,7 +75,7 @@ class Vaults(unittest.TestCase):
         self.assertEqual((about.st_uid, about.st_gid, about.st_nlink, os.stat(f"{alone}/rootfs/bin/busybox").st_uid), (7, 8, 2, 0))
         self.assertFalse(os.path.lexists(f"{alone}/rootfs/bin/vi"))
 
-    def test_it_comes_back_from_a_vault_that_takes_no_lock(self) -> None:
+    def test_restore_works_from_a_read_only_or_locked_repository(self) -> None:
         c = self.c
         files = c.fill("locked", "n1")
         place = self.create("shut", "locked")
@@ -94,7 +94,7 @@ class Vaults(unittest.TestCase):
                 lost.wait()
         self.assertEqual((c.files("read-only"), c.files("despite")), (files, files))
 
-    def test_nothing_is_lost_when_the_target_fails_and_somebody_is_told(self) -> None:
+    def test_target_failure_raises_a_warning_and_keeps_earlier_backups(self) -> None:
         c, disk = self.c, os.path.join(self.c.folder, "disk")
         os.mkdir(disk)
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=24M", "nas", disk], check=True)
@@ -148,7 +148,7 @@ class Vaults(unittest.TestCase):
         self.assertEqual([b["id"] == first[0]["id"] for b in c.backups("small", "default/kept")], [False])
         self.assertNotIn("Backup to a vault", c.warnings())
 
-    def test_it_runs_and_checks_by_itself_and_finds_damage(self) -> None:
+    def test_scheduled_backup_and_check_run_and_damage_is_detected(self) -> None:
         c = self.c
         c.fill("daily", "n2")
         place = self.create("auto", "--every", "1d", "daily")
@@ -169,7 +169,7 @@ class Vaults(unittest.TestCase):
         c.vault("restore", "auto", "daily", "--as", "half", fails=True)
         self.assertNotIn("half", self.incus("list") + self.incus("storage", "volume", "list", "default"))
 
-    def test_what_is_not_understood_is_refused_by_name(self) -> None:
+    def test_unsupported_option_values_are_refused_with_a_reason(self) -> None:
         for words, why in ((("--to", "nas"), "is not a valid vault location"), (("--to", "sftp:-oProxyCommand=x:/y"), "is not a valid vault location"),
                            (("--to", "/x", "--keep", "7x"), "keep: "), (("--to", "/x", "--every", "daily"), "every: "),
                            (("--to", "/x", "--keep", ","), "keep: "), (("--to", "/x", "--every", "30m"), "minutes or months"),
@@ -183,7 +183,7 @@ class Sftp(unittest.TestCase):
     """Several members save at once. restic 0.14 retries for about a minute if the lock of another member vanishes
     before it is read, so this cluster keeps the default timeout."""
 
-    def test_a_project_comes_back_by_sftp(self) -> None:
+    def test_project_is_restored_from_an_sftp_repository(self) -> None:
         c = self.enterContext(Vaulted())
         place, login = self.enterContext(sftp_server(c.folder))
         shop = ("--project", "shop")
@@ -206,7 +206,7 @@ class Sftp(unittest.TestCase):
 
 
 class Losses(unittest.TestCase):
-    def test_a_holder_saves_for_a_lost_owner_and_a_lost_cluster_comes_back(self) -> None:
+    def test_replica_member_backs_up_for_a_lost_owner_and_a_lost_cluster_is_restored(self) -> None:
         with Vaulted() as c:
             for target in [*(["--target", m.name, "size=400MiB"] for m in c.members), []]:
                 c.incus("storage", "create", "fast", "btrfs", *target)

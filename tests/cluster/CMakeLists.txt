@@ -16,9 +16,9 @@ set(core_of_healing Healing.test_the_leader_that_is_lost)
 set(core_of_kept Kept.test_a_restore_brings_back_all_that_files_have Kept.test_a_backup_holds_the_instance_and_its_snapshots)
 set(core_of_placement Reasons)
 set(core_of_removal Removal.test_the_stock_client Removal.test_a_dead_member_needs_force_and_is_told_when_it_is_back)
-set(core_of_replicas Replicas.test_a_server_dies_and_its_container_goes_on_with_its_files)
+set(core_of_replicas Replicas.test_a_server_failure_restarts_its_container_from_the_replica)
 set(core_of_snapshot Snapshot.test_a_follower_catches_up_by_snapshot)
-set(core_of_undelete Undelete.test_instances_and_volumes)
+set(core_of_undelete Undelete.test_instances_and_volumes_are_undeleted_with_snapshots_and_backups)
 set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_a_backup_becomes_a_volume_again)
 
 # lxcfs 6 serves nothing unless it may read /proc/1/personality, which sandboxes forbid for their own init.

@@ -107,7 +107,7 @@ class Acknowledged(unittest.TestCase):
         now = self.api.get(url).metadata
         self.assertEqual((now["description"], "database-leader" in now["roles"]), ("edited", False))
 
-    def test_body_that_is_too_large_is_told_the_limit(self):
+    def test_body_that_is_too_large_is_refused_with_the_size_limit(self):
         answer = self.api.ask("POST", "/1.0/profiles", headers={"Content-Length": str(1 << 30)})
         self.assertEqual(answer.status, 413)
         self.assertRegex(answer.json["error"], r"the limit is \d+ bytes")

@@ -14,7 +14,7 @@ TINY = {"type": "image", "alias": "tiny"}
 
 
 class CrashAlone(unittest.TestCase):
-    def test_nothing_that_was_taken_away_comes_back(self) -> None:
+    def test_restart_after_a_crash_does_not_restore_revoked_access_or_removed_devices(self) -> None:
         c = self.enterContext(Cluster(3))
         c.wait_voters(3)
         alone, admin = c[1], c[0].unix(60)

@@ -137,7 +137,7 @@ class Doctor(HostsTest):
         self.assertIn("systemctl start muster", self.expect(doctor(self.n1), f"member.{host.name}.port", "error")["fix"])
         self.expect(doctor(host), "musterd", "warning")
 
-    def test_a_malformed_token_or_address_ends_with_3(self):
+    def test_a_malformed_token_or_address_exits_with_status_3(self):
         for arguments in (["nonsense"], ["--address", "eth0:port"]):
             done = subprocess.run([*self.fresh.prefix, *self.fresh.muster_command("doctor", *arguments)], capture_output=True, timeout=60, check=False)
             self.assertEqual((done.returncode, done.stdout), (3, b""))

@@ -84,7 +84,7 @@ class Doors(unittest.TestCase):
                 "members": self.cluster[0].name, "groups": "default", "certificates": prints[0],
                 "id": client.get("/1.0/operations?recursion=1").metadata.get("success", [{"id": "none"}])[0]["id"]}
 
-    def test_no_answer_tells_names_of_others(self) -> None:
+    def test_no_response_leaks_names_from_other_projects(self) -> None:
         self.hide()
         keys = self.unix.get("/1.0/metadata/configuration").metadata["configs"]["project"]
         features = sorted({k for group in keys.values() for one in group["keys"] for k in one if k.startswith("features.")})
@@ -174,7 +174,7 @@ class Doors(unittest.TestCase):
         self.asked(client, "DELETE", "/1.0/profiles/door?project=bound", None)
         return found
 
-    def test_what_was_read_can_be_written_back(self) -> None:
+    def test_writing_back_a_fetched_instance_keeps_its_volatile_keys(self) -> None:
         """Clients send the server's notes along; some of their texts are of another instance or time."""
         path = "/1.0/instances/kept"
         self.unix.done("POST", "/1.0/instances", {"name": "kept", "source": {"type": "image", "alias": "tiny"},
@@ -191,7 +191,7 @@ class Doors(unittest.TestCase):
                              {k: v for k, v in before["config"].items() if k.startswith("volatile.")}, (method, config))
         self.assertEqual(self.unix.ask("PATCH", path, {"config": {"volatile.image.template.a.tpl": "mine"}}).status, 400)
 
-    def test_what_a_put_refuses_comes_in_by_no_other_door(self) -> None:
+    def test_settings_refused_by_put_are_refused_by_all_other_routes(self) -> None:
         client = self.tenant("bound", {"restricted": "true", "restricted.snapshots": "allow", "restricted.devices.disk": "allow",
                                        "restricted.devices.disk.paths": "/srv"})
         client.done("PUT", "/1.0/profiles/default?project=bound", {"devices": ROOT_DISK})

@@ -88,7 +88,7 @@ class Effects(unittest.TestCase):
 
     # --- disks
 
-    def test_a_folder_with_a_mount_below_it(self):
+    def test_a_disk_shows_submounts_only_if_it_is_recursive(self):
         folder = os.path.join(self.cluster.folder, "above")
         os.makedirs(folder + "/sub")
         os.makedirs(folder + "/later")
@@ -111,7 +111,7 @@ class Effects(unittest.TestCase):
         self.power("d1", "restart")
         self.assertEqual(self.sh("d1", "ls /mnt/sub /mnt/later | grep -c hidden"), "2")
 
-    def test_a_device_that_was_taken_away_cannot_be_opened(self):
+    def test_a_device_node_cannot_be_opened_after_its_device_is_removed(self):
         """A privileged container keeps what all have, and what it has by another device."""
         char = lambda minor, path: {"type": "unix-char", "major": "1", "minor": minor, "path": path}
         self.launch("u1", config={"security.privileged": "true"})
@@ -125,7 +125,7 @@ class Effects(unittest.TestCase):
         self.put_devices("u1", {})
         self.assertEqual((may("k"), may("z")), ("no", "yes"))
 
-    def test_rates_of_a_disk(self):
+    def test_read_and_write_limits_of_a_disk_are_applied_to_the_cgroup(self):
         image, folder = (os.path.join(self.cluster.folder, name) for name in ("fs", "mounted"))
         os.mkdir(folder)
         subprocess.run(["truncate", "-s", "8M", image], check=True)
@@ -154,7 +154,7 @@ class Effects(unittest.TestCase):
 
     # --- what liblxc is told
 
-    def test_sysctls_of_its_own(self):
+    def test_sysctl_keys_are_applied_and_reset_at_restart(self):
         wanted = {"kernel.shmmax": "99999999", "kernel.msgmax": "16384", "fs.mqueue.msg_max": "20", "net.ipv4.ip_forward": "1",
                   "kernel.domainname": "example.org"}
         show = "cat " + " ".join("/proc/sys/" + key.replace(".", "/") for key in wanted)
@@ -168,7 +168,7 @@ class Effects(unittest.TestCase):
             self.power(name, "restart")
             self.assertEqual(self.sh(name, show), before, name)
 
-    def test_what_is_the_servers_can_only_be_read(self):
+    def test_the_writable_files_in_proc_are_all_namespaced(self):
         """Files of /proc that its root can open to write to them are its own namespaces'."""
         self.launch("s3")
         opened = self.sh("s3", "find /proc/sys /proc/sysrq-trigger /proc/irq /proc/fs -type f 2>/dev/null | "
@@ -177,7 +177,7 @@ class Effects(unittest.TestCase):
         self.assertIn("/proc/sys/kernel/shmmax", opened)
         self.assertEqual([f for f in opened if not f.startswith(tuple("/proc/sys/" + name for name in own))], [])
 
-    def test_lines_for_liblxc_behind_a_prefix(self):
+    def test_lxc_keys_with_a_known_prefix_are_applied_from_raw_lxc(self):
         lines = ["lxc.cgroup2.devices.allow = c 10:200 rwm", "lxc.cgroup.devices.allow = c 10:200 rwm", "lxc.proc.oom_score_adj = 7",
                  "lxc.sysctl.net.ipv4.ip_forward = 1"]
         self.launch("r1", config={"raw.lxc": "\n".join(lines)})
@@ -185,7 +185,7 @@ class Effects(unittest.TestCase):
         for bad in ("lxc.cgroupx.a = 1", "lxc.signal.halt = nonsense"):
             self.assertEqual(self.set("r1", raw_lxc=bad).status, 400, bad)
 
-    def test_its_files_are_laid_over_the_image_in_one_way_on_each_kernel(self):
+    def test_image_overlay_uses_fixed_mount_options_and_allows_directory_renames(self):
         self.launch("o1")
         with open(f"/proc/{self.init('o1')}/mountinfo") as f:
             options = next(line for line in f if line.split()[4] == "/")
@@ -197,7 +197,7 @@ class Effects(unittest.TestCase):
 
     # --- limits
 
-    def test_processors(self):
+    def test_processor_limits_set_the_cpuset_and_the_quota(self):
         everybody = cpus()
         self.launch("p1", config={"limits.cpu": "0-63"})  # more than there are: those that are there
         self.assertEqual(self.sh("p1", "nproc"), str(len(everybody)))
@@ -223,14 +223,14 @@ class Effects(unittest.TestCase):
     def drop_when_done(self, name):
         self.power(name, "stop")
 
-    def test_memory_that_is_too_little_to_start_with(self):
+    def test_memory_that_is_too_small_for_a_start_is_refused_as_a_limit(self):
         self.launch("m1")
         refused = self.set("m1", limits_memory="512")
         self.assertIn("512MiB", refused.json["error"])
         self.assertEqual(self.set("m1", limits_memory="1MiB").status, 200)
         self.power("m1", "restart")
 
-    def test_memory_processes_and_time(self):
+    def test_memory_process_and_cpu_limits_are_applied_to_the_cgroup(self):
         self.launch("l1", config={"limits.memory": "64MiB", "limits.processes": "50", "limits.cpu.allowance": "50%", "limits.cpu.priority": "5"})
         hard, soft = ("memory.max", "memory.limit_in_bytes"), ("memory.high", "memory.soft_limit_in_bytes")
         share = ("cpu.weight", "cpu.shares")
@@ -251,7 +251,7 @@ class Effects(unittest.TestCase):
         self.assertTrue(bounds()[0] > 1 << 40 or bounds()[0] == -1, bounds())
         self.assertEqual(self.group("l1", "pids.max"), "max")
 
-    def test_swap(self):
+    def test_swap_keys_are_applied_to_the_cgroup(self):
         self.launch("w1", config={"limits.memory": "64MiB"})
         if self.group("w1", "memory.swappiness") is None:
             self.check_swap_of_v2()
@@ -285,7 +285,7 @@ class Effects(unittest.TestCase):
         shown = output("ip", "-j", "link", "show", "dev", name)
         return json.loads(shown)[0] if shown else None
 
-    def test_an_interface_is_as_large_as_its_parent(self):
+    def test_bridged_nic_inherits_the_mtu_of_its_parent(self):
         parent = "mt" + os.urandom(4).hex()
         subprocess.run(["ip", "link", "add", parent, "type", "bridge"], check=True)
         subprocess.run(["ip", "link", "set", parent, "mtu", "1400"], check=True)
@@ -298,7 +298,7 @@ class Effects(unittest.TestCase):
         self.put_devices("n1", {"a": nic, "b": nic, "c": nic})
         self.assertEqual(sizes(), [1400] * 3)
 
-    def test_an_interface_of_the_server_is_given_back_as_it_was(self):
+    def test_host_interface_gets_its_mac_and_mtu_back_after_passthrough(self):
         a, b = ("mu" + os.urandom(4).hex() for _ in range(2))
         subprocess.run(["ip", "link", "add", a, "mtu", "1450", "type", "veth", "peer", "name", b], check=True)
         self.addCleanup(subprocess.run, ["ip", "link", "del", b], capture_output=True)
@@ -318,7 +318,7 @@ class Effects(unittest.TestCase):
 
     # --- socket files of proxies
 
-    def test_the_file_of_a_proxy_goes_with_it(self):
+    def test_the_socket_file_of_a_proxy_is_removed_with_the_device(self):
         self.launch("x1")
         path = os.path.join(self.cluster.folder, "s")
         proxy = {"type": "proxy", "listen": f"unix:{path}", "connect": "tcp:127.0.0.1:80"}
@@ -342,7 +342,7 @@ class Effects(unittest.TestCase):
             self.put_devices("x1", {})
             self.assertTrue(os.path.exists(path))
 
-    def test_who_a_proxy_is_and_what_it_tells(self):
+    def test_uid_and_proxy_protocol_of_a_proxy_device_are_applied(self):
         self.launch("x2")
         inside = f"/proc/{self.init('x2')}/root/s"
         root = os.stat(f"/proc/{self.init('x2')}").st_uid
@@ -364,7 +364,7 @@ class Effects(unittest.TestCase):
 
     # --- boot and snapshots
 
-    def test_a_snapshot_at_each_start(self):
+    def test_a_startup_schedule_takes_a_snapshot_at_each_start(self):
         names = lambda: [s["name"] for s in self.unix.get("/1.0/instances/b1/snapshots?recursion=1").metadata]
         self.launch("b1", config={"snapshots.schedule": "@startup, 10 5,6 1 1 *", "boot.autostart": "last-state"})
         self.assertEqual(names(), ["snap0"])
@@ -374,14 +374,14 @@ class Effects(unittest.TestCase):
         self.power("b1", "restart")
         self.assertEqual(names(), ["snap0", "snap1"])
 
-    def test_who_is_protected_stays(self):
+    def test_with_delete_protection_an_instance_cannot_be_deleted(self):
         self.launch("k1", config={"security.protection.delete": "true"})
         self.power("k1", "stop")
         gone = lambda: self.unix.ask("DELETE", "/1.0/instances/k1").status
         self.assertEqual(gone(), 400)
         self.assertEqual(self.set("k1", security_protection_delete="").status, 200)
 
-    def test_how_it_ends_with_the_server(self):
+    def test_host_shutdown_action_selects_a_clean_or_forced_stop(self):
         self.launch("g1")
         run_in(self.unix, "g1", "sh", "-c", "echo '::shutdown:/bin/touch /root/was-told' >> /etc/inittab")
         self.power("g1", "restart")
@@ -397,7 +397,7 @@ class Effects(unittest.TestCase):
 
     # --- projects
 
-    def test_what_a_restricted_project_may_have(self):
+    def test_the_tenant_of_a_restricted_project_gets_only_allowed_devices_and_instances(self):
         root = {"root": {"type": "disk", "path": "/", "pool": "default"}}
         self.unix.done("POST", "/1.0/projects", {"name": "r", "config": {"restricted": "true", "features.images": "false"}})
         asked = lambda name: ("POST", "/1.0/instances?project=r", {"name": name, "devices": root, "source": {"type": "image", "alias": "tiny"}})
@@ -428,7 +428,7 @@ class Effects(unittest.TestCase):
             else:
                 self.unix.done(*asked("more"))
 
-    def test_a_limit_of_a_pool_that_is_not_there(self):
+    def test_a_project_limit_for_an_unknown_pool_is_refused(self):
         project = lambda name, pool: self.unix.ask("POST", "/1.0/projects", {"name": name, "config": {f"limits.disk.pool.{pool}": "1GiB"}})
         self.assertIn("no such storage pool", project("q1", "defualt").json["error"])
         self.assertEqual(project("q2", "default").status, 201)

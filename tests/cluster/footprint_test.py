@@ -112,20 +112,20 @@ class Footprints(unittest.TestCase):
                 self.unix.done("PUT", f"/1.0/instances/{name}", {**whole, "devices": now})
             self.assertEqual((self.footprint(name), os.listdir(folder)), (before, []), more)
 
-    def test_a_container(self):
+    def test_container_keys_leave_no_trace_after_being_unset(self):
         self.check_container("false")
 
-    def test_a_privileged_container(self):
+    def test_container_keys_leave_no_trace_in_a_privileged_container(self):
         self.check_container("true")
 
-    def test_each_key_that_acts_at_once_is_tried(self):
+    def test_every_live_updatable_key_is_covered(self):
         live = {key for key in self.live_keys("instance", "instance") if not key.startswith(FOR_LATER)}
         self.assertEqual(live, set(INSTANCE))
         for kind, tried in (("disk", DISK), ("nic", NIC)):
             self.assertEqual(self.live_keys("devices", kind), {*tried, *NOT_HERE[kind]})
         self.assertEqual(self.live_keys("network-bridge", "common") - OF_BRIDGES_ELSEWHERE, set(BRIDGE))
 
-    def test_a_bridge(self):
+    def test_bridge_keys_leave_no_trace_after_being_unset(self):
         name, port = "mt" + secrets.token_hex(4), "mu" + secrets.token_hex(4)
         subprocess.run(["ip", "link", "add", port, "type", "veth", "peer", "name", port + "p"], check=True)
         self.addCleanup(subprocess.run, ["ip", "link", "del", port], capture_output=True)

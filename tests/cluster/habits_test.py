@@ -79,7 +79,7 @@ class Habits(WithImage):
     def pid(self, at: str) -> int:
         return self.unix.get(at + "/state").metadata["pid"]
 
-    def test_a_part_of_a_volume_is_shown_and_nothing_beside_it(self) -> None:
+    def test_a_disk_with_a_volume_subpath_cannot_escape_the_volume(self) -> None:
         volume = "/1.0/storage-pools/default/volumes/custom"
         self.unix.done("POST", volume + "?target=n1", {"name": "v"})
         self.launch("whole", "n1", devices={"d": {"type": "disk", "pool": "default", "source": "v", "path": "srv"}})
@@ -96,7 +96,7 @@ class Habits(WithImage):
                 self.unix.done("PUT", "/1.0/instances/part/state", {"action": "stop", "force": True})
             self.unix.done("DELETE", "/1.0/instances/part")
 
-    def test_disks_begin_as_their_initial_keys_say(self) -> None:
+    def test_disks_are_created_according_to_their_initial_keys(self) -> None:
         volumes = "/1.0/storage-pools/default/volumes"
         self.unix.done("POST", volumes + "/custom?target=n2", {"name": "parts"})
         disk = {"type": "disk", "pool": "default"}
@@ -112,7 +112,7 @@ class Habits(WithImage):
         self.unix.done("PATCH", at, {"devices": {"e": {**disk, "source": "parts/a", "path": "/e", "initial.uid": "1"}}})
         self.assertEqual((os.listdir(outside), run_in(self.unix, "i1", "stat", "-c", "%u", "/e")[1]), ([], "33\n"))
 
-    def test_single_files_of_a_volume_and_their_events(self) -> None:
+    def test_single_file_operations_on_a_volume_emit_lifecycle_events(self) -> None:
         volume = "/1.0/storage-pools/default/volumes/custom/single"
         file, data = volume + "/files?path=/f", os.urandom(3 << 20)
         self.unix.done("POST", os.path.dirname(volume) + "?target=n2", {"name": "single"})
@@ -131,7 +131,7 @@ class Habits(WithImage):
             told = json.loads(events.read()[1])["metadata"]
             unheard.discard((told["action"], told["source"]))
 
-    def test_files_of_a_volume_are_for_who_sees_its_project(self) -> None:
+    def test_files_of_a_volume_require_access_to_its_project(self) -> None:
         volumes = "/1.0/storage-pools/default/volumes/custom"
         self.unix.done("POST", volumes + "?target=n1", {"name": "ours"})
         self.unix.done("POST", "/1.0/projects", {"name": "guest", "config": {"features.storage.volumes": "false"}})
@@ -146,7 +146,7 @@ class Habits(WithImage):
         return opened, {name: WebSocket.unix(self.cluster[0].socket, f"/1.0/operations/{opened['id']}/websocket?secret={secret}")
                         for name, secret in opened["metadata"]["fds"].items()}
 
-    def test_a_console_shows_what_was_said_and_what_is(self) -> None:
+    def test_a_console_shows_its_log_and_live_output_and_can_be_taken_over(self) -> None:
         at = self.launch("c1")
         run_in(self.unix, "c1", "sh", "-c", "echo before > /dev/console")
         wait_for(lambda: b"before" in self.unix.get(at + "/console").body)
@@ -175,7 +175,7 @@ class Habits(WithImage):
                                f"/proc/{pid}/root/dev/incus", path, str(outside)], capture_output=True, text=True, check=True)
         return done.stdout
 
-    def test_an_instance_is_told_about_itself_alone(self) -> None:
+    def test_cloud_metadata_and_config_in_the_guest_api_are_those_of_the_caller(self) -> None:
         one = self.launch("g1", config={"user.role": "web", "limits.memory": "100MiB"})
         other = self.launch("g2", config={"user.role": "db"})
         self.assertEqual(self.ask_as_guest(one, "/1.0/config/user.role"), "web")
@@ -186,13 +186,13 @@ class Habits(WithImage):
         self.unix.done("PATCH", one, {"config": {"security.guestapi": "false"}})
         self.assertIn("not authorized", self.ask_as_guest(one, "/1.0/config/user.role"))
 
-    def test_only_its_root_is_told(self) -> None:
+    def test_privilege_check_of_the_guest_api_denies_non_root_users(self) -> None:
         for name, more in (("mapped", {}), ("privileged", {"security.privileged": "true"})):
             at = self.launch(name, config={"cloud-init.user-data": "password: secret", **more})
             self.assertEqual(self.ask_as_guest(at, "/1.0/config/cloud-init.user-data"), "password: secret")
             self.assertEqual(self.ask_as_guest(at, "/1.0/config/cloud-init.user-data", 33), "Access denied for non-root user\n")
 
-    def test_guests_hold_few_descriptors_and_no_thread(self) -> None:
+    def test_guest_api_closes_excess_idle_connections_and_keeps_serving(self) -> None:
         at = self.launch("g3", config={"user.role": "web"})
         idle = [socket.socket(socket.AF_UNIX) for _ in range(200)]
         for one in idle:
@@ -204,7 +204,7 @@ class Habits(WithImage):
         idle[-1].sendall(b"PATCH /1.0 HTTP/1.1\r\nHost: x\r\nContent-Length: 900000\r\n\r\n")
         self.assertEqual(answer_of(idle[-1])[0], 501)
 
-    def test_syslog_goes_on_after_an_empty_line(self) -> None:
+    def test_syslog_socket_keeps_working_after_an_empty_datagram(self) -> None:
         self.unix.done("PATCH", "/1.0", {"config": {"core.syslog_socket": "true"}})
         self.addCleanup(self.unix.done, "PATCH", "/1.0", {"config": {"core.syslog_socket": ""}})
         path = self.cluster[0].dir + "/syslog.socket"
@@ -216,7 +216,7 @@ class Habits(WithImage):
                 lines.sendto(line, path)
         self.assertEqual(wait_for(lambda: told_at(events).get("message")), "dropped")
 
-    def test_proxies_name_their_clients(self) -> None:
+    def test_proxy_protocol_from_a_trusted_proxy_sets_the_requestor_address(self) -> None:
         key = "core.https_trusted_proxy"
         self.assertIn("no IP address", self.unix.ask("PATCH", "/1.0", {"config": {key: "127.0.0.0/8"}}).json["error"])
         self.unix.done("PATCH", "/1.0", {"config": {key: "2001:DB8:0::1, 127.0.0.1"}})
@@ -249,7 +249,7 @@ class Habits(WithImage):
         with ThreadPoolExecutor(len(asked)) as clients:
             return list(clients.map(is_done, asked))
 
-    def test_changes_of_a_volume_at_once_all_count(self) -> None:
+    def test_concurrent_volume_updates_are_all_applied(self) -> None:
         volume = self.new_volume("noted")
         keys = {f"user.k{n}": "1" for n in range(8)}
         self.assertEqual(self.at_once(*(("PATCH", volume, {"config": {key: "1"}}) for key in keys)), [True] * 8)
@@ -257,7 +257,7 @@ class Habits(WithImage):
         self.unix.done("POST", volume + "/snapshots", {"name": "s"})
         self.assertEqual(self.unix.ask("PUT", volume, {"restore": "s"}, {"If-Match": "other"}).status, 412)
 
-    def test_no_backup_of_a_volume_takes_the_place_of_another(self) -> None:
+    def test_name_conflicts_between_concurrent_volume_backups_are_refused(self) -> None:
         volume = self.new_volume("kept")
         backups = volume + "/backups"
         self.unix.done("POST", volume + "/files?path=/f", os.urandom(4 << 20))
@@ -271,7 +271,7 @@ class Habits(WithImage):
         self.unix.done("POST", volume + "?target=n2", {"name": "kept", "source": {"location": "n1"}})
         self.assertEqual(self.unix.get(volume).metadata["location"], "n2")
 
-    def test_nobody_writes_on_to_a_deleted_volume(self) -> None:
+    def test_open_sftp_session_is_closed_when_its_volume_is_deleted(self) -> None:
         volume = self.new_volume("gone")
         with raw_unix(self.cluster[0]) as files:
             files.sendall(f"GET {volume}/sftp HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: sftp\r\n\r\n".encode())
@@ -279,14 +279,14 @@ class Habits(WithImage):
             self.unix.done("DELETE", volume)
             self.assertTrue(is_closed(files))
 
-    def test_all_are_stopped_and_started_by_one_word(self) -> None:
+    def test_bulk_state_change_applies_to_instances_on_all_members(self) -> None:
         at = [self.launch(f"b{n}", f"n{n}") for n in (1, 2, 3)]
         for word, state in (("stop", "Stopped"), ("start", "Running"), ("freeze", "Frozen"), ("unfreeze", "Running")):
             self.unix.done("PUT", "/1.0/instances", {"state": {"action": word, "force": word == "stop"}})
             self.assertEqual([self.unix.get(one).metadata["status"] for one in at], [state] * 3, word)
         self.assertEqual(self.unix.ask("PUT", "/1.0/instances", {"state": {"action": "dance"}}).status, 400)
 
-    def test_one_word_says_whom_it_has_not_reached(self) -> None:
+    def test_partial_bulk_stop_names_the_instances_on_offline_members(self) -> None:
         near, _ = self.launch("near"), self.launch("far", "n3")
         lost = self.cluster[2]
 
@@ -301,7 +301,7 @@ class Habits(WithImage):
         self.assertEqual((ended.status, ended.json["error"]), (503, "The cluster members of these instances are offline: far"))
         self.assertEqual(self.unix.get(near).metadata["status"], "Stopped")
 
-    def test_values_of_another_type_change_nothing(self) -> None:
+    def test_values_of_the_wrong_json_type_are_refused(self) -> None:
         at = self.launch("t1", config={"user.a": "1"})
         before = self.unix.get(at).metadata
         for wrong in ({"description": 1}, {"config": []}, {"devices": {"a": "b"}}, {"profiles": "default"},
@@ -315,7 +315,7 @@ class Habits(WithImage):
         self.assertIn("S3", self.unix.ask("POST", at + "/backups", {"target": {"url": "https://s3.invalid"}}).json["error"])
         self.assertEqual(self.unix.get(at).metadata, before)
 
-    def test_a_snapshot_is_changed_by_who_has_seen_it(self) -> None:
+    def test_a_snapshot_update_with_a_stale_etag_is_refused(self) -> None:
         at = self.launch("s1")
         self.unix.done("POST", at + "/snapshots", {"name": "one", "expires_at": "2099-01-01T00:00:00Z"})
         seen = self.unix.get(at + "/snapshots/one").headers["ETag"]
@@ -324,7 +324,7 @@ class Habits(WithImage):
         self.assertEqual(late.status, 412)
         self.assertEqual(self.unix.get(at + "/snapshots/one").metadata["expires_at"], "2098-01-01T00:00:00Z")
 
-    def test_volumes_are_kept_while_they_are_written_to(self) -> None:
+    def test_volumes_are_copied_consistently_during_writes(self) -> None:
         """Snapshots, copies and exports are of one moment."""
         pool = "/1.0/storage-pools/default/volumes/custom"
         self.unix.done("POST", pool + "?target=n2", {"name": "data"})
@@ -342,7 +342,7 @@ class Habits(WithImage):
         self.assertGreater(second, 0)
         self.assertIn(first - second, (0, 1))
 
-    def test_files_of_volumes_need_no_instance(self) -> None:
+    def test_files_of_volumes_are_served_by_sftp_without_an_instance(self) -> None:
         pool = "/1.0/storage-pools/default/volumes/custom"
         config = {"initial.uid": "33", "initial.gid": "34", "initial.mode": "0750"}
         self.unix.done("POST", pool + "?target=n2", {"name": "owned", "config": config})
@@ -351,7 +351,7 @@ class Habits(WithImage):
             self.assertEqual(look_by_sftp(member, f"{pool}/owned/sftp", "/"), (33, 34, 0o750))
             self.assertEqual(look_by_sftp(member, f"{pool}/owned/sftp", "/../.."), (33, 34, 0o750))
 
-    def test_volumes_of_blocks_hold_what_was_imported(self) -> None:
+    def test_volumes_of_type_iso_are_imported_and_block_volumes_are_refused_in_containers(self) -> None:
         pool = "/1.0/storage-pools/default/volumes/custom"
         with tempfile.TemporaryFile() as image:
             image.truncate(1 << 20)
@@ -366,7 +366,7 @@ class Habits(WithImage):
         self.launch("r1")
         self.assertEqual(self.unix.ask("PATCH", "/1.0/instances/r1", {"devices": disk}).status, 400)
 
-    def test_who_ends_by_itself_starts_again_if_that_is_wished(self) -> None:
+    def test_with_autorestart_a_killed_container_starts_again(self) -> None:
         at = self.launch("a1", config={"boot.autorestart": "true"})
         before = self.pid(at)
         os.kill(before, 9)

@@ -81,7 +81,7 @@ class Lan(unittest.TestCase):
     def reaches(self, asker: str, whom: str, family: str = "-4") -> bool:
         return run_in(self.unix, asker, "ping", family, "-c", "1", "-W", "1", whom)[0] == 0
 
-    def test_all_reach_all_by_name(self) -> None:
+    def test_all_instances_reach_each_other_by_dns_name(self) -> None:
         self.assertEqual(self.addresses, {"a": "10.7.0.2", "b": "10.7.0.3", "c": "10.7.0.4"})
         for asker in "abc":
             for whom in "abc":
@@ -93,7 +93,7 @@ class Lan(unittest.TestCase):
         self.assertEqual({(x["hostname"], x["address"]) for x in leases if x["type"] != "gateway"},
                          set(self.addresses.items()))
 
-    def test_rules_count_on_all_members(self) -> None:
+    def test_rules_of_acls_apply_on_all_members(self) -> None:
         for name in ("shut", "open"):
             self.unix.done("POST", "/1.0/network-acls", {"name": name})
         device = {"type": "nic", "network": "lan"}
@@ -111,7 +111,7 @@ class Lan(unittest.TestCase):
         self.assertTrue(self.reaches("a", self.addresses["c"]))
         self.assertFalse(self.reaches("b", self.addresses["c"]))
 
-    def test_nothing_of_a_container_reaches_a_tunnel_or_leaves_for_a_range(self) -> None:
+    def test_packets_of_a_container_cannot_reach_a_tunnel_port_or_leave_for_a_routed_range(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n1", {"name": "off", "source": {"type": "image", "alias": "tiny"}, "devices": {
             "eth0": {"type": "nic", "network": "lan", "ipv4.routes": "203.0.113.0/24"}}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/off")
@@ -131,13 +131,13 @@ class Lan(unittest.TestCase):
         wait_for(lambda: "packets 1 bytes 34 accept" in counted())
         self.assertIn("counter packets 0 bytes 0\n", counted())
 
-    def test_keys_that_it_needs_come_back_when_they_are_unset(self) -> None:
+    def test_keys_for_mtu_and_mac_are_filled_in_again_when_unset(self) -> None:
         before = self.unix.get("/1.0/networks/lan").metadata["config"]
         self.unix.done("PATCH", "/1.0/networks/lan", {"config": {"bridge.mtu": "", "bridge.hwaddr": ""}})
         now = self.unix.get("/1.0/networks/lan").metadata["config"]
         self.assertEqual((now["bridge.mtu"], now["bridge.hwaddr"]), ("1430", before["bridge.hwaddr"]))
 
-    def test_what_a_former_owner_of_an_address_has_left_is_not_in_the_way(self) -> None:
+    def test_the_stale_dhcp_entry_of_a_deleted_instance_does_not_block_its_address(self) -> None:
         left = os.path.join(self.cluster[1].dir, "networks/lan/dnsmasq.hosts/gone.eth0")
         with open(left, "w", encoding="ascii") as f:
             f.write("10:66:6a:00:00:01,10.7.0.77,gone\n")
@@ -148,7 +148,7 @@ class Lan(unittest.TestCase):
         wait_for(lambda: not os.path.exists(left), 2.5)  # sooner than strays are looked for
         self.assertEqual(self.ask("heir"), "10.7.0.77")
 
-    def test_addresses_move_along(self) -> None:
+    def test_address_and_dns_name_follow_a_moved_instance(self) -> None:
         self.launch("m", "n2")
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/m")
         self.addCleanup(self.unix.done, "PUT", "/1.0/instances/m/state", {"action": "stop", "force": True})
@@ -160,7 +160,7 @@ class Lan(unittest.TestCase):
         wait_for(lambda: self.reaches("a", "m.incus"), 1)
         self.assertTrue(self.reaches("c", "m.incus"))
 
-    def test_it_goes_on_without_members(self) -> None:
+    def test_instances_lose_no_packets_while_all_daemons_restart(self) -> None:
         """All servers are killed, one comes back without a quorum, then the others: no packet is lost."""
         init = self.unix.get("/1.0/instances/a/state").metadata["pid"]
         talk = subprocess.Popen(["nsenter", "--target", str(init), "--net", "ping", "-q", "-i", "0.05",
@@ -181,7 +181,7 @@ class Lan(unittest.TestCase):
         told = talk.communicate()[0]
         self.assertIn(" 0% packet loss", told)
 
-    def test_a_crash_brings_no_old_rules_back(self) -> None:
+    def test_a_crash_does_not_restore_outdated_acl_rules(self) -> None:
         """The state on a server's disk is that of its last orderly end, and no quorum tells it more."""
         self.unix.done("POST", "/1.0/network-acls", {"name": "closed"})
         self.crash_behind_a_rule(writes=4000, has_mark=True)  # the replay takes a while
@@ -220,7 +220,7 @@ class Lan(unittest.TestCase):
         self.assertIn(" 0 received", told)
         self.assertTrue(self.reaches("b", self.addresses["c"]))
 
-    def test_who_answers_a_forward_is_replaced(self) -> None:
+    def test_with_the_gateway_member_down_another_member_serves_the_forward(self) -> None:
         if os.path.exists(SWITCH):
             with open(SWITCH, "w", encoding="ascii") as f:
                 f.write("0")  # else n1 takes what passes its hub
@@ -247,7 +247,7 @@ class Lan(unittest.TestCase):
         time.sleep(1)
         self.assertEqual(asks(), "10.77.0.9\n")
 
-    def test_the_server_leads_addresses_to_a_container(self) -> None:
+    def test_the_host_routes_the_addresses_of_a_routed_nic(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n1", {
             "name": "led", "start": True, "source": {"type": "image", "alias": "tiny"},
             "devices": {"it's": {"type": "nic", "nictype": "routed", "parent": "hub",
@@ -263,7 +263,7 @@ class Lan(unittest.TestCase):
         self.unix.done("PUT", "/1.0/instances/led/state", {"action": "stop", "force": True})
         wait_for(lambda: "10.77.0.50" not in known(), 5)
 
-    def test_projects_do_not_see_each_other(self) -> None:
+    def test_projects_with_identical_networks_are_isolated(self) -> None:
         """Both have a network of the same name and range, with the same addresses."""
         made = []
         for project, members in (("one", ("n1", "n2")), ("two", ("n2", "n3"))):
@@ -301,7 +301,7 @@ class Lan(unittest.TestCase):
             self.unix.done("DELETE", f"/1.0/projects/{project}?force=1")
         self.assertEqual([name for name in os.listdir(os.path.join(self.cluster[1].dir, "networks")) if "own" in name], [])
 
-    def test_what_is_stopped_answers_no_more(self) -> None:
+    def test_the_stopped_container_does_not_answer_although_its_namespace_is_held(self) -> None:
         """The kernel keeps a container's network for a while, and for as long as somebody holds it."""
         address = self.launch("ends", "n2")
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/ends")
@@ -315,7 +315,7 @@ class Lan(unittest.TestCase):
             self.assertEqual(self.ask("ends"), address)
         self.unix.done("PUT", "/1.0/instances/ends/state", {"action": "stop", "force": True})
 
-    def test_a_backend_that_ends_is_left_out(self) -> None:
+    def test_a_backend_that_fails_its_health_check_gets_no_traffic(self) -> None:
         webs = []
         for name in "ab":
             init = self.unix.get(f"/1.0/instances/{name}/state").metadata["pid"]
@@ -342,7 +342,7 @@ class Lan(unittest.TestCase):
                                       capture_output=True, text=True, check=False).stdout
         wait_for(lambda: asks() == "20\n", 5)
 
-    def test_a_zone_is_answered_to_its_peers(self) -> None:
+    def test_a_zone_is_served_to_its_peers(self) -> None:
         self.unix.done("POST", "/1.0/network-zones", {"name": "lan.test", "config": {
             "peers.ns.address": "10.77.0.2", "peers.ns.key": SECRET}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/network-zones/lan.test")
@@ -368,7 +368,7 @@ class Lan(unittest.TestCase):
         self.assertEqual(self.unix.done("POST", "/1.0/network-zones/bad.test/records", alias), {"missing_members": ["n1"]})
         self.assertFalse(self.unix.done("POST", "/1.0/network-zones/lan.test/records", {**alias, "name": "www"}))
 
-    def test_an_address_goes_to_the_next_at_once(self) -> None:
+    def test_an_address_of_a_deleted_instance_is_reused_at_once(self) -> None:
         given = set()
         for name in ("old", "new"):
             given.add(self.launch(name, "n1"))
@@ -390,7 +390,7 @@ class Lan(unittest.TestCase):
                 return True
         return False
 
-    def test_encryption(self) -> None:
+    def test_encryption_hides_traffic_between_members(self) -> None:
         path, key = "/1.0/networks/lan", "volatile.wireguard.public_key"
         self.addCleanup(self.unix.done, "PATCH", path, {"config": {"security.encryption": ""}})
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as taken:
@@ -406,29 +406,29 @@ class Lan(unittest.TestCase):
         self.assertTrue(self.is_readable_on_the_way())
         self.assertNotIn(".wireguard", os.listdir(os.path.join(self.cluster[1].dir, "networks")))
 
-    def test_a_firewall_is_loaded_anew(self) -> None:
+    def test_a_firewall_reload_does_not_break_connectivity(self) -> None:
         nft = (*self.cluster[1].prefix, "nft")
         sh(*nft, "flush ruleset; table inet other { chain coming { type filter hook input priority 0; policy drop; ip protocol tcp accept; };"
                  "chain passing { type filter hook forward priority 0; policy drop; }; }")
         self.addCleanup(sh, *nft, "delete table inet other")
         wait_for(lambda: self.reaches("b", "c.incus") and self.reaches("b", "10.77.0.3"))
 
-    def test_what_the_router_announces_is_taken(self) -> None:
+    def test_with_router_advertisements_a_container_gets_an_ipv6_default_route(self) -> None:
         pid = self.unix.get("/1.0/instances/a/state").metadata["pid"]
         wait_for(lambda: subprocess.check_output(["nsenter", "--net", "-t", str(pid), "ip", "-6", "route", "show", "default", "proto", "ra"]))
 
-    def test_the_way_out_by_ipv6(self) -> None:
+    def test_the_outside_is_reachable_over_ipv6(self) -> None:
         for n in (1, 2):
             sh(*self.cluster[n].prefix, "ip", "addr", "add", f"fd77::{n}/64", "dev", "eth0", "nodad")
         wait_for(lambda: self.reaches("b", "fd77::2", "-6"))
 
-    def test_what_it_cannot_is_refused(self) -> None:
+    def test_unsupported_vlan_and_peering_are_refused(self) -> None:
         for vlan, why in (("10", "needs a bridge or a parent"), ("4095", "Invalid value")):
             refused = self.unix.ask("PATCH", "/1.0/instances/a", {"devices": {"eth0": {"type": "nic", "network": "lan", "vlan": vlan}}})
             self.assertIn(why, refused.json["error"])
         self.assertIn("does not support peering", self.unix.ask("POST", "/1.0/networks/lan/peers", {"name": "x"}).json["error"])
 
-    def test_nothing_is_left_of_it(self) -> None:
+    def test_network_deletion_removes_its_interfaces_and_files(self) -> None:
         self.unix.done("POST", "/1.0/networks", {"name": "gone", "type": "ovn"})
         links = lambda: subprocess.run(["ip", "-o", "link"], capture_output=True, text=True, check=True).stdout.count("muo")
         self.assertEqual(links(), 2)
@@ -438,7 +438,7 @@ class Lan(unittest.TestCase):
 
 
 class Lacking(unittest.TestCase):
-    def test_a_server_that_cannot_end_leases_says_so(self) -> None:
+    def test_overlay_network_is_refused_without_dhcp_release(self) -> None:
         with Apart(0) as cluster:
             m = cluster.member("n1")
             cluster.members.append(m)

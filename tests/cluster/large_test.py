@@ -62,7 +62,7 @@ class Large(unittest.TestCase):
             names(m, "reachable") == everybody and names(m, "linked") == (everybody - {m.name} if m.name in hubs else hubs)
             for m in self.running())
 
-    def test_spares_know_of_each_other_through_the_leader(self) -> None:
+    def test_spares_learn_each_others_status_from_the_leader(self) -> None:
         one, other = self.of_kind("spare")[:2]
         asked = f"/1.0?target={other.name}"
         self.assertEqual(one.unix().get(asked).metadata["environment"]["server_name"], other.name)
@@ -82,7 +82,7 @@ class Large(unittest.TestCase):
         member.process.send_signal(signal.SIGSTOP)
         self.addCleanup(member.process.send_signal, signal.SIGCONT)
 
-    def test_a_link_that_rests_stays_until_the_leader_misses_that_member(self) -> None:
+    def test_a_link_stays_open_while_idle_until_the_leader_reports_the_peer_unreachable(self) -> None:
         (hub, spare), leader = self.resting_link(), self.cluster.leader()
         closed = metric(hub, "muster_sessions_closed_total")
         wait_for(lambda: silence(hub, spare) < 3)
@@ -100,7 +100,7 @@ class Large(unittest.TestCase):
         self.assertGreater(silence(hub, spare), 6)  # 3 s at the leader, and 3 s here
         self.assertLess(silence(hub, spare), 15)  # then a link that rests would end
 
-    def test_a_new_leader_misses_a_spare_that_fell_silent_with_the_old_one(self) -> None:
+    def test_a_new_leader_detects_a_spare_that_failed_with_the_old_leader(self) -> None:
         (hub, spare), old = self.resting_link(), self.cluster.leader()
         self.hold_up(spare)
         old.kill()
@@ -109,7 +109,7 @@ class Large(unittest.TestCase):
         self.assertLess(silence(hub, spare), 15)
         wait_for(lambda: all(names(m, "reachable") == {one.name for one in others} for m in others))
 
-    def test_a_listener_on_a_spare_hears_each_step_on_another_once(self) -> None:
+    def test_a_listener_on_a_spare_gets_each_operation_event_of_another_spare_once(self) -> None:
         one, other = self.of_kind("spare")[-2:]
         events = WebSocket.unix(one.socket, "/1.0/events?type=operation")
         self.addCleanup(events.close)
@@ -121,7 +121,7 @@ class Large(unittest.TestCase):
             heard.append((said["id"], said["status"]))
         self.assertEqual([step for step in heard if step[1] == "Success"], [(one_id, "Success") for one_id in ids])
 
-    def test_who_begins_to_listen_late_hears_that_the_member_of_an_operation_is_lost(self) -> None:
+    def test_subscriber_that_joins_late_is_notified_when_the_member_of_an_operation_fails(self) -> None:
         other, one = self.of_kind("spare")[:2]
         self.assertEqual(one.kill(signal.SIGTERM), 0)  # it has listened to nothing when it is back
         client = other.unix(60)
@@ -136,13 +136,13 @@ class Large(unittest.TestCase):
         other.kill()
         self.assertIn("may have taken effect", end_of(events, begun)["err"])
 
-    def test_a_certificate_counts_everywhere_when_the_call_returns(self) -> None:
+    def test_a_certificate_is_trusted_on_all_members_when_the_call_returns(self) -> None:
         pair = make_certificate(self.cluster.folder, "new")
         self.assertEqual(trust(self.of_kind("spare")[0], "new", pair).status, 201)
         for m in self.running():
             self.assertEqual(m.tls(*pair).get("/1.0/profiles?consistency=stale").status, 200, m.name)
 
-    def test_a_member_finds_back_though_none_of_its_hubs_is_left(self) -> None:
+    def test_a_member_reconnects_after_all_its_known_hubs_are_gone(self) -> None:
         away, hubs = self.of_kind("spare")[-1], self.of_kind("voter", "stand-by")
         away.kill()
         for hub in hubs:
@@ -152,7 +152,7 @@ class Large(unittest.TestCase):
         wait_for(self.is_at_rest, 60)
         away.unix().done("PATCH", "/1.0/profiles/default", {"description": "back"})
 
-    def test_a_removed_member_hears_of_it_though_none_of_its_hubs_is_left(self) -> None:
+    def test_a_removed_member_learns_of_its_removal_after_all_its_known_hubs_are_gone(self) -> None:
         hubs = self.of_kind("voter", "stand-by")
         gone = self.cluster.add("gone")
         self.addCleanup(self.cluster.members.remove, gone)
@@ -165,7 +165,7 @@ class Large(unittest.TestCase):
         self.cluster.restart(gone)
         wait_for(lambda: gone.status()["removed"], 60)
 
-    def test_hubs_that_are_killed_are_replaced_and_nobody_else_is_missed_meanwhile(self) -> None:
+    def test_killed_hubs_are_replaced_while_other_members_stay_reachable(self) -> None:
         asked = self.of_kind("spare")[-1]
         for _ in range(2):
             self.cluster.leader().kill()
@@ -178,7 +178,7 @@ class Large(unittest.TestCase):
             wait_for(is_replaced, 60)
             asked.unix().done("PATCH", "/1.0/profiles/default", {"description": "on"})
 
-    def test_without_any_hub_nobody_is_said_to_be_off_who_may_run(self) -> None:
+    def test_without_any_hub_running_spares_are_not_reported_offline(self) -> None:
         one, *others = self.of_kind("spare")
         hubs = self.of_kind("voter", "stand-by")
         for sig in (signal.SIGSTOP, signal.SIGKILL):  # none of them sees the others go
@@ -197,7 +197,7 @@ class Large(unittest.TestCase):
         for hub in hubs:
             hub.wait_ready(60)
 
-    def test_a_read_costs_spares_nothing(self) -> None:
+    def test_a_read_sends_no_messages_from_other_spares(self) -> None:
         one, other = self.of_kind("spare")[:2]
         before, client = messages_sent(other), one.unix()
         for _ in range(2000):

@@ -31,7 +31,7 @@ class LinkNames(Holding):
         nic = {"type": "nic", "nictype": "p2p", "name": "eth0", **more}
         return self.client().ask("PATCH", f"/1.0/instances/{instance}", {"devices": {"a": nic}})
 
-    def test_a_name_that_was_given_up_is_not_touched(self) -> None:
+    def test_foreign_interface_with_a_former_host_name_is_left_alone(self) -> None:
         first, second = self.name(), self.name()
         nic = {"type": "nic", "nictype": "p2p", "name": "eth0", "host_name": first, "limits.ingress": "10Mbit"}
         before = self.launch("a1", devices={"a": nic})
@@ -50,7 +50,7 @@ class LinkNames(Holding):
         self.assertEqual(kind_of(first), "bridge")
         wait_for(lambda: kind_of(second) == "none")
 
-    def test_a_name_that_somebody_has_is_refused(self) -> None:
+    def test_host_name_of_an_existing_interface_is_refused(self) -> None:
         taken = self.name()
         self.make_link(taken)
         self.launch("a1")
@@ -59,7 +59,7 @@ class LinkNames(Holding):
         self.assertIn(f"an interface named {taken} already exists on this server", self.change("a1", "start"))
         self.assertEqual(kind_of(taken), "bridge")
 
-    def test_a_bridge_that_is_made_again_takes_in_its_own_only(self) -> None:
+    def test_recreated_bridge_reattaches_only_its_own_ports(self) -> None:
         name, bridge = self.name(), self.name()
         self.client().done("POST", "/1.0/networks", {"name": bridge, "type": "bridge", "config": {"ipv4.address": "none", "ipv6.address": "none"}})
         on_it = {"type": "nic", "network": bridge, "name": "eth0"}
@@ -74,7 +74,7 @@ class LinkNames(Holding):
         subprocess.run(["ip", "link", "del", bridge], check=True)
         wait_for(lambda: ports() == before)
 
-    def test_an_interface_that_was_renamed_inside_comes_back(self) -> None:
+    def test_physical_nic_renamed_in_the_container_returns_to_the_host(self) -> None:
         card, other = self.name(), self.name()
         subprocess.run(["ip", "link", "add", card, "type", "veth", "peer", "name", other], check=True)
         look = lambda: {key: value for key, value in json.loads(output("ip", "-j", "link", "show", "dev", card))[0].items()
@@ -87,7 +87,7 @@ class LinkNames(Holding):
         self.assertEqual(look(), before)
         self.assertNotIn("kept", self.run_in("a1", "ls", "/sys/class/net"))
 
-    def test_an_interface_whose_number_is_taken_inside(self) -> None:
+    def test_physical_nic_returns_to_the_host_despite_an_ifindex_conflict(self) -> None:
         card, other = self.name(), self.name()
         subprocess.run(["ip", "link", "add", card, "type", "veth", "peer", "name", other], check=True)
         number = json.loads(output("ip", "-j", "link", "show", "dev", card))[0]["ifindex"]
@@ -99,7 +99,7 @@ class LinkNames(Holding):
         self.assertEqual(json.loads(output("ip", "-j", "link", "show", "dev", card))[0]["link"], other)
         self.assertIn("own0", self.run_in("a1", "ls", "/sys/class/net").split())
 
-    def test_an_interface_that_came_later_comes_back_too(self) -> None:
+    def test_hot_plugged_physical_nic_returns_to_the_host_on_stop(self) -> None:
         card, other = self.name(), self.name()
         subprocess.run(["ip", "link", "add", card, "type", "veth", "peer", "name", other], check=True)
         nic = {"type": "nic", "nictype": "physical", "parent": card, "name": "lan"}

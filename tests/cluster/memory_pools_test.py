@@ -26,7 +26,7 @@ class MemoryPools(Holding):
             subprocess.run(["umount", point], check=True)
         self.cluster.restart(self.member)
 
-    def test_it_has_its_size_and_goes_when_it_is_deleted(self):
+    def test_tmpfs_pool_is_resized_and_unmounted_on_deletion(self):
         self.assertEqual(self.size(), 64 << 20)
         self.client().done("PATCH", POOL + "?target=n1", {"config": {"size": "96MiB"}})
         self.assertEqual(self.size(), 96 << 20)
@@ -34,7 +34,7 @@ class MemoryPools(Holding):
         self.assertFalse(os.path.exists(self.place))
         self.assertNotIn(self.place, mounts_below(self.member.dir))
 
-    def test_what_lies_in_its_place_is_not_hidden(self):
+    def test_tmpfs_pool_is_refused_over_a_non_empty_directory(self):
         place = os.path.join(self.member.dir, "storage-pools/other")
         os.makedirs(place)
         with open(os.path.join(place, "letter"), "w"):
@@ -60,14 +60,14 @@ class MemoryPools(Holding):
                 self.write_file(name)
                 self.check_file(name)
 
-    def test_a_restart_of_musterd_keeps_what_it_holds(self):
+    def test_daemon_restart_keeps_the_contents_of_a_tmpfs_pool(self):
         self.launch("k1", devices=ROOT)
         self.write_file("k1")
         self.cluster.restart(self.member)
         self.wait_running("k1")
         self.check_file("k1")
 
-    def test_after_a_restart_of_the_server_it_is_empty_and_all_records_stay(self):
+    def test_host_reboot_empties_a_tmpfs_pool_and_keeps_its_records(self):
         c = self.client()
         self.launch("k1", devices=ROOT)
         self.launch("k2")

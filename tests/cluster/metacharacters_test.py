@@ -157,14 +157,14 @@ class Metacharacters(HostsTest):
         known = {"server", "instance", "project", "cluster", "cluster-group", "devices"}
         self.assertEqual([entity for entity in self.tables if entity not in known and not entity.startswith(("network-", "storage-"))], [])
 
-    def test_keys_of_server_member_group_and_project(self):
+    def test_keys_of_server_member_group_and_project_allow_no_injection(self):
         for entity, url in (("server", "/1.0"), ("cluster", "/1.0/cluster/members/n1"), ("cluster-group", "/1.0/cluster/groups/default"),
                             ("project", self.create("/1.0/projects", {"name": "other"}))):
             stored = self.client.get(url).metadata
             document = {"config": stored["config"]} if entity == "server" else {**stored, "config": stored.get("config") or {}}
             self.check_keys(url, document, self.tables[entity][entity])
 
-    def test_keys_of_networks(self):
+    def test_keys_of_networks_allow_no_injection(self):
         for entity in (name for name in self.tables if name.startswith("network-")):
             keys, kind = self.tables[entity]["common"], entity.removeprefix("network-")
             url, document = self.network(kind, {key: SAMPLES[key] for key in ("ipv4.address", "ipv6.address", "parent") if key in keys})
@@ -174,7 +174,7 @@ class Metacharacters(HostsTest):
             self.check_keys(url, document, keys)
             self.client.done("DELETE", "/1.0/networks/net0")
 
-    def test_keys_of_pools_and_volumes(self):
+    def test_keys_of_pools_and_volumes_allow_no_injection(self):
         for entity in (name for name in self.tables if name.startswith("storage-") and name != "storage-volume"):
             for key in (pattern.replace("*", "size") for pattern in self.tables[entity]["common"]):
                 def attempt(value):
@@ -189,13 +189,13 @@ class Metacharacters(HostsTest):
         url = self.create("/1.0/storage-pools/default/volumes/custom", {"name": "data"})
         self.check_keys(url, {"config": self.client.get(url).metadata["config"]}, self.tables["storage-volume"]["common"])
 
-    def test_keys_of_instances(self):
+    def test_keys_of_instances_allow_no_injection(self):
         self.overlay()
         url, document = self.instance({"type": "nic", "network": "lan"})
         keys = self.tables["instance"]["instance"] + ["linux.sysctl.kernel.domainname", "linux.sysctl.net.ipv4.ip_forward"]
         self.check_keys(url, document, keys, exercise=lambda: self.start_and_stop("c"))
 
-    def test_keys_of_devices(self):
+    def test_keys_of_devices_allow_no_injection(self):
         self.overlay({"ipv6.address": "fd42:7:a::1/64"})
         self.bridge()
         url, document = self.instance({"type": "nic", "network": "br0", "ipv4.address": "10.20.0.10"})
@@ -211,7 +211,7 @@ class Metacharacters(HostsTest):
                 self.check_keys(url, with_value(document, ("devices", "d"), {"type": kind, **device}), keys, ("devices", "d"), addresses,
                                 lambda: self.start_and_stop("c"))
 
-    def test_fields_of_acls_address_sets_forwards_and_load_balancers(self):
+    def test_fields_of_acls_address_sets_forwards_and_load_balancers_allow_no_injection(self):
         texts = {"description": "text", "config": {"user.note": "text"}}
         addresses = self.create("/1.0/network-address-sets", {"name": "known"})
         acl = self.create("/1.0/network-acls", {"name": "rules"})
@@ -231,7 +231,7 @@ class Metacharacters(HostsTest):
             "description": "text", "config": health, "ports": [{**port, "target_backend": ["one"]}],
             "backends": [{"name": "one", "description": "text", "target_address": "10.7.0.2", "target_port": "90"}]})
 
-    def test_fields_of_zones_and_records(self):
+    def test_fields_of_zones_and_records_allow_no_injection(self):
         url = self.create("/1.0/network-zones", {"name": "fields.test"})
         zone = {"description": "text", "config": {"peers.ns.address": OUTSIDE, "peers.signed.key": "c2VjcmV0", "network.nat": "true",
                                                   "dns.nameservers": "ns.fields.test", "dns.contact": "admin@fields.test", "user.note": "text"}}
@@ -244,7 +244,7 @@ class Metacharacters(HostsTest):
         self.client.done("PUT", record, {"entries": [{"type": "TXT", "value": r'"a\" ; (b) $INCLUDE \\"'}]})
         self.eventually(lambda: self.outside.resolve(f"{LINK}.1", "www.fields.test", "TXT"), r'"a\" ; (b) $INCLUDE \\"')
 
-    def test_names_of_objects(self):
+    def test_names_of_objects_allow_no_injection(self):
         self.overlay({"dns.zone.forward": "zone.test"})
         self.bridge()
         nics = {"eth0": {"type": "nic", "network": "lan"}, "eth1": {"type": "nic", "network": "br0", "security.mac_filtering": "true"}}

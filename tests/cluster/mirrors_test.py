@@ -47,7 +47,7 @@ class Mirrors(Helper):
         for n, part in enumerate(("own", "volume-12")):
             run("diff", "--recursive", "--brief", f"{self.folder}/was-{number}-{n}", f"{store}/{part}/files")
 
-    def test_a_round_that_has_come_survives_a_power_cut(self) -> None:
+    def test_received_sync_survives_a_power_cut(self) -> None:
         self.change()
         changes = self.make_round(2)
         self.assertLess(len(changes), 4.5 * 2**20)
@@ -56,7 +56,7 @@ class Mirrors(Helper):
         self.mount(f"{self.folder}/cut")
         self.check_whole(2, f"{self.folder}/cut/{STORE}")
 
-    def test_what_is_cut_short_leaves_the_round_before(self) -> None:
+    def test_truncated_sync_keeps_the_previous_sync_point(self) -> None:
         self.change()
         changes, before = self.make_round(2), set(os.listdir(self.store))
         for length in (0, 100, 400, len(changes) // 2, len(changes) - 1):
@@ -67,20 +67,20 @@ class Mirrors(Helper):
         self.check_whole(2)
         self.assertNotEqual(self.box("take-changes", self.store, "1", data=changes).returncode, 0)  # it came late
 
-    def test_a_replay_that_was_cut_short_is_ended_before_anything_starts(self) -> None:
+    def test_interrupted_journal_replay_is_finished_before_the_replica_is_opened(self) -> None:
         self.change()
         write(f"{self.store}/journal", self.make_round(2))
         write(f"{self.store}/own/files/new", b"half")
         self.assertIn(b"updated by another sync", self.box("open-mirror", self.store, self.there, "1").stderr)
         self.check_whole(2)
 
-    def test_a_full_holder_keeps_the_round_before(self) -> None:
+    def test_sync_to_a_full_disk_keeps_the_previous_sync_point(self) -> None:
         write(f"{self.live[0]}/more", os.urandom(50 << 20))
         refused = self.box("take-changes", self.store, "1", data=self.make_round(2))
         self.assertIn(b"disk", refused.stderr)
         self.check_whole(1)
 
-    def test_so_does_one_that_has_no_room_for_so_many_files(self) -> None:
+    def test_sync_without_enough_inodes_keeps_the_previous_sync_point(self) -> None:
         for n in range(os.statvfs(self.holder).f_favail + 1):
             write(f"{self.live[0]}/empty{n}", b"")
         self.assertIn(b"inodes", self.box("take-changes", self.store, "1", data=self.make_round(2)).stderr)
@@ -97,7 +97,7 @@ class Mirrors(Helper):
             self.done("list-mirror", store, former)
             self.assertEqual(os.path.exists(f"{store}/own"), is_seeded)
 
-    def test_it_goes_on_though_a_round_of_the_lost_server_never_ends(self) -> None:
+    def test_failover_aborts_an_unfinished_sync(self) -> None:
         with subprocess.Popen([f"{BIN}/muster-box", "take-changes", self.store, "1"], stdin=subprocess.PIPE) as waits:
             wait_for(lambda: os.path.exists(f"{self.store}/waiting") and os.path.getsize(f"{self.store}/waiting"))
             self.done("open-mirror", self.store, self.there, "1")

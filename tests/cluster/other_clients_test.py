@@ -21,7 +21,7 @@ class OtherClients(unittest.TestCase):
     def names(self, path: str, field: str = "name") -> list[tuple[str, str]]:
         return sorted((x[field], x["project"]) for x in self.unix.get(path + "&recursion=1").metadata)
 
-    def test_lists_of_all_projects(self) -> None:
+    def test_lists_with_all_projects_include_every_project(self) -> None:
         self.unix.done("POST", "/1.0/projects", {"name": "p", "config": {"features.images": "true", "features.storage.volumes": "true"}})
         upload_image(self.unix, self.cluster.folder, project="p")
         volumes = "/1.0/storage-pools/default/volumes"
@@ -32,7 +32,7 @@ class OtherClients(unittest.TestCase):
         self.assertEqual([p for _, p in self.names("/1.0/images?all-projects=no", "fingerprint")], ["default"])
         self.assertEqual(self.unix.get("/1.0/networks" + ALL).status, 200)
 
-    def test_states_of_volumes_and_interfaces(self) -> None:
+    def test_state_of_volumes_and_host_interfaces_is_reported(self) -> None:
         root = self.unix.get("/1.0/storage-pools/default/volumes/container/c1/state").metadata
         self.assertIn(type(root["usage"]), (dict, type(None)))
         self.assertEqual(self.unix.get("/1.0/storage-pools/default/volumes/container/c9/state").status, 404)
@@ -40,30 +40,30 @@ class OtherClients(unittest.TestCase):
         self.assertEqual(self.unix.get("/1.0/networks/no-such/state").status, 404)
         self.assertEqual(self.unix.get("/1.0/metrics?target=n9").status, 404)
 
-    def test_files_with_the_headers_of_lxc(self) -> None:
+    def test_file_api_accepts_lxd_headers(self) -> None:
         headers = {"X-LXD-type": "directory", "X-LXD-mode": "0750", "X-LXD-uid": "3"}
         made = self.unix.ask("POST", "/1.0/instances/c1/files?path=/root/d", headers=headers)
         self.assertEqual(made.status, 200, made)
         self.assertEqual(run_in(self.unix, "c1", "stat", "-c", "%F %a %u", "/root/d")[1], "directory 750 3\n")
         self.assertEqual(self.unix.get("/1.0/instances/c1/files?path=/root/d").headers["X-LXD-type"], "directory")
 
-    def test_a_wish_that_no_pool_knows_is_no_order(self) -> None:
+    def test_backup_ignores_optimized_storage(self) -> None:
         self.unix.done("POST", "/1.0/instances/c1/backups", {"name": "b", "optimized_storage": True})
         self.assertFalse(self.unix.get("/1.0/instances/c1/backups/b").metadata["optimized_storage"])
 
-    def test_devices_that_every_container_has(self) -> None:
+    def test_devices_tun_and_fuse_exist_in_every_container(self) -> None:
         for device in ("/dev/net/tun", "/dev/fuse"):
             there = os.path.exists(device)
             self.assertEqual(run_in(self.unix, "c1", "test", "-c", device)[0] == 0, there, device)
 
-    def test_no_time_to_stop_in_is_none(self) -> None:
+    def test_shutdown_with_timeout_zero_kills_the_container(self) -> None:
         self.unix.done("POST", "/1.0/instances", {"name": "c2", "start": True, "source": {"type": "image", "alias": "tiny"}})
         pid = state(self.unix, "c2")["pid"]
         run_in(self.unix, "c2", "sh", "-c", "kill -STOP -1")  # nobody there would end by itself
         self.unix.done("PUT", "/1.0/instances/c2/state", {"action": "stop", "timeout": 0})
         self.assertFalse(os.path.exists(f"/proc/{pid}/root"))
 
-    def test_certificates_that_have_ended_are_not_shown(self) -> None:
+    def test_cluster_certificate_that_has_expired_is_refused(self) -> None:
         old, key = make_certificate_between(self.cluster.folder, "old", -7200, -3600)
         with open(key, encoding="utf-8") as k, open(old, encoding="utf-8") as c:
             refused = self.unix.ask("PUT", "/1.0/cluster/certificate", {"cluster_certificate": c.read(), "cluster_certificate_key": k.read()})

@@ -52,7 +52,7 @@ def recover(client: Client, *pools: str) -> list[str]:
 
 
 class Owners(unittest.TestCase):
-    def test_each_reset_keeps_what_there_is(self) -> None:
+    def test_repeated_resets_keep_all_volumes_recoverable(self) -> None:
         with Cluster(1) as c:
             n1 = c[0]
             for name in ("one", "two"):
@@ -68,7 +68,7 @@ class Owners(unittest.TestCase):
             self.assertEqual(recover(n1.unix(60), "default"), ["one", "two"])
             self.assertEqual(n1.unix().get(f"{POOLS}/default/volumes/custom/two").status, 200)
 
-    def test_all_that_the_page_on_a_lost_quorum_says(self) -> None:
+    def test_documented_recovery_from_quorum_loss_restores_all_files(self) -> None:
         """The manual's way, from the loss to the last file."""
         with Cluster(3) as c:
             n1, n2, _ = c.members
@@ -94,7 +94,7 @@ class Owners(unittest.TestCase):
             self.assertEqual(run_in(n2.unix(60), "c1", "cat", "/root/f", "/data/file"), (0, "own\nin data\n"))
             n2.unix(60).done("PUT", "/1.0/instances/c1/state", {"action": "stop", "force": True})
 
-    def test_a_backup_is_tried_beside_the_server_that_it_is_of(self) -> None:
+    def test_trial_restore_beside_the_original_server_leaves_its_volumes_alone(self) -> None:
         with Cluster(1) as c:
             n1 = c[0]
             elsewhere = os.path.join(c.folder, "elsewhere")
@@ -141,7 +141,7 @@ class Owners(unittest.TestCase):
             wait_for(lambda: "no longer contains the btrfs file system of this pool" in n1.log_text())
             self.assertIn("ext4", subprocess.run(["blkid", "-p", device], capture_output=True, text=True, check=True).stdout)
 
-    def test_what_is_brought_back_after_a_restore_stays(self) -> None:
+    def test_volume_files_copied_back_after_a_restore_are_kept_and_recoverable(self) -> None:
         """Copied from elsewhere it is as new as can be; and numbers of old are given again."""
         with Cluster(1) as c:
             n1 = c[0]
@@ -186,7 +186,7 @@ class Owners(unittest.TestCase):
         os.kill(n2.process.pid, signal.SIGCONT)
         what["ended"] = n2.unix(60).get(begun.json["operation"] + "/wait")
 
-    def test_a_volume_that_moves_is_somewhere(self) -> None:
+    def test_interrupted_volume_move_keeps_a_complete_copy(self) -> None:
         """Whoever sends it stands still, and what it has sent is thrown away meanwhile, or whoever has it is away."""
         with Cluster(3) as c:
             client, n3 = c[0].unix(60), c[2]
@@ -209,7 +209,7 @@ class Owners(unittest.TestCase):
             self.assertEqual(len(files_of(n3.dir, "in late")), 1)
             wait_for(lambda: sorted(kept()) == ["new", "resolved"])
 
-    def test_what_a_refused_copy_has_sent_goes(self) -> None:
+    def test_refused_volume_copy_removes_the_transferred_files(self) -> None:
         with Cluster(3) as c:
             wish = {"name": "taken", "source": {"type": "copy", "name": "v", "pool": "default", "location": "n2"}}
             with self.halted(c, "volume.before_remake", "v", wish) as copy:
@@ -219,7 +219,7 @@ class Owners(unittest.TestCase):
             self.assertEqual(files_of(c[2].dir, "in v"), [])
             self.assertEqual(len(os.listdir(f"{c[2].dir}/storage-pools/default/custom")), 1)
 
-    def test_an_instance_alone_says_that_its_pool_is_in_use(self) -> None:
+    def test_unmounted_pool_with_only_an_instance_is_not_initialised_again(self) -> None:
         """An earlier version left no mark on the disk that is not mounted now."""
         with Cluster(1) as c:
             n1 = c[0]
@@ -239,7 +239,7 @@ class Owners(unittest.TestCase):
             wait_for(lambda: "is its disk mounted?" in n1.log_text())
             self.assertEqual(os.listxattr(disk), [])
 
-    def test_a_clock_that_is_ahead_for_seconds_ends_nothing(self) -> None:
+    def test_brief_forward_clock_jump_expires_no_snapshots_or_trash(self) -> None:
         with Cluster(0) as c:
             n1 = Member(c.folder, "n1")
             c.members.append(n1)
@@ -259,7 +259,7 @@ class Owners(unittest.TestCase):
             self.assertEqual(len(n1.unix().get(POOLS + "/default/volumes/custom/data/snapshots").metadata), 1)
             self.assertEqual(len(files_of(n1.dir, "in gone")), 1)
 
-    def test_what_was_deleted_by_a_clock_that_is_behind_stays_as_long(self) -> None:
+    def test_volume_deleted_under_a_slow_clock_is_not_purged_early(self) -> None:
         with Cluster(0) as c:
             n1 = Member(c.folder, "n1")
             c.members.append(n1)
@@ -274,7 +274,7 @@ class Owners(unittest.TestCase):
             subprocess.run([*HELPER, "sweep", f"data_dir={n1.dir}"], check=True)
             self.assertEqual(len(files_of(n1.dir, "in gone")), 1)
 
-    def test_a_server_with_volumes_joins_nobody(self) -> None:
+    def test_server_with_volumes_cannot_join_a_cluster(self) -> None:
         with Cluster(1) as c:
             alone = Member(c.folder, "alone").start().wait_ready()
             c.members.append(alone)

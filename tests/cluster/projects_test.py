@@ -10,7 +10,7 @@ class Projects(WithImage):
     def setUp(self) -> None:
         self.unix = self.cluster[0].unix(60)
 
-    def test_one_is_deleted_with_all_that_it_holds(self) -> None:
+    def test_forced_deletion_removes_a_project_with_its_contents(self) -> None:
         self.unix.done("POST", "/1.0/projects", {"name": "p", "config": {"features.images": "false"}})
         inside = "project=p"
         root = {"root": {"type": "disk", "path": "/", "pool": "default"}}
@@ -41,7 +41,7 @@ class Projects(WithImage):
         self.assertEqual(self.unix.get("/1.0/images/aliases/tiny").status, 200)
         self.assertEqual(self.unix.ask("DELETE", "/1.0/projects/default?force=1").status, 403)
 
-    def test_what_was_protected_meanwhile_stays(self) -> None:
+    def test_internal_deletion_rechecks_delete_protection(self) -> None:
         """What members ask each other while a project is emptied looks again when its turn has come."""
         self.unix.done("POST", "/1.0/instances", {"name": "g1", "source": {"type": "image", "alias": "tiny"},
                                                   "config": {"security.protection.delete": "true"}})
@@ -66,7 +66,7 @@ class Projects(WithImage):
         self.unix.done("POST", "/1.0/instances", {"name": "c1", "source": {"type": "image", "alias": "tiny"}})
         self.unix.done("DELETE", "/1.0/instances/c1")
 
-    def test_an_edit_holds_over_a_start(self) -> None:
+    def test_an_etag_stays_valid_across_an_instance_start_and_stop(self) -> None:
         self.unix.done("POST", "/1.0/instances", {"name": "e1", "source": {"type": "image", "alias": "tiny"}})
         path = "/1.0/instances/e1"
         self.addCleanup(self.unix.ask, "DELETE", path)

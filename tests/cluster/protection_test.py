@@ -110,7 +110,7 @@ class Protection(ProtectedCluster):
 
 
 class RestartedLeader(ProtectedCluster):
-    def test_a_leader_that_never_heard_the_owner_asks_the_others(self):
+    def test_a_leader_without_contact_to_the_owner_asks_the_other_members(self):
         """n1 has heard the owner. It is evacuated, so that the restarted n2 leads."""
         self.assertEqual(self.change_member("n1", "evacuate"), "")
         self.launch("db", "n3", PROTECTED)
@@ -122,7 +122,7 @@ class RestartedLeader(ProtectedCluster):
 
 
 class FailedFailover(ProtectedCluster):
-    def test_a_failure_that_the_verdict_has_not_foreseen_is_warned_of_until_it_is_over(self):
+    def test_an_unpredicted_failover_failure_raises_a_warning_until_it_is_resolved(self):
         self.launch("db", "n3", PROTECTED)
         target = self.member(self.wait_protected("db")["to"])
         place = os.path.basename(os.readlink(f"{self.member('n3').dir}/containers/db"))

@@ -13,7 +13,7 @@ from loopback import wait_for
 class OnXfs(replicas_test.Replicas):
     disks = "xfs"
 
-    def test_the_holder_is_full_and_another_one_takes_over(self) -> None:
+    def test_the_replica_moves_to_another_member_when_its_disk_is_full(self) -> None:
         self.launch("f1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "5s"})
         wait_for(lambda: self.is_whole("f1"))
         full = self.replicas("f1")[0]["on"]
@@ -22,7 +22,7 @@ class OnXfs(replicas_test.Replicas):
             os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(filler.name).free - (4 << 20))
         wait_for(lambda: self.is_whole("f1") and self.replicas("f1")[0]["on"] != full, 60, 0.2)
 
-    def test_a_pause_that_a_killed_round_has_left_ends(self) -> None:
+    def test_a_pause_left_by_a_killed_sync_is_ended(self) -> None:
         self.launch("p1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "5s"})
         wait_for(lambda: self.is_whole("p1"))
         place = os.path.realpath(f"{self.cluster[1].dir}/containers/p1")
@@ -35,7 +35,7 @@ class OnXfs(replicas_test.Replicas):
         wait_for(lambda: not os.path.exists(f"{place}/paused"))
         self.assertEqual(run_in(self.unix, "p1", "echo", "here")[1], "here\n")
 
-    def test_sessions_with_a_volume_end_when_it_goes_along(self) -> None:
+    def test_sftp_sessions_are_closed_when_the_volume_moves_with_its_instance(self) -> None:
         self.launch("s1", "n2", {}, "served")
         self.begin_writer("s1")
         with socket.socket(socket.AF_UNIX) as session, session.makefile("rb") as heard:
@@ -47,7 +47,7 @@ class OnXfs(replicas_test.Replicas):
             self.move("s1", "n3")
             self.assertTrue(heard.read().endswith(b"\r\n\r\n"))
 
-    def test_the_pool_that_everybody_has(self) -> None:
+    def test_with_the_default_pool_a_container_is_replicated_and_moved(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n2", {"name": "d1", "start": True, "source": {"type": "image", "alias": "tiny"}})
         self.begin_writer("d1")
         run_in(self.unix, "d1", "rm", "/bin/vi")  # of the image

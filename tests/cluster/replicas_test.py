@@ -180,7 +180,7 @@ class Replicas(ReplicaCluster):
         self.unix.done("PUT", "/1.0/instances/m1", {**self.shown("m1"), "restore": "before"})
         self.assertGreater(self.lines("m1")[-1][0], 0)
 
-    def test_a_server_dies_and_its_container_goes_on_with_its_files(self) -> None:
+    def test_a_server_failure_restarts_its_container_from_the_replica(self) -> None:
         self.launch("w1", "n1", REPLICATED, "data")
         self.begin_writer("w1")
         self.limit("w1")

@@ -102,7 +102,7 @@ class Rounds(Helper):
         for part in parts:
             run("diff", "--recursive", "--brief", f"{self.source}/{STORE}/{part}", f"{store}/{part}")
 
-    def test_a_round_that_has_come_survives_a_power_cut(self) -> None:
+    def test_received_sync_survives_a_power_cut(self) -> None:
         store = f"{self.holder}/{STORE}"
         self.done("take-round", store, "1", data=self.make_round(1))
         self.change()
@@ -118,7 +118,7 @@ class Rounds(Helper):
         self.addCleanup(run, "umount", place)
         self.check_like_source(f"{place}/replicas/i7", 2, alone=False)  # what went last may be there again
 
-    def test_what_is_cut_short_leaves_the_round_before(self) -> None:
+    def test_truncated_sync_keeps_the_previous_sync_point(self) -> None:
         store = f"{self.holder}/{STORE}"
         self.done("take-round", store, "1", data=self.make_round(1))
         self.change()
@@ -130,7 +130,7 @@ class Rounds(Helper):
         self.check_like_source(store, 2)
         self.assertNotEqual(self.box("take-round", store, "1", data=changes).returncode, 0)  # it came late
 
-    def test_a_subvolume_within_ends_rounds_and_the_last_one_stays(self) -> None:
+    def test_nested_subvolume_fails_the_sync_and_keeps_the_last_sync_point(self) -> None:
         store = f"{self.holder}/{STORE}"
         self.done("take-round", store, "1", data=self.make_round(1))
         run("btrfs", "subvolume", "create", f"{self.live[0]}/within")
@@ -189,7 +189,7 @@ class Rounds(Helper):
             run("cp", "--reflink=always", f"{there}/large", f"{there}/clone")
         self.assertLess(self.sync(2, backwards=True), 100_000)
 
-    def test_it_goes_on_from_there(self) -> None:
+    def test_opening_a_replica_yields_writable_copies_and_is_idempotent(self) -> None:
         store, there = f"{self.holder}/{STORE}", f"{self.holder}/containers/i7"
         self.done("take-round", store, "1", data=self.make_round(1))
         for _ in range(2):  # whoever had asked may ask again

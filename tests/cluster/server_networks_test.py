@@ -19,7 +19,7 @@ class ServerNetworks(unittest.TestCase):
     def say(self, command: str) -> str:
         return subprocess.run([*self.server.prefix, "sh", "-ec", command], capture_output=True, text=True, check=True).stdout
 
-    def test_a_bridge_outlives_its_renaming(self) -> None:
+    def test_renamed_bridge_keeps_its_ports(self) -> None:
         self.unix.done("POST", "/1.0/networks", {"name": "old"})
         self.say("ip link add port master old type veth; ip link property add dev eth0 altname taken")
         self.assertIn("has another interface", self.unix.ask("POST", "/1.0/networks/old", {"name": "taken"}).json["error"])
@@ -30,7 +30,7 @@ class ServerNetworks(unittest.TestCase):
         self.assertEqual(self.say("nft list tables"), "table ip muster_new\n")
         self.assertEqual(os.listdir(os.path.join(self.server.dir, "networks")), ["new"])
 
-    def test_bridges_have_ipv6_where_it_is_forwarded_anyway(self) -> None:
+    def test_new_bridge_gets_ipv6_only_if_the_host_forwards_ipv6(self) -> None:
         for forwards, address in ((0, "none"), (1, "fd42:")):
             self.say(f"echo {forwards} > /proc/sys/net/ipv6/conf/all/forwarding")
             self.unix.done("POST", "/1.0/networks", {"name": "br0"})
@@ -38,7 +38,7 @@ class ServerNetworks(unittest.TestCase):
             self.unix.done("DELETE", "/1.0/networks/br0")
             self.assertIn(address, config["ipv6.address"])
 
-    def test_it_joins_with_its_parent_and_is_reset(self) -> None:
+    def test_join_needs_a_parent_interface_and_reset_removes_the_cluster_networks(self) -> None:
         first = self.cluster[0].unix(60)
         first.done("POST", "/1.0/networks", {"name": "house", "type": "macvlan", "config": {"parent": "hub"}})
         for name, kind in (("br0", "bridge"), ("lan", "ovn")):

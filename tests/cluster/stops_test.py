@@ -27,7 +27,7 @@ class Stops(Holding):
         said = self.client().get(f"{operation}/wait?timeout={seconds}")
         return str(said.json.get("error") or said.metadata["err"] or said.metadata["status"])
 
-    def test_by_force_behind_one_that_waits(self) -> None:
+    def test_forced_stop_overrides_a_pending_clean_stop(self) -> None:
         for ephemeral in (False, True):
             self.launch_slow("a1", ephemeral=ephemeral)
             first, second = self.begin("a1"), self.begin("a1", timeout=2)
@@ -39,7 +39,7 @@ class Stops(Holding):
                 self.client().done("DELETE", "/1.0/instances/a1")
             wait_for(lambda: self.client().get("/1.0/instances").metadata == [])
 
-    def test_by_force_behind_one_of_an_earlier_run(self) -> None:
+    def test_forced_stop_overrides_a_clean_stop_from_before_a_daemon_restart(self) -> None:
         self.launch_slow("a1")
         self.begin("a1")
         time.sleep(0.5)  # its helper has told the container to end, and outlives the server
@@ -47,7 +47,7 @@ class Stops(Holding):
         self.cluster.restart(self.cluster[1])
         self.assertEqual(self.end_of(self.begin("a1", force=True)), "Success")
 
-    def test_by_force_while_its_files_are_read(self) -> None:
+    def test_forced_stop_does_not_wait_for_a_running_backup(self) -> None:
         self.launch_slow("a1")
         self.run_in("a1", "dd", "if=/dev/urandom", "of=/root/big", "bs=1M", "count=60")
         made = self.client().ask("POST", "/1.0/instances/a1/backups", {"name": "b", "compression_algorithm": "bzip2"})
@@ -60,7 +60,7 @@ class Stops(Holding):
         wait_for(lambda: now() != "Running", 120)
         self.assertEqual(now(), "Success", self.client().get(made.json["operation"]).metadata)
 
-    def test_by_force_behind_a_start_that_waits(self) -> None:
+    def test_forced_stop_runs_after_a_queued_start(self) -> None:
         self.launch_slow("a1")
         self.run_in("a1", "dd", "if=/dev/urandom", "of=/root/big", "bs=1M", "count=40")
         self.assertEqual(self.end_of(self.begin("a1", force=True)), "Success")
@@ -70,7 +70,7 @@ class Stops(Holding):
             self.assertEqual(self.end_of(operation, 60), "Success")
         self.assertEqual(self.status("a1"), "Stopped")
 
-    def test_a_member_that_starts_anew_has_ended_its_operations(self) -> None:
+    def test_member_restart_fails_its_operations_for_remote_listeners(self) -> None:
         """Whoever listens elsewhere hears of it."""
         self.launch_slow("a1")
         events = WebSocket.unix(self.member.socket, "/1.0/events?type=operation")

@@ -145,7 +145,7 @@ class Tenants(unittest.TestCase):
         chosen = {**now, "config": {**now["config"], "volatile.uuid": source["config"]["volatile.uuid"]}}
         self.assertEqual(client.ask("PUT", path, chosen).status, 403)
 
-    def test_a_tenant_reads_its_own_warnings_which_leave_the_cluster_well(self):
+    def test_a_tenant_reads_its_own_warnings_which_do_not_degrade_cluster_health(self):
         client = self.node.tls(*self.tenant("faulty"))
         neighbour = self.node.tls(*self.tenant("neighbour"))
         names = [f"p{i}" for i in range(20)]

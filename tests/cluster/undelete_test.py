@@ -24,7 +24,7 @@ class Undelete(Holding):
             self.client().done("POST", f"/1.0/storage-pools?target={name}", {"name": "p2", "driver": "dir"})
         self.client().done("POST", "/1.0/storage-pools", {"name": "p2", "driver": "dir"})
 
-    def test_instances_and_volumes(self) -> None:
+    def test_instances_and_volumes_are_undeleted_with_snapshots_and_backups(self) -> None:
         client = self.client()
         self.assertIn("nothing was deleted", self.back())
         for name in ("c1", "c1", "c2"):  # the newest of that name counts
@@ -53,7 +53,7 @@ class Undelete(Holding):
             self.assertEqual(client.get(path + "/backups/b/export").status, 200)
         self.assertIn("Run muster undelete for a list", self.member.muster("undelete", "c9").stderr)
 
-    def test_one_that_ends_with_its_stop(self) -> None:
+    def test_ephemeral_instance_is_undeleted_after_its_stop(self) -> None:
         for name, end in (("e1", {"force": True}), ("e2", {"timeout": 30})):
             self.launch(name, ephemeral=True)
             self.write_file(name)
@@ -62,13 +62,13 @@ class Undelete(Holding):
             self.client().done("PUT", f"/1.0/instances/{name}/state", {"action": "start"})
             self.check_file(name)
 
-    def test_one_that_has_never_run(self) -> None:
+    def test_instance_that_never_ran_is_undeleted(self) -> None:
         self.client().done("POST", "/1.0/instances", {"name": "n", "source": {"type": "image", "alias": "tiny"}})
         self.client().done("DELETE", "/1.0/instances/n")
         self.back("n")
         self.assertIsNone(self.change("n", "start"))
 
-    def test_an_instance_whose_image_has_gone(self) -> None:
+    def test_instance_is_undeleted_after_its_image_was_deleted(self) -> None:
         client = self.client()
         self.launch("c1")
         self.write_file("c1")
@@ -80,7 +80,7 @@ class Undelete(Holding):
         client.done("PUT", "/1.0/instances/c1/state", {"action": "start"})
         self.check_file("c1")
 
-    def test_volumes_that_go_on_with_other_files_were_not_deleted(self) -> None:
+    def test_restored_or_moved_volume_is_not_listed_as_deleted(self) -> None:
         client = self.client()
         self.make_pool()
         client.done("POST", f"{VOLUMES}?target=n1", {"name": "v"})
@@ -94,7 +94,7 @@ class Undelete(Holding):
         self.assertEqual(self.back().count("volume"), 1)
         self.assertIn("volume v is back on n2", self.back("v"))
 
-    def test_what_lay_in_a_pool_that_has_gone(self) -> None:
+    def test_contents_of_a_deleted_pool_can_be_undeleted(self) -> None:
         client = self.client()
         root = {"root": {"type": "disk", "path": "/", "pool": "p2"}}
         self.make_pool()
@@ -113,7 +113,7 @@ class Undelete(Holding):
         client.done("PUT", "/1.0/instances/c1/state", {"action": "start"})
         self.check_file("c1")
 
-    def test_what_may_not_come_back_now_can_come_later(self) -> None:
+    def test_refused_undelete_succeeds_once_the_obstacle_is_removed(self) -> None:
         client = self.client()
         client.done("POST", "/1.0/projects", {"name": "small", "config": {"limits.disk": "300MiB"}})
         for name, size in (("v", "200MiB"), ("w", "190MiB")):
@@ -133,7 +133,7 @@ class Undelete(Holding):
         client.done("POST", "/1.0/projects", {"name": "small"})
         self.assertIn("volume v is back", self.back("v", "--project", "small"))
 
-    def test_what_has_moved_was_not_deleted(self) -> None:
+    def test_moved_instance_is_not_listed_as_deleted(self) -> None:
         client = self.client()
         self.launch("m1", target="n1")
         self.stop("m1")
@@ -150,7 +150,7 @@ class Undelete(Holding):
 class OnlyCopy(Holding):
     count = 3
 
-    def test_files_that_nobody_has_taken_over_stay(self) -> None:
+    def test_instance_is_recoverable_at_the_source_when_the_move_target_is_lost(self) -> None:
         """Their new owner is gone for good, and the record with it."""
         client, target, source = self.client(), self.cluster[1], self.cluster[2]
         target.kill(15)
@@ -169,7 +169,7 @@ class OnlyCopy(Holding):
         client.done("PUT", "/1.0/instances/c1/state", {"action": "start"})
         self.check_file("c1")
 
-    def test_a_volume_whose_new_owner_never_had_it_stays(self) -> None:
+    def test_volume_is_recoverable_at_the_source_when_the_move_target_is_lost(self) -> None:
         """Whoever sent it was killed right after the record; then the new owner is gone for good."""
         client, target, source = self.client(), self.cluster[1], self.cluster[2]
         source.kill(15)

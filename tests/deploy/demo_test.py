@@ -8,7 +8,7 @@ from loopback import ROOT
 
 
 class Demo(unittest.TestCase):
-    def test_demo_tells_its_story_and_leaves_nothing(self) -> None:
+    def test_demo_runs_to_completion_and_cleans_up(self) -> None:
         told = subprocess.run([sys.executable, "tools/demo.py", "--once"], cwd=ROOT, env={**os.environ, "MUSTER_BIN": os.path.join(ROOT, "build/demo/bin")},
                               capture_output=True, text=True, timeout=300, check=False)
         self.assertEqual(told.returncode, 0, told.stderr)

@@ -130,14 +130,14 @@ class Lint(unittest.TestCase):
         if names:
             self.assertEqual(run("mypy", "--strict", *names)[0], 0)
 
-    def test_the_page_has_types(self) -> None:
+    def test_web_ui_passes_the_type_check(self) -> None:
         self.assertEqual(run("tsc", "-p", "http/page"), (0, ""))
 
-    def test_shell(self) -> None:
+    def test_shell_scripts_pass_shellcheck(self) -> None:
         code, said = run("sh", "-c", "grep -rlE '^#!/bin/(ba)?sh' tools tests deploy .ci | xargs shellcheck -S warning")
         self.assertEqual((code, said), (0, ""))
 
-    def test_go(self) -> None:
+    def test_go_code_passes_go_vet(self) -> None:
         path = {**os.environ, "GO111MODULE": "off", "GOPROXY": "off", "GOFLAGS": "", "GOPATH": "/usr/share/gocode"}
         self.assertEqual(run("go", "vet", "./tools/scriptlet", env=path), (0, ""))
 

@@ -106,7 +106,7 @@ class Adopt(unittest.TestCase):
         tree = f"{self.yard[0].dir}/containers/i*[0-9]/tree-{self.yard.shown(name)['config']['volatile.uuid']}"
         subprocess.run(["qemu-img", "compare", "-qf", "raw", "-F", "raw", like, *glob.glob(f"{tree}/root.img")], check=True)
 
-    def test_a_disk_brings_no_other_file_of_the_server(self) -> None:
+    def test_a_disk_descriptor_cannot_include_other_host_files(self) -> None:
         other, file = self.path("of-the-server"), self.path("named.vmdk")
         with open(other, "wb") as f:
             f.write(bytes(1 << 20))
@@ -114,7 +114,7 @@ class Adopt(unittest.TestCase):
             f.write(f'# Disk DescriptorFile\nversion=1\nCID=1\nparentCID=ffffffff\ncreateType="monolithicFlat"\nRW 2048 FLAT "{other}" 0\n')
         self.assertIn("no .vmdk file beside it", self.adopt(file, "--yes", fails=True))
 
-    def test_a_disk_of_each_format(self) -> None:
+    def test_a_disk_of_each_format_is_imported(self) -> None:
         for form in ("raw", "qcow2", "vmdk", "vhdx"):
             file = self.path(f"old_{form}.disk")
             subprocess.run(["qemu-img", "convert", "-f", "raw", "-O", form, f"{GUEST}/guest.raw", file], check=True)
@@ -128,7 +128,7 @@ class Adopt(unittest.TestCase):
         self.assertIn("choose another --name", self.adopt(file, fails=True))
         self.assertIn("is neither a disk", self.adopt(__file__, fails=True))
 
-    def test_a_machine_of_proxmox(self) -> None:
+    def test_a_proxmox_vm_backup_is_imported(self) -> None:
         with open(f"{GUEST}/guest.raw", "rb") as f:
             data = os.urandom(70_000).ljust(1 << 20, b"\0")
             whole = vma(QEMU_CONF, {"drive-scsi0": data, "drive-scsi1": f.read()})
@@ -150,7 +150,7 @@ class Adopt(unittest.TestCase):
         said = self.yard.inside("shop", f"grep -c ^processor /proc/cpuinfo; cat /sys/class/net/eth0/address; md5sum <{small_disk}")
         self.assertEqual(said.split()[:3], ["2", "bc:24:11:00:00:01", hashlib.md5(data).hexdigest()])
 
-    def test_a_container_of_proxmox(self) -> None:
+    def test_a_container_backup_from_proxmox_is_imported(self) -> None:
         def add(tar: tarfile.TarFile, name: str, content: bytes = b"", **facts: Any) -> None:
             entry = tarfile.TarInfo(name)
             entry.size = len(content)
@@ -190,7 +190,7 @@ class Adopt(unittest.TestCase):
         self.incus("start", name, *project)
         self.assertEqual(self.incus("exec", name, *project, "--", "sh", "-c", FILES, given=""), files)
 
-    def test_an_export(self) -> None:
+    def test_an_incus_export_is_imported(self) -> None:
         self.there("profile", "create", "small")
         self.there("profile", "set", "small", "limits.memory=100MiB")
         files = self.fill("exported", "-p", "default", "-p", "small")
@@ -200,7 +200,7 @@ class Adopt(unittest.TestCase):
         self.assertEqual(self.yard.shown("come")["expanded_config"]["limits.memory"], "100MiB")
         self.assert_files("come", files)
 
-    def test_a_server_with_six_projects(self) -> None:
+    def test_a_server_with_six_projects_is_imported(self) -> None:
         self.there("network", "create", "old0", "ipv4.address=10.94.0.1/24", "ipv6.address=none")
         self.there("profile", "device", "add", "default", "eth0", "nic", "nictype=p2p", "name=eth0")
         self.there("init", "tiny", "bridged", "-n", "old0", given="")

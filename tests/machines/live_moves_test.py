@@ -81,7 +81,7 @@ class LiveMoves(unittest.TestCase):
         wait_for(sent_bytes, 90, 0.3)
         wait_for(lambda: self.inside("date >>/root/t; sync; echo done") and sent_bytes() < 2_000_000, 90, 1)
 
-    def test_4_block_volumes_with_snapshots_and_isos_go_along(self) -> None:
+    def test_4_block_volumes_with_snapshots_and_isos_move_with_the_vm(self) -> None:
         here = self.yard.owner("v1").name
         self.import_iso("cd", b"a CD-ROM", here)
         self.incus("storage", "volume", "create", "default", "data", "--type=block", "size=32MiB", "--target", here)
@@ -99,14 +99,14 @@ class LiveMoves(unittest.TestCase):
             self.assertEqual(volume["location"], self.yard.owner("v1").name)
         self.incus("storage", "volume", "copy", "default/data/early", "default/of-early")
 
-    def test_5_the_default_evacuation_moves_it_live_with_its_volumes(self) -> None:
+    def test_5_the_default_evacuation_moves_the_vm_live_with_its_volumes(self) -> None:
         here, there = self.yard.owner("v1").name, self.other()
         self.incus("cluster", "evacuate", here, "--force")
         self.assert_runs_on(there)
         self.incus("cluster", "restore", here, "--force")
         self.assert_runs_on(here)
 
-    def test_5_with_another_volume_of_the_same_name_it_is_not_evacuated(self) -> None:
+    def test_5_with_another_volume_of_the_same_name_the_vm_is_not_evacuated(self) -> None:
         here, there = self.yard.owner("v1").name, self.other()
         self.incus("storage", "volume", "create", "default", "data", "--type=block", "size=32MiB", "--target", there)
         self.addCleanup(self.incus, "storage", "volume", "delete", "default", "data", "--target", there)
@@ -122,7 +122,7 @@ class LiveMoves(unittest.TestCase):
         self.assert_move_refused("different contents")
         self.incus("config", "device", "remove", "v1", "cd")
 
-    def test_7_live_migrate_never_restarts_it_and_the_default_evacuation_records_a_restart(self) -> None:
+    def test_7_live_migrate_never_restarts_the_vm_and_the_default_evacuation_records_a_restart(self) -> None:
         here, there = self.yard.owner("v1").name, self.other()
         self.incus("config", "device", "remove", "v1", "data")
         self.incus("config", "device", "set", "v1", "eth0", "hwaddr=02:00:00:00:00:42")

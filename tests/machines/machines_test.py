@@ -49,7 +49,7 @@ class Machines(unittest.TestCase):
     def path(self, name: str) -> str:
         return os.path.join(self.yard.folder, name)
 
-    def test_it_is_a_machine_of_its_own_user_without_rights(self) -> None:
+    def test_isolated_qemu_runs_as_its_own_unprivileged_user(self) -> None:
         self.assertEqual(self.inside("hostname; ls -d /sys/firmware/efi; readlink /sys/class/net/eth0 | grep -o 0000:05:00.0").split(),
                          ["v1", "/sys/firmware/efi", "0000:05:00.0"])
         pid = self.yard.shown("v1", "/state")["pid"]
@@ -65,7 +65,7 @@ class Machines(unittest.TestCase):
         has_kvm = unix.get("/internal/machines").json["kvm"]
         self.assertEqual("Virtual machines are emulated" in self.incus("warning", "list"), not has_kvm)
 
-    def test_commands(self) -> None:
+    def test_commands_run_with_user_environment_streams_and_terminal(self) -> None:
         done = self.incus.run("exec", "v1", "--user", "7", "--cwd", "/tmp", "--env", "A=b c", "--", "sh", "-c",
                               "id -u; pwd; echo $A; cat; echo bad >&2; exit 3", given="in")
         self.assertEqual((done.returncode, done.stdout, done.stderr), (3, "7\n/tmp\nb c\nin", "bad\n"))
@@ -78,14 +78,14 @@ class Machines(unittest.TestCase):
         shell.resize(41, 133)
         shell.ask("stty size", "41 133")
 
-    def test_a_command_ends_with_its_client(self) -> None:
+    def test_a_command_is_killed_when_its_client_disconnects(self) -> None:
         deaf = Terminal(self.incus, "exec", "v1", "-T", "--", "sh", "-c", "echo begun; exec sleep 1234")
         wait_for(lambda: deaf.shows("begun"), 30)
         self.assertEqual(self.inside("pidof sleep | wc -w"), "1")
         deaf.close()
         wait_for(lambda: self.inside("pidof sleep | wc -w") == "0", 30, 0.2)
 
-    def test_files(self) -> None:
+    def test_files_are_pushed_and_pulled(self) -> None:
         content = os.urandom(1 << 20)
         with open(self.path("noise"), "wb") as f:
             f.write(content)
@@ -100,14 +100,14 @@ class Machines(unittest.TestCase):
         self.assertIn("local-hostname: v1", said)
         self.assertTrue(said.endswith(CLOUD), said)
 
-    def test_its_state_has_its_address_and_it_reaches_the_server(self) -> None:
+    def test_launched_vm_reports_its_state_and_reaches_the_host(self) -> None:
         wait_for(lambda: "10.91.0." in self.incus("list", "v1", "-c4"), 60, 0.3)
         self.inside("ping -c 1 -W 20 10.91.0.1")
         state = self.yard.shown("v1", "/state")
         self.assertEqual((state["os_info"]["os"], state["disk"]["root"]["total"] >= 10 << 30), ("Tiny", True))
         self.assertGreater(state["processes"], 3)
 
-    def test_console_and_screen(self) -> None:
+    def test_console_works_in_text_and_vga_mode(self) -> None:
         self.assertIn("the guest is up", self.incus("console", "v1", "--show-log"))
         console = Terminal(self.incus, "console", "v1")
         self.addCleanup(console.close)
@@ -120,7 +120,7 @@ class Machines(unittest.TestCase):
         control.sock.shutdown(socket.SHUT_RDWR)
         self.assertEqual(self.yard[0].unix().get(begun["operation"] + "/wait?timeout=10").metadata["status"], "Success")
 
-    def test_the_client_takes_the_console_over_and_offers_the_screen(self) -> None:
+    def test_the_client_takes_over_the_console_and_offers_a_spice_socket(self) -> None:
         for more in ([], ["--force"]):
             console = Terminal(self.incus, "console", "v1", *more)
             self.addCleanup(console.close)
@@ -140,7 +140,7 @@ class Machines(unittest.TestCase):
             self.addCleanup(self.incus, "start", "v1")
             wait_for(lambda: "Showing screen,RUNNING" not in self.incus("operation", "list", "-f", "csv"))
 
-    def test_a_picture_of_its_screen(self) -> None:
+    def test_a_screenshot_is_returned_as_png(self) -> None:
         picture = self.yard[0].unix(60).get("/1.0/instances/v1/console?type=vga")
         self.assertEqual((picture.headers["Content-Type"], picture.body[1:4], picture.body[-8:-4]), ("image/png", b"PNG", b"IEND"))
         self.assertGreaterEqual(struct.unpack(">I", picture.body[16:20])[0], 640)
@@ -160,7 +160,7 @@ class Machines(unittest.TestCase):
         self.assertEqual(ask_qemu(run, "query-jobs"), [])
         self.assertNotIn("cut", self.incus("snapshot", "list", "v1"))
 
-    def test_it_pauses_and_outlives_the_server(self) -> None:
+    def test_keeping_a_vm_paused_across_a_daemon_restart_does_not_reboot_it(self) -> None:
         before = self.yard.boot_id("v1")
         self.incus("pause", "v1")
         self.yard[0].kill()
@@ -170,7 +170,7 @@ class Machines(unittest.TestCase):
         self.incus("start", "v1")
         self.assertEqual(self.yard.boot_id("v1"), before)
 
-    def test_limits_change_while_it_runs(self) -> None:
+    def test_limits_are_changed_on_a_running_vm(self) -> None:
         def memory() -> int:
             return int(self.inside("grep MemTotal /proc/meminfo").split()[1]) >> 10
         before = memory()
@@ -190,7 +190,7 @@ class Machines(unittest.TestCase):
         if not self.yard[0].unix().get("/internal/machines").json["kvm"]:
             self.refused("vCPUs cannot be removed", "config", "set", "v1", "limits.cpu=1")
 
-    def test_disks_and_interfaces_come_and_go_while_it_runs(self) -> None:
+    def test_disks_and_nics_are_hot_plugged_and_unplugged(self) -> None:
         with open(self.path("some.iso"), "wb") as f:
             f.write(b"a CD-ROM".ljust(1 << 16, b"\0"))
         self.incus("storage", "volume", "import", "default", self.path("some.iso"), "cd", "--type", "iso")
@@ -206,7 +206,7 @@ class Machines(unittest.TestCase):
         wait_for(lambda: self.inside("head -n 1 /dev/vda; true") == "kept", 30, 0.3)
         self.incus("config", "device", "remove", "v1", "again")
 
-    def test_it_goes_on_when_its_full_pool_has_room_again(self) -> None:
+    def test_io_resumes_when_a_full_pool_has_free_space_again(self) -> None:
         os.mkdir(self.path("tight"))
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=300M", "tight", self.path("tight")], check=True)
         self.incus("storage", "create", "tight", "dir", "source=" + self.path("tight"))
@@ -221,7 +221,7 @@ class Machines(unittest.TestCase):
             os.unlink(self.path("tight/ballast"))
             self.assertIn("written", written.result())
 
-    def test_a_disk_that_is_larger_than_it_is_said_to_be_does_not_start(self) -> None:
+    def test_a_disk_larger_than_its_configured_size_prevents_the_start(self) -> None:
         client = self.yard[0].unix(60)
         root = {"type": "disk", "path": "/", "pool": "default"}
         client.done("POST", "/1.0/profiles", {"name": "sized", "devices": {"root": {**root, "size": "1GiB"}}})
@@ -235,7 +235,7 @@ class Machines(unittest.TestCase):
         with self.assertRaisesRegex(AssertionError, "the VM's disk has 2048 MiB"):
             client.done("PUT", "/1.0/instances/sized/state", {"action": "start"})
 
-    def test_what_machines_do_not_have_is_refused_by_name(self) -> None:
+    def test_unsupported_vm_settings_are_refused_with_a_reason(self) -> None:
         upload_image(self.yard[0].unix(60), self.yard.folder, "box")
         self.incus("init", "box", "c1", given="")
         self.incus("storage", "volume", "create", "default", "folder")
@@ -257,14 +257,14 @@ class Machines(unittest.TestCase):
         self.refused("not running", "file", "pull", "wrong/etc/hostname", "-")
         self.assertEqual(len(self.yard.qemus(self.yard[0])), 1)
 
-    def test_images_of_two_files_and_no_disk_that_needs_another(self) -> None:
+    def test_images_in_split_format_are_imported_and_backing_files_are_refused(self) -> None:
         self.incus("image", "import", f"{GUEST}/metadata.tar", f"{GUEST}/rootfs.img", "--alias", "split")
         self.incus("init", "split", "of-two", given="")
         self.assertEqual(self.yard.shown("of-two")["type"], "virtual-machine")
         subprocess.run(["qemu-img", "create", "-qf", "qcow2", "-F", "raw", "-b", f"{GUEST}/guest.raw", self.path("over.qcow2")], check=True)
         self.refused("depends on another file", "image", "import", f"{GUEST}/metadata.tar", self.path("over.qcow2"))
 
-    def test_a_name_on_an_image_server_stands_for_the_disk(self) -> None:
+    def test_a_remote_alias_resolves_to_the_vm_disk_image(self) -> None:
         web = WebServer(self.yard.folder)
         self.addCleanup(web.server.shutdown)
         with open(f"{GUEST}/metadata.tar", "rb") as metadata, open(f"{GUEST}/rootfs.img", "rb") as disk:
@@ -279,14 +279,14 @@ class Machines(unittest.TestCase):
         self.yard[0].unix(60).done("POST", "/1.0/instances", {"name": "pulled", "type": "virtual-machine", "source": source})
         self.assertEqual(self.yard.shown("pulled")["config"]["volatile.base_image"], fingerprint)
 
-    def test_secure_boot_starts_nothing_unsigned(self) -> None:
+    def test_secure_boot_refuses_an_unsigned_image(self) -> None:
         self.incus("launch", "tiny", "strict", *SMALL, given="")
         self.addCleanup(self.incus, "delete", "-f", "strict")
         wait_for(lambda: "Access Denied" in self.yard[0].unix().get("/1.0/instances/strict/console").body.decode("latin-1"), 120, 0.3)
         if not self.yard[0].unix().get("/internal/machines").json["kvm"]:
             self.refused("vCPUs cannot be added", "config", "set", "strict", "limits.cpu=2")
 
-    def test_snapshots_backups_images_and_copies(self) -> None:
+    def test_snapshot_data_survives_export_import_publish_and_copy(self) -> None:
         """One more boot, of what has been through all of them."""
         self.inside("echo then >/root/mark")  # only in its memory so far
         self.incus("snapshot", "create", "v1", "then")

@@ -46,7 +46,7 @@ class Page(WithImage):
             if "MUSTER_PICTURES" in os.environ:
                 self.browser.picture(os.path.join(os.environ["MUSTER_PICTURES"], f"{name}-{width}-{scheme}.png"))
 
-    def test_it_tells_of_the_cluster(self) -> None:
+    def test_landing_page_shows_cluster_health_and_members(self) -> None:
         self.browser.wait_text("The cluster is healthy")
         self.picture("overview")
         for name in ("n1", "n2", "n3"):
@@ -64,14 +64,14 @@ class Page(WithImage):
         wait_for(lambda: self.status() == "Running", 40)
         self.browser.wait_text("Running")
 
-    def test_words_of_users_stay_text(self) -> None:
+    def test_xss_payload_in_user_text_is_shown_as_text(self) -> None:
         self.browser.value("location.hash = '#/instance/default/web'")
         self.browser.wait_text(HOSTILE)
         self.picture("instance")
         self.assertEqual(self.browser.value("document.title"), "muster")
         self.assertEqual(self.browser.value("document.images.length"), 0)
 
-    def test_a_terminal_is_a_terminal(self) -> None:
+    def test_a_terminal_runs_typed_commands_and_draws_output(self) -> None:
         self.browser.value("location.hash = '#/instance/default/web/terminal'")
         wait_for(lambda: self.browser.value("!!document.querySelector('.xterm-helper-textarea')"))
         self.browser.value("document.querySelector('.xterm-helper-textarea').focus()")
@@ -81,7 +81,7 @@ class Page(WithImage):
         wait_for(lambda: self.browser.value(f"{drawn}(document.querySelector('.xterm-text-layer'))"))
         self.picture("terminal")
 
-    def test_what_is_typed_at_the_console_is_in_the_log(self) -> None:
+    def test_typed_console_input_appears_in_the_log(self) -> None:
         self.browser.value("location.hash = '#/instance/default/web'")
         self.browser.click("Console")
         wait_for(lambda: self.browser.value("document.activeElement.matches('.xterm-helper-textarea')"))
@@ -104,7 +104,7 @@ class Page(WithImage):
         self.browser.click("web")
         self.browser.wait_text("Placement")
 
-    def test_the_keyboard_stays_where_it_is(self) -> None:
+    def test_the_keyboard_focus_survives_a_refresh(self) -> None:
         self.browser.value("(window.before = document.querySelectorAll('tbody a')[1]).focus()")
         self.unix.done("PATCH", "/1.0/profiles/default", {"description": "news"})
         wait_for(lambda: not self.browser.value("before.isConnected"))
@@ -122,7 +122,7 @@ class Page(WithImage):
         self.addCleanup(self.browser.open, self.browser.value("location.href"))
         self.browser.open(door.stdout.readline().split()[-1])
 
-    def test_who_has_bounds_sees_its_own(self) -> None:
+    def test_user_with_a_restricted_certificate_sees_only_its_projects(self) -> None:
         self.unix.done("POST", "/1.0/projects", {"name": "red", "config": {"features.images": "false", "features.profiles": "false"}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/projects/red?force=1")
         self.open_by_client("red")
@@ -139,14 +139,14 @@ class Page(WithImage):
         self.browser.wait_text("1 of 1")
         self.assertNotIn("voters", self.browser.text())
 
-    def test_load_and_what_has_failed_are_shown(self) -> None:
+    def test_load_and_failed_operations_are_shown(self) -> None:
         begun = self.unix.ask("PUT", "/1.0/instances/web/state", {"action": "start"})
         self.unix.get(begun.json["operation"] + "/wait?timeout=30")
         self.browser.wait_text("Failed in the last day")
         self.browser.wait_text("already running")
         self.assertRegex(self.browser.text(), r"\d\s%")
 
-    def test_a_lost_member_is_seen_at_once(self) -> None:
+    def test_a_lost_member_is_shown_at_once(self) -> None:
         lost = self.cluster[2]
         lost.kill()
         try:
@@ -159,7 +159,7 @@ class Page(WithImage):
             self.cluster.restart(lost)
         self.browser.wait_text("well")
 
-    def test_a_member_is_emptied_and_filled(self) -> None:
+    def test_a_member_is_evacuated_and_restored(self) -> None:
         def is_as_before() -> bool:
             return [str(self.unix.get(path).metadata[what]) for path, what in (
                 ("/1.0/cluster/members/n2", "status"), ("/1.0/instances/web", "location"))] == ["Online", "n2"]
@@ -174,7 +174,7 @@ class Page(WithImage):
         wait_for(is_as_before, 40)
         wait_for(lambda: self.status() == "Running", 40)
 
-    def test_without_a_quorum_it_says_so(self) -> None:
+    def test_without_a_quorum_a_notice_is_shown(self) -> None:
         for lost in self.cluster[1], self.cluster[2]:
             lost.kill()
             self.addCleanup(lambda lost=lost: lost.is_running() or self.cluster.restart(lost))
@@ -188,7 +188,7 @@ class Page(WithImage):
         self.cluster.restart(self.cluster[2])
         self.browser.wait_text("well", 40)
 
-    def test_the_door_is_for_one(self) -> None:
+    def test_the_initial_login_url_works_only_once(self) -> None:
         with Browser() as other:
             other.open(self.address)
             other.wait_text("has expired or was already used")
@@ -201,13 +201,13 @@ class Page(WithImage):
         door.stdout.readline()
         return str(door.stdout.readline().strip())
 
-    def test_a_second_door_leaves_the_first_open(self) -> None:
+    def test_a_second_local_proxy_keeps_the_first_session_valid(self) -> None:
         for address in self.open_door(), self.browser.value("location.href"):
             self.browser.open(address)
             wait_for(lambda address=address: self.browser.value("location.host") == address.split("/")[2])
             self.browser.wait_text("voters reachable")
 
-    def test_an_address_is_good_for_ten_minutes(self) -> None:
+    def test_an_unused_login_url_expires_after_ten_minutes(self) -> None:
         clock = pathlib.Path(self.cluster.folder, "clock")
         for later, status in (("+9m", 303), ("+11m", 403)):
             clock.write_text("+0", encoding="ascii")
@@ -216,12 +216,12 @@ class Page(WithImage):
             clock.write_text(later, encoding="ascii")
             self.assertEqual(Client(lambda host=host: http.client.HTTPConnection(host, timeout=20)).get("/" + path).status, status)
 
-    def test_a_link_from_elsewhere_leads_to_the_page_alone(self) -> None:
+    def test_a_link_from_another_site_opens_only_the_web_ui(self) -> None:
         for path, into, status in (("/ui/", "document", 200), ("/ui/", "iframe", 403), ("/1.0", "document", 403)):
             said = self.cluster[1].tls().get(path, headers={"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": into})
             self.assertEqual(said.status, status, (path, into))
 
-    def test_a_search_takes_any_sign(self) -> None:
+    def test_a_search_accepts_percent_signs(self) -> None:
         self.browser.value("location.hash = '#/instances?100%'")
         self.browser.wait_text("0 of 1")
         self.browser.value("(window.before = document.querySelector('input')).value = '%41'; before.dispatchEvent(new Event('input'))")
@@ -229,7 +229,7 @@ class Page(WithImage):
         wait_for(lambda: not self.browser.value("before.isConnected"))
         self.assertEqual(self.browser.value("document.querySelector('input').value"), "%41")
 
-    def test_a_console_of_another_is_left_or_taken_over(self) -> None:
+    def test_a_console_in_use_is_taken_over_only_after_confirmation(self) -> None:
         held = self.unix.ask("POST", "/1.0/instances/web/console", {"force": True}).metadata
         self.addCleanup(self.unix.get, f"/1.0/operations/{held['id']}/wait?timeout=20")
         for secret in held["metadata"]["fds"].values():
@@ -246,7 +246,7 @@ class Page(WithImage):
         self.browser.click("Take over", "Another client is connected to the console")
         self.assertEqual(self.unix.get(f"/1.0/operations/{held['id']}/wait?timeout=10").metadata["status"], "Success")
 
-    def test_strangers_see_no_cluster(self) -> None:
+    def test_requests_of_untrusted_clients_get_no_cluster_data(self) -> None:
         client = self.cluster[1].tls()
         page = client.get("/ui/")
         self.assertEqual((page.status, page.headers["X-Frame-Options"]), (200, "DENY"))
@@ -256,7 +256,7 @@ class Page(WithImage):
 
 
 class TheirPage(unittest.TestCase):
-    def test_it_is_served_beside_ours(self) -> None:
+    def test_incus_ui_is_served_beside_the_muster_ui(self) -> None:
         with tempfile.TemporaryDirectory() as folder:
             pathlib.Path(folder, "index.html").write_text("theirs", encoding="ascii")
             with Cluster(1, env={"INCUS_UI": folder}) as cluster:

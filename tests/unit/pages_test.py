@@ -54,15 +54,15 @@ def events_of_code():
 
 
 class Pages(unittest.TestCase):
-    def test_links_lead_somewhere(self):
+    def test_links_in_the_manual_resolve(self):
         self.assertEqual([link for page in pages() for link in dead_links(page)], [])
 
-    def test_pages_that_the_code_names_are_there(self):
+    def test_manual_pages_named_in_the_code_exist(self):
         named = subprocess.run(["git", "grep", "-hoE", r"\b(docs/[a-z/-]+|[A-Z]{6,})\.md\b"], cwd=ROOT, capture_output=True, text=True)
         found = named.stdout.split() or [p for top in ("actors", "http", "tools") for p in re.findall(r"docs/[a-z/-]+\.md", sources(top))]
         self.assertEqual({p for p in found if not os.path.exists(os.path.join(ROOT, p))}, set())
 
-    def test_events_are_the_ones_that_are_listed(self):
+    def test_documented_events_match_the_code(self):
         listed = set(re.findall(r"^\| `([a-z-]+)` \|", text_of("docs/reference/events.md"), re.M))
         whole, nouns, verbs = events_of_code()
         parts = [(n, e[len(n) + 1:]) for e in listed - whole for n in nouns if e.startswith(n + "-") and e[len(n) + 1:] in verbs]

@@ -7,7 +7,7 @@ using namespace muster::events;
 
 namespace {
 
-/// Keeps what it is sent, as long as it takes anything.
+/// A sink that stores the events it receives while `takes` is true.
 struct kept : sink {
   std::string all;
   std::string last_word;
@@ -50,7 +50,7 @@ struct heard_hub {
     actors.run();
     return to;
   }
-  /// A profile of that name is made.
+  /// Creates a profile with this name and publishes the events.
   void make(const std::string& name) {
     BOOST_REQUIRE(w.apply(create_object{a_profile(w, name)}).done);
     hubs.tell_all(happened{w.events});

@@ -3,15 +3,15 @@
 
 #include <set>
 
-/// Instances that are nothing but notes of what was done to them.
+/// A fake instance driver that only records the calls made to it.
 namespace muster::instances {
 
 class fake_driver final : public instance_driver {
 public:
   std::map<object_id, found> running;
   mutable std::set<object_id> killed;
-  std::vector<std::string> done;  ///< "start 7"
-  status start_ends = ok();       ///< how the next starts end
+  std::vector<std::string> done;  ///< the calls, such as "start 7"
+  status start_ends = ok();       ///< the result of the next starts
 
   [[nodiscard]] std::pair<std::string, std::string> program() const override {
     return {"fake", "1"};

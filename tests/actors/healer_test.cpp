@@ -15,7 +15,8 @@ std::uint64_t ms_of(std::chrono::steady_clock::time_point t) {
       std::chrono::duration_cast<std::chrono::milliseconds>(t.time_since_epoch()).count());
 }
 
-/// A leader that hears two members, and heals when it is told how that ended.
+/// A leader that is in contact with two members. The test reports the result of each failover to
+/// it.
 struct healed_cluster {
   stepped actors;
   std::map<member_id, std::uint64_t> last_heard;
@@ -49,7 +50,7 @@ struct healed_cluster {
   void hear(const std::set<member_id>& all) {
     for (const auto id : all) last_heard[id] = ms_of(actors.now());
   }
-  /// Time in which these are heard.
+  /// Advances the time while the members in `heard` stay in contact.
   void pass(std::chrono::milliseconds time, const std::set<member_id>& heard) {
     for (; time.count() > 0; time -= 200ms) {
       actors.pass(200ms);
@@ -84,7 +85,7 @@ BOOST_AUTO_TEST_CASE(members_are_healed_one_after_the_other) {
   BOOST_REQUIRE(c.begun.size() == 1U);
   const auto back = c.taken_back;
   c.pass(1s, {});
-  BOOST_TEST(c.taken_back == back);  // else two would decide on one member
+  BOOST_TEST(c.taken_back == back);  // otherwise two decisions about one member would race
   c.with_instances.erase(c.begun[0]);
   c.ends(ok());
   c.pass(400ms, {});
@@ -103,7 +104,8 @@ BOOST_AUTO_TEST_CASE(failed_healing_is_retried_after_a_delay) {
   BOOST_TEST(c.begun.size() == 2U);
 }
 
-/// Whoever led before may have answered reads: silence counts from when this member began to lead.
+/// The previous leader may have answered reads, so the timeout counts from the start of this
+/// member's leadership.
 BOOST_AUTO_TEST_CASE(new_leader_waits_for_the_full_lease) {
   healed_cluster c;
   c.leads = false;

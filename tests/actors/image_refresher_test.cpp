@@ -54,7 +54,7 @@ struct refreshed {
   }
 };
 
-/// Somebody who asks for all images to be updated, and notes the answer.
+/// An actor that requests an update of all images and counts the answers.
 caf::behavior asking(caf::event_based_actor* self, const refresher_handle& of, int* answers) {
   self->request(of, caf::infinite, update_images{}).then([=](bool) { ++*answers; });
   return {[](int) {}};
@@ -76,11 +76,11 @@ BOOST_AUTO_TEST_CASE(due_image_refresh_starts_once_in_each_period) {
   BOOST_CHECK(r.removed == std::vector<std::string>{"unused"});
   r.images[0].fingerprint = "unused, too";
   r.actors.tell(r.refresher, look_at_images{});
-  BOOST_TEST(r.begun.size() == 1U);    // it is still at it
-  BOOST_TEST(r.removed.size() == 2U);  // which holds up no other
+  BOOST_TEST(r.begun.size() == 1U);    // the first update is still running
+  BOOST_TEST(r.removed.size() == 2U);  // the running update does not block removals
   r.ends();
   r.actors.tell(r.refresher, look_at_images{});
-  BOOST_TEST(r.begun.size() == 1U);  // it is too early
+  BOOST_TEST(r.begun.size() == 1U);  // the next update is not due yet
 }
 
 BOOST_AUTO_TEST_CASE(request_to_refresh_all_images_is_answered_after_all_were_checked) {
@@ -95,7 +95,7 @@ BOOST_AUTO_TEST_CASE(request_to_refresh_all_images_is_answered_after_all_were_ch
   r.actors.run();
   r.ends();
   BOOST_TEST(answers == 1);
-  BOOST_REQUIRE(r.begun.size() == 2U);  // the second has asked after the first round had begun
+  BOOST_REQUIRE(r.begun.size() == 2U);  // the second request came after the first run began
   r.ends();
   BOOST_TEST(answers == 2);
   r.actors.end(first);

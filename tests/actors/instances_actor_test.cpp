@@ -11,13 +11,13 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// The instances of a member, with a driver that only notes what it is told.
+/// The instances actor of a member, with a driver that only records calls.
 struct kept_instances {
   stepped actors;
   world w = cluster_of_one(levels::of_this_build);
   std::string data_dir;
   std::shared_ptr<fake_driver> driver = std::make_shared<fake_driver>();
-  std::vector<std::function<void()>> work;  ///< that has begun and not ended yet
+  std::vector<std::function<void()>> work;  ///< jobs that have not finished yet
   std::uint64_t forced_ends = 0;            ///< how often the guard has fenced
   instances_handle keeper;
 
@@ -65,14 +65,14 @@ struct kept_instances {
     return *w.state.row<instance>(i.head.project, made.id);
   }
   instance now(const instance& i) { return *w.state.row<instance>(i.head.project, i.head.id); }
-  /// Whatever has begun ends, and what follows from that.
+  /// Runs all pending jobs, and the jobs that they cause, to completion.
   void finish() {
     while (!work.empty()) {
       for (auto& one : std::exchange(work, {})) one();
       actors.run();
     }
   }
-  /// Time passes, and nothing takes long.
+  /// Advances the time; jobs finish immediately.
   void pass(std::chrono::milliseconds time) {
     for (; time.count() > 0; time -= 1s) {
       actors.pass(1s);
@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(wanted_instance_starts_and_is_restarted_after_it_exits) {
 BOOST_AUTO_TEST_CASE(an_instance_that_is_fenced_during_its_start_starts_again) {
   kept_instances k;
   const auto i = k.make("a", power::running);
-  for (int n = 0; n < 2; ++n) k.actors.pass(1s);  // the start begins, and does not end yet
+  for (int n = 0; n < 2; ++n) k.actors.pass(1s);  // the start begins but does not finish yet
   ++k.forced_ends;
   k.actors.pass(1s);  // the fence is noticed before the start is reported
   k.finish();
@@ -149,7 +149,7 @@ BOOST_AUTO_TEST_CASE(failed_start_is_retried_with_back_off) {
   BOOST_CHECK(k.now(i).status == instance_status::running);
 }
 
-/// Orders for one instance run one after the other, those for others do not wait.
+/// Orders for one instance run sequentially and do not block orders for other instances.
 BOOST_AUTO_TEST_CASE(orders_for_one_instance_run_one_at_a_time) {
   kept_instances k;
   const auto a = k.make("a", power::stopped);
@@ -167,7 +167,7 @@ BOOST_AUTO_TEST_CASE(orders_for_one_instance_run_one_at_a_time) {
   BOOST_CHECK(k.now(a).status == instance_status::frozen);
 }
 
-/// It does not wait for the stop that it is to hurry.
+/// A forced stop does not wait for the clean stop that it overrides.
 BOOST_AUTO_TEST_CASE(forced_stop_ends_the_order_that_blocks_the_queue) {
   kept_instances k;
   const auto i = k.make("a", power::running);

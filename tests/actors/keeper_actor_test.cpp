@@ -26,15 +26,15 @@ struct by_hand : caf::actor_system_config {
   by_hand() { set("scheduler.policy", caf::atom("testing")); }
 };
 
-/// A server of its own whose keeper looks when the test says that time has passed. What it writes
-/// is applied as the log would.
+/// A standalone server whose reconciler runs when the test advances the time. Its writes are
+/// applied as the Raft log would apply them.
 struct kept_server {
   fake pools;
   storage::map_view state;
   bool is_member = true;
   bool takes_writes = true;
   int ready = 0;
-  std::map<std::string, std::string> told;  ///< pools, and why they cannot be used
+  std::map<std::string, std::string> told;  ///< why each pool is unusable
 
   kept_server() {
     std::filesystem::create_directories(folder_);
@@ -81,7 +81,7 @@ struct kept_server {
   void run() {
     while (time_.try_run_once()) continue;
   }
-  /// It looks each three seconds.
+  /// Advances the time. The reconciler runs every three seconds.
   void pass(seconds span) {
     for (auto at = seconds(0); at < span; at += seconds(1)) {
       run();
@@ -111,7 +111,7 @@ struct kept_server {
   [[nodiscard]] part part_of(const char* name) const {
     return row<Row>(name).across.parts.at({1});
   }
-  /// Texts of warnings that nobody has settled.
+  /// Returns the texts of unresolved warnings.
   [[nodiscard]] std::vector<std::string> warnings() const {
     std::vector<std::string> all;
     for (const auto& w : state.all<warning>())

@@ -11,7 +11,7 @@ namespace {
 
 const std::string print(64, 'a');
 
-/// The leader of three members; the first has an image that all should have.
+/// The leader of three members. The first has an image that must be copied to the others.
 struct replicated {
   stepped actors;
   world w = cluster_of({"n2", "n3"});
@@ -88,7 +88,7 @@ BOOST_AUTO_TEST_CASE(failed_image_copy_is_retried_and_reported) {
     r.actors.pass(1s);
   }
   BOOST_TEST(r.copies.size() > 3U);
-  BOOST_TEST(r.copies.size() < 9U);  // less and less often
+  BOOST_TEST(r.copies.size() < 9U);  // retries back off
   BOOST_TEST(state::is_raised(r.w.state, state::few_copies, {}, r.image_key()));
   r.actors.pass(60s);
   BOOST_REQUIRE(r.copies.back().end);

@@ -57,7 +57,7 @@ struct scheduled {
 
 BOOST_AUTO_TEST_SUITE(scheduler_actor_itself)
 
-/// What was chosen counts before its record has come.
+/// A placement counts towards the member's load before its record is committed.
 BOOST_AUTO_TEST_CASE(burst_of_placements_spreads_over_the_members) {
   scheduled s;
   std::set<member_id> chosen;
@@ -90,7 +90,7 @@ BOOST_AUTO_TEST_CASE(only_the_leader_places_instances) {
   BOOST_CHECK(placed.error().code == errc::not_leader);
 }
 
-/// A record takes the place of what was reserved for it.
+/// An instance's record replaces the reservation that was made for it.
 BOOST_AUTO_TEST_CASE(existing_instances_count_for_placement) {
   scheduled s;
   const auto first = s.choose("a")->chosen;

@@ -9,8 +9,7 @@
 
 #include <chrono>
 
-/// Actors that run one message after the other, on this thread, and whose time passes when a test
-/// says so.
+/// Runs actors on this thread, one message at a time, with a clock that the test advances.
 namespace muster {
 
 class stepped {
@@ -26,11 +25,11 @@ public:
     caf::anon_send(to, std::move(m));
     run();
   }
-  /// Until nobody has anything to do.
+  /// Runs until no actor has a message left.
   void run() {
     while (steps().try_run_once()) continue;
   }
-  /// Time passes in steps in which nobody misses anything.
+  /// Advances the time in steps small enough that no actor misses a timer.
   void pass(std::chrono::milliseconds time) {
     constexpr std::chrono::milliseconds step{50};
     for (run(); time.count() > 0; time -= step) {
@@ -40,7 +39,7 @@ public:
     }
   }
   [[nodiscard]] std::chrono::steady_clock::time_point now() const { return now_; }
-  /// Ends an actor, so that the system can end.
+  /// Kills an actor, so that the actor system can shut down.
   template <class Handle>
   void end(const Handle& actor) {
     caf::anon_send_exit(actor, caf::exit_reason::kill);
@@ -60,7 +59,7 @@ private:
   std::chrono::steady_clock::time_point now_ = std::chrono::steady_clock::now();
 };
 
-/// A cluster of as many members as there are names behind the first.
+/// Returns a cluster of the first member plus one member for each name in `others`.
 inline world cluster_of(std::initializer_list<const char*> others) {
   auto w = cluster_of_one(levels::of_this_build);
   for (const std::string name : others) {

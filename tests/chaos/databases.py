@@ -1,5 +1,5 @@
-"""A container in which PostgreSQL and sqlite are written to, for trials: their files lie in its root disk and in a volume at /v, so
-a copy is of use only if all of it is of one moment. Needs the Debian packages postgresql and sqlite3 on the server."""
+"""A container for trials that writes to PostgreSQL and sqlite. The database files are spread over the root disk and a volume at /v, so a
+copy is usable only if it captures both at the same instant. Needs the Debian packages postgresql and sqlite3 on the host."""
 import glob
 import os
 import re
@@ -40,7 +40,7 @@ def copy_into(root: str, path: str) -> None:
 
 
 def make_image(folder: str, tiny: str) -> str:
-    """Beside what the tiny image has, the programs of this server with their libraries; gives the file."""
+    """Builds an image from the tiny image plus the host's database programs and their libraries. Returns the image file."""
     tree = os.path.join(folder, "databases")
     root = os.path.join(tree, "rootfs")
     os.makedirs(tree)

@@ -1,5 +1,5 @@
-"""Five members, each in a network namespace of its own, with one network over them and a container on each; and ways to ask
-from within containers that start no program, so that milliseconds can be told."""
+"""Five members, each in its own network namespace, with one overlay network and a container on each member. The probes run in the
+containers' namespaces without starting a program, so they can measure milliseconds."""
 import contextlib
 import itertools
 import os
@@ -22,7 +22,7 @@ numbers = itertools.count(1)
 
 
 def say(space: str, command: str) -> str:
-    """A shell command in a network namespace; gives what it wrote."""
+    """Runs a shell command in a network namespace and returns its output."""
     done = subprocess.run(["nsenter", "--net=" + space, "sh", "-ec", command], capture_output=True, text=True, timeout=PATIENCE * 3, check=False)
     assert done.returncode == 0, (command, done.stdout, done.stderr)
     return done.stdout
@@ -42,7 +42,7 @@ def socket_in(space: str, *kind: int) -> socket.socket:
 
 
 def resolve(space: str, name: str, family: int = socket.AF_INET, within: float = 1) -> str:
-    """Empty: the gateway knows none."""
+    """Resolves NAME.incus at the gateway. Returns "" if the gateway has no address for the name."""
     kind, size = (1, 4) if family == socket.AF_INET else (28, 16)
     with socket_in(space, socket.AF_INET, socket.SOCK_DGRAM) as s, contextlib.suppress(OSError):
         s.settimeout(within)
@@ -53,7 +53,7 @@ def resolve(space: str, name: str, family: int = socket.AF_INET, within: float =
 
 
 def answers(space: str, address: str, within: float = 1) -> bool:
-    """One ping."""
+    """Sends one ping and returns whether a reply arrived."""
     number, is_v6 = next(numbers) % 30000, ":" in address
     family, protocol, ask, answer, head = (socket.AF_INET6, 58, 128, 129, 0) if is_v6 else (socket.AF_INET, 1, 8, 0, 20)
     with socket_in(space, family, socket.SOCK_RAW, protocol) as s, contextlib.suppress(OSError):
@@ -83,7 +83,7 @@ def report(what: str, figure: str) -> None:
 
 @contextlib.contextmanager
 def watched(what: str, ask: Callable[[], bool]) -> Iterator[list[float]]:
-    """Asks every 10 ms meanwhile. Gives when that has failed."""
+    """Calls `ask` every 10 ms while the context is open. Yields the times at which it failed."""
     good: list[float] = [time.monotonic()]
     lost: list[float] = []
     ends = threading.Event()
@@ -110,7 +110,7 @@ class Lan(Apart):
         self.wait_voters(3)
         self.outside = self.member("outside")
         self.host(self.outside, 9)
-        for family in ("iptables", "ip6tables"):  # else n1 takes what passes its hub
+        for family in ("iptables", "ip6tables"):  # otherwise n1's firewall sees the traffic that crosses its bridge
             say(host_of(self[0]), f"echo 0 > /proc/sys/net/bridge/bridge-nf-call-{family} || :")
         put_image(self[0].unix(PATIENCE), self.make_image(), "dhcp")
         self.traces_before = [self.traces(m) for m in self.members]
@@ -158,7 +158,7 @@ class Lan(Apart):
             wait_for(lambda: reaches(space, name, family), PATIENCE)
 
     def cable(self, member: Member, how: str) -> None:
-        """`how`: words for its port of the hub."""
+        """Changes the member's port on the bridge. `how` holds arguments for `ip link set`."""
         say(host_of(self[0]), f"ip link set dev v{member.name[1:]} {how}")
 
     def back(self, *members: Member) -> None:
@@ -173,7 +173,7 @@ class Lan(Apart):
         self.leader()
 
     def traces(self, member: Member) -> set[str]:
-        """What networks can leave on a server: interfaces, addresses, routes, rules, sockets, files, mounts, processes."""
+        """Returns the state that networks can leave on a server: interfaces, addresses, routes, rules, sockets, files, mounts and processes."""
         folder = os.path.join(member.dir, "networks")
         return set(say(host_of(member), f"""ip -br -4 addr; ip -br link | cut -d' ' -f1; ip route; ss -Hlun
             nft list ruleset 2>&1 | grep muster || :; ls -A {folder} 2>/dev/null || :

@@ -1,4 +1,4 @@
-"""Three members on hosts of their own, a registry, a network over all, and a client outside that asks a load balancer."""
+"""Three members on separate hosts, a registry, an overlay network, and an external client that queries a load balancer."""
 import contextlib
 import http.client
 import os
@@ -50,7 +50,7 @@ class Served(Apart):
         return "\n".join(f"{w['type']}: {w['last_message']}" for w in self[0].unix().get("/1.0/warnings?recursion=1").metadata if w["status"] == "new")
 
     def publish(self, version: str) -> None:
-        """A web server that needs a moment, and says its version."""
+        """Publishes the image of a web server that starts after one second and serves its version."""
         self.registry.make("shop:stable", [[folder("www"), file("www/index.html", version)]], *command("sleep 1; exec httpd -f -h /www -p 8080"))
 
     def replicas(self) -> list[dict[str, Any]]:
@@ -77,14 +77,14 @@ class Served(Apart):
         wait_for(lambda: all(ask(1) == "one" for _ in range(20)), 30)
 
     def renew(self, version: str) -> str:
-        """Gives the fingerprint."""
+        """Publishes a new version of the image and returns its fingerprint."""
         self.publish(version)
         self.incus("image", "refresh", "shop")
         return self[0].unix().get("/1.0/images/aliases/shop").metadata["target"]
 
 
 def ask(within: float) -> str:
-    """Empty: it has failed."""
+    """Sends a request to the load balancer. Returns the response, or "" on failure."""
     with contextlib.closing(http.client.HTTPConnection(DOOR, timeout=within)) as to:
         try:
             to.request("GET", "/")
@@ -95,7 +95,7 @@ def ask(within: float) -> str:
 
 @contextlib.contextmanager
 def asked(within: float, every: float = 0.02) -> Iterator[list[tuple[float, str]]]:
-    """When each request was begun, and its answer. None waits for another."""
+    """Sends concurrent requests at a fixed interval. Yields the start time and response of each."""
     answers: list[tuple[float, str]] = []
     ends, all_asking = threading.Event(), []
 

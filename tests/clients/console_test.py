@@ -1,4 +1,4 @@
-"""`incus console` in a terminal, at another member than the one that has the instance."""
+"""`incus console` in a terminal, connected to a member that does not host the instance."""
 import itertools
 import os
 import select
@@ -10,11 +10,11 @@ import unittest
 from incus_test import INCUS, Incus
 from loopback import Cluster, upload_image, wait_for
 
-LEAVE = itertools.cycle([b"\x01", b"q"])  # the client takes them only one by one
+LEAVE = itertools.cycle([b"\x01", b"q"])  # the client accepts these keys only one at a time
 
 
 class Terminal:
-    """The client, and what somebody sees who sits before it."""
+    """Runs the client in a terminal and collects its screen output."""
 
     def __init__(self, incus: Incus, *arguments: str) -> None:
         self.line, theirs = os.openpty()
@@ -34,7 +34,7 @@ class Terminal:
         return wanted.encode() in self.seen
 
     def ask(self, command: str, wanted: str) -> None:
-        """Again and again: what is typed before the shell is there gets lost."""
+        """Types the command repeatedly until `wanted` appears, because input is lost until the shell has started."""
         wait_for(lambda: os.write(self.line, command.encode() + b"\n") and self.shows(wanted), 30, 0.1)
 
     def resize(self, rows: int, columns: int) -> None:

@@ -94,7 +94,7 @@ class OciImages(unittest.TestCase):
         self.inside("db", "cd /srv/data; echo rows >table; chown 33:34 table; rm removed; touch /other")
         self.incus("stop", "db")
         self.registry.make("db:none", [[folder("srv"), link("way", "/srv")]], *command("true" + STAYS))
-        self.incus("rebuild", "ours:db:none", "db")  # it declares no volume, and the next rebuild must still keep the data
+        self.incus("rebuild", "ours:db:none", "db")  # this image declares no volume, and the next rebuild must still keep the data
         self.incus("rebuild", "ours:db:2", "db")
         self.incus("start", "db")
         self.assertEqual(self.inside("db", "cd /srv/data; echo $(ls . /other 2>/dev/null) $(cat seed table /version) $(stat -c %u:%g . table)"),

@@ -1,4 +1,4 @@
-"""`incus copy --refresh` sends what differs: to another member, and to another server."""
+"""`incus copy --refresh` sends only the differences, both to another member and to another server."""
 import os
 import unittest
 
@@ -6,7 +6,7 @@ from apart import CLONE_NEWNET, in_libc, sh
 from incus_test import Incus
 from loopback import Cluster, upload_image
 
-FIXED = "echo %d > /srv/built; touch -d 2020-01-01 /srv/built"  # size and time stay
+FIXED = "echo %d > /srv/built; touch -d 2020-01-01 /srv/built"  # changes the content but keeps size and mtime
 LOOK = "cd /srv; ls; md5sum *; stat -c '%u %a' *; test -e /bin/vi || echo gone"
 
 

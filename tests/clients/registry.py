@@ -12,7 +12,7 @@ from typing import Any
 
 from loopback import free_port, tls_context, wait_for
 
-# For the password "o p:en". The registry takes bcrypt only.
+# The hash of the password "o p:en". The registry accepts only bcrypt.
 USERS = "me:$2y$04$eis7WXPcCs.G17ZMJTN1YeteNnas3YENgjm5TikutRdST8ZQLCFo6\n"
 Entry = tuple[str, dict[str, Any]]
 
@@ -54,7 +54,7 @@ def write_archive(to: str, entries: list[Entry]) -> str:
 
 
 class Registry:
-    """Two of them with the same images: `url` lets all in, `private_url` wants a password."""
+    """Two registries with the same images: `url` is open to all, and `private_url` requires a password."""
 
     def __init__(self, place: str) -> None:
         self.place, self.servers = place, []
@@ -89,8 +89,10 @@ class Registry:
         shutil.rmtree(self.place, ignore_errors=True)
 
     def make(self, name: str, layers: list[Any], *config: str, over: str = "base", push: tuple[str, ...] | None = ()) -> None:
-        """@param layers each a list of entries, or an archive.
-        @param config options of `umoci config`. @param push those of `skopeo copy`; None: it stays here"""
+        """Builds an image and pushes it to the registry.
+        @param layers each is a list of entries, or an archive
+        @param config options for `umoci config`
+        @param push options for `skopeo copy`; None skips the push"""
         image = f"{self.layout}:{name.replace(':', '-').replace('/', '-')}"
         if over:
             sh("umoci", "tag", "--image", f"{self.layout}:{over}", image.split(":")[1])
@@ -122,7 +124,7 @@ class Registry:
         return {"digest": digest, "size": len(content)}
 
     def change_config(self, name: str, **more: Any) -> None:
-        """What umoci cannot say. The image was pushed in Docker's format."""
+        """Sets configuration fields that umoci cannot set. The image must have been pushed in Docker's format."""
         manifest = json.load(self.ask("GET", f"{name}/manifests/latest"))
         config = json.load(self.ask("GET", f"{name}/blobs/{manifest['config']['digest']}"))
         config["config"].update(more)

@@ -1,4 +1,4 @@
-"""Registries that lie, stall or send elsewhere, and uploads that pose as application images."""
+"""Registries that send false data, stall or redirect, and uploads that pose as application images."""
 import contextlib
 import glob
 import http.server
@@ -22,7 +22,7 @@ MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 
 
 class Asked(http.server.BaseHTTPRequestHandler):
-    """`ways` of its server: the end of a path, and what is done about it."""
+    """Request handler of a mock registry. `server.ways` maps a path suffix to the function that answers the request."""
 
     def do_GET(self) -> None:
         self.server.seen.append((self.path, self.headers["Authorization"]))
@@ -73,13 +73,13 @@ class Rogue(unittest.TestCase):
         return server
 
     def offering(self, manifest: dict[str, Any], layer: Callable[[Asked], object]) -> Any:
-        """It has the manifest and its configuration."""
+        """Starts a mock registry that serves the manifest and its configuration. `layer` answers requests for layers."""
         config = self.registry.ask("GET", f"base/blobs/{self.manifest['config']['digest']}").read()
         return self.serve({manifest["layers"][0]["digest"]: layer, manifest["config"]["digest"]: lambda a: a.say(config),
                            "/v2/": lambda a: a.say(b"{}"), "": lambda a: a.say(json.dumps(manifest).encode())})
 
     def pull(self, url: str, alias: str, project: str) -> str:
-        """Into a new project. Gives the error."""
+        """Pulls an image into a new project and returns the error text."""
         self.incus.run("project", "create", project)
         source = {"type": "image", "mode": "pull", "protocol": "oci", "server": url, "alias": alias}
         try:

@@ -120,7 +120,7 @@ class Rollouts(WithApplications):
         self.incus("storage", "volume", "create", "default", "data", "--target", "n2")
         self.create("db", "data disk pool=default source=data path=/data", image="writer")
         names = [self.rolled_out("db")[0]["name"]]
-        self.incus("storage", "volume", "create", "default", "data", "--target", "n1")  # a namesake without the data
+        self.incus("storage", "volume", "create", "default", "data", "--target", "n1")  # a volume of the same name without the data
         self.incus("profile", "set", "db", "environment.A=1")
         names += [i["name"] for i in self.rolled_out("db")]
         self.incus("profile", "set", "db", "environment.BROKEN=1")

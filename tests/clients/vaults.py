@@ -1,4 +1,4 @@
-"""A cluster with a vault, and what tests and trials ask of it. Needs root and restic."""
+"""A cluster with a vault, and helpers for tests and trials. Needs root and restic."""
 import contextlib
 import json
 import os
@@ -12,7 +12,7 @@ from loopback import Cluster, Member, free_port, upload_image, wait_for
 
 FILL = """cd {0}; mkdir -p d/'a [b]*'; head -c 99999 /dev/urandom >d/noise; echo $RANDOM >d/'a [b]*'/odd; ln d/noise hard; ln -s /etc soft
 mkfifo pipe; chown 7:8 hard; chmod 4604 hard; chown 9 d"""
-# Of all files that stay: name, mode, owner, group, number of names, kind, time, content.
+# Lists name, mode, owner, group, link count, type, time and content of all persistent files.
 FILES = """find / /v -xdev -mindepth 1 2>/dev/null | grep -Ev '^/(proc|sys|dev|run|tmp)(/|$)' | sort -u | while read -r f; do
 if [ -f "$f" ] && [ ! -L "$f" ]; then stat -c '%n %a %u %g %h %Y' "$f"; md5sum <"$f"; else stat -c '%N %a %u %g %F' "$f"; fi; done"""
 
@@ -50,7 +50,7 @@ class Vaulted(Cluster):
         return done.stdout + done.stderr
 
     def create(self, name: str, *more: str, to: str = "") -> str:
-        """Gives its place. Nothing happens unless it is asked for."""
+        """Creates a vault and returns its location. Scheduled runs and checks are off unless `more` contains --every."""
         to = to or os.path.join(self.folder, name)
         every = [] if "--every" in more else ["--every", "never", "--check", "never"]
         key = self.vault("create", name, "--to", to, *every, *more).split()[5]
@@ -75,7 +75,7 @@ class Vaulted(Cluster):
         return self.incus("exec", name, *project, "--", "sh", "-c", script, given="")
 
     def fill(self, name: str, target: str, *more: str, pool: str = "default") -> str:
-        """A container that runs, with a volume. Gives the list of its files."""
+        """Launches a container with a volume and returns the listing of its files."""
         project = more[more.index("--project"):][:2] if "--project" in more else ()
         self.incus("init", "tiny", name, "--target", target, *more, given="")
         self.incus("storage", "volume", "create", pool, f"{name}-data", "--target", target, *project)
@@ -104,7 +104,7 @@ class Vaulted(Cluster):
         return json.dumps([w for w in self[0].unix().get("/1.0/warnings?recursion=1").metadata if w["status"] == "new"])
 
     def lose(self) -> None:
-        """All servers are gone, disks and all; empty ones run in their places."""
+        """Destroys all servers including their disks, and starts empty servers in their place."""
         for m in self.members:
             m.kill()
         wait_for(lambda: subprocess.run(["pkill", "-KILL", "-f", f"lxc monitor.*{self.folder}/n"]).returncode != 0)
@@ -116,7 +116,7 @@ class Vaulted(Cluster):
         self.incus = Incus(self.folder, self[0].dir)
 
     def bring_back(self, name: str, to: str) -> str:
-        """One command a server."""
+        """Restores the whole cluster from the vault with one command per server, and returns the output."""
         said = self.vault("restore", name, "--everything", "--to", to, "--key-file", self.key_file(name), "--name", "n1")
         commands = [line.split()[2:] for line in said.splitlines() if line.startswith("  muster vault restore")]
         assert len(commands) == len(self.members) - 1, said

@@ -20,7 +20,7 @@ def restics_of(place: str) -> list[int]:
         try:
             with open(path, "rb") as f, open(path.replace("environ", "cmdline"), "rb") as words:
                 found += [int(path.split("/")[2])] if f"local:{place}\0".encode() in f.read() and b"\0backup\0" in words.read() else []
-        except OSError:  # it has ended
+        except OSError:  # the process has exited
             continue
     return found
 
@@ -83,7 +83,7 @@ class Vaults(unittest.TestCase):
         subprocess.run(["mount", "--bind", "-o", "ro", place, place], check=True)
         c.vault("restore", "shut", "locked", "--as", "read-only")
         subprocess.run(["umount", place], check=True)
-        alone = ["restic", "--no-cache", "-r", place, "-p", c.key_file("shut"), "key", "passwd"]  # it locks out all, and waits for its input
+        alone = ["restic", "--no-cache", "-r", place, "-p", c.key_file("shut"), "key", "passwd"]  # takes an exclusive lock and waits for input
         with subprocess.Popen(alone, stdin=subprocess.PIPE) as lost:
             try:
                 wait_for(lambda: any(len(name) == 64 for name in os.listdir(f"{place}/locks")), 60)

@@ -1,4 +1,4 @@
-"""What was acknowledged survives a move and can be recovered, and ordinary input is accepted. Needs root."""
+"""Acknowledged changes survive a move and can be recovered, and ordinary input is accepted. Needs root."""
 import concurrent.futures
 import glob
 import hashlib
@@ -13,7 +13,7 @@ FROM_IMAGE = {"type": "image", "alias": "tiny"}
 
 
 def fill(directory):
-    """Makes a copy of the directory take a moment."""
+    """Creates enough files that copying the directory takes noticeable time."""
     for number in range(3000):
         with open(os.path.join(directory, f"filler{number}"), "w", encoding="ascii") as file:
             file.write("x")

@@ -1,4 +1,4 @@
-"""All servers crash, and one starts alone: it does not go back behind what it had acted on."""
+"""All servers crash and one restarts alone: it must not revert to a state older than the one it had already applied."""
 import base64
 import hashlib
 import os
@@ -26,7 +26,7 @@ class CrashAlone(unittest.TestCase):
         os.mkdir(f"{c.folder}/taken")
         disk = {"type": "disk", "source": f"{c.folder}/taken", "path": "/mnt/taken"}
         admin.done("POST", "/1.0/instances?target=n2", {"name": "old", "start": True, "source": TINY, "devices": {"taken": disk}})
-        alone.kill(signal.SIGTERM)  # its state is on its disk up to here
+        alone.kill(signal.SIGTERM)  # a clean shutdown saves the state up to this point on disk
         c.restart(alone)
         wait_for(lambda: all(one["reachable"] for m in c.members for one in m.status()["members"]))
 

@@ -75,7 +75,7 @@ class Doctor(HostsTest):
         self.assertEqual([one for one in findings.values() if "muster init" in one["fix"]], [])
 
     def test_an_ordinary_user_is_told_what_was_not_checked(self):
-        program = shutil.copy(self.n1.muster_command()[0], self.cluster.folder)  # the build may be closed to that user
+        program = shutil.copy(self.n1.muster_command()[0], self.cluster.folder)  # that user may have no access to the build directory
         shown = self.n1.run("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", program, "doctor", "--data-dir", self.n1.dir, check=False)
         for check in ("musterd", "port.tcp", "data-dir.idmap"):
             self.assertRegex(shown, f"unchecked +{check}: ")

@@ -1,5 +1,4 @@
-"""What holds for clients with bounds holds at every door: what a PUT refuses comes in by no other way, and no answer
-tells names of others."""
+"""Project restrictions hold on every API route: a setting that PUT refuses is refused everywhere, and no response leaks names from other projects."""
 import io
 import itertools
 import json
@@ -17,7 +16,7 @@ ROOT_DISK = {"root": {"type": "disk", "path": "/", "pool": "default"}}
 
 
 def readable() -> Iterator[str]:
-    """Paths of /1.0 that can be read, from the product's own list."""
+    """Yields the readable paths below /1.0, as listed in the API reference."""
     with open(os.path.join(ROOT, "docs/reference/api.md"), encoding="utf-8") as f:
         for path in re.findall(r"^\| GET \| `(/1\.0[^`]*)` \|", f.read(), re.M):
             if not path.endswith(("/events", "/websocket", "/wait", "/sftp")):
@@ -25,7 +24,7 @@ def readable() -> Iterator[str]:
 
 
 def backup(name: str, own: dict[str, Any], kept: dict[str, Any]) -> bytes:
-    """As another server could have made it."""
+    """Builds a backup archive as another server could have created it. `own` configures the instance and `kept` its snapshot."""
     made = io.BytesIO()
     index = {"name": name, "config": {"container": {"name": name, "profiles": ["default"], **own},
                                       "snapshots": [{"name": "s0", "profiles": ["default"], **kept}]}}
@@ -61,10 +60,10 @@ class Doors(unittest.TestCase):
         client.done("POST", f"/1.0/instances?project={project}",
                     {"name": name, "source": {"type": "none"}, "devices": ROOT_DISK, **more})
 
-    # --- what is told ----------------------------------------------------------------------------------------
+    # --- information leaks
 
     def hide(self) -> None:
-        """Things of others, each with the same word in its name."""
+        """Creates objects that the tenant must not see, each with SECRET in its name."""
         self.unix.done("POST", "/1.0/projects", {"name": SECRET + "-p"})
         self.unix.done("POST", "/1.0/storage-pools/default/volumes/custom", {"name": "shared"})
         for project in ("default", SECRET + "-p"):
@@ -77,7 +76,7 @@ class Doors(unittest.TestCase):
             self.unix.done("POST", f"/1.0/instances/{SECRET}/snapshots" + of, {"name": "s0"})
 
     def own_names(self, client: Client, project: str) -> dict[str, str]:
-        """By the part of a path that comes before, or by the name in braces."""
+        """Returns the tenant's values for path parameters, keyed by the preceding path segment or by the parameter's name."""
         prints = [c["fingerprint"] for c in self.unix.get("/1.0/certificates?recursion=1").metadata if c["name"] == project]
         return {"instances": "mine", "snapshot": "s0", "profiles": "default", "projects": project, "storage-pools": "default",
                 "pool": "default", "type": "custom", "": "shared", "images": self.image, "aliases": "tiny",
@@ -105,10 +104,10 @@ class Doors(unittest.TestCase):
         self.assertEqual(told, [])
         self.assertGreater(answered, 200)
 
-    # --- what comes in ---------------------------------------------------------------------------------------
+    # --- restricted settings
 
     def wishes(self) -> Iterator[dict[str, Any]]:
-        """Each known key with a value that is valid, notes of the server, and devices."""
+        """Yields the settings to try: each known key with a valid value, volatile keys, and devices."""
         keys = self.unix.get("/1.0/metadata/configuration").metadata["configs"]["instance"]
         valid = {"bool": "true", "integer": "1", "string": "1"}
         for one in (k for group in keys.values() for k in group["keys"]):
@@ -126,7 +125,7 @@ class Doors(unittest.TestCase):
             yield {"devices": {"x": device}}
 
     def asked(self, client: Client, method: str, path: str, body: Any) -> bool:
-        """Whether it was done."""
+        """Sends a request and returns whether it succeeded."""
         is_file = isinstance(body, bytes)
         answer = client.ask(method, path, body, {"Content-Type": "application/octet-stream"} if is_file else None)
         if answer.status == 202:
@@ -148,7 +147,7 @@ class Doors(unittest.TestCase):
                 self.asked(client, "PUT", "/1.0/instances/c2" + of, {"restore": "s0"})
 
         def by_server(wish: dict[str, Any]) -> bool:
-            """What it would send is not waited for."""
+            """Starts a push migration without waiting for the source's data."""
             begun = client.ask("POST", "/1.0/instances" + of, {**new, **wish, "source": {"type": "migration", "mode": "push"}})
             return begun.status == 202 and client.ask("DELETE", begun.json["operation"].split("?")[0]).status >= 300
 
@@ -165,7 +164,7 @@ class Doors(unittest.TestCase):
         }
 
     def in_force(self, client: Client, wish: dict[str, Any]) -> bool:
-        """On any instance of the project. What was made goes."""
+        """Returns whether the setting is in effect on any instance of the project, and deletes the objects that the attempt created."""
         found = False
         for one in client.get("/1.0/instances?project=bound&recursion=1").metadata:
             found = found or any(one["expanded_" + kind].get(key) == value for kind, items in wish.items() for key, value in items.items())
@@ -175,7 +174,7 @@ class Doors(unittest.TestCase):
         return found
 
     def test_writing_back_a_fetched_instance_keeps_its_volatile_keys(self) -> None:
-        """Clients send the server's notes along; some of their texts are of another instance or time."""
+        """Clients send volatile keys back in updates, sometimes with values from another instance or an earlier time."""
         path = "/1.0/instances/kept"
         self.unix.done("POST", "/1.0/instances", {"name": "kept", "source": {"type": "image", "alias": "tiny"},
                                                   "config": {"volatile.uuid": "x", "volatile.eth0.hwaddr": "00:16:3e:00:00:01"}})

@@ -1,4 +1,4 @@
-"""Keys of containers do what they say: when they are set, when they change while it runs, and when they are unset."""
+"""Container keys take effect when they are set, when they change on a running container, and when they are unset."""
 import glob
 import json
 import os
@@ -23,7 +23,7 @@ def cpus():
 
 
 def soft_limit_kept_as(size: int) -> int:
-    """What the kernel itself makes of it: newer ones forget those of cgroup v1."""
+    """Returns the soft limit that the kernel reports after it is set to `size`. Newer kernels discard soft limits in cgroup v1."""
     group = f"/sys/fs/cgroup/memory/muster-test-{os.getpid()}"
     if not os.path.isdir(os.path.dirname(group)):
         return size
@@ -63,7 +63,7 @@ class Effects(unittest.TestCase):
         self.unix.done("PUT", f"/1.0/instances/{name}/state", {"action": action, "force": True})
 
     def set(self, name, **config):
-        """Keys with _ for a dot and __ for itself; "" unsets."""
+        """Sets configuration keys. In a key's name, _ stands for a dot and __ for an underscore. The value "" unsets the key."""
         plain = lambda key: key.replace("__", "-").replace("_", ".").replace("-", "_")
         return self.unix.ask("PATCH", f"/1.0/instances/{name}", {"config": {plain(k): v for k, v in config.items()}})
 
@@ -77,7 +77,7 @@ class Effects(unittest.TestCase):
         return state(self.unix, name)["pid"]
 
     def group(self, name, *files):
-        """What a container is held to, in the first file that this version of cgroups has."""
+        """Reads a container's cgroup limit from the first of `files` that exists in this cgroup version."""
         with open(f"/proc/{self.init(name)}/cgroup") as f:
             tree = f.readline().strip().split(":")[2]
         for file in files:
@@ -99,7 +99,7 @@ class Effects(unittest.TestCase):
         disk = {"type": "disk", "source": folder, "path": "/mnt"}
         self.launch("d1", devices={"d": disk})
         self.assertEqual(self.sh("d1", "ls /mnt; ls /mnt/sub"), "later\nsub")
-        # What is mounted later stays out, too, and does not keep it from starting itself anew.
+        # A later submount is hidden too, and does not prevent the container from rebooting.
         subprocess.run(["mount", "-t", "tmpfs", "x", folder + "/later"], check=True)
         open(folder + "/later/hidden", "w").close()
         first = self.init("d1")
@@ -112,7 +112,7 @@ class Effects(unittest.TestCase):
         self.assertEqual(self.sh("d1", "ls /mnt/sub /mnt/later | grep -c hidden"), "2")
 
     def test_a_device_node_cannot_be_opened_after_its_device_is_removed(self):
-        """A privileged container keeps what all have, and what it has by another device."""
+        """A privileged container keeps access to the default device nodes, and to nodes that another device still grants."""
         char = lambda minor, path: {"type": "unix-char", "major": "1", "minor": minor, "path": path}
         self.launch("u1", config={"security.privileged": "true"})
         run_in(self.unix, "u1", "sh", "-c", "mknod /root/k c 1 11; mknod /root/z c 1 5")
@@ -138,7 +138,7 @@ class Effects(unittest.TestCase):
         self.launch("i1", devices={"d": {**disk, "limits.read": "1MB", "limits.write": "20iops"}})
 
         def rates():
-            """Bytes read, operations written."""
+            """Returns the limits on bytes read and on write operations."""
             if self.group("i1", "blkio.throttle.read_bps_device") is None:
                 line = next((x for x in (self.group("i1", "io.max") or "").split("\n") if x.startswith(device + " ")), "")
                 found = dict(word.split("=") for word in line.split()[1:])
@@ -152,7 +152,7 @@ class Effects(unittest.TestCase):
         self.put_devices("i1", {"d": disk})
         self.assertEqual(rates(), ["", ""])
 
-    # --- what liblxc is told
+    # --- liblxc configuration
 
     def test_sysctl_keys_are_applied_and_reset_at_restart(self):
         wanted = {"kernel.shmmax": "99999999", "kernel.msgmax": "16384", "fs.mqueue.msg_max": "20", "net.ipv4.ip_forward": "1",
@@ -169,7 +169,7 @@ class Effects(unittest.TestCase):
             self.assertEqual(self.sh(name, show), before, name)
 
     def test_the_writable_files_in_proc_are_all_namespaced(self):
-        """Files of /proc that its root can open to write to them are its own namespaces'."""
+        """The container's root can open for writing only those files in /proc that belong to the container's namespaces."""
         self.launch("s3")
         opened = self.sh("s3", "find /proc/sys /proc/sysrq-trigger /proc/irq /proc/fs -type f 2>/dev/null | "
                                "while read f; do (: >>$f) 2>/dev/null && echo $f; done").split()
@@ -199,11 +199,11 @@ class Effects(unittest.TestCase):
 
     def test_processor_limits_set_the_cpuset_and_the_quota(self):
         everybody = cpus()
-        self.launch("p1", config={"limits.cpu": "0-63"})  # more than there are: those that are there
+        self.launch("p1", config={"limits.cpu": "0-63"})  # a range beyond the host's CPUs selects those that exist
         self.assertEqual(self.sh("p1", "nproc"), str(len(everybody)))
         self.assertEqual(self.set("p1", limits_cpu="1").status, 200)
         self.assertEqual(self.sh("p1", "nproc"), "1")
-        # A share of the time is another thing, and leaves it where it is.
+        # A CPU time allowance is independent of the cpuset and leaves it unchanged.
         self.assertEqual(self.set("p1", limits_cpu_allowance="200ms/100ms").status, 200)
         self.assertEqual(self.sh("p1", "nproc"), "1")
         self.assertIn("200000", self.group("p1", "cpu.max", "cpu.cfs_quota_us"))
@@ -335,7 +335,7 @@ class Effects(unittest.TestCase):
         self.assertEqual(self.sh("x1", "ls /root"), "")
         self.power("x1", "stop")
         wait_for(lambda: not os.path.exists(path))
-        with socket.socket(socket.AF_UNIX) as other:  # somebody else's stays
+        with socket.socket(socket.AF_UNIX) as other:  # a socket that another process has bound is not removed
             self.power("x1", "start")
             os.unlink(path)
             other.bind(path)

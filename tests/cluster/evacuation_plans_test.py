@@ -57,7 +57,7 @@ class EvacuationPlans(ProtectedCluster):
         self.assertEqual([self.where(name) for name in ("own", "port", "lan")], [("rack2", "Running")] * 3)
 
     def test_a_failed_start_leads_to_another_member(self):
-        """The parent exists on n1, so the plan takes n1; but it is no Ethernet interface there."""
+        """The parent exists on n1, so the plan chooses n1, but there the parent is not an Ethernet interface."""
         sh("ip", "tuntap", "add", "odd0", "mode", "tun")
         for name in ("n2", "n3"):
             sh(*self.member(name).prefix, "ip", "link", "add", "odd0", "type", "bridge")
@@ -120,7 +120,7 @@ class EvacuationPlans(ProtectedCluster):
             self.assertEqual(self.api.get(f"{volume}/data/backups/b0/export").body, backup)
 
     def test_the_mode_of_an_evacuation_survives_a_crash(self):
-        """Without its mode, the instance would stop: its own setting says so."""
+        """If the evacuation's mode were lost, the instance would stop, because it has cluster.evacuate=stop."""
         self.begin("forced", "n2", {"cluster.evacuate": "stop"})
         member = self.member("n2")
         member.kill(signal.SIGTERM)

@@ -51,7 +51,7 @@ class Fencing(ProtectedCluster):
         self.addCleanup(self.configure, {"cluster.healing_threshold": "0"})
         self.wait_protected("alone")
         member.kill()
-        self.configure({"cluster.healing_threshold": "0"})  # the member does not learn it, and nothing fails over
+        self.configure({"cluster.healing_threshold": "0"})  # the member does not learn of this change, and nothing fails over
         wait_for(lambda: not running([member]), 30)
         self.cluster.restart(member)
         wait_for(lambda: "fenced itself and stopped: alone" in self.muster("history", "n2"), 30, 0.2)

@@ -1,5 +1,5 @@
-"""A key that was set and is unset leaves nothing: a running container, and a bridge, are then as they were before. A key
-that is new and acts at once has to be named here, with values to try."""
+"""Setting and then unsetting a key leaves a running container or a bridge exactly as it was. Each new live-updatable key must be listed
+here, with values to try."""
 import glob
 import json
 import os
@@ -11,7 +11,7 @@ import unittest
 from holding import state
 from loopback import Cluster, upload_image
 
-# Keys that change nothing of a container that runs, but what is done with it later.
+# Keys that do not change a running container and only affect later operations on it.
 FOR_LATER = ("application.", "boot.", "cloud-init.", "cluster.", "image.", "oci.", "security.protection.", "snapshots.", "user.", "volatile.")
 INSTANCE = {
     "limits.cpu": ("1", "0-0"), "limits.cpu.allowance": ("50%", "20ms/50ms"), "limits.cpu.nodes": ("0", "balanced"),
@@ -22,7 +22,7 @@ INSTANCE = {
 DISK = {"limits.max": "2MB", "limits.read": "1MB", "limits.write": "50iops", "path": "/srv", "propagation": "rslave", "readonly": "true", "recursive": "true",
         "required": "false", "shift": "true", "source": "/usr"}
 NIC = {"host_name": "", "hwaddr": "00:16:3e:00:00:08", "limits.ingress": "1Mbit", "mtu": "1300", "name": "lan", "queue.tx.length": "7"}
-NOT_HERE = {"disk": ("initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size"), "nic": (  # tried elsewhere
+NOT_HERE = {"disk": ("initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size"), "nic": (  # covered by other tests
     "ipv4.address", "ipv6.address", "network", "nictype", "parent", "limits.egress", "limits.max", "security.mac_filtering",
     "security.ipv4_filtering", "security.ipv6_filtering", "security.acls", "security.acls.default.egress.action",
     "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external", "vlan")}
@@ -64,7 +64,7 @@ class Footprints(unittest.TestCase):
         cls.cluster.__exit__(None, None, None)
 
     def live_keys(self, of, kind):
-        """Those that act at once."""
+        """Returns the live-updatable keys."""
         all_keys = [next(iter(key.items())) for key in self.known[of][kind]["keys"]]
         return {name for name, about in all_keys if about["liveupdate"] == "yes" and not about["longdesc"]}
 
@@ -77,7 +77,8 @@ class Footprints(unittest.TestCase):
             file = os.path.basename(path)
             if os.path.isfile(path) and not NO_LIMIT.search(file) and os.stat(path).st_mode & 0o400:
                 with open(path) as f:
-                    found[file] = sorted(line for line in f.read().split("\n") if not line.endswith((" 0", "=max")))  # rates of a disk: none
+                    # Skips entries that mean "no disk rate limit".
+                    found[file] = sorted(line for line in f.read().split("\n") if not line.endswith((" 0", "=max")))
         with open(f"/proc/{init}/mountinfo") as f:
             found["mounts"] = sorted(" ".join(line.split()[3:6]) for line in f)
         found["links"] = links("nsenter", "-t", str(init), "-n")
@@ -140,7 +141,7 @@ class Footprints(unittest.TestCase):
             with open(f"/proc/{pid}/cmdline") as f:
                 served = f.read().split("\0")
             addresses = [(a["local"], a["prefixlen"]) for a in json.loads(output("ip", "-j", "addr", "show", "dev", name))[0]["addr_info"]]
-            own = [link[:4] + link[5:] for link in links() if link[0] in (name, port)]  # a bridge is up as its ports are
+            own = [link[:4] + link[5:] for link in links() if link[0] in (name, port)]  # omits the link state: a bridge's state follows its ports
             return served, addresses, own, [output("nft", "list", "table", family, "muster_" + name) for family in ("ip", "ip6")]
 
         before = bridge_now()

@@ -1,4 +1,4 @@
-"""What people who come from Incus are used to, beside what every control plane does."""
+"""Everyday Incus features that go beyond the basic control plane."""
 import json
 import os
 import socket
@@ -29,7 +29,7 @@ print(said.decode().split("\\r\\n\\r\\n", 1)[1], end="")
 
 
 def look_by_sftp(member, path: str, file: str) -> tuple[int, int, int]:
-    """Owner, group and mode of a file, as the SFTP connection at `path` tells."""
+    """Returns the owner, group and mode of a file, read through the SFTP endpoint at `path`."""
     s = raw_unix(member)
     s.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: sftp\r\n\r\n".encode())
     said = b""
@@ -53,7 +53,7 @@ def look_by_sftp(member, path: str, file: str) -> tuple[int, int, int]:
 
 
 def told_at(events: WebSocket) -> Any:
-    """What the next event says; nothing if a ping comes first."""
+    """Returns the metadata of the next event, or an empty result if a ping arrives first."""
     ping = 9
     kind, said = events.read_any()
     return {} if kind == ping else json.loads(said)["metadata"]
@@ -71,7 +71,7 @@ class Habits(WithImage):
             self.unix.done("DELETE", f"/1.0/instances/{i['name']}")
 
     def launch(self, name: str, target: str = "n2", **more: object) -> str:
-        """Gives its address."""
+        """Launches an instance and returns its URL."""
         wish = {"name": name, "start": True, "source": {"type": "image", "alias": "tiny"}, **more}
         self.unix.done("POST", f"/1.0/instances?target={target}", wish)
         return f"/1.0/instances/{name}"
@@ -235,13 +235,13 @@ class Habits(WithImage):
         self.assertEqual(told["requestor"]["address"], "192.0.2.1:4711")
 
     def new_volume(self, name: str) -> str:
-        """Gives its address."""
+        """Creates a custom volume and returns its URL."""
         volumes = "/1.0/storage-pools/default/volumes/custom"
         self.unix.done("POST", volumes + "?target=n1", {"name": name})
         return f"{volumes}/{name}"
 
     def at_once(self, *asked: tuple[str, str, Any]) -> list[bool]:
-        """Whether each was done."""
+        """Sends the requests concurrently and returns whether each succeeded."""
         def is_done(one: tuple[str, str, Any]) -> bool:
             client = self.cluster[0].unix(60)
             answer = client.ask(*one)
@@ -325,7 +325,7 @@ class Habits(WithImage):
         self.assertEqual(self.unix.get(at + "/snapshots/one").metadata["expires_at"], "2098-01-01T00:00:00Z")
 
     def test_volumes_are_copied_consistently_during_writes(self) -> None:
-        """Snapshots, copies and exports are of one moment."""
+        """Snapshots, copies and exports capture a single point in time."""
         pool = "/1.0/storage-pools/default/volumes/custom"
         self.unix.done("POST", pool + "?target=n2", {"name": "data"})
         self.launch("v1", devices={"v": {"type": "disk", "pool": "default", "source": "data", "path": "/v"}})

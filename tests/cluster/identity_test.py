@@ -1,4 +1,4 @@
-"""A copy of a member's disk does not act as that member, and a voter is healthy only while it accepts entries."""
+"""A copy of a member's disk cannot act as that member, and a voter is healthy only while it accepts entries."""
 import contextlib
 import glob
 import json

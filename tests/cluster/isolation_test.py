@@ -23,7 +23,7 @@ class Isolation(HostsTest):
             "restricted.networks.uplinks": "any", "restricted.networks.subnets": f"any:{LINK}.64/28", "restricted.cluster.target": "allow"}))
 
     def reached_by(self, container, private):
-        """The members' services, a container of the operator, a server outside, and the operator's forward."""
+        """Returns which targets the container reaches: the members' services, the operator's container, an external server, and the operator's forward."""
         return [container.reaches(*target) for target in (
             (f"{LINK}.1", 53), (f"{LINK}.1", 22), (f"{LINK}.2", 22), (private.address, 80), (OUTSIDE, 7000), (f"{LINK}.1", 8080))]
 

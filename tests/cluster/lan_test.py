@@ -1,5 +1,5 @@
-"""A network that is the same on all members: its containers reach each other by name wherever they run. Each member has
-a network of its own here. Needs root, nft and dnsmasq."""
+"""An overlay network that spans all members: its containers reach each other by name wherever they run. Each member has its own network
+namespace. Needs root, nft and dnsmasq."""
 import contextlib
 import os
 import signal
@@ -21,7 +21,7 @@ ASK_MANY = """
 import socket
 print(sum(bool(socket.create_connection(("10.77.0.1", 8081), 0.3).recv(99)) for _ in range(20)))
 """
-# What the gateway says of its own project's instances, and of the other's.
+# Queries the gateway's DNS for instances of its own project and of the other project.
 NAMES = """
 import random, socket, struct
 def ask(name):
@@ -61,11 +61,11 @@ class Lan(unittest.TestCase):
         for name in cls.addresses:
             cls.unix.done("PUT", f"/1.0/instances/{name}/state", {"action": "stop", "force": True})
             cls.unix.done("DELETE", f"/1.0/instances/{name}")
-        cls.unix.done("DELETE", "/1.0/networks/lan")  # its DHCP servers would stay
+        cls.unix.done("DELETE", "/1.0/networks/lan")  # otherwise the network's DHCP servers would keep running
 
     @classmethod
     def launch(cls, name: str, target: str, **nic: str) -> str:
-        """Gives its address."""
+        """Launches a container and returns its IP address."""
         cls.unix.done("POST", f"/1.0/instances?target={target}", {
             "name": name, "start": True, "source": {"type": "image", "alias": "tiny"},
             "devices": {"eth0": {"type": "nic", "network": "lan", **nic}}})
@@ -88,7 +88,7 @@ class Lan(unittest.TestCase):
                 self.assertTrue(self.reaches(asker, whom + ".incus"), f"{asker} does not reach {whom}")
                 self.assertTrue(self.reaches(asker, whom + ".incus", "-6"), f"{asker} does not reach {whom} by IPv6")
         self.assertFalse(self.reaches("a", "10.7.0.99"))
-        self.assertTrue(self.reaches("a", "10.77.0.2"))  # out, by its own server
+        self.assertTrue(self.reaches("a", "10.77.0.2"))  # outbound traffic leaves through the container's own member
         leases = self.unix.get("/1.0/networks/lan/leases").metadata
         self.assertEqual({(x["hostname"], x["address"]) for x in leases if x["type"] != "gateway"},
                          set(self.addresses.items()))
@@ -123,7 +123,7 @@ class Lan(unittest.TestCase):
            "udp length 14 udp dport 7 counter accept; udp length 14 counter; }; }")
         self.addCleanup(sh, *n2.prefix, "nft", "delete table inet seen")
         init = str(self.unix.get("/1.0/instances/a/state").metadata["pid"])
-        for to in (f"{n2.ip}/{n2.port}", "203.0.113.5/9", f"{n2.ip}/7"):  # the last one may pass
+        for to in (f"{n2.ip}/{n2.port}", "203.0.113.5/9", f"{n2.ip}/7"):  # only the last destination is allowed
             sh("nsenter", "--target", init, "--net", "bash", "-c", f"echo hello > /dev/udp/{to}")
 
         def counted() -> str:
@@ -145,7 +145,7 @@ class Lan(unittest.TestCase):
                        "devices": {"eth0": {"type": "nic", "network": "lan", "ipv4.address": "10.7.0.77"}}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/heir")
         self.addCleanup(self.unix.done, "PUT", "/1.0/instances/heir/state", {"action": "stop", "force": True})
-        wait_for(lambda: not os.path.exists(left), 2.5)  # sooner than strays are looked for
+        wait_for(lambda: not os.path.exists(left), 2.5)  # sooner than the periodic cleanup of stale entries
         self.assertEqual(self.ask("heir"), "10.7.0.77")
 
     def test_address_and_dns_name_follow_a_moved_instance(self) -> None:
@@ -182,10 +182,10 @@ class Lan(unittest.TestCase):
         self.assertIn(" 0% packet loss", told)
 
     def test_a_crash_does_not_restore_outdated_acl_rules(self) -> None:
-        """The state on a server's disk is that of its last orderly end, and no quorum tells it more."""
+        """After a crash, the state on a server's disk is that of its last clean shutdown, and there is no quorum to update it."""
         self.unix.done("POST", "/1.0/network-acls", {"name": "closed"})
         self.crash_behind_a_rule(writes=4000, has_mark=True)  # the replay takes a while
-        self.crash_behind_a_rule(writes=0, has_mark=False)  # as an earlier release leaves it
+        self.crash_behind_a_rule(writes=0, has_mark=False)  # the state that an earlier release leaves on disk
 
     def crash_behind_a_rule(self, writes: int, has_mark: bool) -> None:
         second, device = self.cluster[1], {"type": "nic", "network": "lan"}
@@ -223,7 +223,7 @@ class Lan(unittest.TestCase):
     def test_with_the_gateway_member_down_another_member_serves_the_forward(self) -> None:
         if os.path.exists(SWITCH):
             with open(SWITCH, "w", encoding="ascii") as f:
-                f.write("0")  # else n1 takes what passes its hub
+                f.write("0")  # otherwise n1's firewall sees the traffic that crosses its bridge
         outside = self.cluster.member("outside")
         self.cluster.host(outside, 9)
         for name in ("n2", "n3"):
@@ -256,7 +256,7 @@ class Lan(unittest.TestCase):
         reached = lambda address: subprocess.run([*self.cluster[1].prefix, "ping", "-c", "1", "-W", "1", address],
                                                  capture_output=True, check=False).returncode == 0
         known = lambda: subprocess.run(["sh", "-c", "ip route; ip neigh show proxy"], capture_output=True, text=True, check=True).stdout
-        for address in ("10.77.0.50", "10.77.0.51"):  # another member finds them on its link
+        for address in ("10.77.0.50", "10.77.0.51"):  # another member reaches both addresses on its link
             wait_for(lambda: reached(address), 5)
         self.assertTrue(self.reaches("led", "10.77.0.2"))
         self.assertIn("198.51.100.0/24", known())
@@ -264,7 +264,7 @@ class Lan(unittest.TestCase):
         wait_for(lambda: "10.77.0.50" not in known(), 5)
 
     def test_projects_with_identical_networks_are_isolated(self) -> None:
-        """Both have a network of the same name and range, with the same addresses."""
+        """Both projects have a network with the same name, subnet and addresses."""
         made = []
         for project, members in (("one", ("n1", "n2")), ("two", ("n2", "n3"))):
             self.unix.done("POST", "/1.0/projects", {"name": project, "config": {
@@ -302,10 +302,10 @@ class Lan(unittest.TestCase):
         self.assertEqual([name for name in os.listdir(os.path.join(self.cluster[1].dir, "networks")) if "own" in name], [])
 
     def test_the_stopped_container_does_not_answer_although_its_namespace_is_held(self) -> None:
-        """The kernel keeps a container's network for a while, and for as long as somebody holds it."""
+        """The kernel keeps a container's network namespace for a while after the stop, and for as long as a process holds it open."""
         address = self.launch("ends", "n2")
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/ends")
-        for _ in range(2):  # the second start finds the end of the first
+        for _ in range(2):  # the second start meets the interface left by the first
             init = self.unix.get("/1.0/instances/ends/state").metadata["pid"]
             self.addCleanup(os.close, os.open(f"/proc/{init}/ns/net", os.O_RDONLY))
             self.assertEqual([self.reaches(asker, address) for asker in "ab"], [True, True])
@@ -359,9 +359,9 @@ class Lan(unittest.TestCase):
         whole = dig(self.cluster[1], *key, "lan.test", "AXFR")
         for part in ("10 mail.lan.test.", "10.7.0.1", *self.addresses.values()):
             self.assertIn(part, whole)
-        self.assertEqual(dig(self.cluster[1], "a.lan.test"), "")  # without the key
+        self.assertEqual(dig(self.cluster[1], "a.lan.test"), "")  # a query without the key gets no answer
         self.assertNotIn("10.7.0", dig(self.cluster[2], *key, "lan.test", "AXFR"))
-        # A zone that its server cannot read is told with its own changes only.
+        # A zone that the DNS server cannot load is reported only in responses to changes of that zone.
         self.unix.done("POST", "/1.0/network-zones", {"name": "bad.test", "config": {"peers.ns.address": "10.77.0.2"}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/network-zones/bad.test")
         alias = {"name": "@", "entries": [{"type": "CNAME", "value": "a.lan.test"}]}
@@ -377,7 +377,7 @@ class Lan(unittest.TestCase):
         self.assertEqual(len(given), 1)
 
     def is_readable_on_the_way(self) -> bool:
-        """What b sends to c."""
+        """Returns whether traffic from b to c is readable between the members."""
         wait_for(lambda: self.reaches("b", "c.incus"), 30)
         with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as link:
             link.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 24)

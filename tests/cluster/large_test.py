@@ -1,4 +1,4 @@
-"""A cluster in which not all members are linked to each other: what it promises is the same."""
+"""A large cluster, in which not all members are linked to each other, gives the same guarantees as a small one."""
 import json
 import signal
 import unittest
@@ -55,7 +55,7 @@ class Large(unittest.TestCase):
         return [m for m in self.running() if said.get(m.name) in kinds]
 
     def is_at_rest(self) -> bool:
-        """Five hubs have a session with all, the others with them alone, and each member knows who is there."""
+        """Returns whether the topology has settled: five hubs are linked to all members, the others only to the hubs, and all see each other as reachable."""
         everybody = {m.name for m in self.running()}
         hubs = {m.name for m in self.of_kind("voter", "stand-by")}
         return len(hubs) == 5 and all(
@@ -73,7 +73,7 @@ class Large(unittest.TestCase):
         wait_for(lambda: one.unix().get(f"/1.0/cluster/members/{other.name}").metadata["message"] == "Fully operational")
 
     def resting_link(self) -> tuple[Member, Member]:
-        """A hub that does not lead and a spare, silent for longer than any other session may be."""
+        """Returns a non-leader hub and a spare whose link has been idle for longer than other sessions may be."""
         hub, spare = self.of_kind("stand-by")[0], self.of_kind("spare")[0]
         wait_for(lambda: min(silence(hub, spare), silence(spare, hub)) > 3.6 and spare.name in names(hub, "linked"), 40)
         return hub, spare
@@ -87,10 +87,10 @@ class Large(unittest.TestCase):
         closed = metric(hub, "muster_sessions_closed_total")
         wait_for(lambda: silence(hub, spare) < 3)
         self.assertEqual(metric(hub, "muster_sessions_closed_total"), closed)
-        wait_for(lambda: silence(hub, spare) > silence(leader, spare))  # the leader's 3 s begin no earlier than this silence
+        wait_for(lambda: silence(hub, spare) > silence(leader, spare))  # the leader's 3 s timeout starts no earlier than the hub's
         self.hold_up(spare)
         wait_for(lambda: spare.name not in names(hub, "reachable"))
-        self.assertIn(spare.name, names(hub, "linked"))  # the leader's word has come before its own silence
+        self.assertIn(spare.name, names(hub, "linked"))  # the leader's report arrived before the hub's own timeout
         leader.kill()
 
         def has_ended() -> bool:
@@ -98,7 +98,7 @@ class Large(unittest.TestCase):
             return spare.name not in names(hub, "linked")
         wait_for(has_ended)
         self.assertGreater(silence(hub, spare), 6)  # 3 s at the leader, and 3 s here
-        self.assertLess(silence(hub, spare), 15)  # then a link that rests would end
+        self.assertLess(silence(hub, spare), 15)  # an idle link would time out after 15 s
 
     def test_a_new_leader_detects_a_spare_that_failed_with_the_old_leader(self) -> None:
         (hub, spare), old = self.resting_link(), self.cluster.leader()
@@ -123,7 +123,7 @@ class Large(unittest.TestCase):
 
     def test_subscriber_that_joins_late_is_notified_when_the_member_of_an_operation_fails(self) -> None:
         other, one = self.of_kind("spare")[:2]
-        self.assertEqual(one.kill(signal.SIGTERM), 0)  # it has listened to nothing when it is back
+        self.assertEqual(one.kill(signal.SIGTERM), 0)  # after the restart, this member has no event subscriptions
         client = other.unix(60)
         client.done("POST", "/1.0/projects", {"name": "own", "config": {"features.images": "false", "features.profiles": "false"}})
         client.done("POST", f"/1.0/instances?project=own&target={other.name}", {"name": "slow", "start": True, "source": SOURCE})
@@ -132,7 +132,7 @@ class Large(unittest.TestCase):
         wait_for(lambda: one.unix().get("/1.0/projects/own").status == 200)
         events = WebSocket.unix(one.socket, "/1.0/events?type=operation&project=own", 40)
         self.addCleanup(events.close)
-        wait_for(lambda: one.unix().get(f"/1.0/operations/{begun}").status == 200)  # who asks need not name its project
+        wait_for(lambda: one.unix().get(f"/1.0/operations/{begun}").status == 200)  # the request need not name the operation's project
         other.kill()
         self.assertIn("may have taken effect", end_of(events, begun)["err"])
 
@@ -181,7 +181,7 @@ class Large(unittest.TestCase):
     def test_without_any_hub_running_spares_are_not_reported_offline(self) -> None:
         one, *others = self.of_kind("spare")
         hubs = self.of_kind("voter", "stand-by")
-        for sig in (signal.SIGSTOP, signal.SIGKILL):  # none of them sees the others go
+        for sig in (signal.SIGSTOP, signal.SIGKILL):  # stopping all hubs first keeps each from seeing the others die
             for hub in hubs:
                 hub.process.send_signal(sig)
         for hub in hubs:
@@ -202,7 +202,7 @@ class Large(unittest.TestCase):
         before, client = messages_sent(other), one.unix()
         for _ in range(2000):
             self.assertEqual(client.get("/1.0/profiles/default?consistency=strict").status, 200)
-        self.assertLess(messages_sent(other) - before, 1000)  # its beats go on
+        self.assertLess(messages_sent(other) - before, 1000)  # heartbeats continue
 
 
 if __name__ == "__main__":

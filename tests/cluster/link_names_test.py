@@ -1,4 +1,4 @@
-"""Names of interfaces on the server: a container touches what is its own, whoever has the name by now."""
+"""Host interface names: a container changes only its own interfaces, even if another interface has taken one of their names."""
 import json
 import secrets
 import subprocess

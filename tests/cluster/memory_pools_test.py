@@ -1,4 +1,4 @@
-"""Pools in memory: a restart of the server empties them, and nothing else goes with their files."""
+"""tmpfs pools: a host reboot empties them, and only their files are lost."""
 import os
 import subprocess
 import unittest
@@ -45,11 +45,11 @@ class MemoryPools(Holding):
         self.assertEqual(os.listdir(place), ["letter"])
 
     def test_without_idmapped_mounts_only_privileged_containers_start(self):
-        """So is tmpfs before Linux 6.3, and ramfs in every kernel."""
+        """tmpfs lacks idmapped mounts before Linux 6.3, and ramfs lacks them in every kernel."""
         source = os.path.join(self.cluster.folder, "plain")
         subprocess.run(["mount", "--mkdir", "-t", "ramfs", "-o", "mode=711", "plain", source], check=True)
         self.client().done("POST", "/1.0/storage-pools", {"name": "plain", "driver": "dir", "config": {"source": source}})
-        subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "images", source + "/images"], check=True)  # ramfs tells of no free space
+        subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "images", source + "/images"], check=True)  # ramfs reports no free space
         self.client().done("POST", "/1.0/storage-pools/plain/volumes/custom", {"name": "v"})
         for name, disk in (("root", {"path": "/"}), ("data", {"path": "/mnt", "source": "v"})):
             with self.subTest(name):
@@ -87,7 +87,7 @@ class MemoryPools(Holding):
         self.assertEqual(c.get(POOL + "/volumes/custom/v").status, 200)
         c.done("DELETE", POOL + "/volumes/custom/v")
         c.done("DELETE", "/1.0/instances/k1/snapshots/s")
-        self.stop("k1")  # it was to run
+        self.stop("k1")  # the instance's desired state was still running
         c.done("POST", "/1.0/instances/k1/rebuild", {"source": {"type": "image", "alias": "tiny"}})
         self.assertIsNone(self.change("k1", "start"))
         self.wait_running("k1")

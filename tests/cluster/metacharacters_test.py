@@ -22,12 +22,12 @@ SAMPLES = {
     "dns.domain": "lan.test", "dns.search": "a.test,b.test", "dns.nameservers": "192.0.2.53", "dns.zone.forward": "zone.test", "name": "eth0",
     "security.acls": "web", "limits.ingress": "10Mbit", "limits.egress": "10Mbit", "parent": "eth0", "core.dns_address": f"{LINK}.1:53",
     "linux.sysctl.kernel.domainname": "lan.test", "oci.address": "192.0.2.7/24", "oci.gateway": "192.0.2.1", "bridge.mtu": "1400", "mtu": "1400"}
-# Its documented purpose is to be dnsmasq's configuration. Only administrators can set it.
+# raw.dnsmasq is documented to be passed to dnsmasq as configuration. Only administrators can set it.
 PASSED_THROUGH = {"raw.dnsmasq"}
 
 
 def variants(sample, payload):
-    """The payload after and before the sample, and before its last separators."""
+    """Returns the sample with the payload inserted at the start, at the end, and before its last separators."""
     places = {0, len(sample)} | {sample.rfind(mark) for mark in ("::", "/", ".", ":", "-") if mark in sample}
     return [sample[:at] + payload + sample[at:] for at in sorted(places)]
 
@@ -82,8 +82,8 @@ class Metacharacters(HostsTest):
         for directory, _, names in os.walk(f"{self.n1.dir}/networks"):
             # The .next file holds a raw.dnsmasq that dnsmasq has rejected.
             for path in filter(os.path.isfile, (os.path.join(directory, name) for name in names if name != "dnsmasq.raw.next")):
-                with contextlib.suppress(OSError), open(path, errors="replace", encoding="utf-8") as file:  # it may be replaced meanwhile
-                    texts += [line for line in file if " IN TXT " not in line and " IN CAA " not in line]  # these hold quoted text
+                with contextlib.suppress(OSError), open(path, errors="replace", encoding="utf-8") as file:  # the file may be replaced meanwhile
+                    texts += [line for line in file if " IN TXT " not in line and " IN CAA " not in line]  # TXT and CAA records hold quoted text
         return texts
 
     def assert_no_effect(self, what, reaches_programs=False):
@@ -168,7 +168,7 @@ class Metacharacters(HostsTest):
         for entity in (name for name in self.tables if name.startswith("network-")):
             keys, kind = self.tables[entity]["common"], entity.removeprefix("network-")
             url, document = self.network(kind, {key: SAMPLES[key] for key in ("ipv4.address", "ipv6.address", "parent") if key in keys})
-            if "parent" in keys:  # each member has its own
+            if "parent" in keys:  # each member has its own parent
                 url += "&target=n1"
                 document = {"config": self.client.get(url).metadata["config"]}
             self.check_keys(url, document, keys)

@@ -1,4 +1,4 @@
-"""Rounds of replicas where the file system keeps no moments, made by the helper for a holder on an ext4 of its own. Needs root."""
+"""Replica syncs on a file system without snapshots, run by muster-box against a replica on a separate ext4. Needs root."""
 import os
 import shutil
 import subprocess
@@ -65,7 +65,7 @@ class Mirrors(Helper):
         self.assertEqual(set(os.listdir(self.store)), before)
         self.take(changes)
         self.check_whole(2)
-        self.assertNotEqual(self.box("take-changes", self.store, "1", data=changes).returncode, 0)  # it came late
+        self.assertNotEqual(self.box("take-changes", self.store, "1", data=changes).returncode, 0)  # a stream that arrives late is refused
 
     def test_interrupted_journal_replay_is_finished_before_the_replica_is_opened(self) -> None:
         self.change()
@@ -102,7 +102,7 @@ class Mirrors(Helper):
             wait_for(lambda: os.path.exists(f"{self.store}/waiting") and os.path.getsize(f"{self.store}/waiting"))
             self.done("open-mirror", self.store, self.there, "1")
             self.assertEqual(waits.wait(20), -9)
-        self.check_whole(1)  # the instance may not follow
+        self.check_whole(1)  # opening keeps the replica, because the failover may not happen
         custom = f"{self.holder}/storage-pools/fast/custom"
         for _ in range(2):
             self.done("go-on", self.there)

@@ -84,7 +84,7 @@ def firewall_of(namespace):
 
 
 def kernel_state(host):
-    """Returns the server's network state as a set of lines, without what the kernel or an election decides."""
+    """Returns the server's network state as a set of lines, without the parts that the kernel or an election decides."""
     lines = {f"program {line}" for program in ("dnsmasq", "keepalived") for line in host.command_lines(program)}
     pick = lambda item, *keys: json.dumps({key: item[key] for key in keys if key in item})
     for namespace in host.namespaces():
@@ -117,7 +117,7 @@ class RandomChanges(HostsTest):
         for name, subnet in SUBNETS.items():
             self.api.done("POST", "/1.0/networks", {"name": name, "type": "ovn" if name == "lan" else "bridge", "config": {
                 "ipv4.address": f"{subnet}.1/24", "ipv4.nat": "true", "ipv6.address": "none", **self.model.networks[name]}})
-            self.outside.run("ip", "route", "add", f"{subnet}.0/24", "via", self.n1.host_address)  # for the times without NAT
+            self.outside.run("ip", "route", "add", f"{subnet}.0/24", "via", self.n1.host_address)  # needed while NAT is off
         self.serve(self.outside, *PORTS)
         self.senders = {"outside": self.outside}
         for name, (network, host, address) in CONTAINERS.items():

@@ -1,4 +1,4 @@
-"""What clients beside the stock one ask for: web pages, pylxd, lxc, Prometheus."""
+"""Requests of clients other than the stock one: web UIs, pylxd, lxc and Prometheus."""
 import os
 import unittest
 
@@ -59,7 +59,7 @@ class OtherClients(unittest.TestCase):
     def test_shutdown_with_timeout_zero_kills_the_container(self) -> None:
         self.unix.done("POST", "/1.0/instances", {"name": "c2", "start": True, "source": {"type": "image", "alias": "tiny"}})
         pid = state(self.unix, "c2")["pid"]
-        run_in(self.unix, "c2", "sh", "-c", "kill -STOP -1")  # nobody there would end by itself
+        run_in(self.unix, "c2", "sh", "-c", "kill -STOP -1")  # no process in the container can exit by itself now
         self.unix.done("PUT", "/1.0/instances/c2/state", {"action": "stop", "timeout": 0})
         self.assertFalse(os.path.exists(f"/proc/{pid}/root"))
 

@@ -1,4 +1,4 @@
-"""Files belong to somebody: whatever a server goes through, nobody throws away what is another's, or is still wanted."""
+"""File ownership across resets, restores, moves and clock changes: a server never deletes files that belong to another or are still needed."""
 import contextlib
 import glob
 import os
@@ -17,7 +17,7 @@ POOLS = "/1.0/storage-pools"
 
 
 def volume(member: Member, name: str, pool: str = "default") -> str:
-    """A new one with a file in it: its folder."""
+    """Creates a volume with one file in it and returns the volume's directory."""
     before = set(glob.glob(f"{member.dir}/storage-pools/{pool}/custom/*/files"))
     member.unix(60).done("POST", f"{POOLS}/{pool}/volumes/custom?target={member.name}", {"name": name})
     made, = set(glob.glob(f"{member.dir}/storage-pools/{pool}/custom/*/files")) - before
@@ -27,13 +27,13 @@ def volume(member: Member, name: str, pool: str = "default") -> str:
 
 
 def files_of(folder: str, text: str) -> list[str]:
-    """Where that is still written."""
+    """Returns the volume files below `folder` that contain `text`."""
     found = subprocess.run(["grep", "-rlxF", "--include=file", text, folder], capture_output=True, text=True, check=False)
     return found.stdout.split()
 
 
 def is_noted(member: Member, name: str) -> bool:
-    """Beside its files lies what the records say of it."""
+    """Returns whether the volume's record has been written next to its files."""
     records = glob.glob(f"{member.dir}/storage-pools/*/custom/*/record")
     return any(name.encode() in open(path, "rb").read() for path in records)
 
@@ -44,7 +44,7 @@ def is_halted(member: Member) -> bool:
 
 
 def recover(client: Client, *pools: str) -> list[str]:
-    """As `incus admin recover`: names of what was found."""
+    """Does what `incus admin recover` does, and returns the names of the objects found."""
     wish = {"pools": [{"name": pool} for pool in pools]}
     found = wait_for(lambda: client.ask("POST", "/internal/recover/validate", wish).metadata)
     client.done("POST", "/internal/recover/import", wish)
@@ -69,7 +69,7 @@ class Owners(unittest.TestCase):
             self.assertEqual(n1.unix().get(f"{POOLS}/default/volumes/custom/two").status, 200)
 
     def test_documented_recovery_from_quorum_loss_restores_all_files(self) -> None:
-        """The manual's way, from the loss to the last file."""
+        """Follows the manual's procedure from the loss of quorum until all files are recovered."""
         with Cluster(3) as c:
             n1, n2, _ = c.members
             upload_image(n1.unix(60), c.folder)
@@ -116,7 +116,7 @@ class Owners(unittest.TestCase):
             self.assertEqual(len(glob.glob(n1.dir + "/storage-pools/default/custom/*")), 1)
 
     def test_a_restore_formats_no_disk(self) -> None:
-        """One that is called as a pool's was, which was to be wiped once."""
+        """Another disk now has the device name of a pool that was created with a request to wipe its disk."""
         assert os.geteuid() == 0, "only root makes a pool on a disk"
         with Cluster(1) as c:
             n1 = c[0]
@@ -142,7 +142,7 @@ class Owners(unittest.TestCase):
             self.assertIn("ext4", subprocess.run(["blkid", "-p", device], capture_output=True, text=True, check=True).stdout)
 
     def test_volume_files_copied_back_after_a_restore_are_kept_and_recoverable(self) -> None:
-        """Copied from elsewhere it is as new as can be; and numbers of old are given again."""
+        """Files copied back from elsewhere look newly created, and the restored cluster reuses old ids."""
         with Cluster(1) as c:
             n1 = c[0]
             file = os.path.join(c.folder, "backup")
@@ -161,7 +161,7 @@ class Owners(unittest.TestCase):
                 volume(n1, name)
             for folder in ("storage-pools", "backups"):
                 subprocess.run(["cp", "-a", f"{nightly}/{folder}/.", f"{n1.dir}/{folder}/"], check=True)
-            n1.kill()  # the first looks after a start are the quickest
+            n1.kill()  # the first reconciliation runs right after a start
             n1.start().wait_ready()
             wait_for(lambda: is_noted(n1, "o4"), 40)
             client = n1.unix(60)
@@ -172,7 +172,7 @@ class Owners(unittest.TestCase):
 
     @contextlib.contextmanager
     def halted(self, c: Cluster, stop: str, name: str, wish: dict) -> Iterator[dict]:
-        """What n2 does with a new volume of it stands still meanwhile. Gives the operation; in the end it has `ended`."""
+        """Pauses n2 at the point `stop` while it moves or copies a new volume. Yields a dict, which holds the result under "ended" after the context exits."""
         client, n2 = c[0].unix(60), c[1]
         n2.kill(signal.SIGTERM)
         n2.start(env={"MUSTER_TEST_STOP": stop}).wait_ready()
@@ -187,7 +187,7 @@ class Owners(unittest.TestCase):
         what["ended"] = n2.unix(60).get(begun.json["operation"] + "/wait")
 
     def test_interrupted_volume_move_keeps_a_complete_copy(self) -> None:
-        """Whoever sends it stands still, and what it has sent is thrown away meanwhile, or whoever has it is away."""
+        """While the sender is paused, the transferred files are deleted or the receiver goes offline."""
         with Cluster(3) as c:
             client, n3 = c[0].unix(60), c[2]
             kept = lambda: [w["status"] for w in client.get("/1.0/warnings?recursion=1").metadata if w["type"].startswith("Former files")]
@@ -220,7 +220,7 @@ class Owners(unittest.TestCase):
             self.assertEqual(len(os.listdir(f"{c[2].dir}/storage-pools/default/custom")), 1)
 
     def test_unmounted_pool_with_only_an_instance_is_not_initialised_again(self) -> None:
-        """An earlier version left no mark on the disk that is not mounted now."""
+        """An earlier version left no marker on the pool's disk, and that disk is now unmounted."""
         with Cluster(1) as c:
             n1 = c[0]
             upload_image(n1.unix(60), c.folder)
@@ -255,7 +255,7 @@ class Owners(unittest.TestCase):
             clock.set_ahead(40 * 86400)
             n1.start(env=clock.env).wait_ready()
             volume(n1, "later")
-            wait_for(lambda: is_noted(n1, "later"), 30)  # the member has looked after its volumes
+            wait_for(lambda: is_noted(n1, "later"), 30)  # the member has reconciled its volumes
             self.assertEqual(len(n1.unix().get(POOLS + "/default/volumes/custom/data/snapshots").metadata), 1)
             self.assertEqual(len(files_of(n1.dir, "in gone")), 1)
 
@@ -270,7 +270,7 @@ class Owners(unittest.TestCase):
             n1.unix(60).done("DELETE", POOLS + "/default/volumes/custom/gone")
             n1.kill()
             with open(n1.dir + "/clock", "w") as f:
-                f.write(str(int(time.time() * 1000)))  # the right one has been believed for long
+                f.write(str(int(time.time() * 1000)))  # as if the correct time had long been trusted
             subprocess.run([*HELPER, "sweep", f"data_dir={n1.dir}"], check=True)
             self.assertEqual(len(files_of(n1.dir, "in gone")), 1)
 

@@ -1,4 +1,4 @@
-"""Projects and profiles: what goes with them, and what stays usable when they have gone."""
+"""Deleting projects and profiles: which objects are deleted with them, and which stay usable."""
 import unittest
 
 from on_three import WithImage
@@ -22,7 +22,7 @@ class Projects(WithImage):
         self.unix.done("POST", f"{VOLUMES}?{inside}&target=n1", {"name": "data"})
         self.unix.done("PATCH", f"/1.0/profiles/default?{inside}", {"devices": {
             "data": {"type": "disk", "pool": "default", "source": "data", "path": "/data"}}})
-        self.unix.done("POST", f"{VOLUMES}?target=n1", {"name": "same"})  # of the default project
+        self.unix.done("POST", f"{VOLUMES}?target=n1", {"name": "same"})  # in the default project
         self.assertIn("Only empty projects", self.unix.ask("DELETE", "/1.0/projects/p").json["error"])
 
         key = "security.protection.delete"
@@ -42,7 +42,7 @@ class Projects(WithImage):
         self.assertEqual(self.unix.ask("DELETE", "/1.0/projects/default?force=1").status, 403)
 
     def test_internal_deletion_rechecks_delete_protection(self) -> None:
-        """What members ask each other while a project is emptied looks again when its turn has come."""
+        """The internal request that deletes an instance while its project is emptied checks the protection again when it runs."""
         self.unix.done("POST", "/1.0/instances", {"name": "g1", "source": {"type": "image", "alias": "tiny"},
                                                   "config": {"security.protection.delete": "true"}})
         self.addCleanup(self.unix.ask, "DELETE", "/1.0/instances/g1")

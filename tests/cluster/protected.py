@@ -14,7 +14,7 @@ PROTECTED = {"cluster.replicas": "1", "cluster.replicas.interval": "5s", "cluste
 
 
 class ProtectedCluster(unittest.TestCase):
-    """Requests go to n1, which the tests never lose."""
+    """Requests go to n1, which the tests never take down."""
     count = 3
     threshold_s = THRESHOLD_S
 

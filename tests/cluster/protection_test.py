@@ -1,4 +1,4 @@
-"""The verdict on a failover is true after ordinary administration, and a lost member returns by itself."""
+"""The failover verdict stays correct after ordinary administration, and a lost member returns to service by itself."""
 import os
 import re
 import unittest
@@ -13,7 +13,7 @@ PORT = {"http": {"type": "proxy", "listen": "tcp:0.0.0.0:80", "connect": "tcp:12
 
 
 class Protection(ProtectedCluster):
-    """Each instance on n3 has had another kind of administration when n3 loses its power."""
+    """Each instance on n3 has undergone a different administrative change by the time n3 loses power."""
 
     def prepare_deleted_image(self):
         fingerprint = upload_image(self.api, self.cluster.folder, "deleted", "2")
@@ -111,7 +111,7 @@ class Protection(ProtectedCluster):
 
 class RestartedLeader(ProtectedCluster):
     def test_a_leader_without_contact_to_the_owner_asks_the_other_members(self):
-        """n1 has heard the owner. It is evacuated, so that the restarted n2 leads."""
+        """n1 has had contact with the owner. n1 is evacuated, so that the restarted n2 becomes the leader."""
         self.assertEqual(self.change_member("n1", "evacuate"), "")
         self.launch("db", "n3", PROTECTED)
         self.wait_protected("db")
@@ -127,7 +127,7 @@ class FailedFailover(ProtectedCluster):
         target = self.member(self.wait_protected("db")["to"])
         place = os.path.basename(os.readlink(f"{self.member('n3').dir}/containers/db"))
         os.makedirs(f"{target.dir}/containers", exist_ok=True)
-        with open(f"{target.dir}/containers/{place}", "x", encoding="ascii") as blocker:  # a file in place of its directory
+        with open(f"{target.dir}/containers/{place}", "x", encoding="ascii") as blocker:  # a file blocks the instance's directory
             self.power_off("n3")
         self.assertIn("its failover has failed", wait_for(lambda: self.warnings("Instance cannot fail over").get("db"), 40, 0.2))
         os.remove(blocker.name)

@@ -1,4 +1,4 @@
-"""What replicas_test.py shows, in pools of type dir on XFS; and the pool `default`, whatever it lies on."""
+"""The cases of replicas_test.py in dir pools on XFS, plus a case for the pool `default` on any file system."""
 import glob
 import os
 import shutil
@@ -50,7 +50,7 @@ class OnXfs(replicas_test.Replicas):
     def test_with_the_default_pool_a_container_is_replicated_and_moved(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n2", {"name": "d1", "start": True, "source": {"type": "image", "alias": "tiny"}})
         self.begin_writer("d1")
-        run_in(self.unix, "d1", "rm", "/bin/vi")  # of the image
+        run_in(self.unix, "d1", "rm", "/bin/vi")  # a file from the image
         self.unix.done("PATCH", "/1.0/instances/d1", {"config": {"cluster.replicas": "1"}})
         wait_for(lambda: self.is_whole("d1"), 40)
         holder = self.replicas("d1")[0]["on"]

@@ -1,4 +1,4 @@
-"""A server dies, and its containers go on elsewhere with their files. Needs root and btrfs."""
+"""A server dies, and its containers restart on other members with their files. Needs root and btrfs."""
 import contextlib
 import glob
 import os
@@ -16,7 +16,7 @@ from loopback import Cluster, Member, upload_image, wait_for
 POOLS = "/1.0/storage-pools"
 SECONDS = 4
 REPLICATED = {"cluster.replicas": "1", "cluster.replicas.interval": "5s", "cluster.healing": "replica"}
-# What it writes behind its init's umount would lie below the volume: it stands in it, and stops when it cannot write there.
+# Writes after init has unmounted the volume would land below the mount point. So the writer works inside the volume and stops when a write there fails.
 WRITER = """n=$(tail -n 1 /lines | cut -d' ' -f1)
 [ ! -d /v ] || cd /v
 while :; do
@@ -28,14 +28,14 @@ done"""
 
 
 def end_of(member: Member) -> float:
-    """Everything of the server ends at once, as if its power were cut; gives when."""
+    """Kills all processes of the server at once, as in a power cut, and returns the time."""
     pids = [member.process.pid]
     for path in glob.glob("/proc/[0-9]*/cmdline"):
         try:
             with open(path, "rb") as f:
                 if member.dir.encode() in f.read():
                     pids.append(int(path.split("/")[2]))
-        except OSError:  # it has ended
+        except OSError:  # the process has exited
             continue
     for run in glob.glob(os.path.join(member.dir, "containers/i*[0-9]/run")):
         with open(run) as f:
@@ -47,7 +47,7 @@ def end_of(member: Member) -> float:
         except ProcessLookupError:
             continue
     member.process.wait(20)
-    # With cgroup v1, what stands still for a round does not end before it is thawed.
+    # With cgroup v1, a process that is frozen for a sync does not exit until it is thawed.
     for state in glob.glob(f"/sys/fs/cgroup/freezer/muster/{member.dir.replace('/', '-')}/*/container/freezer.state"):
         with contextlib.suppress(OSError), open(state, "w") as f:
             f.write("THAWED")
@@ -56,8 +56,8 @@ def end_of(member: Member) -> float:
 
 class ReplicaCluster(unittest.TestCase):
     """Three members with the pool `fast`, and helpers for tests of replicas."""
-    size = "400MiB"  # of the pools
-    disks = "btrfs"  # their file system
+    size = "400MiB"  # size of the pools
+    disks = "btrfs"  # file system of the pools
     servers = Cluster
 
     @classmethod
@@ -76,7 +76,7 @@ class ReplicaCluster(unittest.TestCase):
 
     @classmethod
     def make_disk(cls, member: Member) -> str:
-        """Gives an empty folder on it."""
+        """Creates a disk for the member and returns an empty directory on it."""
         place = os.path.join(cls.cluster.folder, f"disk-of-{member.name}")
         for command in (["truncate", f"--size={cls.size}", f"{place}.img"], [f"mkfs.{cls.disks}", "-q", f"{place}.img"],
                         ["mount", "--mkdir", "-o", "loop", f"{place}.img", place], ["mkdir", f"{place}/pool"]):
@@ -89,7 +89,7 @@ class ReplicaCluster(unittest.TestCase):
 
     def launch(self, name: str, target: str, config: dict[str, str], volume: str = "",
                image: str = "tiny") -> None:
-        """With a volume of its own at /v."""
+        """Launches a container, optionally with its own volume at /v."""
         devices = {"root": {"type": "disk", "path": "/", "pool": "fast"}}
         if volume:
             self.unix.done("POST", f"{POOLS}/fast/volumes/custom?target={target}", {"name": volume})
@@ -111,7 +111,7 @@ class ReplicaCluster(unittest.TestCase):
         return [[int(n) for n in line.split()] for line in run_in(self.unix, name, "cat", "/lines")[1].splitlines()]
 
     def check_volume(self, name: str) -> None:
-        """Each number stood there before it stood in the root disk: one is there twice where the writer went on."""
+        """Checks that the volume lacks no number. Each number is written to the volume before the root disk, so one may repeat where the writer resumed."""
         seen = [int(n) for n in run_in(self.unix, name, "cat", "/v/lines")[1].splitlines()]
         self.assertEqual({after - before for before, after in zip(seen, seen[1:])} - {0}, {1})
         self.assertGreaterEqual(seen[-1], self.lines(name)[-1][0] - 100)
@@ -126,18 +126,18 @@ class ReplicaCluster(unittest.TestCase):
         self.unix.done("PATCH", f"/1.0/instances/{name}", {"devices": {"root": {**root, "size": "40MiB"}}})
 
     def check_limit(self, name: str) -> None:
-        """What it has brought along counts. The other disks of these tests count no folders."""
+        """Checks that transferred data counts towards the size limit. Of the file systems in these tests, only btrfs enforces the limit."""
         filled = run_in(self.unix, name, "sh", "-c", "fallocate -l 30M /more; echo $?; rm /more")[1]
         self.assertEqual(filled, "1\n" if self.disks == "btrfs" else "0\n")
 
     def move(self, name: str, target: str) -> None:
-        """What it writes until it stops comes along."""
+        """Moves a running container and checks that all writes up to its stop arrive."""
         begun = self.unix.ask("POST", f"/1.0/instances/{name}?target={target}", {"name": name, "migration": True, "live": True})
         operation, seen = begun.json["operation"].split("?")[0], []
         while self.unix.get(operation).metadata["status"] == "Running":
             try:
                 seen.append(self.lines(name)[-1])
-            except (AssertionError, IndexError, TypeError):  # it is on its way
+            except (AssertionError, IndexError, TypeError):  # the instance is still moving
                 continue
         ended = self.unix.get(operation + "/wait?timeout=60")
         self.assertEqual(ended.metadata["status"], "Success", ended)
@@ -147,7 +147,7 @@ class ReplicaCluster(unittest.TestCase):
 
 class Replicas(ReplicaCluster):
     def test_a_replica_from_an_earlier_stay_is_not_shown(self) -> None:
-        """Healing would not take it. The interval is long: the first round does not wait for it."""
+        """Failover would not use such a replica. The interval is long, but the first sync does not wait for it."""
         self.launch("b1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "1H"})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/b1")
         self.addCleanup(self.unix.done, "PUT", "/1.0/instances/b1/state", {"action": "stop", "force": True})
@@ -159,7 +159,7 @@ class Replicas(ReplicaCluster):
         self.assertLess(self.replicas("b1")[0]["age_ms"] / 1000, time.monotonic() - begun)
 
     def test_a_running_container_moves(self) -> None:
-        """Nearly all of its files go ahead; a second move finds most of them there."""
+        """Nearly all files are sent before the container stops, and a second move finds most of them on the target."""
         self.launch("m1", "n2", {}, "own")
         self.unix.done("POST", f"{POOLS}/fast/volumes/custom/own/snapshots?target=n2", {"name": "before"})
         self.begin_writer("m1")
@@ -194,7 +194,7 @@ class Replicas(ReplicaCluster):
         wait_for(lambda: self.is_whole("w1") and self.lines("w1")[-1][0] > 100, 30)
         before = self.shown("w1")
         wait_for(lambda: "volatile.healing.guarded" in self.shown("w1")["config"])
-        time.sleep(6)  # a second round has begun by then
+        time.sleep(6)  # a second sync has begun by then
         ended = end_of(self.cluster[0])
         place = os.path.basename(os.readlink(os.path.join(self.cluster[0].dir, "containers/w1")))
         wait_for(lambda: [on for on, _ in running(self.cluster.members, place) if on != "n1"], SECONDS + 5)
@@ -207,7 +207,7 @@ class Replicas(ReplicaCluster):
         last = max(at for _, at in lines if at <= ended)
         print(f"elsewhere after {took:.1f} s, {ended - last:.1f} s of lines lost")
         self.assertLess(ended - last, 10)
-        self.assertEqual(now["config"]["volatile.uuid"], before["config"]["volatile.uuid"])  # MAC addresses follow from it
+        self.assertEqual(now["config"]["volatile.uuid"], before["config"]["volatile.uuid"])  # MAC addresses are derived from the UUID
         self.assertEqual(run_in(self.unix, "w1", "cat", "/mark")[1], "new\n")
         self.check_volume("w1")
         self.check_limit("w1")
@@ -222,7 +222,7 @@ class Replicas(ReplicaCluster):
         self.come_back("w1")
 
     def go_on_at_request(self, name: str) -> None:
-        """Nobody has said that it is to go on by itself."""
+        """Requests the failover of an instance that has no automatic failover configured."""
         self.assertEqual(self.shown(name)["location"], "n1")
 
         def heal() -> bool:
@@ -232,7 +232,7 @@ class Replicas(ReplicaCluster):
         self.assertEqual(run_in(self.unix, name, "cat", "/mark")[1], "mine\n")
 
     def come_back(self, name: str) -> None:
-        """The lost server keeps what only it has, and gets what has changed."""
+        """Restarts the lost server, which keeps the data that only it has and receives the changes."""
         n1 = self.cluster[0]
         self.cluster.restart(n1)
         for left in (name, "data"):

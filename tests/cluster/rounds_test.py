@@ -1,4 +1,4 @@
-"""Rounds of replicas, made by the helper between two btrfs of their own: each is whole, or not there. Needs root."""
+"""Replica syncs, run by muster-box between two separate btrfs file systems: each sync is applied completely or not at all. Needs root."""
 import glob
 import os
 import shutil
@@ -27,7 +27,7 @@ def write(path: str, text: bytes) -> None:
 
 
 class Helper(unittest.TestCase):
-    """Verbs of muster-box on folders of a test."""
+    """Runs muster-box commands on test directories."""
     folder: str
     live: list[str]
     above = "/var/tmp"
@@ -49,7 +49,7 @@ class Helper(unittest.TestCase):
             write(f"{place}/new", os.urandom(2 << 20))
 
     def whole_in(self, store: str) -> tuple[int, list[str]]:
-        """Number of the round that counts, and the parts that are there."""
+        """Returns the number of the current sync point and the parts that the store holds."""
         with open(f"{store}/round") as f:
             number = int(f.read().split("number: ")[1].split()[0])
         return number, sorted(name for name in os.listdir(store) if os.path.isdir(f"{store}/{name}"))
@@ -72,7 +72,7 @@ class Rounds(Helper):
             write(f"{place}/large", os.urandom(4 << 20))
 
     def make_server(self, name: str) -> str:
-        """A data directory with a pool; gives it."""
+        """Creates a data directory with a pool and returns its path."""
         server, image = f"{self.folder}/{name}", f"{self.folder}/{name}.img"
         pool = f"{server}/storage-pools/fast"
         os.makedirs(pool)
@@ -87,7 +87,7 @@ class Rounds(Helper):
         return server
 
     def make_round(self, number: int, held: int = 0) -> bytes:
-        """What goes to a holder that has that one."""
+        """Returns the stream of sync `number` for a replica member that already has sync `held`."""
         store = f"{self.source}/{STORE}"
         self.done("begin-round", store, f"{self.source}/containers/i7", "still", message=note_of(number))
         has = "\n"
@@ -107,16 +107,16 @@ class Rounds(Helper):
         self.done("take-round", store, "1", data=self.make_round(1))
         self.change()
         changes = self.make_round(2, held=1)
-        self.assertLess(len(changes), 9 << 20)  # and not all 12 MiB
+        self.assertLess(len(changes), 9 << 20)  # less than the full 12 MiB
         self.done("take-round", store, "1", data=changes)
-        cut, place = f"{self.folder}/cut.img", f"{self.folder}/cut"  # what is on the disk now
+        cut, place = f"{self.folder}/cut.img", f"{self.folder}/cut"  # a copy of the disk's current content
         run("cp", "--sparse=always", f"{self.folder}/holder.img", cut)
         os.mkdir(place)
         if subprocess.run(["mount", "-o", "loop", cut, place], capture_output=True, check=False).returncode != 0:
-            run("btrfstune", "-f", "-m", cut)  # kernels before 6.7 take it for the other one
+            run("btrfstune", "-f", "-m", cut)  # kernels before 6.7 mistake the copy for the original
             run("mount", "-o", "loop", cut, place)
         self.addCleanup(run, "umount", place)
-        self.check_like_source(f"{place}/replicas/i7", 2, alone=False)  # what went last may be there again
+        self.check_like_source(f"{place}/replicas/i7", 2, alone=False)  # recently deleted parts may reappear
 
     def test_truncated_sync_keeps_the_previous_sync_point(self) -> None:
         store = f"{self.holder}/{STORE}"
@@ -128,7 +128,7 @@ class Rounds(Helper):
             self.check_like_source(store, 1)
         self.done("take-round", store, "1", data=changes)
         self.check_like_source(store, 2)
-        self.assertNotEqual(self.box("take-round", store, "1", data=changes).returncode, 0)  # it came late
+        self.assertNotEqual(self.box("take-round", store, "1", data=changes).returncode, 0)  # a stream that arrives late is refused
 
     def test_nested_subvolume_fails_the_sync_and_keeps_the_last_sync_point(self) -> None:
         store = f"{self.holder}/{STORE}"
@@ -168,7 +168,7 @@ class Rounds(Helper):
         run("btrfs", "subvolume", "snapshot", self.live[0], snapshot.replace("s1", "s2"))
         self.assertLess(self.sync(4, ("s1", "s2")), 100_000)
         run("btrfs", "subvolume", "delete", self.live[0])
-        run("btrfs", "subvolume", "snapshot", snapshot, self.live[0])  # a restore
+        run("btrfs", "subvolume", "snapshot", snapshot, self.live[0])  # simulates a snapshot restore
         self.assertLess(self.sync(5, ("s1", "s2")), 100_000)
         self.assertGreater(self.sync(6, ("s1", "s2"), verb="send-round-in-full"), 8 << 20)
 
@@ -177,7 +177,7 @@ class Rounds(Helper):
         shutil.copytree(self.live[0], snapshot)
         self.sync(1, ("s1",))
         run("diff", "--recursive", "--brief", snapshot, f"{self.holder}/{STORE}/snapshot-s1/files")
-        run("btrfs", "subvolume", "delete", f"{self.source}/{STORE}/snapshot-s1")  # the next one has another origin
+        run("btrfs", "subvolume", "delete", f"{self.source}/{STORE}/snapshot-s1")  # the next copy of the snapshot has a different origin
         self.assertLess(self.sync(2, ("s1",)), 100_000)
 
     def test_a_former_owner_accepts_an_incremental_sync_with_cloned_data(self) -> None:
@@ -192,7 +192,7 @@ class Rounds(Helper):
     def test_opening_a_replica_yields_writable_copies_and_is_idempotent(self) -> None:
         store, there = f"{self.holder}/{STORE}", f"{self.holder}/containers/i7"
         self.done("take-round", store, "1", data=self.make_round(1))
-        for _ in range(2):  # whoever had asked may ask again
+        for _ in range(2):  # the caller may repeat the request
             self.done("open-round", store, there, "1")
             custom = f"{self.holder}/storage-pools/fast/custom"
             [volume] = os.listdir(custom)

@@ -1,4 +1,4 @@
-"""Networks of a server that is alone, joins a cluster, and is reset. Needs root, nft and dnsmasq."""
+"""Networks of a standalone server that joins a cluster and is then reset. Needs root, nft and dnsmasq."""
 import os
 import signal
 import subprocess

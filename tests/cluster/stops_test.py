@@ -1,4 +1,4 @@
-"""Stops that others wait behind: by force they wait for nobody, and whoever listens hears how they end."""
+"""Queued stops: a forced stop does not wait for other operations, and event listeners learn how each stop ends."""
 import threading
 import time
 import unittest
@@ -7,14 +7,14 @@ from typing import Any
 from holding import Holding
 from loopback import WebSocket, wait_for
 
-SOON = 10  # seconds; the patience of those that are waited for is 600
+SOON = 10  # seconds; the blocking operations have a timeout of 600
 
 
 class Stops(Holding):
     count = 2
 
     def launch_slow(self, name: str, **more: Any) -> None:
-        """One that does not end by itself."""
+        """Launches a container that does not shut down by itself."""
         self.launch(name, target="n2", **more)
         self.run_in(name, "sh", "-c", "echo '::shutdown:/bin/sleep 900' >> /etc/inittab; kill -HUP 1")
 
@@ -42,7 +42,7 @@ class Stops(Holding):
     def test_forced_stop_overrides_a_clean_stop_from_before_a_daemon_restart(self) -> None:
         self.launch_slow("a1")
         self.begin("a1")
-        time.sleep(0.5)  # its helper has told the container to end, and outlives the server
+        time.sleep(0.5)  # the helper has signalled the container to stop, and outlives the daemon
         self.cluster[1].kill()
         self.cluster.restart(self.cluster[1])
         self.assertEqual(self.end_of(self.begin("a1", force=True)), "Success")
@@ -71,7 +71,7 @@ class Stops(Holding):
         self.assertEqual(self.status("a1"), "Stopped")
 
     def test_member_restart_fails_its_operations_for_remote_listeners(self) -> None:
-        """Whoever listens elsewhere hears of it."""
+        """A listener on another member receives the failure event."""
         self.launch_slow("a1")
         events = WebSocket.unix(self.member.socket, "/1.0/events?type=operation")
         operation = self.begin("a1").rsplit("/", 1)[1]
@@ -82,7 +82,7 @@ class Stops(Holding):
                 heard.append(events.read()[1])
         listener = threading.Thread(target=listen, daemon=True)
         listener.start()
-        wait_for(lambda: any(operation.encode() in one for one in heard))  # else there is nothing to tell the end of
+        wait_for(lambda: any(operation.encode() in one for one in heard))  # the listener must see the operation before it can be told of its end
         self.cluster[1].kill()
         self.cluster.restart(self.cluster[1])
         listener.join(40)

@@ -45,11 +45,11 @@ class Syncs(ReplicaCluster):
         super().setUpClass()
         cls.unix = cls.cluster[0].unix(60)  # n1 is never stopped
         cls.disk = cls.make_small_pool("small")
-        cls.tight = cls.make_small_pool("tight")  # for the cases that must not meet the trash of others
+        cls.tight = cls.make_small_pool("tight")  # for cases that must not be affected by the trash of other cases
 
     @classmethod
     def make_small_pool(cls, pool: str) -> dict[str, str]:
-        """Returns the mount point of its disk on each member."""
+        """Creates a small pool and returns the mount point of its disk on each member."""
         disks = {m.name: cls.make_small_disk(m, pool) for m in cls.cluster.members}
         for name, folder in disks.items():
             cls.unix.done("POST", f"{POOLS}?target={name}", {"name": pool, "driver": "dir", "config": {"source": f"{folder}/pool"}})
@@ -251,7 +251,7 @@ class Syncs(ReplicaCluster):
         self.addCleanup(os.remove, f"{self.tight['n2']}/filler")
 
         def problem_on_full_disk() -> str:
-            with contextlib.suppress(OSError):  # it is full already
+            with contextlib.suppress(OSError):  # the disk is already full
                 fill(self.tight["n2"], 100 << 10)
             [verdict] = self.unix.get("/internal/failover/replicas?name=cramped&project=default").metadata["instances"]
             return next(r["problem"] for r in verdict["replicas"] if r["member"] == "n2")

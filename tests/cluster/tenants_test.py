@@ -283,7 +283,7 @@ class EventHistory(unittest.TestCase):
             for project in ("quiet", "busy"):
                 admin.done("POST", "/1.0/projects", {"name": project})
             admin.done("POST", "/1.0/profiles?project=quiet", {"name": "ledger"})
-            names = ["%" * 160 + end for end in "ab"]  # long in an event's source
+            names = ["%" * 160 + end for end in "ab"]  # these names become long in an event's source URL
             admin.done("POST", "/1.0/profiles?project=busy", {"name": names[0]})
             for i in range(1300):
                 admin.done("POST", f"/1.0/profiles/{encoded(names[i % 2])}?project=busy", {"name": names[1 - i % 2]})

@@ -1,4 +1,4 @@
-"""A disk that runs out although it says that it has room, as a thin volume does: what is lost is no success."""
+"""A disk that runs out of space although it reports free space, as a thin volume does: lost writes must be reported as errors."""
 import os
 import subprocess
 import unittest

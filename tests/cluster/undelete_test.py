@@ -1,4 +1,4 @@
-"""What was deleted by mistake comes back by one command, whichever member had it."""
+"""`muster undelete` restores accidentally deleted objects, whichever member held them."""
 import concurrent.futures
 import fcntl
 import glob
@@ -27,7 +27,7 @@ class Undelete(Holding):
     def test_instances_and_volumes_are_undeleted_with_snapshots_and_backups(self) -> None:
         client = self.client()
         self.assertIn("nothing was deleted", self.back())
-        for name in ("c1", "c1", "c2"):  # the newest of that name counts
+        for name in ("c1", "c1", "c2"):  # undelete picks the newest instance of a name
             self.launch(name, target="n2", config={"user.which": name})
             self.write_file(name)
             client.done("POST", f"/1.0/instances/{name}/snapshots", {"name": "s"})
@@ -151,7 +151,7 @@ class OnlyCopy(Holding):
     count = 3
 
     def test_instance_is_recoverable_at_the_source_when_the_move_target_is_lost(self) -> None:
-        """Their new owner is gone for good, and the record with it."""
+        """The move's target is lost permanently, and the instance's record is removed with it."""
         client, target, source = self.client(), self.cluster[1], self.cluster[2]
         target.kill(15)
         target.start(env={"MUSTER_TEST_FAULT": "arrival.before_create"}).wait_ready()
@@ -162,7 +162,7 @@ class OnlyCopy(Holding):
         self.assertTrue(os.path.exists(begun))
         client.ask("POST", "/1.0/instances/c1?target=n2", {"name": "c1", "migration": True})
         target.process.wait(60)
-        wait_for(lambda: not os.path.exists(begun))  # it would be thrown away without a record
+        wait_for(lambda: not os.path.exists(begun))  # with this marker, files without a record would be deleted
         client.done("DELETE", "/1.0/cluster/members/n2?force=1")
         self.assertEqual(client.get("/1.0/instances/c1").status, 404)
         source.unix(60).done("POST", "/internal/recover/import", {"pools": [{"name": "default"}]})
@@ -170,7 +170,7 @@ class OnlyCopy(Holding):
         self.check_file("c1")
 
     def test_volume_is_recoverable_at_the_source_when_the_move_target_is_lost(self) -> None:
-        """Whoever sent it was killed right after the record; then the new owner is gone for good."""
+        """The sender is killed right after the record has changed, and then the target is lost permanently."""
         client, target, source = self.client(), self.cluster[1], self.cluster[2]
         source.kill(15)
         source.start(env={"MUSTER_TEST_FAULT": "volume.after_remake"}).wait_ready()
@@ -207,7 +207,7 @@ class Twice(Holding):
         wish = {"pools": [{"name": "default"}]}
         wait_for(lambda: self.client().ask("POST", "/internal/recover/validate", wish).metadata)
         with open(os.path.dirname(noted()[0]) + "/lock", "w") as lock, concurrent.futures.ThreadPoolExecutor() as at_once:
-            fcntl.flock(lock, fcntl.LOCK_EX)  # the first has made its record, and waits
+            fcntl.flock(lock, fcntl.LOCK_EX)  # the first recovery creates its record and then waits for this lock
             recover = lambda: self.client().ask("POST", "/internal/recover/import", wish).status
             first = at_once.submit(recover)
             wait_for(lambda: self.client().get("/1.0/instances/c1").status == 200)

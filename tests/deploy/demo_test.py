@@ -1,4 +1,4 @@
-"""The README's first command, with the programs of its own build by clang, which the fixture demo_build makes."""
+"""Runs the README's first command, with the programs that the fixture demo_build compiles with clang."""
 import os
 import subprocess
 import sys

@@ -6,8 +6,8 @@
 
 #include <algorithm>
 
-/// What must hold for the parsers of schemas/net on any text. Shared by the fuzz target and the
-/// seeded property tests.
+/// Properties that the parsers of schemas/net must satisfy for any text. Shared by the fuzz target
+/// and the seeded property tests.
 namespace muster::fuzz {
 
 inline bool has_only(std::string_view text, std::string_view punctuation) {
@@ -25,7 +25,8 @@ bool round_trips(std::string_view text, std::string_view punctuation) {
                     Value::parse(value->text()) == value);
 }
 
-/// The parsers of addresses, prefixes and ranges read a text that several accept in the same way.
+/// Checks that the parsers of addresses, prefixes and ranges agree on any text that several of them
+/// accept.
 inline bool address_parsers_agree(std::string_view text) {
   const auto range = net::range::parse(text);
   const auto prefix = net::prefix::parse_route(text);

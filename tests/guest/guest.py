@@ -21,7 +21,7 @@ HOST_ADDRESS = "10.77.0.1"
 TIMEOUT_S = 600  # of any single step: emulation on a busy host is very slow
 MACHINES = {  # architecture: QEMU's command and options of the kernel
     "amd64": (["qemu-system-x86_64", "-M", "q35", "-cpu", "Nehalem"], "console=ttyS0"),
-    "arm64": (["qemu-system-aarch64", "-M", "virt", "-cpu", "cortex-a57"], "console=ttyAMA0 apparmor=0"),  # nothing there loads profiles
+    "arm64": (["qemu-system-aarch64", "-M", "virt", "-cpu", "cortex-a57"], "console=ttyAMA0 apparmor=0"),  # nothing in that guest loads AppArmor profiles
 }
 KERNEL_OPTIONS = "rw quiet panic=-1 mitigations=off cryptomgr.notests no_timer_check net.ifnames=0 systemd.journald.forward_to_console=1"
 

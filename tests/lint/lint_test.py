@@ -1,4 +1,4 @@
-"""Linters on what is new: files that are not in older.txt, which have never been held to them."""
+"""Runs linters on the files that are not listed in older.txt. The listed files have never been held to the linters."""
 import concurrent.futures
 import hashlib
 import json
@@ -32,7 +32,7 @@ def run(*command: str, **more: object) -> tuple[int, str]:
 
 
 def sources_of(unit: str) -> list[str]:
-    """What is compiled in a unit: itself, or the sources that a batch includes."""
+    """Returns the sources of a translation unit: the file itself, or the sources that a batch includes."""
     if not os.path.exists(unit) or "cmake_pch" in unit:
         return []
     with open(unit, encoding="utf-8") as f:
@@ -41,7 +41,7 @@ def sources_of(unit: str) -> list[str]:
 
 
 def flags_of(wanted: set[str]) -> dict[str, set[str]]:
-    """The wanted sources, with what their compiler is told of macros and of folders with headers."""
+    """Maps each wanted source to its compiler flags for macros and include directories."""
     with open(os.path.join(BUILD, "compile_commands.json"), encoding="utf-8") as f:
         entries = json.load(f)
     return {name: set(re.findall(r"(?<= )(?:-[DI]|-isystem |-std=|-include )\S+", entry["command"]))
@@ -49,13 +49,13 @@ def flags_of(wanted: set[str]) -> dict[str, set[str]]:
 
 
 def units_of(groups: list[list[str]], flags: dict[str, set[str]], folder: str) -> list[str]:
-    """A unit in `folder` for each group of sources. Most time goes into the headers of libraries, which it has once."""
+    """Writes one translation unit per group of sources into `folder`. Library headers take most of the time, and a unit parses them only once."""
     entries = []
     for names in groups:
         unit = os.path.join(folder, f"unit_{len(entries)}.cpp")
         told = sorted(set().union(*(flags[name] for name in names)))
         with open(unit, "w", encoding="utf-8") as f:
-            for header in (flag.split()[1] for flag in told if flag.startswith("-include ")):  # as text: gcc has precompiled it
+            for header in (flag.split()[1] for flag in told if flag.startswith("-include ")):  # read as source, because the precompiled header is gcc's
                 with open(header, encoding="utf-8") as lines:
                     f.writelines(line for line in lines if line.startswith("#include"))
             f.writelines(f'#include "{os.path.join(ROOT, name)}"\n' for name in names)
@@ -74,7 +74,7 @@ def tidy(folder: str, unit: str, names: list[str]) -> list[str]:
 
 
 def read_all(wanted: set[str]) -> list[str]:
-    """What is found in the wanted files. Sources that do not compile among others are read again among fewer, at last alone."""
+    """Returns clang-tidy's findings in the wanted files. Sources that do not compile in a group are retried in smaller groups, and finally alone."""
     headers = [name for name in wanted if name.endswith(".hpp")]
     flags = flags_of(wanted)
     assert flags
@@ -99,7 +99,7 @@ def file_in(line: str) -> str:
 
 
 def files_to_format() -> list[str]:
-    """The product's sources, but for those that are unchanged since clang-format 14 formatted them."""
+    """Returns the product's sources, except those that are unchanged since clang-format 14 formatted them."""
     with open(os.path.join(ROOT, "tests/lint/formatted_by_version_14.txt"), encoding="utf-8") as f:
         unchanged = set(f.read().splitlines())
     names = []

@@ -1,5 +1,5 @@
-"""`muster adopt`: disks, archives of Proxmox as its documentation describes them, exports, and a server with six projects.
-That server is another muster; ADOPT_INCUSD names Incus's daemon to take its place."""
+"""`muster adopt`: disks, Proxmox archives as its documentation describes them, exports, and a server with six projects. That server is
+another muster, unless ADOPT_INCUSD names an Incus daemon to use instead."""
 import glob
 import gzip
 import hashlib
@@ -102,7 +102,7 @@ class Adopt(unittest.TestCase):
         return done.stdout + done.stderr
 
     def assert_disk(self, name: str, like: str) -> None:
-        """All of it: further bytes are zeros."""
+        """Asserts that the VM's disk equals the file `like`. Any additional bytes must be zeros."""
         tree = f"{self.yard[0].dir}/containers/i*[0-9]/tree-{self.yard.shown(name)['config']['volatile.uuid']}"
         subprocess.run(["qemu-img", "compare", "-qf", "raw", "-F", "raw", like, *glob.glob(f"{tree}/root.img")], check=True)
 
@@ -176,7 +176,7 @@ class Adopt(unittest.TestCase):
         self.assertEqual(said.split(), ["640", "33", "34", "2", "bc:24:11:00:00:02"])
 
     def fill(self, name: str, *more: str) -> str:
-        """A container there; gives the list of its files."""
+        """Launches a container on the source server and returns the listing of its files."""
         self.there("launch", "tiny", name, *more, given="")
         project = more[more.index("--project"):][:2] if "--project" in more else ()
         script = "cd /root; mkdir -p d; head -c 99999 /dev/urandom >d/noise; ln d/noise hard; ln -s d soft; chown 7:8 hard; chmod 604 hard; "
@@ -215,7 +215,7 @@ class Adopt(unittest.TestCase):
             self.there("profile", "create", f"data{n}", *inside)
             self.there("profile", "device", "add", f"data{n}", "data", "disk", "pool=default", "source=data", "path=/root/d", *inside)
             files[project] = self.fill(f"c{n}", *inside, "-p", "default", "-p", f"data{n}")
-        if "ADOPT_INCUSD" not in os.environ:  # Incus makes no machines without KVM
+        if "ADOPT_INCUSD" not in os.environ:  # Incus creates no VMs without KVM
             self.there("image", "import", f"{GUEST}/guest.tar", "--alias", "machine")
             self.there("init", "machine", "v1", given="")
             self.there("config", "set", "backups.compression_algorithm=lz4")
@@ -226,7 +226,7 @@ class Adopt(unittest.TestCase):
         self.assertIn("container c5", self.adopt(self.old.dir))
         self.assertNotIn("p1", self.incus("project", "list"))
         self.incus("project", "create", "p5", "-c", "features.images=false", "-c", "features.profiles=false",
-                   "-c", "user.adoption.unfinished=true")  # as one that was cut short leaves it
+                   "-c", "user.adoption.unfinished=true")  # as left by an interrupted import
         self.adopt(self.old.socket, "--yes")
         self.assertNotIn("unfinished", self.incus("project", "show", "p5"))
         self.assertGreaterEqual(self.adopt(self.old.socket, "--yes").count("it is here already"), 20)

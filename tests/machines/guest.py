@@ -69,7 +69,7 @@ def put(path: str, text: str) -> None:
 
 
 def fetch_kernel(work: str) -> str:
-    """Unpacked, not installed: this machine keeps its own."""
+    """Downloads and unpacks the kernel without installing it, so that the host's kernel is unchanged."""
     for is_first in (True, False):
         said = subprocess.run(["apt-cache", "depends", "linux-image-cloud-amd64"], capture_output=True, text=True).stdout
         name = re.search(r"Depends: (linux-image-\S+)", said)
@@ -82,7 +82,7 @@ def fetch_kernel(work: str) -> str:
 
 
 def read_module(path: str) -> bytes:
-    """Debian 13 compresses kernel modules."""
+    """Reads a kernel module, which Debian 13 compresses."""
     with (lzma.open if path.endswith(".xz") else open)(path, "rb") as f:
         return f.read()
 
@@ -92,7 +92,7 @@ def modules_in_order(kernel: str) -> list[str]:
     order: list[str] = []
 
     def add(name: str) -> None:
-        path = known.get(name.replace("-", "_"))  # else it is built in
+        path = known.get(name.replace("-", "_"))  # a module that is not listed is built in
         if path and path not in order:
             needs = re.search(rb"\0depends=([^\0]*)", read_module(path))
             for other in needs[1].decode().split(",") if needs else []:
@@ -156,7 +156,7 @@ def make_disk(path: str, boot: str, root: str) -> None:
 
 
 def pack(folder: str, work: str, metadata: str = METADATA, name: str = "guest") -> None:
-    """Of FOLDER/NAME.raw: the image in one file, and in two."""
+    """Packs FOLDER/NAME.raw as a unified image and as a split image."""
     put(f"{work}/metadata.yaml", metadata)
     put(f"{work}/templates/hostname.tpl", "{{ instance.name }}\n")
     run("qemu-img", "convert", "-f", "raw", "-O", "qcow2", f"{folder}/{name}.raw", f"{folder}/rootfs.img")
@@ -170,7 +170,7 @@ def pack(folder: str, work: str, metadata: str = METADATA, name: str = "guest") 
 
 
 def make(folder: str) -> str:
-    """Gives the image. One that is newer than this file stays."""
+    """Builds the image and returns its path. An existing image that is newer than this script is reused."""
     image = f"{folder}/guest.tar"
     if not os.path.exists(image) or os.path.getmtime(image) < os.path.getmtime(__file__):
         os.makedirs(folder, exist_ok=True)

@@ -1,4 +1,4 @@
-"""The trial of KVM, with a stand-in for /dev/kvm and a QEMU that emulates when it is asked for KVM. Needs root."""
+"""The KVM probe, with a stand-in for /dev/kvm and a QEMU that emulates when it is asked for KVM. Needs root."""
 import os
 import subprocess
 import tempfile
@@ -13,7 +13,7 @@ echo "$*" >>/run/trials
 set -- "${@/#kvm/tcg}"
 exec -a qemu /run/qemu -L /usr/share/qemu -L /usr/share/seabios "${@/#host/Nehalem}"
 """
-# In a mount namespace of its own. $1 is the data directory, and $2 is muster-box.
+# Runs in its own mount namespace. $1 is the data directory, and $2 is muster-box.
 SCRIPT = f"""
 mount -t tmpfs none /run; cp {QEMU} /run/qemu; touch /run/trials /run/broken; chmod 666 /run/trials
 mount --bind "$1/qemu" {QEMU}

@@ -16,7 +16,7 @@ DATA_WRITER = "while :; do date >>/mnt/log && sync /mnt/log || echo failed >>/ru
 PINGER = f"while :; do ping -c 1 -W 1 {GATEWAY} >/dev/null 2>&1 && echo >>/run/pongs; usleep 200000; done"
 ASKS_FOR_AN_ADDRESS = "udhcpc -n -q -t 20 -T 1 -s /bin/true 2>&1 | grep 'lease of 10.92.0'"
 APPLIED, PENDING, REFUSED = "applied", "pending", "refused"
-# For each key: a new value, and what becomes of it. A refused value is invalid for this device of any VM.
+# For each key: a new value and the expected outcome. A refused value is invalid for this device of any VM.
 DISK_KEYS = {
     "boot.priority": ("5", PENDING), "initial.gid": ("1", APPLIED), "initial.mode": ("0700", APPLIED), "initial.uid": ("1", APPLIED),
     "initial.user.note": ("x", APPLIED), "initial.zfs.block_mode": ("true", APPLIED), "io.bus": ("virtio-blk", PENDING), "io.cache": ("unsafe", PENDING),
@@ -86,7 +86,8 @@ class Devices(unittest.TestCase):
         return self.yard[0].unix(90).ask("PATCH", "/1.0/instances/v1", {"devices": {name: device}})
 
     def change_and_change_back(self, name: str, changes: dict[str, Optional[str]], key: str, outcome: str, script: str = "") -> None:
-        """The script must succeed in the guest in between. Without one, a pending change must not disturb the guest."""
+        """Changes a device, runs the script in the guest, and reverts the change. The script must succeed. Without a script, a pending
+        change must not disturb the guest."""
         hardware, device = self.hardware(), self.yard.shown("v1")["expanded_devices"][name]
         answer = self.patch(name, {k: v for k, v in {**device, **changes}.items() if v is not None})
         try:
@@ -149,7 +150,7 @@ class Devices(unittest.TestCase):
         self.incus("pause", "v1")
         self.assertIn("resume the instance first", self.incus.run("config", "device", "remove", "v1", "second").stderr)
         self.incus("start", "v1")
-        ask_qemu(self.run_directory, "stop")  # a guest that is too slow
+        ask_qemu(self.run_directory, "stop")  # simulates a guest that is too slow
         self.assertIn("did not release the device", self.incus.run("config", "device", "remove", "v1", "second").stderr)
         ask_qemu(self.run_directory, "cont")
         wait_for(lambda: len(nics()) == 2 and nics() != before, 60, 0.3)

@@ -1,4 +1,4 @@
-"""Virtual machines, emulated, as the stock client sees them. The cases share one machine: a boot is dear."""
+"""Emulated virtual machines, as the stock client sees them. The cases share one VM, because a boot is slow."""
 import base64
 import glob
 import hashlib
@@ -146,7 +146,7 @@ class Machines(unittest.TestCase):
         self.assertGreaterEqual(struct.unpack(">I", picture.body[16:20])[0], 640)
 
     def test_a_snapshot_whose_helper_is_killed_leaves_no_mirror(self) -> None:
-        run = os.path.dirname(os.readlink(f"/proc/{self.yard.shown('v1', '/state')['pid']}/fd/2"))  # of qemu.log
+        run = os.path.dirname(os.readlink(f"/proc/{self.yard.shown('v1', '/state')['pid']}/fd/2"))  # the directory of qemu.log
         if subprocess.run(["cp", "--reflink=always", f"{run}/../console.log", self.path("clone")], capture_output=True).returncode == 0:
             self.skipTest("this file system shares blocks: no mirror is made")
         ask_qemu(run, "stop")  # so the helper waits for the agent
@@ -177,7 +177,7 @@ class Machines(unittest.TestCase):
         self.incus("config", "set", "v1", "limits.cpu=2", "limits.memory=320MiB")
         run = os.path.dirname(os.readlink(f"/proc/{self.yard.shown('v1', '/state')['pid']}/fd/2"))
         self.assertEqual(len(ask_qemu(run, "query-cpus-fast")), 2)
-        # Emulated, Debian 13's kernel reserves no place for further processors and ignores the new one.
+        # Under emulation, Debian 13's kernel reserves no slots for additional CPUs and ignores the new one.
         usable = "1" if self.inside("cat /sys/devices/system/cpu/possible") == "0" and not self.inside("uname -r").startswith("6.1.") else "2"
         wait_for(lambda: self.inside("grep -c ^processor /proc/cpuinfo") == usable and memory() == before + 128, 60, 0.3)
         self.incus("config", "set", "v1", "limits.memory=256MiB")
@@ -231,7 +231,7 @@ class Machines(unittest.TestCase):
             client.done("PUT", "/1.0/instances/sized/state", {"action": action, "force": True})
         self.refused("cannot be shrunk", "profile", "device", "set", "sized", "root", "size=64MiB")
         disk, = (f for f in glob.glob(f"{self.yard[0].dir}/containers/i*[0-9]/*/root.img") if os.path.getsize(f) == 1 << 30)
-        os.truncate(disk, 2 << 30)  # as a backup may bring it
+        os.truncate(disk, 2 << 30)  # an imported backup may contain such a disk
         with self.assertRaisesRegex(AssertionError, "the VM's disk has 2048 MiB"):
             client.done("PUT", "/1.0/instances/sized/state", {"action": "start"})
 
@@ -287,8 +287,8 @@ class Machines(unittest.TestCase):
             self.refused("vCPUs cannot be added", "config", "set", "strict", "limits.cpu=2")
 
     def test_snapshot_data_survives_export_import_publish_and_copy(self) -> None:
-        """One more boot, of what has been through all of them."""
-        self.inside("echo then >/root/mark")  # only in its memory so far
+        """Boots only one more VM, whose disk has passed through a snapshot, an export, an import, a copy and an image."""
+        self.inside("echo then >/root/mark")  # so far only in the guest's page cache
         self.incus("snapshot", "create", "v1", "then")
         self.inside("echo later >/root/mark")
         self.incus("export", "v1", self.path("v1.tar"), "--compression", "none")

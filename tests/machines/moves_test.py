@@ -1,4 +1,4 @@
-"""A machine that writes goes from member to member while it runs, and goes on from its replica. Emulated."""
+"""A VM that keeps writing is moved live between members, and fails over to its replica. Emulated."""
 import glob
 import os
 import unittest
@@ -21,7 +21,7 @@ class Moves(unittest.TestCase):
         cls.boot = cls.yard.boot_id("v1")
 
     def assert_runs_on(self, member: Member) -> None:
-        """The same one, there alone, and its disk lacks no line."""
+        """Asserts that the VM runs only on `member`, has not rebooted, and has lost no line on its disk."""
         self.yard.wait_agent("v1", 60)
         self.assertEqual((self.yard.owner("v1").name, self.yard.boot_id("v1")), (member.name, self.boot))
         self.assertEqual(self.yard.running_on(), [member.name])
@@ -29,7 +29,7 @@ class Moves(unittest.TestCase):
         self.assertEqual(lines, list(range(1, max(len(lines), 1) + 1)))
 
     def others(self) -> tuple[Member, Member]:
-        """Who has it, and the other one of n2 and n3: the client asks n1."""
+        """Returns the VM's member and the other one of n2 and n3. The client talks to n1."""
         here = self.yard.owner("v1")
         return here, self.yard[2] if here is self.yard[1] else self.yard[1]
 
@@ -40,7 +40,7 @@ class Moves(unittest.TestCase):
         wait_for(lambda: self.incus.run("move", "v1", "--target", self.others()[1].name, timeout=120) and not member.is_running(), 60, 0.5)
 
     def test_0_snapshots_that_are_sent_as_a_tarball_arrive_as_subvolumes(self) -> None:
-        """A copy sends them as a live move does, and needs no boot."""
+        """A copy sends snapshots as a live move does, and needs no boot."""
         for member in self.yard.members:
             self.incus("storage", "create", "fast", "btrfs", "size=400MiB", "--target", member.name)
         self.incus("storage", "create", "fast", "btrfs")

@@ -1,4 +1,4 @@
-"""Members on hosts of their own that have the guest's image, and what tests and trials ask of machines. Needs root."""
+"""Members on separate hosts that have the guest image, and VM helpers for tests and trials. Needs root."""
 import glob
 import json
 import os
@@ -12,16 +12,16 @@ from incus_test import Incus
 from loopback import ROOT, Member, wait_for
 
 GUEST = os.path.join(ROOT, "build/guest")
-BOOT_S = 180  # emulated, beside other tests
+BOOT_S = 180  # allows for emulation while other tests run
 SMALL = ["-c", "limits.memory=192MiB"]
 BIOS = [*SMALL, "-c", "security.csm=true"]
-# Each line is on the disk before the next is written, and says when it was by the guest's clock.
+# Syncs each line to disk before writing the next. Each line includes the guest's uptime.
 WRITER = """n=$(tail -n 1 /lines | cut -d' ' -f1)
 while :; do n=$((n + 1)); read -r up _ </proc/uptime; echo $n $up >>/lines; sync /lines; echo tick $n >/dev/ttyS0; usleep 20000; done"""
 
 
 def ask_qemu(run: str, command: str) -> Any:
-    """Of the machine whose sockets are in that folder."""
+    """Sends a command to the QEMU whose sockets are in the directory `run`."""
     with socket.socket(socket.AF_UNIX) as s:
         s.settimeout(30)
         s.connect(f"{run}/screen")
@@ -65,7 +65,7 @@ class Yard(Apart):
         self.inside(name, "touch /lines; cat >/run/writer; setsid sh /run/writer </dev/null >/dev/null 2>&1 &", WRITER)
 
     def lines(self, name: str) -> list[int]:
-        """As its disk has them."""
+        """Returns the writer's line numbers as stored on the VM's disk."""
         text = self.inside(name, "sync; echo 1 >/proc/sys/vm/drop_caches; cut -d' ' -f1 /lines")
         return [int(n) for n in text.split()]
 
@@ -74,7 +74,7 @@ class Yard(Apart):
         return next(m for m in self.members if m.name == location)
 
     def running_on(self) -> list[str]:
-        """By QEMU's own word."""
+        """Returns the members on which QEMU itself reports a running VM."""
         found = []
         for path in glob.glob(f"{self.folder}/n?/containers/i*[0-9]/*machine/screen"):
             with socket.socket(socket.AF_UNIX) as s:
@@ -84,19 +84,19 @@ class Yard(Apart):
                     s.sendall(b'{"execute":"qmp_capabilities"}{"execute":"query-status"}')
                     if '"running": true' in next((line for line in s.makefile() if '"running"' in line), ""):
                         found.append(path.removeprefix(self.folder).split("/")[1])
-                except OSError:  # it has ended
+                except OSError:  # the process has exited
                     continue
         return found
 
     @staticmethod
     def qemus(member: Member) -> list[int]:
-        """Also those that wait for a machine."""
+        """Returns the member's QEMU processes, including those that wait for an incoming VM."""
         found = []
         for path in glob.glob("/proc/[0-9]*/cmdline"):
             try:
                 with open(path) as f:
                     said = re.search(f"machine-monitor\0{re.escape(member.dir)}/[^\0]*\0([0-9]+)", f.read())
-            except OSError:  # it has ended
+            except OSError:  # the process has exited
                 continue
             found += [int(said[1])] if said else []
         return found

@@ -1,4 +1,4 @@
-"""A headless Chromium, told what to do by its own protocol."""
+"""A headless Chromium, controlled through its DevTools protocol."""
 import base64
 import http.client
 import json
@@ -14,7 +14,7 @@ from loopback import WebSocket, wait_for
 
 
 class Browser:
-    """One page. Expressions are JavaScript; a promise is waited for."""
+    """One browser tab. Expressions are JavaScript, and promises are awaited."""
 
     def __init__(self) -> None:
         self.folder = tempfile.mkdtemp(prefix="muster.browser.")
@@ -72,7 +72,7 @@ class Browser:
             raise AssertionError(f"{wanted!r} is not in {self.text()!r}") from late
 
     def click(self, name: str, within: str = "") -> None:
-        """The button or link of this name: in the row or question with the words `within`, or anywhere."""
+        """Clicks the button or link with this name, in the table row or dialog that contains `within`, or anywhere if `within` is empty."""
         places = f"[...document.querySelectorAll('dialog, tr')].filter(e => {json.dumps(within)} && e.innerText.includes({json.dumps(within)}))"
         button = f"[...({places}[0] ?? document).querySelectorAll('button, a')].find(b => b.innerText.trim() === {json.dumps(name)})"
         wait_for(lambda: self.value(f"!!{button}"))

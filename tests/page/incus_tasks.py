@@ -1,4 +1,4 @@
-"""What people do on Incus's own page: where, what they press and fill in, and what the server says then."""
+"""Tasks in Incus's web UI: the start page, the clicks and inputs, and the expected state of the server afterwards."""
 from collections.abc import Callable
 from typing import Any
 
@@ -76,7 +76,7 @@ TASKS: list[tuple[str, str, list[Step], str, Callable[[Any], bool]]] = [
     ("rename", "project/default/instance/back", [("at", "[title='Rename back']"), ("name", "forth"), "Save"], "/1.0/instances/forth", is_there),
     ("migrate", "project/default/instance/forth",
      ["Migrate instance", "Migrate instance to a different cluster member", ("row", "n3"), "Migrate"], "/1.0/instances/forth", has("location", "n3")),
-    # That page asks 1 ms after Enter, on a busy machine with the filter of before.
+    # The UI sends its query 1 ms after Enter, so on a busy host it may still use the previous filter.
     ("search", ALL, [("see", "c1"), ("at", "[name=search-instance]"), ("type", "fort\n"), ("type", "\n"), ("miss", "c1"), ("see", "forth")],
      "/1.0/instances/forth", is_there),
     ("follow operations", C1, ["Restart", "Restart", ("at", "a[href$='/operations']"), ("see", "Restarting instance")],
@@ -118,7 +118,7 @@ TASKS: list[tuple[str, str, list[Step], str, Callable[[Any], bool]]] = [
     ("upload a machine's ISO", ISOS, ["Upload custom ISO", ("file", "some.iso"), ("name", "cd"), "Upload"], THE_ISO, has("content_type", "iso")),
     ("create a machine of an ISO", ALL + "/create", [("name", "m2"), "Use custom ISO", "Select", "Create"],
      "/1.0/instances/m2", lambda said: is_there(said) and has_device("source", "cd")(said)),
-    # That page shows no screen while the start is among the operations.
+    # The UI shows no screen while the start is still listed among the operations.
     ("start a machine at its screen", "project/default/instance/m2/console", ["Start instance", ("see", "Reconnect")],
      OPERATIONS, lambda said: not has_done("Starting instance")(said)),
     ("see a machine's firmware", "project/default/instance/m2/console", [("drawn", "#spice-screen canvas")],

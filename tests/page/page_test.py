@@ -1,4 +1,4 @@
-"""The page of a member, in a real browser, against three members with containers."""
+"""muster's web UI in a real browser, against three members with containers."""
 import http.client
 import os
 import pathlib
@@ -39,7 +39,7 @@ class Page(WithImage):
         return str(self.unix.get("/1.0/instances/web").metadata["status"])
 
     def picture(self, name: str) -> None:
-        """What is shown fits each screen."""
+        """Checks that the page fits each screen width, and saves screenshots if MUSTER_PICTURES is set."""
         for width, scheme in ((400, "dark"), (400, "light"), (1200, "dark"), (1200, "light")):
             self.browser.show_as(width, scheme)
             wait_for(lambda width=width: self.browser.value("document.documentElement.scrollWidth") <= width)
@@ -75,7 +75,7 @@ class Page(WithImage):
         self.browser.value("location.hash = '#/instance/default/web/terminal'")
         wait_for(lambda: self.browser.value("!!document.querySelector('.xterm-helper-textarea')"))
         self.browser.value("document.querySelector('.xterm-helper-textarea').focus()")
-        self.browser.type("echo typed > /root/typed\n")  # also what is typed before the shell is there
+        self.browser.type("echo typed > /root/typed\n")  # input typed before the shell has started must arrive too
         wait_for(lambda: run_in(self.unix, "web", "sh", "-c", "cat /root/typed 2>/dev/null")[1] == "typed\n", 20, 0.2)
         drawn = "(c => new Set(c.getContext('2d').getImageData(0, 0, c.width, c.height).data).size > 2)"
         wait_for(lambda: self.browser.value(f"{drawn}(document.querySelector('.xterm-text-layer'))"))
@@ -111,7 +111,7 @@ class Page(WithImage):
         self.assertEqual(self.browser.value("document.activeElement.innerText"), "n2")
 
     def open_by_client(self, project: str) -> None:
-        """By `incus webui`, over TLS, with a certificate that is bounded to the project."""
+        """Opens the UI through `incus webui`, over TLS, with a certificate that is restricted to the project."""
         folder = self.cluster.folder
         token = Incus(folder, self.cluster[0].dir)("config", "trust", "add", project, "-q", "--restricted", "--projects", project)
         incus = Incus(folder)
@@ -128,7 +128,7 @@ class Page(WithImage):
         self.open_by_client("red")
         self.browser.wait_text("0 of 0")
         self.unix.done("POST", "/1.0/instances?project=red", {"name": "mine", "source": {"type": "image", "alias": "tiny"}})
-        self.browser.click("Start", "mine")  # an event has brought it
+        self.browser.click("Start", "mine")  # an event has added the instance to the list
         self.browser.wait_text("Running")
         self.assertEqual(self.unix.get("/1.0/instances/mine?project=red").metadata["status"], "Running")
         self.assertNotIn("web", self.browser.text())
@@ -194,7 +194,7 @@ class Page(WithImage):
             other.wait_text("has expired or was already used")
 
     def open_door(self, **env: str) -> str:
-        """Another one; gives its address."""
+        """Starts another `muster page` proxy and returns its URL."""
         door = subprocess.Popen(self.cluster[1].muster_command("page"), stdout=subprocess.PIPE, text=True, env={**os.environ, **env})
         self.addCleanup(door.wait)
         self.addCleanup(door.kill)
@@ -237,7 +237,7 @@ class Page(WithImage):
         self.browser.value("performance.clearResourceTimings(); location.hash = '#/instance/default/web/console'")
         self.browser.click("Cancel", "Another client is connected to the console")
         self.browser.wait_text("already connected")
-        self.browser.value("new Promise(then => setTimeout(then, 1000))")  # behind the look that the page has planned
+        self.browser.value("new Promise(then => setTimeout(then, 1000))")  # waits past the UI's scheduled refresh
         self.assertEqual(self.browser.value("performance.getEntriesByType('resource').filter(e => e.name.includes('/console?')).length"), 1)
         self.browser.click("About")
         self.browser.wait_text("Placement")

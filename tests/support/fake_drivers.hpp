@@ -1,18 +1,18 @@
 #pragma once
 #include "actors/keeper/pools/pool_driver.hpp"
 
-/// A storage driver that makes nothing: it remembers what was asked of it, and answers as a test
-/// wants.
+/// A fake storage driver that creates nothing: it records its calls and returns the results that
+/// the test sets.
 namespace muster::keeper {
 
 struct fake {
-  std::vector<wish> made;            ///< each call
-  std::vector<std::string> removed;  ///< names
-  string_map chosen;                 ///< keys that it gives its part
-  std::string cannot;                ///< why calls fail; empty: they do not
+  std::vector<wish> made;            ///< the request of each call
+  std::vector<std::string> removed;  ///< the names of removed pools
+  string_map chosen;                 ///< the keys that the driver fills in
+  std::string cannot;                ///< the error of each call; empty for success
 };
 
-/// @param f outlives it
+/// Returns a pool driver backed by `f`, which must outlive the driver.
 inline pool_driver fake_pool(fake& f) {
   pool_driver d;
   d.name = "fake";

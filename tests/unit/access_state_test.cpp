@@ -143,12 +143,12 @@ BOOST_AUTO_TEST_CASE(apply_follows_the_column_of_the_key_table) {
   int count = 0;
   for (const auto& row : instance_key_table()) {
     const auto key = std::string(row.name) + (row.name.ends_with('.') ? "x" : "");
-    if (key == "security.idmap.isolated") continue;  // only `false` can be refused
+    if (key == "security.idmap.isolated") continue;  // only the value `false` can be refused
     const bool is_set = w.add_profile(w.shop, "p" + std::to_string(++count), {{key, "1"}}).done;
     BOOST_TEST(is_set == (row.in_restricted_projects == tenant_access::allowed), key);
     if (!is_set) guarded += key + " ";
   }
-  // Members must agree on this list: a change needs a level.
+  // Members must agree on this list: a change needs a new level.
   BOOST_TEST(guarded ==
              "linux.kernel_modules nvidia.driver.capabilities nvidia.require.cuda "
              "nvidia.require.driver nvidia.runtime raw.idmap raw.lxc raw.qemu raw.x "

@@ -20,7 +20,7 @@ std::size_t serving(const std::vector<application_replica>& all) {
       all.begin(), all.end(), [](const application_replica& r) { return r.serves && !r.is_away; }));
 }
 
-/// Until nothing is to be done. @param is_good new ones serve
+/// Applies rollout steps until none is left. @param is_good whether new replicas become healthy
 void renew(std::size_t wanted, std::vector<application_replica>& all, bool is_good) {
   for (std::uint64_t n = 0; n < 100; ++n) {
     const auto step = next_renewal_step(wanted, all);
@@ -106,7 +106,7 @@ BOOST_AUTO_TEST_CASE(failed_rollout_fills_up_from_the_last_good_version) {
   };
   std::vector<application_replica> all{good(1, true), good(2, true), {{4}, {1}, true}};
   BOOST_TEST(next_renewal_step(3, all, failed).adds_last_good);
-  all.push_back(good(3, false));  // it is still starting
+  all.push_back(good(3, false));  // the new replica is still starting
   BOOST_CHECK(next_renewal_step(3, all, failed) == renewal_step{});
   all.push_back({{5}, {3}, true});  // a second replica of the failed version is back
   const auto retired = next_renewal_step(3, all, failed).retires;

@@ -21,7 +21,7 @@ BOOST_AUTO_TEST_CASE(concurrent_dials_are_limited_and_a_slow_peer_blocks_no_othe
   BOOST_TEST(!places.take(now + 4ms).has_value());
   const auto later = places.take(now + 1s);
   BOOST_REQUIRE(later);
-  places.give_back(*last);  // long over
+  places.give_back(*last);  // this slot expired long ago
   BOOST_TEST(places.take(now + 1s).has_value());
   BOOST_TEST(places.take(now + 1s).has_value());
   BOOST_TEST(!places.take(now + 1s).has_value());

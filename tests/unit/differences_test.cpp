@@ -23,7 +23,7 @@ using namespace muster;
 using namespace muster::storage;
 namespace fs = std::filesystem;
 
-/// All that is to be the same, read in another way than the product does.
+/// Describes everything that must be equal in two trees, independently of the product's code.
 std::string picture_of(const fs::path& root) {
   std::set<fs::path> all{root};
   for (const auto& one : fs::recursive_directory_iterator(root)) all.insert(one.path());
@@ -55,7 +55,7 @@ void write_at(const fs::path& path, off_t at, const std::string& content) {
   write_all(file.fd, content);
 }
 
-/// Times of files are believed once a tick of the clock has passed.
+/// Waits one clock tick, after which file timestamps are trusted.
 void let_a_tick_pass() { std::this_thread::sleep_for(std::chrono::milliseconds(30)); }
 
 struct two_trees {
@@ -71,7 +71,7 @@ struct two_trees {
     fs::remove_all(above, ignored);
   }
 
-  /// @param meanwhile happens between the first pass and the pause
+  /// Returns the stream of differences. @param meanwhile runs between the first pass and the pause
   std::string difference(const std::function<void()>& meanwhile = [] {}) {
     std::string bytes;
     frame_writer out([&](std::string_view some) { return !bytes.append(some).empty(); });
@@ -95,7 +95,7 @@ struct two_trees {
                               [] { return ok(); }, is_again});
   }
 
-  /// Gives how many bytes it took.
+  /// Syncs the trees, checks that they are equal, and returns the size of the stream.
   std::size_t bring() {
     const auto bytes = difference();
     BOOST_REQUIRE(replay(bytes).ok());
@@ -103,7 +103,8 @@ struct two_trees {
     return bytes.size();
   }
 
-  /// Few names, so that each is often something else than it was. Much of it fails.
+  /// Makes a random change, which often fails. It uses few names, so that a name often changes its
+  /// file type.
   void change(std::mt19937& chance) const {
     const auto any = [&] {
       auto path = from;
@@ -199,7 +200,7 @@ BOOST_FIXTURE_TEST_CASE(only_blocks_that_differ_are_sent, two_trees) {
   write_at(from / "large", 32 << 20, "behind a hole");
   let_a_tick_pass();
   BOOST_TEST(bring() < (8U << 20) * 101 / 100);
-  BOOST_TEST(bring() == 16U);  // the end alone
+  BOOST_TEST(bring() == 16U);  // only the end marker is sent
   struct statfs disk{};
   ::statfs(above.c_str(), &disk);
   const std::set<long> believed{EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC};

@@ -13,10 +13,10 @@ using namespace muster;
 
 namespace {
 
-/// Sets each field to what says its own name, so that none can stand in another's place.
+/// Sets each field to a value derived from its name, so that swapped fields are detected.
 struct filler {
-  bool only_set = false;  ///< leaves a field alone that has its first value
-  bool as_first = false;  ///< and one that the first format lacks
+  bool only_set = false;  ///< skips fields that have their initial value
+  bool as_first = false;  ///< skips fields that the first format lacks
 
   static std::uint64_t number(std::string_view name) {
     std::uint64_t n = name.size();
@@ -31,8 +31,8 @@ struct filler {
   template <class T>
   requires std::is_enum_v<T>
   void fill(T& to, std::string_view) { to = T::last; }
-  void fill(table& to, std::string_view) { to = table::volume_snapshot; }  // the last one once
-  void fill(member_state& to, std::string_view) { to = member_state::restoring; }  // the same
+  void fill(table& to, std::string_view) { to = table::volume_snapshot; }  // formerly the last
+  void fill(member_state& to, std::string_view) { to = member_state::restoring; }  // likewise
   template <class Tag>
   void fill(strong<std::uint64_t, Tag>& to, std::string_view name) {
     to = {number(name)};
@@ -66,7 +66,7 @@ struct filler {
   }
   void set(instance& was, std::string_view name) {
     fill(was, name);
-    was.head = {};  // snapshots keep none
+    was.head = {};  // snapshots store no head
   }
 
 #define SET(member, Name, ...) set(to.member, #member __VA_OPT__(, levels::) __VA_ARGS__)
@@ -86,7 +86,7 @@ struct filler {
   void fill(note_roles::change& to, std::string_view) { FIELDS_role_change(SET); }
 };
 
-/// One of each kind.
+/// Returns one filled value of each alternative of the variant.
 template <class Kinds, std::size_t... I>
 std::vector<Kinds> all_filled(filler with, std::index_sequence<I...>) {
   std::vector<Kinds> all{Kinds{std::variant_alternative_t<I, Kinds>{}}...};
@@ -98,7 +98,7 @@ std::vector<Kinds> all_filled(filler with = {}) {
   return all_filled<Kinds>(with, std::make_index_sequence<std::variant_size_v<Kinds>>());
 }
 
-/// One of each kind of message between members, with every field set.
+/// Returns one message of each kind that members exchange, with every field set.
 std::vector<codec::link_message> messages() {
   const raft::chain_point at{{21}, 22};
   const raft::configuration members{{{1}, {2}}, {{3}}, {{4}}, {{5}, {6}}};
@@ -130,7 +130,7 @@ std::vector<codec::link_message> messages() {
   return all;
 }
 
-/// The same, if each field that is set has its own value.
+/// Refills the fields that are set. The result equals the input if each had its own value.
 template <class Kinds>
 Kinds refilled(Kinds all) {
   std::visit([](auto& value) { filler{true}.fill(value, ""); }, all);
@@ -161,7 +161,7 @@ blob unhex(std::string_view text) {
   return blob::copy_of(bytes);
 }
 
-/// Whether two messages say the same; one may know fields that are not set.
+/// Returns whether two messages are equal. One may have additional fields that are not set.
 bool is_alike(const blob& a, const blob& b) {
   const auto open = [](const blob& all) {
     return capnp::FlatArrayMessageReader(
@@ -203,8 +203,9 @@ BOOST_AUTO_TEST_CASE(every_message_survives_encoding_and_decoding) {
   BOOST_CHECK(*codec::decode_join_accepted(codec::encode(told).bytes()) == told);
 }
 
-/// Lines of golden/fields.txt: kind, digests in the first and in the third format (0: none), bytes.
-/// MUSTER_WRITE_GOLDEN=FILE writes those of this build there: append what is new, change nothing.
+/// Each line of golden/fields.txt holds a kind, its digests in the first and third format (0:
+/// none), and its bytes. MUSTER_WRITE_GOLDEN=FILE writes this build's lines to FILE. Append new
+/// lines only; never change existing ones.
 BOOST_AUTO_TEST_CASE(stored_data_is_decoded_and_encoded_to_the_same_bytes) {
   if (const char* to = std::getenv("MUSTER_WRITE_GOLDEN")) {
     std::ofstream out(to);

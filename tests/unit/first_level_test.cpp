@@ -7,7 +7,7 @@ using namespace muster;
 namespace {
 
 struct step {
-  std::uint64_t digest;  ///< of the first release, after it
+  std::uint64_t digest;  ///< the first release's digest after this step
   const char* what;
   std::function<command_body(const world&)> does;
 };
@@ -175,7 +175,8 @@ const std::vector<step> steps{
 
 }  // namespace
 
-/// Members of that release apply the same entries beside this build until they are upgraded.
+/// Members of the first release apply the same entries alongside this build until they are
+/// upgraded.
 BOOST_AUTO_TEST_CASE(entries_do_at_the_first_level_what_they_did_in_the_first_release) {
   world w;
   for (const auto& s : steps) {

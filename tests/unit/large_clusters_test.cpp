@@ -17,10 +17,10 @@ constexpr std::uint32_t rest_ticks = 15;
 
 raft::configuration five_members() { return {{{1}, {2}, {3}}, {}, {{4}}, {{5}}}; }
 
-/// Cores with disks and a network that take no time. Member 1 leads, 5 is the spare.
+/// Five Raft cores with instantaneous disks and network. Member 1 leads, and 5 is the spare.
 struct five_cores {
   std::map<member_id, raft::core> cores;
-  std::map<member_id, int> got;  ///< messages
+  std::map<member_id, int> got;  ///< number of messages received
   std::vector<raft::read_ready> reads;
 
   five_cores() {
@@ -102,7 +102,7 @@ BOOST_AUTO_TEST_CASE(released_slot_goes_to_the_next_waiter) {
   const auto mine = places.take(now);
   std::vector<int> told;
   for (const int who : {1, 2}) places.wait([&told, who] { told.push_back(who); });
-  places.give_back(now);  // of somebody who had none
+  places.give_back(now);  // the caller held no slot
   BOOST_TEST(told.empty());
   places.give_back(mine.value_or(now));
   BOOST_TEST(told == std::vector{1});
@@ -116,7 +116,7 @@ BOOST_FIXTURE_TEST_CASE(idle_spare_gets_fewer_heartbeats_and_keeps_its_leader, f
   BOOST_TEST(got[{5}] == 10);
   BOOST_TEST(got[{4}] == 80);
   for (std::uint32_t i = 0; i < 2 * rest_ticks; ++i) step({5}, raft::tick{});
-  BOOST_TEST(cores.at({5}).ticks_silent() >= rest_ticks);  // one that is gone is missed
+  BOOST_TEST(cores.at({5}).ticks_silent() >= rest_ticks);  // a lost member is detected
 }
 
 BOOST_FIXTURE_TEST_CASE(spare_keeps_a_leader_that_it_heard_before_heartbeats_were_slowed,

@@ -16,7 +16,7 @@ using std::chrono::seconds;
 
 namespace {
 
-/// What a network type that builds nothing was asked, and how it answers.
+/// Records the calls to a fake network type that builds nothing, and holds its answers.
 struct fake_kernel {
   unsigned builds = 0;  ///< runs that found something missing
   unsigned runs = 0;

@@ -28,7 +28,7 @@ BOOST_AUTO_TEST_CASE(invalid_acl_rule_is_refused_with_its_index) {
     BOOST_TEST(said.starts_with("Invalid ingress rule 1: "), said);
     BOOST_TEST(said.find(why) != std::string::npos, said);
   }
-  // Of a rule for what goes out, no name can be the source.
+  // In an egress rule, a named subject cannot be the source.
   BOOST_TEST(w.refused(create_object{w.acl("a", {}, {rule("allow", "@internal")})})
                  .find("Named subjects not allowed") != std::string::npos);
   for (const char* name : {"192.168.1.1", "@x", "1", "-a", ""})
@@ -87,10 +87,10 @@ BOOST_AUTO_TEST_CASE(each_address_is_leased_to_one_nic) {
   const auto c = w.must(create_object{w.on_lan("c")});
   BOOST_TEST(w.address_of(a) == "10.7.0.2");
   BOOST_TEST(w.address_of(c) ==
-             "10.7.0.4");  // b has not started yet, and has asked for the one before
+             "10.7.0.4");  // b has not started yet, but has reserved the preceding address
   BOOST_TEST(w.address_of(b) == "10.7.0.3");
   w.must(erase_object{{table::instance, w.common, a}, {}});
-  BOOST_TEST(w.address_of(c) == "10.7.0.4");  // lower ones become free: it keeps its own
+  BOOST_TEST(w.address_of(c) == "10.7.0.4");  // c keeps its address when lower ones are freed
   const auto d = w.must(create_object{w.on_lan("d")});
   BOOST_TEST(w.address_of(d) == "10.7.0.2");
   BOOST_TEST(w.refused(create_object{w.on_lan("e", {{"ipv4.address", "10.7.0.4"}})})
@@ -130,7 +130,7 @@ BOOST_AUTO_TEST_CASE(only_changed_routes_are_updated) {
   };
   const auto before = wanted();
   BOOST_TEST(changes_to(before, before) == "");
-  // The instance has arrived here before its record: its route stays.
+  // The instance has arrived on this member before its record: its route is kept.
   auto arrived = before;
   arrived.back() = {.destination = before.back().destination, .link_index = nic_index};
   BOOST_TEST(changes_to(arrived, before) == "");
@@ -176,7 +176,7 @@ BOOST_AUTO_TEST_CASE(projects_have_networks_of_their_own) {
   const auto first = w.must(own(one, "net"));
   w.must(own(two, "net"));
   BOOST_TEST(w.refused(own(one, "more")) == "Networks limit has been reached for project");
-  // The same address and name in each, and neither is in the way of the other.
+  // Both projects use the same address and name without conflict.
   for (const auto of : {one, two}) {
     auto i = w.on_lan("web", {{"ipv4.address", "10.9.0.5"}});
     i.head.project = of;

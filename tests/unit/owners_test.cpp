@@ -18,7 +18,7 @@ constexpr std::uint64_t minute = 60'000;
 constexpr std::uint64_t day = 1440 * minute;
 constexpr std::uint64_t today = 20'000 * day;
 
-/// Of data directories and what lies beside them.
+/// A temporary tree for data directories and the files next to them.
 struct folders {
   fs::path top = fs::temp_directory_path() / ("owners_test." + std::to_string(::getpid()));
   folders() { fs::create_directories(top); }
@@ -38,9 +38,9 @@ BOOST_AUTO_TEST_CASE(clock_that_jumps_ahead_is_trusted_after_a_delay) {
   std::uint64_t steady = 5 * minute;
   BOOST_TEST(clock.read(today + 40 * day, steady) == today);
   BOOST_TEST(clock.read(today + 40 * day + minute, steady += minute) == today + minute);
-  // It was wrong: nothing has happened.
+  // The clock jump was an error and is reverted: it has had no effect.
   BOOST_TEST(clock.read(today + 2 * minute, steady += minute) == today + 2 * minute);
-  // Or the server was off for so long.
+  // A jump may also mean that the server was off for that long.
   for (int n = 0; n < 10; ++n)
     BOOST_TEST(clock.read(today + 40 * day + n * minute, steady += minute) < today + day);
   BOOST_TEST(clock.read(today + 40 * day + 10 * minute, steady += minute) ==
@@ -62,7 +62,7 @@ BOOST_AUTO_TEST_CASE(expiry_is_postponed_by_as_much_as_the_clock_was_behind) {
   BOOST_TEST(storage::settled_time(today + 2 * day, clock.jumps()).is_over(made, made + day));
   BOOST_TEST(then.is_over(today - 2 * day, today - day));
   BOOST_TEST(!then.is_over(made, 0));
-  storage::settled_clock after_a_pause(today);  // what ended meanwhile has ended
+  storage::settled_clock after_a_pause(today);  // expiry during the downtime counts
   for (int n = 0; n < 12; ++n) after_a_pause.read(today + 40 * day, steady += minute);
   BOOST_TEST(after_a_pause.jumps().empty());
 }
@@ -75,7 +75,7 @@ BOOST_AUTO_TEST_CASE(clock_that_keeps_jumping_is_never_trusted) {
 }
 
 BOOST_AUTO_TEST_CASE(small_and_backward_clock_steps_are_accepted_at_once) {
-  storage::settled_clock clock(0);  // nobody knows
+  storage::settled_clock clock(0);  // no earlier time is known
   BOOST_TEST(clock.read(today, minute) == today);
   BOOST_TEST(clock.read(today + 5 * minute, 2 * minute) == today + 5 * minute);
   BOOST_TEST(clock.read(today - day, 3 * minute) == today - day);
@@ -101,7 +101,7 @@ BOOST_AUTO_TEST_CASE(files_restored_from_the_trash_may_not_be_deleted) {
   const auto volume = at.make("d/v");
   const auto birth = storage::birth_of(data_dir, volume);
   storage::forget_beginning(data_dir, volume);
-  BOOST_TEST(!storage::is_born_here(data_dir, volume, birth));  // with its number of old
+  BOOST_TEST(!storage::is_born_here(data_dir, volume, birth));  // the old birth id no longer counts
 }
 
 BOOST_AUTO_TEST_CASE(copied_data_directory_keeps_its_list_of_unfinished_objects) {
@@ -128,7 +128,7 @@ BOOST_AUTO_TEST_CASE(the_running_clock_never_goes_back) {
   const auto data_dir = at.make("d");
   std::ofstream(data_dir + "/running-clock") << "1800000000 0 of-another-boot";
   const auto now = storage::running_s(data_dir);
-  BOOST_TEST(now >= 1'800'000'000U);  // and what has passed since the boot
+  BOOST_TEST(now >= 1'800'000'000U);  // plus the time since the boot
   BOOST_TEST(storage::running_s(data_dir) - now <= 1U);
   fs::remove(data_dir + "/running-clock");
   BOOST_TEST(storage::running_s(data_dir) >= storage::running_since_s);

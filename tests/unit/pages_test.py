@@ -1,4 +1,4 @@
-"""The pages say what is there: links lead somewhere, and docs/reference/events.md names the events of the code."""
+"""The manual matches the code: links resolve, and docs/reference/events.md lists the events that the code emits."""
 import glob
 import os
 import re
@@ -18,7 +18,7 @@ def pages():
 
 
 def anchors(page):
-    """What GitHub makes of its headings."""
+    """Returns the anchors that GitHub generates for the page's headings."""
     heads = re.findall(r"^#+ (.*)$", re.sub(r"^```.*?^```", "", text_of(page), flags=re.M | re.S), re.M)
     return {re.sub(r"[^\w\- ]", "", head.lower()).replace(" ", "-") for head in heads}
 
@@ -38,13 +38,13 @@ def sources(folder):
 
 
 def words(pattern, text):
-    """What stands in quotes in the calls that match, but for their context."""
+    """Returns the quoted words in the calls that match `pattern`, ignoring their context argument."""
     calls = re.findall(pattern, text, re.S)
     return {word for call in calls for word in re.findall(r'"([a-z-]+)"', call.split("{{")[0])}
 
 
 def events_of_code():
-    """Events that have a name of their own; what others are about; what happens to it."""
+    """Returns the complete event names in the code, and the nouns and verbs from which the other names are composed."""
     state, instances = sources("actors/state"), sources("actors/instances")
     rules = re.findall(r'\.noun = "([a-z-]+)",\s*\.collection', state)
     whole = words(r'\be\.action = "[a-z-]*";', state) | words(r'emit_cluster\(tx, who, "[a-z-]*"', state)

@@ -127,7 +127,7 @@ struct referring_world : world {
   }
 };
 
-/// Checks what has become of the referring record. @param successor of the target, if it has one
+/// Checks the effect on the referring record. @param successor the target's successor, if any
 void check_reaction(const referring_world& w, const state::declared_reference& reference,
                     reaction expected, const row_key& from, const object& before,
                     const row_ptr& successor, bool is_done) {
@@ -150,7 +150,7 @@ BOOST_AUTO_TEST_SUITE(reference_table)
 BOOST_AUTO_TEST_CASE(every_reference_reacts_to_a_rename_as_declared) {
   for (const auto& reference : state::declared_references()) BOOST_TEST_CONTEXT(reference.name) {
       if (reference.to == table::image || reference.to == table::storage_pool)
-        continue;  // they have no rename
+        continue;  // these objects cannot be renamed
       referring_world w;
       const auto from = w.refer(reference.name);
       const auto to = w.targets.at(reference.to);

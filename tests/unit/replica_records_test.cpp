@@ -7,7 +7,7 @@ namespace {
 
 using ids = std::vector<member_id>;
 
-/// Three members, and an instance on the first that is wanted running.
+/// Three members, and an instance on the first whose desired state is running.
 struct replicated_world : world {
   row_key key;
 
@@ -17,7 +17,7 @@ struct replicated_world : world {
       BOOST_REQUIRE(apply(join_member{name, named(name, name), {}}).done);
     }
     auto i = an_instance(*this, "c1");
-    i.holders = {{7}};  // a copy says what its source had
+    i.holders = {{7}};  // a copy carries the replica members of its source
     const auto made = apply(create_object{i});
     BOOST_REQUIRE(made.done);
     key = {table::instance, i.head.project, made.id};
@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(replica_members_exclude_the_owner_and_are_marked_as_seeded_
   BOOST_TEST(!w.apply(place_replicas{w.key, 1, {{9}}}).done);
   BOOST_TEST(!w.apply(place_replicas{w.key, 2, {{2}}}).done);
   BOOST_TEST(w.apply(place_replicas{w.key, 1, {{2}, {3}}}).done);
-  BOOST_TEST(!w.apply(seed_replica{w.key, 1, "tree-9", {2}}).done);  // of other files
+  BOOST_TEST(!w.apply(seed_replica{w.key, 1, "tree-9", {2}}).done);  // a replica of other files
   for (int n = 0; n < 2; ++n) BOOST_TEST(w.apply(seed_replica{w.key, 1, "", {2}}).done);
   BOOST_CHECK(w.row().seeded == (ids{{2}}));
   BOOST_TEST(w.apply(place_replicas{w.key, 1, {{3}}}).done);
@@ -49,7 +49,7 @@ BOOST_AUTO_TEST_CASE(lost_instance_fails_over_to_the_member_with_its_replica) {
   replicated_world w;
   BOOST_REQUIRE(w.apply(place_replicas{w.key, 1, {{2}}}).done);
   BOOST_REQUIRE(w.apply(seed_replica{w.key, 1, "", {2}}).done);
-  BOOST_TEST(!w.apply(heal_instance{w.key, {2}, 1, 1500}).done);  // its member is in service
+  BOOST_TEST(!w.apply(heal_instance{w.key, {2}, 1, 1500}).done);  // the owner is in service
   BOOST_REQUIRE(w.apply(turn_member{{1}, member_state::created, member_state::evacuated}).done);
   BOOST_TEST(!w.apply(heal_instance{w.key, {3}, 1, 1500}).done);
   BOOST_TEST(!w.apply(heal_instance{w.key, {2}, 9, 1500}).done);
@@ -102,10 +102,10 @@ BOOST_AUTO_TEST_CASE(instance_moves_with_all_its_volumes_or_not_at_all) {
     return w.apply(heal_instance{w.key, {2}, 1, 0, std::move(volumes)}).done;
   };
   const string_map all{{"u-1", "n-1"}, {"u-2", "n-2"}};
-  BOOST_TEST(!heal({}));                // it was attached since
-  BOOST_TEST(!heal({{"u-1", "n-1"}}));  // its snapshot was made since
+  BOOST_TEST(!heal({}));                // a volume was attached after the sync
+  BOOST_TEST(!heal({{"u-1", "n-1"}}));  // a volume snapshot was taken after the sync
   const auto other = add("data", "u-9", {2});
-  BOOST_TEST(!heal(all));  // it would find another one there
+  BOOST_TEST(!heal(all));  // the target has another volume of that name
   BOOST_REQUIRE(w.apply(erase_object{other, {}}).done);
   auto second = an_instance(w, "c2");
   second.uuid = "second";

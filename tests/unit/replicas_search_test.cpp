@@ -20,23 +20,25 @@ std::optional<held_replica> newest_of(const std::vector<held_replica>& all, cons
   return best;
 }
 
-/// What members go by. A test leaves one out: then a history must be found that breaks a promise.
+/// The protocol's rules. When a test disables one, the search must find a history that violates a
+/// guarantee.
 struct replica_rules {
-  bool waits_for_lease = true;  ///< of the lost member, before anything goes on elsewhere
+  bool waits_for_lease = true;  ///< failover waits for the lost member's lease
   bool counts_when_synced = true;
   decltype(&newest_of) newest = newest_of;
   decltype(&spare_parts) spare = spare_parts;
   decltype(&may_drop_replica) may_drop = may_drop_replica;
 };
 
-/// Files at one moment. Nobody but the search knows how much was written, and to which history.
+/// The files at one point in time. Only the search knows how much was written, and in which
+/// history.
 struct moment {
   int written = 0;
   int history = 0;
   bool operator==(const moment&) const = default;
 };
 
-/// All but `coming` is still there after a power cut.
+/// A simulated server. Everything except `coming` survives a power cut.
 struct server {
   bool is_up = true;
   bool is_linked = true;
@@ -44,7 +46,7 @@ struct server {
   bool runs = false;
   std::optional<int> live;        ///< what its container has written
   std::uint64_t generation = 0;   ///< of `live`
-  std::optional<moment> arrived;  ///< laid ready for a start
+  std::optional<moment> arrived;  ///< prepared for a start
   std::map<std::string, moment> parts;
   std::optional<round_note> round;
   std::vector<std::pair<round_note, moment>> coming;
@@ -57,7 +59,7 @@ struct record {
   file_line of{1, ""};
   std::vector<member_id> holders;
   std::vector<member_id> seeded;
-  member_id lost{};  ///< it has the files of before, but for the last
+  member_id lost{};  ///< has the previous files, except the last writes
 };
 
 template <class T>
@@ -106,7 +108,7 @@ private:
     if (all_[m].runs) ++*all_[m].live;
   }
 
-  /// It hears the log and does what follows.
+  /// Lets the member read the log and reconcile its state.
   void look(member_id m) {
     auto& s = all_[m];
     if (!s.is_heard()) return;
@@ -121,7 +123,7 @@ private:
       return;
     }
     s.runs = false;
-    s.live.reset();  // what was lost lies aside
+    s.live.reset();  // the lost files are set aside
     const former_holder here{wanted_ != 0, all_[row_.owner].is_heard(), row_.seeded.size()};
     if (!is_in(row_.holders, m) && !s.parts.empty() && by_.may_drop(here)) {
       s.parts.clear();
@@ -129,7 +131,7 @@ private:
     }
   }
 
-  /// As held_parts does.
+  /// Returns the names of the server's complete parts, as held_parts does.
   [[nodiscard]] static std::vector<std::string> whole_of(const server& s) {
     std::vector<std::string> names;
     names.reserve(s.parts.size());
@@ -171,7 +173,7 @@ private:
     for (const auto& name : by_.spare(whole_of(from), {}, told)) from.parts.erase(name);
   }
 
-  /// What is under way there comes to its end, if it may.
+  /// Completes the transfer that is in flight to the member, if it is allowed to complete.
   bool arrive(member_id at) {
     auto& s = all_[at];
     if (!s.is_up || s.live || s.coming.empty()) return false;
@@ -219,7 +221,7 @@ private:
     ++healed_;
   }
 
-  /// A user goes back to a snapshot.
+  /// Simulates a user who restores a snapshot.
   void restore(member_id) {
     auto& owner = all_[row_.owner];
     if (below(8) != 0 || !owner.runs || !owner.is_heard() || owner.generation != row_.of.generation)
@@ -254,7 +256,7 @@ private:
     s.told.clear();
   }
   void link(member_id m) { all_[m].is_linked = !all_[m].is_linked || below(10) < 7; }
-  /// By the guard, whatever else the member does.
+  /// Ends the lease as the guard does, regardless of what else the member is doing.
   void end_lease(member_id m) {
     if (!all_[m].is_heard()) all_[m].is_leased = all_[m].runs = false;
   }
@@ -278,7 +280,7 @@ private:
   const replica_rules by_;
   std::mt19937 chance_;
   std::map<member_id, server> all_;
-  std::map<member_id, int> ahead_;  ///< how far each one's clock is
+  std::map<member_id, int> ahead_;  ///< each member's clock offset
   record row_;
   int now_ = 0;
   int truth_ = 1;
@@ -287,7 +289,7 @@ private:
   bool has_had_copy_ = false;
 };
 
-/// Which promise was broken first; empty: none.
+/// Returns the first guarantee that was violated, or an empty string.
 std::string search(unsigned histories, const replica_rules& by, int* healed = nullptr) {
   constexpr int steps = 400;
   for (unsigned seed = 0; seed < histories; ++seed) {

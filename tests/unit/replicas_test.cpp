@@ -60,7 +60,8 @@ BOOST_AUTO_TEST_CASE(owner_keeps_the_snapshots_that_its_replica_members_have) {
                                       "round-2-9", "round-2-8", "snapshot-a", "snapshot-b"};
   BOOST_CHECK(spare_parts(have, {"a", "b"}, {{{2}, names{"round-3-2"}}}) ==
               (std::vector<std::string>{"round-3-3", "round-3-1", "round-2-9", "round-2-8"}));
-  // One has not said what it has: it may be the last of before, as after a failover.
+  // One replica member has not reported its parts: it may have the last earlier sync, as after a
+  // failover.
   BOOST_CHECK(spare_parts(have, {"a"}, {{{2}, names{"round-3-4"}}, {{3}, std::nullopt}}) ==
               (std::vector<std::string>{"snapshot-b", "round-3-1", "round-2-8"}));
 }
@@ -85,7 +86,7 @@ BOOST_AUTO_TEST_CASE(replica_members_are_spread_over_failure_domains_and_kept) {
   BOOST_CHECK(choose_holders(2, {}, others) == (ids{{7}, {6}}));
   BOOST_CHECK(choose_holders(0, {{{2}}}, others).empty());
   BOOST_CHECK(choose_holders(1, {{{2}}}, others) == (ids{{2}}));
-  // Who is away is replaced, and keeps its replica until the new one has a whole one.
+  // An offline member is replaced, and keeps its replica until the new member has a complete one.
   BOOST_CHECK(choose_holders(1, {{{2}, false}}, others) == (ids{{2}, {7}}));
   BOOST_CHECK(choose_holders(1, {{{2}, false}, {{7}}}, {}) == (ids{{2}, {7}}));
   BOOST_CHECK(choose_holders(1, {{{2}, false}, {{7}, true, false, true}}, {}) == (ids{{7}}));

@@ -6,7 +6,7 @@ using namespace muster;
 
 namespace {
 
-constexpr std::uint64_t minute_ms = 1'700'000'040'000;  ///< its begin
+constexpr std::uint64_t minute_ms = 1'700'000'040'000;  ///< the start of a minute
 
 instance_snapshot taken(const instance& of, std::string name) {
   instance_snapshot s;
@@ -31,7 +31,7 @@ BOOST_AUTO_TEST_CASE(scheduled_snapshot_is_taken_despite_other_snapshots) {
   const auto next = due(minute_ms - 1);
   BOOST_REQUIRE(next && *next);
   BOOST_TEST((*next)->name == "auto1");
-  const auto after_restart = due(minute_ms + 20);  // the run before has perhaps taken it
+  const auto after_restart = due(minute_ms + 20);  // the previous run may have taken the snapshot
   BOOST_REQUIRE(after_restart);
   BOOST_TEST(!after_restart->has_value());
 }

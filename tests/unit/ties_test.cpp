@@ -6,7 +6,7 @@ using namespace muster;
 
 namespace {
 
-/// Two projects, a bridge with names, and two members.
+/// Two projects, a bridge with DNS names, and two members.
 struct shared_world : world {
   project_id red;
   project_id blue;
@@ -41,7 +41,7 @@ struct shared_world : world {
     BOOST_REQUIRE_MESSAGE(made.done, made.why.detail);
     return made.id;
   }
-  /// @return why it is not made
+  /// Tries to create an instance. @return the reason for a refusal, or an empty string
   std::string create(project_id where, const std::string& name, device_map devices,
                      std::vector<std::string> profiles = {}) {
     return apply(create_object{made_up(where, name, std::move(devices), std::move(profiles))})
@@ -74,7 +74,7 @@ BOOST_FIXTURE_TEST_CASE(dns_name_on_a_network_belongs_to_one_instance, shared_wo
   BOOST_TEST(create(blue, "Web", on("br0")) ==
              "Instance DNS name \"Web\" already used on network "
              "\"br0\"");
-  BOOST_TEST(create(blue, "web", on("br1")) == "");  // nobody is found by name there
+  BOOST_TEST(create(blue, "web", on("br1")) == "");  // br1 has no DNS names
   BOOST_TEST(create(red, "other", on("br0")) == "");
   const auto other = *state.by_name<instance>(red, "other");
   auto third = made_up(blue, "third", on("br0"));
@@ -117,7 +117,7 @@ BOOST_FIXTURE_TEST_CASE(profile_cannot_add_a_name_or_address_that_is_in_use, sha
   must(replace_object{p, {}});
   BOOST_TEST(create(blue, "c", {}, {"net"}) == "");
   p.devices = on("br0", "10:66:6a:00:00:bb");
-  BOOST_TEST(!apply(replace_object{p, {}}).done);  // both would have it
+  BOOST_TEST(!apply(replace_object{p, {}}).done);  // two instances would share the MAC
 }
 
 BOOST_FIXTURE_TEST_CASE(two_instances_cannot_share_a_uuid, shared_world) {
@@ -140,10 +140,10 @@ BOOST_FIXTURE_TEST_CASE(attached_volumes_must_be_on_the_member_of_the_instance, 
   v.owner = {1};
   must(create_object{v});
   BOOST_TEST(create(red, "a", data) == "");
-  BOOST_TEST(create(blue, "a", data) != "");  // it is red's
+  BOOST_TEST(create(blue, "a", data) != "");  // the volume belongs to red
 }
 
-/// It may have moved to another one since.
+/// The instance may have moved to another pool since the snapshot.
 BOOST_FIXTURE_TEST_CASE(a_restore_leaves_the_files_in_their_pool, shared_world) {
   const auto root = [](const char* in, const char* size) {
     return device_map{{"root", {{"type", "disk"}, {"path", "/"}, {"pool", in}, {"size", size}}}};
@@ -161,7 +161,7 @@ BOOST_FIXTURE_TEST_CASE(a_restore_leaves_the_files_in_their_pool, shared_world) 
   BOOST_TEST((state.row<instance>(red, id)->devices == root("fast", "1GiB")));
 }
 
-/// Nothing is half as it was then.
+/// A restore is never applied partially.
 BOOST_FIXTURE_TEST_CASE(a_restore_says_what_is_missing, shared_world) {
   profile p;
   p.head.project = red;

@@ -17,7 +17,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// An instance whose files were begun here.
+/// An instance whose files were created on this member.
 struct kept_folder {
   const std::string data_dir =
       fs::temp_directory_path() / ("upkeep_test." + std::to_string(::getpid()));
@@ -39,7 +39,7 @@ struct kept_folder {
   ~kept_folder() { fs::remove_all(data_dir); }
 
   void hold(const std::string& tree) const { fs::create_directories(folder + "/" + tree); }
-  /// What goes when it has lain there for a minute.
+  /// Returns the trees that are deleted once they are a minute old.
   [[nodiscard]] std::vector<std::string> left() const {
     const auto later = static_cast<std::uint64_t>(std::time(nullptr) + 60) * 1000;
     return instances::upkeep_of(w.state, row, data_dir, later).trees;
@@ -92,7 +92,7 @@ BOOST_AUTO_TEST_CASE(partly_deleted_directory_counts_as_trash) {
 
 namespace {
 
-/// A pool of this server in which volumes lie.
+/// A pool on this server that contains volumes.
 struct pool_of_volumes : kept_folder {
   pool_of_volumes() {
     storage_pool p;

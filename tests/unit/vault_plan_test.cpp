@@ -51,7 +51,7 @@ BOOST_AUTO_TEST_CASE(runs_are_due_on_schedule_after_failures_and_after_a_clock_w
   run.tried_ms = 1024 * hour_ms;
   BOOST_CHECK(!is_run_due(plan, run, 1025 * hour_ms - 1));
   BOOST_CHECK(is_run_due(plan, run, 1025 * hour_ms));
-  run.saved_ms = run.tried_ms - 1;  // somebody has asked for one more, and that has failed
+  run.saved_ms = run.tried_ms - 1;  // an additional run was requested and failed
   BOOST_CHECK(is_run_due(plan, run, 1025 * hour_ms));
   BOOST_CHECK(!is_run_due(*plan_with({{"every", "never"}}), run, 5000 * hour_ms));
 }

@@ -33,7 +33,7 @@ add_subdirectory(doctor)
 file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see commands.hpp
 muster_executable(muster
   SOURCES muster.cpp ${commands}
-          page/door.cpp failover/replicas.cpp failover/what_if.cpp status/screen.cpp vault/vault_screens.cpp status/status.cpp support/masked.cpp support/support.cpp
+          page/door.cpp failover/replicas.cpp failover/what_if.cpp status/next_steps.cpp status/screen.cpp vault/vault_screens.cpp status/status.cpp support/masked.cpp support/support.cpp
   LINKS muster_adopt muster_doctor muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)

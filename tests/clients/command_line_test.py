@@ -7,7 +7,7 @@ import unittest
 
 from development.command_reference import help_pages, reference
 from incus_test import Incus
-from loopback import BIN, ROOT, Cluster
+from loopback import BIN, ROOT, Cluster, upload_image, wait_for
 
 MUSTER = f"{BIN}/muster"
 
@@ -57,6 +57,30 @@ class OnOneMember(unittest.TestCase):
         os.replace(f"{certificates}/servercerts/prod.crt", f"{certificates}/right.crt")
         os.link(f"{certificates}/client.crt", f"{certificates}/servercerts/prod.crt")
         self.assertIn("Failed to connect to the remote prod", remotely("status").stderr)
+
+
+class Status(unittest.TestCase):
+    def test_each_problem_is_stated_once_with_the_next_step(self) -> None:
+        cluster = self.enterContext(Cluster(3))
+        cluster.wait_voters(3)
+        incus = Incus(cluster.folder, cluster[0].dir)
+        upload_image(cluster[0].unix(60), cluster.folder)
+
+        def screen_with(text: str) -> str:
+            return wait_for(lambda: text in (screen := cluster[0].muster("status").stdout) and screen, 60, 0.3)
+        incus("init", "tiny", "gone", given="")
+        incus("delete", "gone")
+        screen_with("can still be restored: 1. List them with: muster undelete")
+        os.mkdir(source := f"{cluster.folder}/data")
+        incus("launch", "tiny", "web", "--target", "n1", given="")
+        incus("config", "device", "add", "web", "data", "disk", f"source={source}", "path=/data")
+        os.rmdir(source)
+        cluster[0].muster("shutdown", timeout=60)
+        cluster[0].process.wait(20)
+        cluster.restart(cluster[0])
+        self.assertEqual(screen_with("next     Remove the cause of the failed start").count("Missing source path"), 1)
+        cluster[2].kill()
+        self.assertRegex(screen_with("n3: cannot be reached"), "(?s)next     On n3, check .*muster doctor.*next     Remove the cause")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 #include "tools/status/screen.hpp"
 
 #include "tools/failover/replicas.hpp"
+#include "tools/status/next_steps.hpp"
 #include "tools/vault/vault_screens.hpp"
 
 #include <algorithm>
@@ -75,15 +76,28 @@ std::string work_of(const json_object& seen) {
   return text;
 }
 
+/// Returns whether the reasons at the top of the screen already state this warning.
+bool is_among_reasons(const json_object& seen, const json_object& warning) {
+  const auto reasons = seen.list("reasons").value_or(std::vector<std::string>{});
+  const auto location = warning.text("location");
+  const auto stated = ": " + warning.text("type") + ": " + warning.text("last_message");
+  return std::ranges::any_of(reasons, [&](const std::string& reason) {
+    return warning.text("type") == "Offline cluster member"
+               ? reason == location + ": cannot be reached"
+               : (": " + reason).ends_with(location + stated);
+  });
+}
+
 std::string warnings_of(const json_object& seen) {
   std::string text;
   const auto all = list(seen, "warnings");
   for (const auto& w : all)
-    text += "  " +
-            one_line(w.text("severity") + "  " + w.text("type") + ", " +
-                     (w.text("location").empty() ? "" : w.text("location") + " ") +
-                     w.text("entity_url") + ": " + w.text("last_message")) +
-            (w.text("status") == "acknowledged" ? " (acknowledged)\n" : "\n");
+    if (!is_among_reasons(seen, w))
+      text += "  " +
+              one_line(w.text("severity") + "  " + w.text("type") + ", " +
+                       (w.text("location").empty() ? "" : w.text("location") + " ") +
+                       w.text("entity_url") + ": " + w.text("last_message")) +
+              (w.text("status") == "acknowledged" ? " (acknowledged)\n" : "\n");
   if (const auto more = seen.number("warnings_open") - static_cast<std::int64_t>(all.size());
       more > 0)
     text += "  and " + std::to_string(more) + " more: incus warning list\n";
@@ -172,6 +186,7 @@ std::string screen_of(const json_object& seen) {
   auto text = "state    " + state + "\n";
   for (const auto& why : seen.list("reasons").value_or(std::vector<std::string>{}))
     text += "         " + one_line(why) + "\n";
+  for (const auto& step : next_steps(seen)) text += "next     " + one_line(step) + "\n";
   for (const auto& what : seen.list("mended").value_or(std::vector<std::string>{}))
     text += "repaired " + one_line(what) + "\n";
   if (!seen.has("quorum")) return text;
@@ -195,7 +210,7 @@ std::string screen_of(const json_object& seen) {
   }
   return text + table_of(rows) + part("OUT OF SERVICE", out_of_service(seen)) +
          part("ROLES", roles) + part("IN PROGRESS", work_of(seen)) +
-         part("WARNINGS", warnings_of(seen));
+         part("OTHER WARNINGS", warnings_of(seen));
 }
 
 }  // namespace muster::tools

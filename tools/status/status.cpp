@@ -58,6 +58,18 @@ result<std::string> look(const std::string& data_dir) {
   return w.end_object().take();
 }
 
+/// Points to `muster undelete` while the trash has something that it can restore.
+std::string trash_line(const std::string& data_dir) {
+  const auto json = ask_member(data_dir, "GET", "/internal/deleted", "");
+  const auto trash =
+      json ? json_object::parse("{\"all\":" + *json + "}", limits::answer_bytes_max) : json.error();
+  if (!trash) return "\nFailed to list deleted instances: " + one_line(trash.error().detail) + "\n";
+  const auto count = trash->objects("all").value_or(std::vector<json_object>{}).size();
+  if (count == 0) return "";
+  return "\nDeleted instances and volumes that can still be restored: " + std::to_string(count) +
+         ". List them with: muster undelete\n";
+}
+
 ended show_once(const status_options& with) {
   const auto json = look(with.data_dir);
   const auto seen = json ? json_object::parse(*json, limits::answer_bytes_max) : json.error();
@@ -65,7 +77,10 @@ ended show_once(const status_options& with) {
     std::fprintf(stderr, "muster: %s\n", seen.error().detail.c_str());
     return not_asked;
   }
-  const auto text = with.as_json ? *json + "\n" : screen_of(*seen);
+  auto text = with.as_json ? *json + "\n" : screen_of(*seen);
+  // The trash is read from all members, which is slow if one of them is down.
+  if (seen->text("state") == "well" && !with.as_json && !with.watch && !uses_remote())
+    text += trash_line(with.data_dir);
   if (with.watch && !with.as_json) std::fputs("\033[H\033[2J", stdout);
   std::fputs(text.c_str(), stdout);
   std::fflush(stdout);

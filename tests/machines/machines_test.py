@@ -232,7 +232,7 @@ class Machines(unittest.TestCase):
         self.refused("cannot be shrunk", "profile", "device", "set", "sized", "root", "size=64MiB")
         disk, = (f for f in glob.glob(f"{self.yard[0].dir}/containers/i*[0-9]/*/root.img") if os.path.getsize(f) == 1 << 30)
         os.truncate(disk, 2 << 30)  # an imported backup may contain such a disk
-        with self.assertRaisesRegex(AssertionError, "the VM's disk has 2048 MiB"):
+        with self.assertRaisesRegex(AssertionError, "disk has 2048 MiB: set the root disk"):
             client.done("PUT", "/1.0/instances/sized/state", {"action": "start"})
 
     def test_unsupported_vm_settings_are_refused_with_a_reason(self) -> None:

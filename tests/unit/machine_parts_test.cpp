@@ -133,7 +133,7 @@ BOOST_AUTO_TEST_CASE(a_live_move_needs_disks_that_can_be_mirrored_or_found_again
       {{{"source", "/x.iso"}}, ""},
       {{{"source", "/x.img"}, {"readonly", "true"}}, ""},
       {{{"source", "/x.img"}}, "writable file"},
-      {{{"source", "/x.img"}, {"io.bus", "nvme"}}, "nvme"}};
+      {{{"source", "/x.img"}, {"io.bus", "nvme"}}, "NVMe"}};
   for (const auto& [device, why] : all) {
     auto c = a_machine({{"migration.stateful", "true"}});
     c.drives["more"] = device;

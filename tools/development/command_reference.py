@@ -7,7 +7,8 @@ from collections.abc import Iterator
 
 INTRODUCTION = """# Commands
 
-This page is generated from `muster --help`. The package also has it as `man muster`, and completes these words in bash. `musterd` has [its own options](../start/install.md#options-of-musterd).
+This page is generated from `muster --help`. The package also has it as `man muster`, and completes these words in bash. \
+`musterd` has [its own options](../start/install.md#options-of-musterd).
 """
 
 

@@ -110,7 +110,7 @@ class Copies(unittest.TestCase):
             last, = files(c, fingerprint)
             damage(c, fingerprint, last)
             begun = begin_import(c[0], os.path.join(c.folder, "tiny.tar.gz"))
-            self.assertIn("already exists", unix.get(begun + "/wait?timeout=60").json["error"])
+            self.assertIn("already exists. Its missing or damaged file was replaced", unix.get(begun + "/wait?timeout=60").json["error"])
             with open(os.path.join(c[0].dir, "images", fingerprint), "rb") as f:
                 self.assertEqual(hashlib.sha256(f.read()).hexdigest(), fingerprint)
 

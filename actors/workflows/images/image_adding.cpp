@@ -53,15 +53,15 @@ status name_image(const context& ctx, const caller& by, const image_wish& w, obj
 
 namespace {
 
-/// Repairs an image whose copies are all damaged, using this identical upload.
-status mend_image(const context& ctx, storage::image_upload& file) {
+/// Repairs an image without an intact copy from this identical upload. Returns whether it did.
+result<bool> mend_image(const context& ctx, storage::image_upload& file) {
   const auto fingerprint = file.finish();
-  if (ctx.images().is_whole_somewhere(fingerprint)) return ok();
-  if (auto kept = file.keep(); !kept) return kept;
-  if (auto noted = ctx.images().fetch_file(fingerprint, {}); !noted) return noted;
+  if (ctx.images().is_whole_somewhere(fingerprint)) return false;
+  if (auto kept = file.keep(); !kept) return kept.error();
+  if (auto noted = ctx.images().fetch_file(fingerprint, {}); !noted) return noted.error();
   // The damaged copies are no longer the last ones.
   (void)ctx.images().is_whole_somewhere(fingerprint);
-  return ok();
+  return true;
 }
 
 }  // namespace
@@ -105,8 +105,13 @@ status add_image(const context& ctx, const caller& by, const image_wish& w,
       levels::second)  // older members would lose it
     i.last_used_ms = w.last_used_ms;
   if (view->by_name<image>(i.head.project, i.fingerprint)) {
-    if (auto mended = mend_image(ctx, file); !mended) return mended;
-    return fail(errc::refused, "Image with same fingerprint already exists");
+    const auto is_repaired = mend_image(ctx, file);
+    if (!is_repaired) return is_repaired.error();
+    return fail(
+        errc::refused,
+        std::string("Image with same fingerprint already exists") +
+            (*is_repaired ? ". Its missing or damaged file was replaced, and it can be used again"
+                          : ""));
   }
   const auto cut = storage::describe_image(file.path());  // overlaps with the disk write
   if (auto kept = file.keep(); !kept) return kept;        // a record never names a missing file

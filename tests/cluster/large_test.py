@@ -190,7 +190,7 @@ class Large(unittest.TestCase):
         def said() -> set[str]:
             return {m["message"].split(":")[0] for m in one.unix().get("/1.0/cluster/members?recursion=1&consistency=stale").metadata
                     if m["server_name"] in {other.name for other in others}}
-        wait_for(lambda: "Status unknown: this member has no direct link" in said())
+        wait_for(lambda: "Status unknown" in said())
         wait_for(lambda: "Reachable, but the cluster has no leader" in said())
         for hub in hubs:
             hub.start()

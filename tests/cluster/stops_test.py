@@ -63,11 +63,13 @@ class Stops(Holding):
     def test_forced_stop_runs_after_a_queued_start(self) -> None:
         self.launch_slow("a1")
         self.run_in("a1", "dd", "if=/dev/urandom", "of=/root/big", "bs=1M", "count=40")
-        self.assertEqual(self.end_of(self.begin("a1", force=True)), "Success")
-        self.client().ask("POST", "/1.0/instances/a1/backups", {"name": "b", "compression_algorithm": "bzip2"})
-        start, stop = self.begin("a1", "start"), self.begin("a1", force=True)
-        for operation in (start, stop):
-            self.assertEqual(self.end_of(operation, 60), "Success")
+        for backup in "bcd":  # each operation has its own thread, so the stop may reach the queue before the start
+            self.assertEqual(self.end_of(self.begin("a1", force=True)), "Success")
+            self.client().ask("POST", "/1.0/instances/a1/backups", {"name": backup, "compression_algorithm": "bzip2"})
+            results = [self.end_of(operation, 60) for operation in [self.begin("a1", "start"), self.begin("a1", force=True)]]
+            if results != ["Success", "The instance is already stopped"]:
+                break
+        self.assertEqual(results, ["Success", "Success"])
         self.assertEqual(self.status("a1"), "Stopped")
 
     def test_member_restart_fails_its_operations_for_remote_listeners(self) -> None:

@@ -58,8 +58,8 @@ status show_history(const history_options& with) {
     const auto json = text ? json_object::parse(*text) : text.error();
     if (!json) return fail(json.error().code, "Failed to read the history: " + json.error().detail);
     if (json->text("type") == "mark") break;
-    if (auto line = timeline_line(with, *json); !line.empty())
-      lines.push_back(with.as_json ? *text : std::move(line));
+    if (const auto line = timeline_line(with, *json); !line.empty())
+      lines.push_back(with.as_json ? *text : line);
     if (with.last != 0 && lines.size() > with.last) lines.pop_front();
   }
   if (with.as_json) {

@@ -78,12 +78,13 @@ std::optional<application_revision> overtaken_revision(const state_view& s,
   if (stored.empty() || std::ranges::any_of(stored, &application_revision::has_served))
     return std::nullopt;
   const auto target = stored.back().version;
-  for (auto at = stored.rbegin(); at != stored.rend(); ++at) {
-    at->has_served = at->version != target && at->failure.empty() &&
-                     std::ranges::any_of(replicas, [&](const instance& i) {
-                       return has_version(i, *at) && is_serving(s, i);
-                     });
-    if (at->has_served) return *at;
+  std::ranges::reverse(stored);
+  for (auto& revision : stored) {
+    revision.has_served = revision.version != target && revision.failure.empty() &&
+                          std::ranges::any_of(replicas, [&](const instance& i) {
+                            return has_version(i, revision) && is_serving(s, i);
+                          });
+    if (revision.has_served) return revision;
   }
   return std::nullopt;
 }

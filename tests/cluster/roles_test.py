@@ -80,6 +80,8 @@ class Roles(unittest.TestCase):
         with Cluster(4) as c:
             wait_for(lambda: counts(c[0]) == (3, 1, 0))
             for round_number in range(3):
+                # The next leader can give the vote only to a member that it is connected to.
+                wait_for(lambda: all(x["reachable"] for m in c.members for x in m.status()["members"]))
                 leader = c.leader()
                 others = [m for m in c.members if m is not leader]
                 with Writers(others, 4, f"w{round_number}") as writers:

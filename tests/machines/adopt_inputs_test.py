@@ -238,6 +238,13 @@ class AdoptInputs(unittest.TestCase):
         self.incus("start", "ours")
         self.assertEqual(self.yard.inside("ours", "cat /v/whose /root/whose").split(), ["here"] * 2)
 
+    def test_a_volume_that_a_profile_attaches_to_a_running_instance_counts_as_used(self) -> None:
+        for step in ("storage volume create default brief user.adopted.unused=true", "profile create brief", "launch box user -p default -p brief",
+                     "profile device add brief v disk pool=default source=brief path=/v", "profile device remove brief v"):
+            self.incus(*step.split(), given="")
+        self.assertEqual(self.incus("storage", "volume", "get", "default", "brief", "user.adopted.unused").strip(), "")
+        self.incus("delete", "-f", "user")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -188,6 +188,7 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
   }
   if (std::holds_alternative<project>(next)) settle_default_profile(tx, old.get(), next);
   tx.put(next);
+  if (const auto* p = std::get_if<profile>(&next)) note_first_use(tx, *p);
   follow_network_change(tx, old.get(), next);
   if (const auto verb = verb_of(old.get(), next); !verb.empty()) emit_for(tx, who, next, verb);
   return done(key.id);

@@ -263,6 +263,12 @@ class Member:
         self.process.send_signal(sig)
         return self.process.wait(20)
 
+    def lose_data_dir(self) -> None:
+        """Removes the data directory in one step: a helper process of a killed daemon may still create files in it."""
+        lost = tempfile.mkdtemp(dir=os.path.dirname(self.dir))
+        os.rename(self.dir, lost)
+        shutil.rmtree(lost, ignore_errors=True)
+
     def unix(self, timeout=15):
         return Client(lambda: UnixConnection(self.socket, timeout))
 

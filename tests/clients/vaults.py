@@ -111,7 +111,8 @@ class Vaulted(Cluster):
         with open("/proc/self/mounts") as mounts:
             for point in reversed([line.split()[1] for line in mounts if line.split()[1].startswith((self.folder + "/n", self.folder + "/disk"))]):
                 subprocess.run(["umount", "-l", point])
-        subprocess.run(["rm", "-rf", *(m.dir for m in self.members)], check=True)
+        for m in self.members:
+            m.lose_data_dir()
         self.members = [Member(self.folder, m.name + "-new").start().wait_ready() for m in self.members]
         self.incus = Incus(self.folder, self[0].dir)
 

@@ -1,7 +1,6 @@
 """A backup of a running cluster, everything lost, and the cluster again: on one server, then on as many as wanted."""
 import glob
 import os
-import shutil
 import unittest
 
 from clients import run_in
@@ -21,7 +20,7 @@ def lose(cluster):
     for m in cluster.members:
         if m.is_running():
             m.kill()
-        shutil.rmtree(m.dir)
+        m.lose_data_dir()
 
 
 class Backup(unittest.TestCase):

@@ -135,7 +135,7 @@ class Owners(unittest.TestCase):
             subprocess.run(["losetup", "-d", device], check=True)
             subprocess.run(["mkfs.ext4", "-q", disks[1]], check=True)
             wait_for(lambda: subprocess.run(["losetup", device, disks[1]], capture_output=True, check=False).returncode == 0)
-            shutil.rmtree(n1.dir)
+            n1.lose_data_dir()
             self.assertEqual(n1.muster("restore", file, "--name", "n1").returncode, 0)
             n1.start().wait_ready()
             wait_for(lambda: "no longer contains the btrfs file system of this pool" in n1.log_text())
@@ -154,7 +154,7 @@ class Owners(unittest.TestCase):
             n1.kill()
             nightly = os.path.join(c.folder, "nightly")
             subprocess.run(["cp", "-a", n1.dir, nightly], check=True)
-            shutil.rmtree(n1.dir)
+            n1.lose_data_dir()
             self.assertEqual(n1.muster("restore", file, "--name", "n1").returncode, 0)
             n1.start().wait_ready()
             for name in ("o1", "o2", "o3", "o4"):

@@ -255,11 +255,11 @@ result<std::vector<member_id>> unsuitable_members(const state_view& s, const pro
   // Only the most recent data will do: a replica on older data would seem to have lost writes.
   const auto best = std::ranges::max(vacant, {}, &data_site::rank);
   if (best.rank < survey.lost_rank())
-    return fail(
-        errc::unavailable,
-        "No replica is started, as the data in " + needs.text() +
-            " was deleted or lost with its member. Restore it, or run \"muster app restart " +
-            application.name + "\" to start with the data that the members have now");
+    return fail(errc::unavailable, "No replica is started, as the data in " + needs.text() +
+                                       " was deleted or lost with its member. Restore the data if "
+                                       "you need it. Then run \"muster app restart " +
+                                       application.name +
+                                       "\" to start with the data that the members have now");
   const auto allowed = std::erase_if(unsuitable, [&](member_id m) {
     return std::ranges::any_of(vacant, [&](const data_site& site) {
       return site.on == m && site.rank == best.rank && site.rival.empty();

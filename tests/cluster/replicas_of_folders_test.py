@@ -47,6 +47,16 @@ class OnXfs(replicas_test.Replicas):
             self.move("s1", "n3")
             self.assertTrue(heard.read().endswith(b"\r\n\r\n"))
 
+    def test_volume_that_moves_away_and_back_at_once_leaves_no_outdated_copy(self) -> None:
+        before = set(glob.glob(f"{self.cluster.folder}/n*/storage-pools/fast/custom/*/files"))
+        self.launch("t1", "n2", {}, "twice")
+        self.unix.done("PUT", "/1.0/instances/t1/state", {"action": "stop", "force": True})
+        for target in ("n3", "n2"):
+            self.unix.done("POST", f"/1.0/instances/t1?target={target}", {"name": "t1", "migration": True})
+        wait_for(lambda: len(set(glob.glob(f"{self.cluster.folder}/n*/storage-pools/fast/custom/*/files")) - before) == 1, 60)
+        self.assertEqual([w for w in self.unix.get("/1.0/warnings?recursion=1").metadata
+                          if w["type"].startswith("Former files") and "twice" in w["entity_url"] and w["status"] == "new"], [])
+
     def test_with_the_default_pool_a_container_is_replicated_and_moved(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n2", {"name": "d1", "start": True, "source": {"type": "image", "alias": "tiny"}})
         self.begin_writer("d1")

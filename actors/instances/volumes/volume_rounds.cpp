@@ -11,6 +11,8 @@
 #include "storage/owners/set_back.hpp"
 #include "storage/owners/settled_clock.hpp"
 
+#include <thread>
+
 namespace muster::instances {
 
 namespace {
@@ -19,6 +21,7 @@ constexpr std::uint64_t left_least_ms = 20'000;  ///< no record can still be pen
 /// for received files whose record was announced
 constexpr std::uint64_t arrived_least_ms = 900'000;
 constexpr std::uint64_t minute_ms = 60'000;
+constexpr auto confirmation_interval = std::chrono::milliseconds(50);
 
 bool is_owed(const acting_member& me, const volume& v) {
   return state::is_raised(*me.view, snapshot_waits, me.self, key_of(v));
@@ -97,23 +100,37 @@ void keep_for_good(const instances_settings& with, const volumes::place& files) 
 }
 
 /// Removes the files of moved volumes once their new owners confirm that they have them.
-void drop_moved(const instances_settings& with, const std::vector<volumes::moved>& all) {
+void drop_moved(const instances_settings& with, const std::vector<volumes::moved>& all,
+                std::chrono::seconds wait) {
+  const auto deadline = std::chrono::steady_clock::now() + wait;
   if (!with.readable()) return;
   std::map<object_id, std::pair<row_key, status>> told;
+  volumes::places sources;
+  for (const auto& one : all) sources.push_back(one.from);
+  const auto me = with.acting();
+  if (!me) return;
+  const auto continued = left_behind(*me->view, sources);
   for (const auto& one : all) {
-    const auto me = with.acting();
-    if (!me) return;
     const auto now = holder_of(*me->view, one.uuid);
     // the move was interrupted, and the volume is still here
     if (!now && holder_of(*me->view, one.from.uuid)) {
       if (take_alone(one.from)) volumes::note_move(one.from, "");
       continue;
     }
+    // The volume has moved on, or has failed over. `drop_left_volumes` keeps such files for a week.
+    if (!now && continued.contains(one.from.directory())) {
+      volumes::note_move(one.from, "");
+      continue;
+    }
     if (!now) {
       keep_for_good(with, one.from);
       continue;
     }
-    const auto there = with.has_files(*me->view, *now, one.uuid);
+    auto there = with.has_files(*me->view, *now, one.uuid);
+    while (!there && std::chrono::steady_clock::now() < deadline && with.acting()) {
+      std::this_thread::sleep_for(confirmation_interval);
+      there = with.has_files(*me->view, *now, one.uuid);
+    }
     auto& of_all = told.try_emplace(now->head.id, key_of(*now), ok()).first->second.second;
     if (!there)
       of_all = fail(
@@ -123,7 +140,7 @@ void drop_moved(const instances_settings& with, const std::vector<volumes::moved
       with.log(gone.error().detail);
   }
   for (const auto& [id, what] : told)
-    if (const auto me = with.acting()) note(with, *me, files_wait, what.first, what.second);
+    if (const auto later = with.acting()) note(with, *later, files_wait, what.first, what.second);
 }
 
 }  // namespace
@@ -169,18 +186,24 @@ void drop_left_volumes(const instances_settings& with, const acting_member& befo
   }
 }
 
+void release_moved_volumes(const std::shared_ptr<const instances_settings>& with,
+                           volume_rounds& rounds, std::chrono::seconds wait,
+                           const std::function<void(std::function<void()>)>& begin) {
+  if (auto moved = volumes::moved_away(with->data_dir);
+      !moved.empty() && !rounds.is_asking->exchange(true))
+    begin([with, wait, moved = std::move(moved), is_asking = rounds.is_asking] {
+      drop_moved(*with, moved, wait);
+      *is_asking = false;
+    });
+}
+
 void tend_volumes(const std::shared_ptr<const instances_settings>& with, const acting_member& me,
                   volume_rounds& rounds,
                   const std::function<void(const std::string& pool, const status&)>& tell_size,
                   const std::function<void(std::function<void()>)>& begin) {
   const auto now = wall_ms();
   const auto settled = storage::settled_now(with->data_dir);
-  if (auto moved = volumes::moved_away(with->data_dir);
-      !moved.empty() && !rounds.is_asking->exchange(true))
-    begin([with, moved = std::move(moved), is_asking = rounds.is_asking] {
-      drop_moved(*with, moved);
-      *is_asking = false;
-    });
+  release_moved_volumes(with, rounds, {}, begin);
   for (const auto& v : me.view->referring<volume>(by_id(table::member, me.self))) {
     const auto pool = state::pool_name(*me.view, v);
     const volumes::place files{with->data_dir, pool, v.uuid};

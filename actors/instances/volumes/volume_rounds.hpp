@@ -8,6 +8,13 @@ namespace muster::instances {
 void drop_left_volumes(const instances_settings& with, const acting_member& before,
                        volume_rounds& rounds);
 
+/// Discards the former files of moved volumes whose new owners confirm that they have the files.
+/// @param wait how long to keep asking: a new owner puts the files in place just after the commit
+/// @param begin runs a function on a separate thread
+void release_moved_volumes(const std::shared_ptr<const instances_settings>& with,
+                           volume_rounds& rounds, std::chrono::seconds wait,
+                           const std::function<void(std::function<void()>)>& begin);
+
 /// Deletes expired volume snapshots and takes scheduled ones.
 /// @param tell_size receives the result of enforcing the size of a volume in that pool
 /// @param begin runs a function on a separate thread

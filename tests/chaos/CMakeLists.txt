@@ -1,4 +1,4 @@
-# Real processes in network namespaces, tormented. As root; else the test is skipped.
+# Injects faults into real processes in network namespaces. The test is skipped without root.
 add_library(chaos_clock SHARED clock_jump.cpp)
 target_link_libraries(chaos_clock PRIVATE muster_warnings ${CMAKE_DL_LIBS})
 # Loaded before any sanitizer is.
@@ -12,13 +12,14 @@ function(muster_trial name)
   muster_add_test(trial_${name} TIER long NEEDS test_programs COMMAND ${ARGN} PROPERTIES TIMEOUT 7200 RUN_SERIAL TRUE)
   set_tests_properties(trial_${name} PROPERTIES FIXTURES_REQUIRED incus_client)
 endfunction()
-foreach(trial absences applications kept_files moves networks pairs replicas rounds slow_links soak tenants vault_recovery vaults verbs verdicts)
+foreach(trial member_outages applications kept_files moves networks concurrent_operations replicas syncs
+    slow_links soak tenants vault_recovery vaults verbs verdicts)
   muster_trial(${trial} ./${trial})
 endforeach()
 muster_trial(faults ./run --minutes 10)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   foreach(part moves faults loss)
-    muster_trial(machines_${part} ./machines ${part})
+    muster_trial(vms_${part} ./vms ${part})
   endforeach()
-  muster_trial(verdicts_of_machines ./verdicts --machine --trials 10)
+  muster_trial(verdicts_of_vms ./verdicts --machine --trials 10)
 endif()

@@ -39,9 +39,9 @@ def copy_into(root: str, path: str) -> None:
         shutil.copy(path, root + path)
 
 
-def make_image(folder: str, tiny: str) -> str:
+def make_image(directory: str, tiny: str) -> str:
     """Builds an image from the tiny image plus the host's database programs and their libraries. Returns the image file."""
-    tree = os.path.join(folder, "databases")
+    tree = os.path.join(directory, "databases")
     root = os.path.join(tree, "rootfs")
     os.makedirs(tree)
     subprocess.run(["tar", "-C", tree, "-xf", tiny], check=True)
@@ -70,7 +70,7 @@ def make_image(folder: str, tiny: str) -> str:
             with open(f"{root}/{name}.sh", "w") as script:
                 script.write(text + "\n")
             init.write(f"::respawn:/bin/sh /{name}.sh\n")
-    path = os.path.join(folder, "databases.tar")
+    path = os.path.join(directory, "databases.tar")
     subprocess.run(["tar", "--numeric-owner", "--owner=0", "--group=0", "-C", tree, "-cf", path, "metadata.yaml", "rootfs"], check=True)
     shutil.rmtree(tree)
     return path

@@ -15,15 +15,15 @@ from apart import CLONE_NEWNET, Apart, in_libc
 from loopback import ROOT, Member, put_image, wait_for
 
 GATEWAY = "10.7.0.1"
-PATIENCE = int(os.environ.get("PATIENCE", "40"))  # seconds; an emulated machine needs more
+TIMEOUT_S = int(os.environ.get("MUSTER_TRIAL_TIMEOUT_S", "40"))  # seconds; raise this timeout on an emulated host
 BOOT = {"etc/init.d/rcS": "#!/bin/sh\n: > /root/begun\nudhcpc -i eth0 -n -q -t 100 -T 1 -s /etc/lease &\nip link set lo up\n",
         "etc/lease": '#!/bin/sh\n[ "$1" = bound ] || exit 0\nip addr add $ip/$mask dev eth0\nip route add default via $router\n: > /root/has\n'}
 numbers = itertools.count(1)
 
 
-def say(space: str, command: str) -> str:
+def run_shell(space: str, command: str) -> str:
     """Runs a shell command in a network namespace and returns its output."""
-    done = subprocess.run(["nsenter", "--net=" + space, "sh", "-ec", command], capture_output=True, text=True, timeout=PATIENCE * 3, check=False)
+    done = subprocess.run(["nsenter", "--net=" + space, "sh", "-ec", command], capture_output=True, text=True, timeout=TIMEOUT_S * 3, check=False)
     assert done.returncode == 0, (command, done.stdout, done.stderr)
     return done.stdout
 
@@ -73,7 +73,7 @@ def reaches(space: str, name: str, family: int = socket.AF_INET, within: float =
 
 def seconds_until(what: Callable[[], object]) -> float:
     begun = time.monotonic()
-    wait_for(what, PATIENCE, 0.002)
+    wait_for(what, TIMEOUT_S, 0.002)
     return time.monotonic() - begun
 
 
@@ -96,7 +96,7 @@ def watched(what: str, ask: Callable[[], bool]) -> Iterator[list[float]]:
     try:
         yield lost
         count = len(good)
-        wait_for(lambda: len(good) > count + 20, PATIENCE)
+        wait_for(lambda: len(good) > count + 20, TIMEOUT_S)
     finally:
         ends.set()
         thread.join()
@@ -104,15 +104,15 @@ def watched(what: str, ask: Callable[[], bool]) -> Iterator[list[float]]:
 
 
 class Lan(Apart):
-    """Container cN is on member nN."""
+    """A cluster with the overlay network `lan`, in which container cN runs on member nN."""
 
     def begin(self) -> None:
         self.wait_voters(3)
         self.outside = self.member("outside")
         self.host(self.outside, 9)
-        for family in ("iptables", "ip6tables"):  # otherwise n1's firewall sees the traffic that crosses its bridge
-            say(host_of(self[0]), f"echo 0 > /proc/sys/net/bridge/bridge-nf-call-{family} || :")
-        put_image(self[0].unix(PATIENCE), self.make_image(), "dhcp")
+        for family in ("iptables", "ip6tables"):  # without this, n1's firewall would filter the traffic that crosses its bridge
+            run_shell(host_of(self[0]), f"echo 0 > /proc/sys/net/bridge/bridge-nf-call-{family} || :")
+        put_image(self[0].unix(TIMEOUT_S), self.make_image(), "dhcp")
         self.traces_before = [self.traces(m) for m in self.members]
         self.do("POST", "/networks", {"name": "lan", "type": "ovn", "config": {"ipv4.address": GATEWAY + "/16", "ipv4.nat": "true"}})
         for m in self.members:
@@ -132,7 +132,7 @@ class Lan(Apart):
         return path
 
     def do(self, method: str, path: str, body: object = None) -> Any:
-        return self[0].unix(PATIENCE * 5).done(method, "/1.0" + path, body, PATIENCE * 5)
+        return self[0].unix(TIMEOUT_S * 5).done(method, "/1.0" + path, body, TIMEOUT_S * 5)
 
     def make(self, name: str, target: str, nic: dict[str, str] | None = None, project: str = "default", **more: object) -> None:
         self.do("POST", f"/instances?target={target}&project={project}", {
@@ -155,26 +155,26 @@ class Lan(Apart):
     def all_reach_all(self) -> None:
         names = ["c" + m.name[1:] for m in self.members]
         for space, name, family in itertools.product(map(self.space, names), names, (socket.AF_INET, socket.AF_INET6)):
-            wait_for(lambda: reaches(space, name, family), PATIENCE)
+            wait_for(lambda: reaches(space, name, family), TIMEOUT_S)
 
     def cable(self, member: Member, how: str) -> None:
         """Changes the member's port on the bridge. `how` holds arguments for `ip link set`."""
-        say(host_of(self[0]), f"ip link set dev v{member.name[1:]} {how}")
+        run_shell(host_of(self[0]), f"ip link set dev v{member.name[1:]} {how}")
 
     def back(self, *members: Member) -> None:
         for m in members:
             m.start()
         for m in members:
-            m.wait_ready(PATIENCE)
+            m.wait_ready(TIMEOUT_S)
         self.all_online()
 
     def all_online(self) -> None:
-        wait_for(lambda: all(one["reachable"] for m in self.members for one in m.status()["members"]), PATIENCE, 0.2)
+        wait_for(lambda: all(one["reachable"] for m in self.members for one in m.status()["members"]), TIMEOUT_S, 0.2)
         self.leader()
 
     def traces(self, member: Member) -> set[str]:
         """Returns the state that networks can leave on a server: interfaces, addresses, routes, rules, sockets, files, mounts and processes."""
-        folder = os.path.join(member.dir, "networks")
-        return set(say(host_of(member), f"""ip -br -4 addr; ip -br link | cut -d' ' -f1; ip route; ss -Hlun
-            nft list ruleset 2>&1 | grep muster || :; ls -A {folder} 2>/dev/null || :
-            cat /proc/mounts /proc/[0-9]*/cmdline 2>/dev/null | grep -ao '{folder}[/][a-z./]*' || :""").splitlines())
+        directory = os.path.join(member.dir, "networks")
+        return set(run_shell(host_of(member), f"""ip -br -4 addr; ip -br link | cut -d' ' -f1; ip route; ss -Hlun
+            nft list ruleset 2>&1 | grep muster || :; ls -A {directory} 2>/dev/null || :
+            cat /proc/mounts /proc/[0-9]*/cmdline 2>/dev/null | grep -ao '{directory}[/][a-z./]*' || :""").splitlines())

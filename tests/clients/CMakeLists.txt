@@ -5,7 +5,7 @@ muster_add_test(incus_client_7 COMMAND ${CMAKE_SOURCE_DIR}/tools/get-incus-clien
   PROPERTIES FIXTURES_SETUP incus_client)
 
 set(extended abroad incusd refresh rogue_registry tutorial)
-set(core_of_applications Applications.test_keys_of_the_instance_override_the_image_and_survive_a_rebuild OnABridge)
+set(core_of_applications Applications.test_keys_of_the_instance_override_image_settings_and_survive_a_rebuild OnABridge)
 set(core_of_vaults Vaults.test_an_instance_is_restored_with_its_files_and_metadata)
 foreach(name abroad applications command_line console incus incusd journeys projects refresh rogue_registry tutorial vaults)
   set(tier cluster)

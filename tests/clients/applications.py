@@ -11,12 +11,12 @@ from typing import Any
 from apart import Apart
 from incus_test import Incus
 from loopback import wait_for
-from registry import Registry, busybox, command, file, folder
+from registry import Registry, busybox, command, file, directory
 
-DOOR = "10.77.0.100"
+LISTEN_ADDRESS = "10.77.0.100"
 
 
-class Served(Apart):
+class ApplicationCluster(Apart):
     def __init__(self) -> None:
         self.registry = Registry(tempfile.mktemp(prefix="registry."))
         os.environ["SSL_CERT_FILE"] = self.registry.certificate
@@ -51,7 +51,7 @@ class Served(Apart):
 
     def publish(self, version: str) -> None:
         """Publishes the image of a web server that starts after one second and serves its version."""
-        self.registry.make("shop:stable", [[folder("www"), file("www/index.html", version)]], *command("sleep 1; exec httpd -f -h /www -p 8080"))
+        self.registry.make("shop:stable", [[directory("www"), file("www/index.html", version)]], *command("sleep 1; exec httpd -f -h /www -p 8080"))
 
     def replicas(self) -> list[dict[str, Any]]:
         return [i for i in self[0].unix().get("/1.0/instances?recursion=1").metadata if "shop" in i["profiles"]]
@@ -63,16 +63,16 @@ class Served(Apart):
             return found if len(found) == len(well) == count else []
         return wait_for(all_there, 120, 0.1)
 
-    def begin_shop(self) -> None:
+    def deploy_shop(self) -> None:
         self.publish("one")
         self.incus("image", "copy", "ours:shop:stable", "local:", "--alias", "shop", "--auto-update")
         self.incus("profile", "create", "shop")
         self.incus("profile", "device", "add", "shop", "eth0", "nic", "network=lan")
         self.incus("profile", "set", "shop", "application.image=shop", "application.replicas=3", "oci.healthcheck=http:8080/", "oci.healthcheck.start=4",
                    "oci.healthcheck.interval=1")
-        self.incus("network", "load-balancer", "create", "lan", DOOR)
-        self.incus("network", "load-balancer", "backend", "add", "lan", DOOR, "shop", "@shop", "8080")
-        self.incus("network", "load-balancer", "port", "add", "lan", DOOR, "tcp", "80", "shop")
+        self.incus("network", "load-balancer", "create", "lan", LISTEN_ADDRESS)
+        self.incus("network", "load-balancer", "backend", "add", "lan", LISTEN_ADDRESS, "shop", "@shop", "8080")
+        self.incus("network", "load-balancer", "port", "add", "lan", LISTEN_ADDRESS, "tcp", "80", "shop")
         self.wait_replicas(3)
         wait_for(lambda: all(ask(1) == "one" for _ in range(20)), 30)
 
@@ -85,7 +85,7 @@ class Served(Apart):
 
 def ask(within: float) -> str:
     """Sends a request to the load balancer. Returns the response, or "" on failure."""
-    with contextlib.closing(http.client.HTTPConnection(DOOR, timeout=within)) as to:
+    with contextlib.closing(http.client.HTTPConnection(LISTEN_ADDRESS, timeout=within)) as to:
         try:
             to.request("GET", "/")
             return to.getresponse().read().decode()

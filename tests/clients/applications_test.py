@@ -1,4 +1,4 @@
-"""Application containers from a registry, with the stock client: images of many kinds, hostile ones, and replicas."""
+"""Tests application containers from an OCI registry with the incus client: many kinds of images, malicious images, and replicas."""
 import contextlib
 import glob
 import json
@@ -10,23 +10,23 @@ import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from applications import Served, ask, asked
+from applications import ApplicationCluster, ask, asked
 from incus_test import INCUS, Incus
 from loopback import Cluster, wait_for
-from registry import Registry, busybox, command, file, folder, link, sh
-from replicas_test import end_of
+from registry import Registry, busybox, command, file, directory, link, sh
+from replicas_test import kill_server
 
-STAYS = "; exec sleep 9999"
+KEEP_RUNNING = "; exec sleep 9999"
 DOCKER = ("--format=v2s2",)
 
 
 class Applications(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.c = Served()
+        cls.c = ApplicationCluster()
         cls.addClassCleanup(cls.c.__exit__, None)
         cls.incus, cls.registry = cls.c.incus, cls.c.registry
-        cls.registry.make("idle", [], *command("echo idle" + STAYS))
+        cls.registry.make("idle", [], *command("echo idle" + KEEP_RUNNING))
 
     def launch(self, image: str, name: str, *more: str) -> None:
         self.incus("launch", image if ":" in image else f"ours:{image}", name, *more, given="")
@@ -49,32 +49,32 @@ class Applications(unittest.TestCase):
             only = [[file("echo", f.read(), mode=0o755)]]
         words = ("--config.entrypoint=sh", "--config.entrypoint=-c", '--config.entrypoint=printf "<%s>" "$@"\nsleep 9999', "--config.cmd=0")
         kinds = {
-            "named-user": ("33 34 /home/www\n", [], "--config.user=www", *command("echo $(id -u) $(id -g) $HOME >/dev/stdout" + STAYS)),
-            "numbered-user": ("1234 99 bound\n", [], "--config.user=1234:99", *command("httpd -p 80 && echo $(id -u) $(id -g) bound" + STAYS)),
+            "named-user": ("33 34 /home/www\n", [], "--config.user=www", *command("echo $(id -u) $(id -g) $HOME >/dev/stdout" + KEEP_RUNNING)),
+            "numbered-user": ("1234 99 bound\n", [], "--config.user=1234:99", *command("httpd -p 80 && echo $(id -u) $(id -g) bound" + KEEP_RUNNING)),
             "entry-point": ("<a b><it's \"so\">", [], *words, "--config.cmd=a b", "--config.cmd=it's \"so\""),
-            "environment": ("a=b c $x|/opt:/bin\n", [], "--config.env=V=a=b c $x", "--config.env=PATH=/opt:/bin", *command('echo "$V|$PATH"' + STAYS)),
-            "folder": ("/not/there\n", [], "--config.workingdir=/not/there", *command("pwd" + STAYS)),
-            "volumes": ("first new\n", [[folder("data"), file("data/seed", "first")]], "--config.volume=/data", "--config.volume=/more",
-                        *command("echo new >/more/f; echo $(cat /data/seed) $(cat /more/f)" + STAYS)),
-            "whiteouts": ("kept again\n", [[folder("d"), file("d/gone"), file("d/kept"), folder("e"), file("e/old")],
-                                           [file("d/.wh.gone"), folder("e"), file("e/.wh..wh..opq"), file("e/again")]],
-                          *command("echo $(ls -A /d) $(ls -A /e)" + STAYS)),
-            "many-layers": ("40 39\n", [[folder("l"), file(f"l/{n}"), file("last", str(n))] for n in range(40)],
-                            *command("echo $(ls /l | wc -l) $(cat /last)" + STAYS)),
+            "environment": ("a=b c $x|/opt:/bin\n", [], "--config.env=V=a=b c $x", "--config.env=PATH=/opt:/bin", *command('echo "$V|$PATH"' + KEEP_RUNNING)),
+            "folder": ("/not/there\n", [], "--config.workingdir=/not/there", *command("pwd" + KEEP_RUNNING)),
+            "volumes": ("first new\n", [[directory("data"), file("data/seed", "first")]], "--config.volume=/data", "--config.volume=/more",
+                        *command("echo new >/more/f; echo $(cat /data/seed) $(cat /more/f)" + KEEP_RUNNING)),
+            "whiteouts": ("kept again\n", [[directory("d"), file("d/gone"), file("d/kept"), directory("e"), file("e/old")],
+                                           [file("d/.wh.gone"), directory("e"), file("e/.wh..wh..opq"), file("e/again")]],
+                          *command("echo $(ls -A /d) $(ls -A /e)" + KEEP_RUNNING)),
+            "many-layers": ("40 39\n", [[directory("l"), file(f"l/{n}"), file("last", str(n))] for n in range(40)],
+                            *command("echo $(ls /l | wc -l) $(cat /last)" + KEEP_RUNNING)),
             "links": ("2 4750 7 through\n", [[file("a", mode=0o4750, uid=7), link("b", "a", tarfile.LNKTYPE), link("etc/resolv.conf", "../run/none")],
-                                             [folder("real"), link("way", "real")], [file("way/f", "through")]],
-                      *command("echo $(stat -c '%h %a %u' /b) $(cat /real/f)" + STAYS)),
-            "own-init": ("1\n", [[file("init", "#!/bin/sh\necho $$" + STAYS, mode=0o755)]], "--config.entrypoint=/init"),
+                                             [directory("real"), link("way", "real")], [file("way/f", "through")]],
+                      *command("echo $(stat -c '%h %a %u' /b) $(cat /real/f)" + KEEP_RUNNING)),
+            "own-init": ("1\n", [[file("init", "#!/bin/sh\necho $$" + KEEP_RUNNING, mode=0o755)]], "--config.entrypoint=/init"),
         }
         for name, (said, layers, *config) in kinds.items():
             make(name, layers, *config)
         make("scratch", only, "--config.entrypoint=/echo", "--config.cmd=nothing else", over="")
-        make("of-docker", [], *command("echo of docker" + STAYS), push=DOCKER)
-        self.registry.change_config("of-docker", Cmd=["sh", "-c", "echo of docker $#" + STAYS, "0", "", ""])
-        make("deep/er/name:v1.2", [], *command("echo tagged" + STAYS))
-        make("zstd", [[file("z", "squeezed\n")]], *command("cat /z" + STAYS), push=("--dest-compress-format=zstd",))
+        make("of-docker", [], *command("echo of docker" + KEEP_RUNNING), push=DOCKER)
+        self.registry.change_config("of-docker", Cmd=["sh", "-c", "echo of docker $#" + KEEP_RUNNING, "0", "", ""])
+        make("deep/er/name:v1.2", [], *command("echo tagged" + KEEP_RUNNING))
+        make("zstd", [[file("z", "squeezed\n")]], *command("cat /z" + KEEP_RUNNING), push=("--dest-compress-format=zstd",))
         for architecture in ("arm64", "amd64"):
-            make(f"several:{architecture}", [], f"--architecture={architecture}", *command(f"echo {architecture}" + STAYS))
+            make(f"several:{architecture}", [], f"--architecture={architecture}", *command(f"echo {architecture}" + KEEP_RUNNING))
         parts = [{**self.registry.described("several", one), "platform": {"os": system, "architecture": shown}}
                  for one, system, shown in (("arm64", "linux", "arm64"), ("arm64", "unknown", "unknown"), ("amd64", "linux", "amd64"))]
         self.registry.put_manifest("several", {"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": parts})
@@ -92,7 +92,7 @@ class Applications(unittest.TestCase):
         self.assertGreater(max(os.stat(f).st_nlink for f in glob.glob(f"{self.c[1].dir}/storage-pools/default/images/*/rootfs/bin/busybox")), 10)
         self.assertRegex(self.refused("launch", "ours:several:arm64", "arm"), "aarch64|architecture")
 
-    def test_keys_of_the_instance_override_the_image_and_survive_a_rebuild(self) -> None:
+    def test_keys_of_the_instance_override_image_settings_and_survive_a_rebuild(self) -> None:
         for version in "12":
             self.registry.make(f"app:{version}", [], f"--config.env=V={version}", "--config.env=W=image", "--config.stopsignal=SIGUSR1",
                                *command(f"trap 'sleep 2; echo calmly; exit' USR1; echo {version} $V $W $(id -u); sleep 9999 & wait"))
@@ -130,7 +130,7 @@ class Applications(unittest.TestCase):
         self.assertNotIn("volatile.last_state.power", self.c.shown("fails")["config"])
 
     def test_process_that_fails_the_health_check_of_its_image_is_restarted(self) -> None:
-        self.registry.make("checked", [], *command("touch /tmp/well; echo up" + STAYS), push=DOCKER)
+        self.registry.make("checked", [], *command("touch /tmp/well; echo up" + KEEP_RUNNING), push=DOCKER)
         self.registry.change_config("checked", Healthcheck={"Test": ["CMD-SHELL", "test -e /tmp/well"], "Interval": 10**9, "Retries": 2})
         self.launch("checked", "checked")
         wait_for(lambda: self.c.shown("checked")["config"].get("volatile.health") == "healthy")
@@ -139,7 +139,7 @@ class Applications(unittest.TestCase):
         wait_for(lambda: "unhealthy" not in self.c.warnings() and self.c.shown("checked")["config"]["volatile.health"] == "healthy")
 
     def test_a_private_registry_requires_a_password_that_is_never_shown_or_logged(self) -> None:
-        self.registry.make("private", [], *command("echo private" + STAYS))
+        self.registry.make("private", [], *command("echo private" + KEEP_RUNNING))
         self.incus("remote", "add", "locked", self.registry.private_url, "--protocol=oci")
         self.assertIn("USER:PASSWORD", self.refused("launch", "locked:private", "p"))
         source = {"type": "image", "protocol": "oci", "alias": "private", "server": self.registry.private_url.replace("//", "//me:o%20p%3Aen@")}
@@ -155,13 +155,13 @@ class Applications(unittest.TestCase):
         self.incus("project", "create", "tenant", "-c", "restricted=true")
         self.incus("config", "trust", "add-certificate", certificate, "--restricted", "--projects", "tenant")
         tenant = self.c[1].tls(certificate, key, 60)
-        wish = {"name": "t", "start": True, "config": {"oci.uid": "7"}, "devices": {"root": {"type": "disk", "path": "/", "pool": "default"}},
-                "source": {"type": "image", "protocol": "oci", "alias": "base", "server": self.registry.url}}
+        request = {"name": "t", "start": True, "config": {"oci.uid": "7"}, "devices": {"root": {"type": "disk", "path": "/", "pool": "default"}},
+                   "source": {"type": "image", "protocol": "oci", "alias": "base", "server": self.registry.url}}
         with self.assertRaisesRegex(AssertionError, "images.registries"):
-            tenant.done("POST", "/1.0/instances?project=tenant", wish)
+            tenant.done("POST", "/1.0/instances?project=tenant", request)
         self.incus("config", "set", f"images.registries={self.registry.host}")
-        self.registry.make("tenants", [[file("t")]], *command("id" + STAYS), over="", push=())
-        tenant.done("POST", "/1.0/instances?project=tenant", {**wish, "start": False, "source": {**wish["source"], "alias": "tenants"}})
+        self.registry.make("tenants", [[file("t")]], *command("id" + KEEP_RUNNING), over="", push=())
+        tenant.done("POST", "/1.0/instances?project=tenant", {**request, "start": False, "source": {**request["source"], "alias": "tenants"}})
 
     def test_hostile_images_cannot_modify_host_files(self) -> None:
         bait = os.path.join(self.c.folder, "bait")
@@ -181,9 +181,9 @@ class Applications(unittest.TestCase):
             "volume-through-a-link": ([[link("out", bait)]], "--config.volume=/out/new", "--config.workingdir=/out/../../../bait/newer"),
             "users-of-the-server": ([[link("etc/passwd", f"{bait}/secret")]], "--config.user=secret"),
             "users-on-a-disk": ([[("etc/passwd", node)]], "--config.user=www"),
-            "devices-are-links": ([[folder("dev"), *(link(f"dev/{name}", f"{bait}/secret") for name in ("null", "console", ".init", "shm"))]],),
+            "devices-are-links": ([[directory("dev"), *(link(f"dev/{name}", f"{bait}/secret") for name in ("null", "console", ".init", "shm"))]],),
             "device": ([[("disk", node)]],),
-            "overlay-notes": ([[folder("d", pax_headers={"SCHILY.xattr.trusted.overlay.redirect": bait})]],),
+            "overlay-notes": ([[directory("d", pax_headers={"SCHILY.xattr.trusted.overlay.redirect": bait})]],),
             "lines-in-environment": ([], f"--config.env=A=1\nlxc.hook.pre-start = touch {bait}/new"),
             "lines-in-folder": ([], f"--config.workingdir=/\nlxc.hook.pre-start = touch {bait}/new"),
             "lines-in-signal": ([], f"--config.stopsignal=15\nlxc.hook.pre-start = touch {bait}/new"),
@@ -194,7 +194,7 @@ class Applications(unittest.TestCase):
         pids = [m.process.pid for m in self.c.members]
         for name, (layers, *config) in hostile.items():
             with self.subTest(name):
-                self.registry.make(name, layers, *config, *command("cat /mine /etc/passwd /d/* 2>/dev/null; ls /disk; id -u; echo end" + STAYS))
+                self.registry.make(name, layers, *config, *command("cat /mine /etc/passwd /d/* 2>/dev/null; ls /disk; id -u; echo end" + KEEP_RUNNING))
                 self.incus.run("delete", "-f", "hostile")
                 done = self.incus.run("launch", f"ours:{name}", "hostile", "-n", "lan", "-c", f"security.privileged={name in privileged}", given="")
                 self.assertEqual(done.returncode != 0, name in refused, done.stderr)
@@ -233,14 +233,14 @@ class Applications(unittest.TestCase):
         self.assertEqual(glob.glob(f"{self.c.folder}/n?/stages"), [])
 
     def test_an_image_cannot_pass_bash_env_to_an_lxc_hook(self) -> None:
-        self.registry.make("steers", [], f"--config.env=BASH_ENV=$(touch {self.c.folder}/steered)", *command("echo runs" + STAYS))
+        self.registry.make("steers", [], f"--config.env=BASH_ENV=$(touch {self.c.folder}/steered)", *command("echo runs" + KEEP_RUNNING))
         self.incus("init", "ours:steers", "steers", "-c", "raw.lxc=lxc.hook.mount=/bin/true", given="")
         self.addCleanup(self.incus.run, "delete", "-f", "steers")
         self.assertIn("environment.BASH_ENV", self.refused("start", "steers"))
         self.incus("config", "unset", "steers", "environment.BASH_ENV")
         self.incus("start", "steers")
 
-    def test_each_tag_is_refreshed_separately_and_a_new_health_check_is_a_new_version(self) -> None:
+    def test_each_tag_is_refreshed_separately_when_only_its_health_check_changes(self) -> None:
         self.registry.make("tagged:moves", [], *command("true"), push=DOCKER)
         self.registry.make("tagged:stays", [], over="tagged-moves", push=DOCKER)
         self.registry.make("tagged", [], over="tagged-moves", push=DOCKER)
@@ -250,7 +250,7 @@ class Applications(unittest.TestCase):
         self.incus("image", "refresh", "latest")
         self.assertEqual(["oci.healthcheck" in self.incus("image", "show", tag) for tag in ("latest", "stays")], [True, False])
 
-    def test_a_disk_of_type_tmpfs_is_limited_and_empty_after_a_restart(self) -> None:
+    def test_a_disk_of_type_tmpfs_has_a_size_limit_and_is_empty_after_a_restart(self) -> None:
         self.launch("idle", "memory")
         self.incus("config", "device", "add", "memory", "t", "disk", "source=tmpfs:", "path=/t", "size=1MiB", "initial.uid=33")
         for _ in range(2):
@@ -268,7 +268,8 @@ class Applications(unittest.TestCase):
 
 
 class OnABridge(unittest.TestCase):
-    def test_containers_on_a_bridge_reach_each_other_and_console_shows_output(self) -> None:
+    def test_application_containers_on_a_bridge_reach_each_other_by_name(self) -> None:
+        """Also checks that `incus launch --console` shows the output of a container."""
         registry = Registry(tempfile.mktemp(prefix="registry."))
         self.addCleanup(registry.close)
         os.environ["SSL_CERT_FILE"] = registry.certificate
@@ -295,10 +296,10 @@ class OnABridge(unittest.TestCase):
 
 class Replicas(unittest.TestCase):
     def test_application_keeps_its_replicas_through_a_rollout_and_a_member_failure(self) -> None:
-        with Served() as c:
+        with ApplicationCluster() as c:
             c.incus("profile", "device", "add", "default", "late", "disk", f"source={c.folder}/late", "path=/late")
             with ThreadPoolExecutor() as beside:
-                begun = beside.submit(c.begin_shop)
+                begun = beside.submit(c.deploy_shop)
                 wait_for(lambda: "Missing source path" in c.warnings(), 60)
                 os.mkdir(f"{c.folder}/late")
                 begun.result()
@@ -315,7 +316,7 @@ class Replicas(unittest.TestCase):
             self.assertEqual(sorted(i["location"] for i in new), ["n1", "n2", "n3"])
 
             c.incus("config", "set", "cluster.offline_threshold=10")
-            end_of(c[2])
+            kill_server(c[2])
             wait_for(lambda: all(ask(1) == "two" for _ in range(30)))
             wait_for(lambda: sum(i["location"] != "n3" and i["config"].get("volatile.health") == "healthy" for i in c.replicas()) == 3, 60, 0.2)
             c.restart(c[2])

@@ -1,4 +1,4 @@
-"""Conventions of the `muster` command: its help, its reference page, JSON output, and remotes of the incus client."""
+"""Tests the conventions of the `muster` command: help, the reference page, JSON output, and use of the incus client's remotes."""
 import json
 import os
 import re
@@ -13,11 +13,12 @@ MUSTER = f"{BIN}/muster"
 
 
 class Help(unittest.TestCase):
-    def test_reference_page_matches_the_help(self) -> None:
+    def test_command_reference_in_the_manual_matches_the_help_output(self) -> None:
         with open(f"{ROOT}/docs/reference/commands.md", encoding="utf-8") as f:
             self.assertEqual(f.read(), reference(MUSTER), "run tools/development/command_reference.py")
 
-    def test_each_subcommand_has_a_group_and_an_example_with_its_own_options(self) -> None:
+    def test_help_of_each_subcommand_has_an_example_that_uses_only_documented_options(self) -> None:
+        """Also checks that the top-level help lists no subcommand outside a group."""
         (_, overview), *pages = help_pages(MUSTER)
         self.assertGreater(len(pages), 40)
         self.assertNotIn("Subcommands:", overview)
@@ -35,13 +36,13 @@ class OnOneMember(unittest.TestCase):
         cls.cluster = cls.enterClassContext(Cluster(1))
         cls.local = Incus(cls.cluster.folder, cls.cluster[0].dir)
 
-    def test_lists_print_json(self) -> None:
+    def test_list_commands_print_json_with_format_json(self) -> None:
         for command, kind in (("status", dict), ("status images", list), ("status replicas", list), ("history", list), ("replica list", dict),
                               ("app status", list), ("vault list", list), ("undelete", list), ("log-level", dict)):
             done = self.cluster[0].muster(*command.split(), "--format", "json")
             self.assertIsInstance(json.loads(done.stdout or "null"), kind, (command, done.stderr))
 
-    def test_remote_uses_the_certificates_of_the_incus_client(self) -> None:
+    def test_remote_option_connects_with_the_certificates_of_the_incus_client(self) -> None:
         workstation = Incus(self.cluster.folder)
         workstation("remote", "add", "prod", self.local("config", "trust", "add", "laptop", "--quiet").split()[-1])
 
@@ -60,7 +61,7 @@ class OnOneMember(unittest.TestCase):
 
 
 class Status(unittest.TestCase):
-    def test_each_problem_is_stated_once_with_the_next_step(self) -> None:
+    def test_muster_status_states_each_problem_once_with_the_next_step(self) -> None:
         cluster = self.enterContext(Cluster(3))
         cluster.wait_voters(3)
         incus = Incus(cluster.folder, cluster[0].dir)

@@ -1,4 +1,4 @@
-"""`incus console` in a terminal, connected to a member that does not host the instance."""
+"""Tests `incus console` in a terminal, through a member that does not host the instance."""
 import itertools
 import os
 import select
@@ -10,7 +10,7 @@ import unittest
 from incus_test import INCUS, Incus
 from loopback import Cluster, upload_image, wait_for
 
-LEAVE = itertools.cycle([b"\x01", b"q"])  # the client accepts these keys only one at a time
+LEAVE = itertools.cycle([b"\x01", b"q"])  # the detach sequence Ctrl-A q, which the client accepts only one key at a time
 
 
 class Terminal:

@@ -1,4 +1,4 @@
-"""What the fields of an OCI image mean, how images are pulled, and the files and logs of application containers."""
+"""Tests how muster interprets and pulls OCI images, and how it handles the files and logs of application containers."""
 import contextlib
 import http.server
 import json
@@ -11,9 +11,9 @@ import unittest
 
 from incus_test import Incus
 from loopback import Cluster, wait_for
-from registry import Registry, busybox, command, file, folder, link
+from registry import Registry, busybox, command, file, directory, link
 
-STAYS = "; trap exit TERM; sleep 9999 & wait"
+KEEP_RUNNING = "; trap exit TERM; sleep 9999 & wait"
 DOCKER = ("--format=v2s2",)
 INDEX = "application/vnd.oci.image.index.v1+json"
 SECOND = 10**9
@@ -47,9 +47,9 @@ class OciImages(unittest.TestCase):
     def pull(self, server: str, name: str, **more: object) -> None:
         self.c[0].unix(60).done("POST", "/1.0/images", {"source": {"type": "image", "protocol": "oci", "server": server, "alias": name}, **more})
 
-    def test_image_is_a_layer_beneath_profiles(self) -> None:
+    def test_image_settings_are_overridden_by_profiles_and_instance_keys(self) -> None:
         self.registry.make("layer", [], "--config.user=www", "--config.env=V=image", "--config.env=EMPTY=",
-                           *command('echo "$(id -u) $V ${EMPTY-unset}."' + STAYS))
+                           *command('echo "$(id -u) $V ${EMPTY-unset}."' + KEEP_RUNNING))
         self.incus("profile", "create", "above")
         self.launch("layer", "layer", "-p", "default", "-p", "above", "-c", "oci.uid=0")
         self.assertEqual(self.key("layer", "environment.V"), "image")
@@ -63,8 +63,8 @@ class OciImages(unittest.TestCase):
         wait_for(lambda: self.log_of("layer") == "0 image .\n33 profile .\n33 image .\n")
         self.assertEqual(self.key("layer", "oci.uid"), "33")
 
-    def test_failures_of_a_slow_start_count_once_in_each_interval(self) -> None:
-        self.registry.make("slow", [], *command("echo begins; sleep 4; touch /tmp/up" + STAYS), push=DOCKER)
+    def test_failures_of_health_checks_during_a_slow_start_do_not_restart_the_container(self) -> None:
+        self.registry.make("slow", [], *command("echo begins; sleep 4; touch /tmp/up" + KEEP_RUNNING), push=DOCKER)
         self.registry.change_config("slow", Healthcheck={"Test": ["CMD-SHELL", "test -e /tmp/up"], "StartPeriod": SECOND})
         self.launch("slow", "slow")
         wait_for(lambda: self.key("slow", "volatile.health") == "healthy", 30, 0.2)
@@ -75,33 +75,33 @@ class OciImages(unittest.TestCase):
         self.launch("ill", "ill", *(f"-coci.healthcheck{key}" for key in ("=false", ".start=1", ".interval=1", ".retries=1")))
         wait_for(lambda: self.log_of("ill").startswith("begins\nends\nbegins\n"), 30, 0.2)
 
-    def test_port_check_passes_without_a_network_interface(self) -> None:
-        self.registry.make("alone", [], *command("httpd -p 80" + STAYS))
+    def test_port_health_check_passes_without_a_network_interface(self) -> None:
+        self.registry.make("alone", [], *command("httpd -p 80" + KEEP_RUNNING))
         self.launch("alone", "alone", "-c", "oci.healthcheck=tcp:80")
         wait_for(lambda: self.key("alone", "volatile.health") == "healthy")
 
-    def test_timed_out_checks_leave_no_processes(self) -> None:
-        self.registry.make("hangs", [], *command("true" + STAYS))
+    def test_timed_out_health_checks_leave_no_processes(self) -> None:
+        self.registry.make("hangs", [], *command("true" + KEEP_RUNNING))
         self.launch("hangs", "hangs", "-c", "oci.healthcheck=sh -c 'echo >>/tmp/tries; sleep 777 || false'", "-c", "oci.healthcheck.timeout=1")
         wait_for(lambda: int(self.inside("hangs", "cat /tmp/tries | wc -l")) >= 4, 30, 0.5)
         self.assertLessEqual(int(self.inside("hangs", "ps | grep -c '  sleep 77[7]' || true")), 1)
 
-    def test_rebuild_carries_declared_volumes_over(self) -> None:
+    def test_rebuild_keeps_the_data_in_volumes_that_the_image_declares(self) -> None:
         for version in "12":
-            layer = [folder("srv"), folder("srv/data", uid=33), file("srv/data/seed", version), file("srv/data/removed"), file("version", version)]
-            self.registry.make(f"db:{version}", [[*layer, link("way", "/srv")]], "--config.volume=/way/data", *command("true" + STAYS))
+            layer = [directory("srv"), directory("srv/data", uid=33), file("srv/data/seed", version), file("srv/data/removed"), file("version", version)]
+            self.registry.make(f"db:{version}", [[*layer, link("way", "/srv")]], "--config.volume=/way/data", *command("true" + KEEP_RUNNING))
         self.launch("db:1", "db")
         self.inside("db", "cd /srv/data; echo rows >table; chown 33:34 table; rm removed; touch /other")
         self.incus("stop", "db")
-        self.registry.make("db:none", [[folder("srv"), link("way", "/srv")]], *command("true" + STAYS))
+        self.registry.make("db:none", [[directory("srv"), link("way", "/srv")]], *command("true" + KEEP_RUNNING))
         self.incus("rebuild", "ours:db:none", "db")  # this image declares no volume, and the next rebuild must still keep the data
         self.incus("rebuild", "ours:db:2", "db")
         self.incus("start", "db")
         self.assertEqual(self.inside("db", "cd /srv/data; echo $(ls . /other 2>/dev/null) $(cat seed table /version) $(stat -c %u:%g . table)"),
                          ".: seed table 1rows 2 33:0 33:34")
 
-    def test_empty_volume_gets_the_content_and_owner_of_the_image(self) -> None:
-        self.registry.make("seeds", [[folder("data", uid=33, mode=0o700), file("data/seed", "first", uid=33)]], *command("true" + STAYS))
+    def test_empty_volume_is_initialised_with_the_content_and_owner_from_the_image(self) -> None:
+        self.registry.make("seeds", [[directory("data", uid=33, mode=0o700), file("data/seed", "first", uid=33)]], *command("true" + KEEP_RUNNING))
         self.incus("storage", "volume", "create", "default", "seeded", "--target", "n1")
         self.launch("seeds", "seeds")
         self.incus("stop", "seeds")
@@ -111,8 +111,8 @@ class OciImages(unittest.TestCase):
         self.incus("restart", "seeds")
         self.assertEqual(self.inside("seeds", "ls /data"), "")
 
-    def test_configured_files_are_read_only_and_not_in_the_root_disk(self) -> None:
-        self.registry.make("files", [], "--config.user=www", *command("true" + STAYS))
+    def test_configured_oci_files_are_read_only_and_not_stored_in_the_root_disk(self) -> None:
+        self.registry.make("files", [], "--config.user=www", *command("true" + KEEP_RUNNING))
         self.launch("files", "files", "-c", "oci.files.key.pem.content=two\nlines", "-c", "oci.files.key.pem.mode=0400",
                     "-c", "oci.files.conf.content=a=b", "-c", "oci.files.conf.path=/etc/my app/conf")
         self.assertEqual(self.inside("files", "cd /run/secrets; stat -c '%u %a' key.pem; echo x 2>/dev/null >key.pem; cat key.pem '/etc/my app/conf'"),
@@ -126,8 +126,9 @@ class OciImages(unittest.TestCase):
         for key in ("oci.files.a.path=relative", "oci.files.a.path=/a/../../b", "oci.files.a.mode=4755", "oci.files.a=b", "oci.files.a.owner=1"):
             self.assertIn(key.split("=")[0], self.incus.run("config", "set", "files", key).stderr)
 
-    def test_log_has_timestamps_counts_lost_lines_and_survives_a_move(self) -> None:
-        self.registry.make("talks", [], *command("[ -e /tmp/ran ] && echo again || { touch /tmp/ran; seq 100000; echo last; }" + STAYS))
+    def test_log_of_a_container_survives_a_move_and_reports_dropped_lines(self) -> None:
+        """Also checks the format of the timestamps."""
+        self.registry.make("talks", [], *command("[ -e /tmp/ran ] && echo again || { touch /tmp/ran; seq 100000; echo last; }" + KEEP_RUNNING))
         self.launch("talks", "talks")
         wait_for(lambda: self.log_of("talks").endswith("last\n"), 60, 0.5)
         self.incus("move", "talks", "--target", "n2")
@@ -139,10 +140,10 @@ class OciImages(unittest.TestCase):
         self.assertRegex(lines[-1], r"^\d{4}-\d\d-\d\dT[\d:.]+Z again$")
         self.assertRegex(self.incus("console", "talks", "--show-log"), r"last\s+again\s+$")
 
-    def test_nested_index_yields_the_first_baseline_variant(self) -> None:
+    def test_nested_image_index_selects_the_first_manifest_for_the_baseline_cpu(self) -> None:
         entries = []
         for name, variant in (("later", {"variant": "v4"}), ("first", {}), ("second", {})):
-            self.registry.make(f"variants:{name}", [], *command(f"echo {name}" + STAYS))
+            self.registry.make(f"variants:{name}", [], *command(f"echo {name}" + KEEP_RUNNING))
             entries.append(self.registry.described("variants", name) | {"platform": {"os": "linux", "architecture": "amd64", **variant}})
         inner = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": entries}).encode()
         with self.registry.ask("PUT", "variants/manifests/inner", inner, INDEX) as stored:
@@ -151,7 +152,8 @@ class OciImages(unittest.TestCase):
         self.launch("variants", "variants")
         self.assertEqual(wait_for(lambda: self.log_of("variants")), "first\n")
 
-    def test_pull_reads_the_manifest_twice_and_a_shared_zstd_layer_once(self) -> None:
+    def test_pull_of_two_images_downloads_their_shared_zstd_layer_once(self) -> None:
+        """Also checks that each pull reads the manifest only twice."""
         self.registry.make("packed:base", [[file("shared", os.urandom(1000))]], push=None)
         for tag in "12":
             self.registry.make(f"packed:{tag}", [], *command(f"echo {tag}"), over="packed-base", push=("--dest-compress-format=zstd",))
@@ -168,7 +170,8 @@ class OciImages(unittest.TestCase):
 
     @contextlib.contextmanager
     def registry_front(self, state: dict[str, object]):
-        """Redirects to the registry, unless `state` has a status to answer with, or the client lacks the login in it."""
+        """Runs a proxy that redirects to the registry. If `state` has a "status", the proxy answers with that status instead. If `state`
+        has a "login", the proxy requires that Authorization header."""
         registry = self.registry
 
         class Front(http.server.BaseHTTPRequestHandler):
@@ -189,7 +192,7 @@ class OciImages(unittest.TestCase):
             yield f"127.0.0.1:{server.server_port}"
             server.shutdown()
 
-    def test_stored_image_launches_while_the_registry_refuses_service(self) -> None:
+    def test_stored_image_launches_while_the_registry_answers_429_or_503(self) -> None:
         self.registry.make("limited", [], *command("true"))
         state: dict[str, object] = {}
         with self.registry_front(state) as host:
@@ -199,13 +202,13 @@ class OciImages(unittest.TestCase):
                 self.c[0].unix(90).done("POST", "/1.0/instances", {"name": f"c{state['status']}", "source": source})
         self.assertIn("Using the stored copy of image limited", "".join(m.log_text() for m in self.c.members))
 
-    def test_new_password_replaces_that_of_all_images_of_the_user(self) -> None:
+    def test_new_registry_password_also_applies_to_images_pulled_earlier(self) -> None:
         for name in ("one", "two"):
             self.registry.make(name, [], *command(f"echo {name}"))
-        state: dict[str, object] = {"login": "Basic bWU6Zmlyc3Q="}  # me:first
+        state: dict[str, object] = {"login": "Basic bWU6Zmlyc3Q="}  # Base64 of "me:first"
         with self.registry_front(state) as host:
             self.pull(f"https://me:first@{host}", "one", aliases=[{"name": "one"}], auto_update=True)
-            state["login"] = "Basic bWU6c2Vjb25k"  # me:second
+            state["login"] = "Basic bWU6c2Vjb25k"  # Base64 of "me:second"
             self.assertNotEqual(self.incus.run("image", "refresh", "one").returncode, 0)
             self.pull(f"https://me:second@{host}", "two")
             self.registry.make("one", [], *command("echo newer"))

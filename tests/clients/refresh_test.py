@@ -1,4 +1,4 @@
-"""`incus copy --refresh` sends only the differences, both to another member and to another server."""
+"""Tests that `incus copy --refresh` sends only the differences, both to another member and to another server."""
 import os
 import unittest
 
@@ -7,7 +7,7 @@ from incus_test import Incus
 from loopback import Cluster, upload_image
 
 FIXED = "echo %d > /srv/built; touch -d 2020-01-01 /srv/built"  # changes the content but keeps size and mtime
-LOOK = "cd /srv; ls; md5sum *; stat -c '%u %a' *; test -e /bin/vi || echo gone"
+LIST_FILES = "cd /srv; ls; md5sum *; stat -c '%u %a' *; test -e /bin/vi || echo gone"
 
 
 def bytes_sent() -> int:
@@ -27,7 +27,7 @@ class Refresh(unittest.TestCase):
 
         def inside(name: str, script: str) -> str:
             incus("start", name)
-            seen = incus("exec", name, "--", "sh", "-c", f"{script}; {LOOK}")
+            seen = incus("exec", name, "--", "sh", "-c", f"{script}; {LIST_FILES}")
             incus("stop", name, "--force")
             return seen
         incus("init", "tiny", "c1", "--target", "n1")

@@ -1,4 +1,4 @@
-"""Debian's docker-registry on loopback, and images for it that umoci makes. Needs root."""
+"""Runs Debian's docker-registry on loopback, and builds images for it with umoci. Needs root."""
 import hashlib
 import io
 import json
@@ -27,7 +27,7 @@ def file(name: str, content: bytes | str = b"", **facts: Any) -> Entry:
     return name, {"content": content.encode() if isinstance(content, str) else content, **facts}
 
 
-def folder(name: str, **facts: Any) -> Entry:
+def directory(name: str, **facts: Any) -> Entry:
     return name, {"type": tarfile.DIRTYPE, "mode": 0o755, **facts}
 
 
@@ -37,7 +37,7 @@ def link(name: str, to: str, kind: bytes = tarfile.SYMTYPE) -> Entry:
 
 def busybox() -> list[Entry]:
     with open("/bin/busybox", "rb") as f:
-        return [folder("bin"), folder("etc"), folder("tmp", mode=0o1777), file("bin/busybox", f.read(), mode=0o755),
+        return [directory("bin"), directory("etc"), directory("tmp", mode=0o1777), file("bin/busybox", f.read(), mode=0o755),
                 *(link(f"bin/{name}", "busybox") for name in sh("/bin/busybox", "--list").split() if name != "busybox"),
                 file("etc/passwd", "root:x:0:0::/root:/bin/sh\nwww:x:33:34::/home/www:/bin/sh\n"), file("etc/group", "root:x:0:\nwww:x:34:\nmore:x:50:www\n")]
 

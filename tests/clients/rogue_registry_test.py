@@ -1,4 +1,4 @@
-"""Registries that send false data, stall or redirect, and uploads that pose as application images."""
+"""Tests pulls from registries that send false data, stall or redirect, and uploads that pose as application images."""
 import contextlib
 import glob
 import http.server
@@ -16,29 +16,29 @@ from typing import Any
 
 from incus_test import Incus
 from loopback import Cluster, wait_for
-from registry import Registry, busybox, command, file, folder, link, write_archive
+from registry import Registry, busybox, command, file, directory, link, write_archive
 
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 
 
-class Asked(http.server.BaseHTTPRequestHandler):
-    """Request handler of a mock registry. `server.ways` maps a path suffix to the function that answers the request."""
+class MockHandler(http.server.BaseHTTPRequestHandler):
+    """Request handler of a mock registry. `server.handlers` maps a path suffix to the function that answers the request."""
 
     def do_GET(self) -> None:
         self.server.seen.append((self.path, self.headers["Authorization"]))
-        way = next((way for end, way in self.server.ways.items() if self.path.endswith(end)), None)
+        handler = next((handler for end, handler in self.server.handlers.items() if self.path.endswith(end)), None)
         with contextlib.suppress(OSError):
-            way(self) if way else self.say(b"{}", 200 if self.path == "/v2/" else 404)
+            handler(self) if handler else self.respond(b"{}", 200 if self.path == "/v2/" else 404)
 
-    def say(self, body: bytes, code: int = 200, **headers: str) -> None:
+    def respond(self, body: bytes, code: int = 200, **headers: str) -> None:
         self.send_response(code)
         for name, value in {"Content-Type": MANIFEST, "Content-Length": str(len(body)), **headers}.items():
             self.send_header(name, value)
         self.end_headers()
         self.wfile.write(body)
 
-    def say_without_end(self) -> None:
-        self.say(b"", **{"Content-Length": str(1 << 50)})
+    def respond_endlessly(self) -> None:
+        self.respond(b"", **{"Content-Length": str(1 << 50)})
         while True:
             self.wfile.write(b" " * (1 << 20))
 
@@ -46,7 +46,7 @@ class Asked(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class Rogue(unittest.TestCase):
+class RogueRegistry(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.registry = Registry(tempfile.mktemp(prefix="registry."))
@@ -61,22 +61,22 @@ class Rogue(unittest.TestCase):
     def tearDown(self) -> None:
         wait_for(lambda: not glob.glob(f"{self.c[0].dir}/stages"))
 
-    def serve(self, ways: dict[str, Callable[[Asked], object]]) -> Any:
-        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Asked)
+    def serve(self, handlers: dict[str, Callable[[MockHandler], object]]) -> Any:
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), MockHandler)
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(self.registry.certificate, f"{self.registry.place}/key")
-        server.socket, server.ways, server.seen = tls.wrap_socket(server.socket, server_side=True), ways, []
+        server.socket, server.handlers, server.seen = tls.wrap_socket(server.socket, server_side=True), handlers, []
         server.url = f"https://127.0.0.1:{server.server_port}"
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
         return server
 
-    def offering(self, manifest: dict[str, Any], layer: Callable[[Asked], object]) -> Any:
+    def offering(self, manifest: dict[str, Any], layer: Callable[[MockHandler], object]) -> Any:
         """Starts a mock registry that serves the manifest and its configuration. `layer` answers requests for layers."""
         config = self.registry.ask("GET", f"base/blobs/{self.manifest['config']['digest']}").read()
-        return self.serve({manifest["layers"][0]["digest"]: layer, manifest["config"]["digest"]: lambda a: a.say(config),
-                           "/v2/": lambda a: a.say(b"{}"), "": lambda a: a.say(json.dumps(manifest).encode())})
+        return self.serve({manifest["layers"][0]["digest"]: layer, manifest["config"]["digest"]: lambda a: a.respond(config),
+                           "/v2/": lambda a: a.respond(b"{}"), "": lambda a: a.respond(json.dumps(manifest).encode())})
 
     def pull(self, url: str, alias: str, project: str) -> str:
         """Pulls an image into a new project and returns the error text."""
@@ -92,7 +92,7 @@ class Rogue(unittest.TestCase):
     def test_stalled_pull_times_out_and_does_not_block_other_pulls(self) -> None:
         over = threading.Event()
         silent = self.serve({"/latest": lambda _: over.wait()})
-        halted = self.offering(self.manifest, lambda a: (a.say(b"\x1f", **{"Content-Length": "99999"}), over.wait()))
+        halted = self.offering(self.manifest, lambda a: (a.respond(b"\x1f", **{"Content-Length": "99999"}), over.wait()))
         self.addCleanup(over.set)
         self.registry.make("pipe", [[("etc/passwd", {"type": tarfile.FIFOTYPE})]], "--config.user=www")
         with ThreadPoolExecutor() as beside:
@@ -106,26 +106,26 @@ class Rogue(unittest.TestCase):
 
     def test_endless_responses_and_redirects_are_refused(self) -> None:
         for n, (why, server) in enumerate((
-                ("redirects", self.serve({"/latest": lambda a: a.say(b"", 307, Location=a.path)})),
-                ("maximum allowed size", self.serve({"/latest": Asked.say_without_end})),
-                ("exceeds the limit for an input of this size", self.offering(self.manifest, Asked.say_without_end)))):
+                ("redirects", self.serve({"/latest": lambda a: a.respond(b"", 307, Location=a.path)})),
+                ("maximum allowed size", self.serve({"/latest": MockHandler.respond_endlessly})),
+                ("exceeds the limit for an input of this size", self.offering(self.manifest, MockHandler.respond_endlessly)))):
             with self.subTest(why):
                 self.assertIn(why, self.pull(server.url, "base", f"endless{n}"))
 
     def test_a_redirected_layer_is_verified_against_its_digest(self) -> None:
-        elsewhere = self.serve({"/layer": lambda a: a.say(b"x" * self.manifest["layers"][0]["size"])})
-        sends = self.offering(self.manifest, lambda a: a.say(b"", 307, Location=f"{elsewhere.url}/layer"))
+        elsewhere = self.serve({"/layer": lambda a: a.respond(b"x" * self.manifest["layers"][0]["size"])})
+        sends = self.offering(self.manifest, lambda a: a.respond(b"", 307, Location=f"{elsewhere.url}/layer"))
         self.assertIn("igest", self.pull(sends.url, "base", "sent"))
         self.assertEqual(set(elsewhere.seen), {("/layer", None)})
 
-    def test_stored_layer_is_not_reused_for_a_registry_that_only_names_its_digest(self) -> None:
+    def test_stored_layer_is_not_reused_for_an_image_from_a_registry_that_cannot_serve_that_layer(self) -> None:
         self.assertEqual(self.pull(self.registry.url, "base", "owner"), "")
-        names = self.offering(self.manifest, lambda a: a.say(b"{}", 404))
+        names = self.offering(self.manifest, lambda a: a.respond(b"{}", 404))
         self.assertIn("404", self.pull(names.url, "base", "neighbour"))
 
     def test_a_digest_with_path_traversal_is_refused(self) -> None:
         digest = f"sha256:../../../../../../..{self.c.folder}/planted"
-        forged = self.offering(self.manifest | {"layers": [self.manifest["layers"][0] | {"digest": digest}]}, lambda a: a.say(b"x"))
+        forged = self.offering(self.manifest | {"layers": [self.manifest["layers"][0] | {"digest": digest}]}, lambda a: a.respond(b"x"))
         self.assertIn("igest", self.pull(forged.url, "base", "paths"))
         self.assertFalse(os.path.exists(f"{self.c.folder}/planted"))
 
@@ -143,20 +143,20 @@ class Rogue(unittest.TestCase):
         os.mkdir(bait)
         process = {"args": ["sh", "-c", "echo $(ls -A /bait) $(head -1 /proc/self/uid_map) end; exec sleep 9999"], "cwd": "/", "env": ["PATH=/bin"]}
         hook = f"\nlxc.hook.pre-start = touch {bait}/new"
-        wishes = {"process": process, "root": {"path": "/"}, "mounts": [{"destination": "/bait", "type": "bind", "source": bait, "options": ["rbind"]}],
-                  "hooks": {"prestart": [{"path": "/bin/touch", "args": ["touch", f"{bait}/new"]}]}, "linux": {"namespaces": [], "uidMappings": []}}
+        spec = {"process": process, "root": {"path": "/"}, "mounts": [{"destination": "/bait", "type": "bind", "source": bait, "options": ["rbind"]}],
+                "hooks": {"prestart": [{"path": "/bin/touch", "args": ["touch", f"{bait}/new"]}]}, "linux": {"namespaces": [], "uidMappings": []}}
         with open(f"{bait}/secret", "w") as f:
             json.dump({"process": process}, f)
         for name, runs, config, properties in (
-                ("wishes", True, file("config.json", json.dumps(wishes)), {}),
+                ("wishes", True, file("config.json", json.dumps(spec)), {}),
                 ("lines", False, file("config.json", json.dumps({"process": process | {"env": ["A=1" + hook]}})), {}),
                 ("deep", False, file("config.json", "[" * 100_000), {}),
                 ("link", False, link("config.json", f"{bait}/secret"), {}),
-                ("signal", False, file("config.json", json.dumps(wishes)), {"oci.signal": "15" + hook}),
-                ("groups", False, file("config.json", json.dumps(wishes)), {"oci.groups": "1" + hook})):
+                ("signal", False, file("config.json", json.dumps(spec)), {"oci.signal": "15" + hook}),
+                ("groups", False, file("config.json", json.dumps(spec)), {"oci.groups": "1" + hook})):
             with self.subTest(name):
                 metadata = json.dumps({"architecture": os.uname().machine, "creation_date": 1, "properties": properties})
-                write_archive(f"{self.c.folder}/upload.tar", [file("metadata.yaml", metadata), config, folder("rootfs"),
+                write_archive(f"{self.c.folder}/upload.tar", [file("metadata.yaml", metadata), config, directory("rootfs"),
                                                               *((f"rootfs/{path}", facts) for path, facts in busybox())])
                 self.incus.run("image", "import", f"{self.c.folder}/upload.tar", "--alias", name)
                 done = self.incus.run("launch", name, name, given="")

@@ -1,12 +1,12 @@
-"""Revisions and rollouts of applications, on three members with a registry and a load balancer."""
+"""Tests revisions and rollouts of applications on three members, with a registry and a load balancer."""
 import json
 import unittest
 from typing import Any
 
-from applications import DOOR, Served, ask, asked
+from applications import LISTEN_ADDRESS, ApplicationCluster, ask, asked
 from loopback import wait_for
-from registry import command, file, folder
-from replicas_test import end_of
+from registry import command, file, directory
+from replicas_test import kill_server
 
 SERVE = 'trap exit TERM; [ -z "$BROKEN" ] || exit 1; sleep ${DELAY:-0}; httpd -p 80 -h /www; sleep 9999 & wait'
 WRITE = 'trap exit TERM; [ -z "$BROKEN" ] || exit 1; httpd -p 80; while :; do hostname >>/data/writers; sleep 0.1; done'
@@ -15,10 +15,10 @@ WRITE = 'trap exit TERM; [ -z "$BROKEN" ] || exit 1; httpd -p 80; while :; do ho
 class WithApplications(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.c = Served()
+        cls.c = ApplicationCluster()
         cls.addClassCleanup(cls.c.__exit__, None)
         cls.incus = cls.c.incus
-        cls.c.registry.make("web", [[folder("www"), file("www/index.html", "up")]], *command(SERVE))
+        cls.c.registry.make("web", [[directory("www"), file("www/index.html", "up")]], *command(SERVE))
         cls.c.registry.make("writer", [], *command(WRITE))
         for name in ("web", "writer"):
             cls.incus("image", "copy", f"ours:{name}", "local:", "--alias", name)
@@ -55,14 +55,14 @@ class WithApplications(unittest.TestCase):
         self.assertEqual(self.status(name)["state"], "degraded")
 
     def balance(self, name: str) -> None:
-        self.incus("network", "load-balancer", "create", "lan", DOOR)
-        self.addCleanup(self.incus, "network", "load-balancer", "delete", "lan", DOOR)
-        self.incus("network", "load-balancer", "backend", "add", "lan", DOOR, "web", f"@{name}", "80")
-        self.incus("network", "load-balancer", "port", "add", "lan", DOOR, "tcp", "80", "web")
+        self.incus("network", "load-balancer", "create", "lan", LISTEN_ADDRESS)
+        self.addCleanup(self.incus, "network", "load-balancer", "delete", "lan", LISTEN_ADDRESS)
+        self.incus("network", "load-balancer", "backend", "add", "lan", LISTEN_ADDRESS, "web", f"@{name}", "80")
+        self.incus("network", "load-balancer", "port", "add", "lan", LISTEN_ADDRESS, "tcp", "80", "web")
 
 
 class Rollouts(WithApplications):
-    def test_old_replicas_keep_their_settings_and_undo_keeps_them_running(self) -> None:
+    def test_old_replicas_keep_running_unchanged_through_a_failed_rollout_and_its_undo(self) -> None:
         self.create("pinned", replicas=2)
         old = {i["name"] for i in self.rolled_out("pinned")}
         self.incus("profile", "set", "pinned", "environment.BROKEN=1", "limits.processes=77", "user.label=new")
@@ -80,7 +80,7 @@ class Rollouts(WithApplications):
         self.assertEqual([history[0]["outcome"], history[-2]["outcome"], history[-1]["outcome"]], ["served", "failed", "served"])
         self.assertEqual(history[-1]["changes"], ["device t", "environment.BROKEN", "limits.processes"])
 
-    def test_first_revision_is_the_last_good_one_although_an_update_overtook_it(self) -> None:
+    def test_first_revision_is_restored_by_undo_even_if_its_rollout_had_not_finished(self) -> None:
         self.create("early", replicas=0)
         self.incus("profile", "set", "early", "application.min_healthy=60", "application.replicas=1")
         first, = wait_for(lambda: self.serving("early"), 60, 0.2)
@@ -90,7 +90,8 @@ class Rollouts(WithApplications):
         self.incus("profile", "set", "early", "application.min_healthy=0")
         wait_for(lambda: [i["name"] for i in self.status("early")["instances"]] == [first["name"]], 60, 0.2)
 
-    def test_restart_replaces_replicas_and_pause_holds_changes_back(self) -> None:
+    def test_restart_command_replaces_replicas_with_a_new_revision(self) -> None:
+        """Also checks that a paused application ignores changes, and that a stopped replica is replaced."""
         self.create("again")
         first, = self.rolled_out("again")
         self.incus("profile", "set", "again", "application.paused=true", "environment.A=1")
@@ -103,7 +104,7 @@ class Rollouts(WithApplications):
         self.incus("stop", second["name"])
         wait_for(lambda: [i["name"] != second["name"] for i in self.status("again")["instances"]] == [True], 60, 0.2)
 
-    def test_refresh_keeps_the_last_good_image_for_an_undo(self) -> None:
+    def test_refresh_to_a_broken_image_keeps_the_previous_image_for_an_undo(self) -> None:
         self.c.registry.make("tag", [], *command(SERVE), over="web")
         self.incus("image", "copy", "ours:tag", "local:", "--alias", "tag", "--auto-update")
         self.create("fresh", image="tag")
@@ -120,7 +121,7 @@ class Rollouts(WithApplications):
         self.incus("storage", "volume", "create", "default", "data", "--target", "n2")
         self.create("db", "data disk pool=default source=data path=/data", image="writer")
         names = [self.rolled_out("db")[0]["name"]]
-        self.incus("storage", "volume", "create", "default", "data", "--target", "n1")  # a volume of the same name without the data
+        self.incus("storage", "volume", "create", "default", "data", "--target", "n1")  # this empty volume of the same name must not be used
         self.incus("profile", "set", "db", "environment.A=1")
         names += [i["name"] for i in self.rolled_out("db")]
         self.incus("profile", "set", "db", "environment.BROKEN=1")
@@ -139,13 +140,14 @@ class Rollouts(WithApplications):
         self.incus("profile", "set", "db", "application.replicas=0")
         self.rolled_out("db")
 
-    def test_host_port_on_every_member_is_updated_stop_first(self) -> None:
+    def test_host_port_in_use_on_every_member_does_not_block_an_update(self) -> None:
         self.create("port", "port proxy listen=tcp:0.0.0.0:8080 connect=tcp:127.0.0.1:80", replicas=3)
         self.rolled_out("port")
         self.incus("profile", "set", "port", "environment.A=1")
         self.assertEqual(sorted((i["location"], i["revision"]) for i in self.rolled_out("port")), [("n1", 2), ("n2", 2), ("n3", 2)])
 
-    def test_read_only_volumes_spread_replicas_and_evacuation_replaces_them(self) -> None:
+    def test_read_only_volumes_place_replicas_on_the_members_that_have_the_volume(self) -> None:
+        """Also checks that an evacuation replaces a replica on the remaining member."""
         for member in ("n2", "n3"):
             self.incus("storage", "volume", "create", "default", "settings", "--target", member)
         self.create("spread", "eth0 nic network=lan", "settings disk pool=default source=settings path=/s readonly=true", replicas=2)
@@ -154,7 +156,7 @@ class Rollouts(WithApplications):
         self.addCleanup(self.incus, "cluster", "restore", "n3", "--force")
         self.assertEqual([(i["location"], i["serving"]) for i in self.status("spread")["instances"]], [("n2", True)] * 2)
 
-    def test_update_without_health_check_waits_for_the_load_balancer_port(self) -> None:
+    def test_update_without_health_check_waits_until_the_new_replica_listens_on_its_backend_port(self) -> None:
         self.balance("slow")
         wait_for(lambda: "names the profile \"slow\", which does not exist" in self.c.warnings())
         self.create("slow", "eth0 nic network=lan", check="none")
@@ -167,11 +169,11 @@ class Rollouts(WithApplications):
         self.assertNotIn("does not exist", self.c.warnings())
         self.incus("profile", "rename", "slow", "shop")
         self.addCleanup(self.incus.run, "profile", "set", "shop", "application.replicas=0")
-        self.assertIn("@shop", self.incus("network", "load-balancer", "show", "lan", DOOR))
+        self.assertIn("@shop", self.incus("network", "load-balancer", "show", "lan", LISTEN_ADDRESS))
         wait_for(lambda: self.c.inside(replica["name"], "wget -qO- http://shop.incus/ || true") == "up")
         self.assertEqual((ask(5), self.rolled_out("shop")), ("up", [replica]))
 
-    def test_failed_readiness_check_ends_service_without_a_restart(self) -> None:
+    def test_failed_readiness_check_takes_a_replica_out_of_service_without_a_restart(self) -> None:
         self.create("ready")
         self.incus("profile", "set", "ready", "oci.readiness=test ! -e /tmp/busy")
         name = self.rolled_out("ready")[0]["name"]
@@ -181,7 +183,7 @@ class Rollouts(WithApplications):
         self.c.inside(name, "rm /tmp/busy")
         self.assertEqual(([i["name"] for i in self.rolled_out("ready")], self.c.shown(name)["last_used_at"]), ([name], started))
 
-    def test_forced_deletion_of_a_project_ends_its_applications(self) -> None:
+    def test_forced_deletion_of_a_project_with_a_running_application_succeeds(self) -> None:
         self.incus("project", "create", "gone", "-c", "features.images=false")
         self.incus("profile", "device", "add", "default", "root", "disk", "pool=default", "path=/", "--project", "gone")
         self.incus("profile", "set", "default", "application.image=web", "application.replicas=3", "application.min_healthy=0", "--project", "gone")
@@ -191,9 +193,9 @@ class Rollouts(WithApplications):
 
 
 class Data(WithApplications):
-    """Which volume a new replica gets, and when none is started."""
+    """Tests which volume a new replica gets, and when muster must not start a replica."""
 
-    def test_successors_stay_on_the_volume_that_was_used_last(self) -> None:
+    def test_updated_replica_stays_on_the_member_whose_volume_was_used_last(self) -> None:
         self.database("recent", "n1", "n2", replicas=2)
         self.rolled_out("recent")
         self.incus("profile", "set", "recent", "application.replicas=1")
@@ -202,7 +204,7 @@ class Data(WithApplications):
             self.incus("profile", "set", "recent", f"environment.A={value}")
             self.assertEqual([i["location"] for i in self.rolled_out("recent")], [kept["location"]])
 
-    def test_copied_profile_and_detached_replica_get_no_second_writer(self) -> None:
+    def test_replica_is_not_started_while_another_profile_or_instance_uses_its_volume(self) -> None:
         self.database("single", "n2")
         replica, = self.rolled_out("single")
         self.incus("profile", "copy", "single", "staging")
@@ -216,7 +218,8 @@ class Data(WithApplications):
 
 
 class RemovedMember(WithApplications):
-    def test_data_awaits_promotion_and_lost_data_is_not_replaced_by_an_empty_volume(self) -> None:
+    def test_removal_of_a_member_does_not_restart_its_applications_on_empty_volumes(self) -> None:
+        """An application with a replicated volume waits for `muster replica promote`, and then has its data."""
         self.incus("config", "set", "cluster.offline_threshold=10")
         for name in ("kept", "lost"):
             self.database(name, "n3")
@@ -225,7 +228,7 @@ class RemovedMember(WithApplications):
         self.incus("storage", "volume", "create", "default", "lost", "--target", "n1")
         self.c.inside(replica["name"], "echo row >/data/row")
         wait_for(lambda: self.c[0].muster("replica", "sync", replica["name"]).returncode == 0, 60, 0.5)
-        end_of(self.c[2])
+        kill_server(self.c[2])
         wait_for(lambda: "OFFLINE" in self.incus("cluster", "list"), 90, 0.5)
         self.incus("cluster", "remove", "--force", "--yes", "n3")
         self.await_problem("lost", "was deleted or lost with its member")
@@ -241,7 +244,7 @@ class RemovedMember(WithApplications):
 
 
 class LostMember(WithApplications):
-    def test_failed_rollout_and_a_reboot_cost_no_working_replica(self) -> None:
+    def test_member_failure_during_a_failed_rollout_keeps_the_working_revision_at_full_size(self) -> None:
         self.incus("config", "set", "cluster.offline_threshold=10")
         self.create("web", replicas=3)
         self.incus("profile", "set", "web", "environment.DELAY=4")
@@ -249,7 +252,7 @@ class LostMember(WithApplications):
         good = self.status("web")["revision"]
         self.incus("profile", "set", "web", "environment.BROKEN=1")
         self.app("status", "web", "--wait", code=1)
-        end_of(self.c[2])
+        kill_server(self.c[2])
         wait_for(lambda: [(i["revision"], i["location"] != "n3") for i in self.serving("web")] == [(good, True)] * 3, 90, 0.5)
         self.c.restart(self.c[2])
         wait_for(lambda: len(self.serving("web")) >= 3 or self.fail(self.status("web")))
@@ -262,7 +265,7 @@ class LostMember(WithApplications):
         self.create("db", "data disk pool=default source=data path=/data", image="writer")
         replica, = self.rolled_out("db")
         self.incus("storage", "volume", "create", "default", "data", "--target", "n1")
-        end_of(self.c[1])
+        kill_server(self.c[1])
         wait_for(lambda: "It is not replaced" in self.c.warnings(), 60, 0.5)
         self.c.restart(self.c[1])
         self.assertEqual(wait_for(lambda: self.serving("db"), 60, 0.5), [replica])

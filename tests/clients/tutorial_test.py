@@ -7,7 +7,7 @@ import unittest
 from apart import Apart, ApartMember
 from incus_test import INCUS, Incus
 from loopback import BIN, ROOT, upload_image, wait_for
-from replicas_test import end_of
+from replicas_test import kill_server
 
 STEP = re.compile(r"\*\*(?P<server>n\d)\*\*|<!-- test: power (?P<power>on|off) (?P<powered>n\d) -->|<!-- not run: (?P<skipped>.*?) -->\n```sh\n.*?```"
                   r"|```sh\n(?P<script>.*?)```(?:\n\n```text\n(?P<output>.*?)```)?", re.S)
@@ -24,7 +24,7 @@ class InstalledServer(ApartMember):
 
 
 def pattern_of(expected: str) -> str:
-    """Numbers and the width of columns may differ, and a line with "..." stands for any lines."""
+    """Returns a regular expression for expected output. Numbers and column widths may differ, and a line "..." matches any lines."""
     def line_pattern(line: str) -> str:
         return r"\s*" + r"\s+".join(re.sub(r"\d+", r"\\d+", re.escape(word)) for word in line.split()) + r" *\n"
     return "".join(r"(?s:.*?)" if line == "..." else line_pattern(line) for line in expected.splitlines())
@@ -56,13 +56,13 @@ class Tutorial(unittest.TestCase):
 
     def switch(self, cluster: Apart, server: InstalledServer, power: str) -> None:
         if power == "off":
-            end_of(server)
+            kill_server(server)
         else:
             server.start().wait_ready()
             wait_for(lambda: cluster[0].unix().get(f"/1.0/cluster/members/{server.name}").metadata["status"] != "Offline", 60, 0.2)
 
     def run_step(self, server: InstalledServer, script: str, expected: str | None) -> str:
-        """Where the tutorial tells the reader to wait, commands that change nothing are repeated."""
+        """Runs one script of the tutorial and checks its output. Read-only commands are retried, because the tutorial tells the reader to wait."""
         def attempt() -> bool:
             self.done = subprocess.run([*server.prefix, "bash", "-c" if expected else "-ec", script.replace("/var/lib/muster", server.dir)], text=True,
                                        env={**self.env, "INCUS_DIR": server.dir}, stdin=subprocess.DEVNULL, capture_output=True, timeout=120)

@@ -1,4 +1,4 @@
-"""Which backup `muster vault restore` selects, its plan, and the settings of a vault. Needs root and restic."""
+"""Tests which backup `muster vault restore` selects, the restore plan, and the settings of a vault. Needs root and restic."""
 import glob
 import json
 import os
@@ -12,8 +12,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from loopback import wait_for
-from replicas_test import end_of
-from vaults import Vaulted
+from replicas_test import kill_server
+from vaults import VaultCluster
 
 MANUAL = ("--every", "never", "--check", "never")
 SHARED_PROJECT = ("-c", "features.images=false", "-c", "features.profiles=false")
@@ -28,12 +28,12 @@ def allocated(path: str) -> int:
     return int(subprocess.check_output(["du", "-sk", path]).split()[0]) << 10
 
 
-class OnVaultedCluster(unittest.TestCase):
+class OnVaultCluster(unittest.TestCase):
     members = 1
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.c = Vaulted(cls.members)
+        cls.c = VaultCluster(cls.members)
         cls.addClassCleanup(cls.c.__exit__, None)
         cls.incus = cls.c.incus
 
@@ -55,8 +55,8 @@ class OnVaultedCluster(unittest.TestCase):
         return path
 
 
-class Essentials(OnVaultedCluster):
-    def test_deleted_instance_gets_its_surviving_volume_and_never_a_namesake(self) -> None:
+class Essentials(OnVaultCluster):
+    def test_deleted_instance_is_restored_with_its_own_volume_and_not_an_unrelated_volume_of_that_name(self) -> None:
         c = self.c
         self.with_volume("db")
         c.put("db/v/state", "monday")
@@ -91,10 +91,10 @@ class Essentials(OnVaultedCluster):
         self.assertEqual(c.inside("holes2", "cd /v; [ disk -ef same ] && md5sum disk"), digest)
 
 
-class Restores(OnVaultedCluster):
+class Restores(OnVaultCluster):
     members = 3
 
-    def test_volume_is_restored_from_its_own_newest_backup(self) -> None:
+    def test_volumes_with_the_same_name_are_each_restored_from_their_own_newest_backup(self) -> None:
         c = self.c
         for member in ("n1", "n2"):
             self.incus("launch", "tiny", f"on-{member}", "--target", member, given="")
@@ -114,7 +114,7 @@ class Restores(OnVaultedCluster):
             self.incus("config", "device", "add", f"on-{member}", "v", "disk", "pool=default", "source=data", "path=/v")
             self.assertEqual(c.get(f"on-{member}/v/whose"), member)
 
-    def test_reused_name_is_refused_and_an_id_selects_the_backup(self) -> None:
+    def test_reused_instance_name_is_ambiguous_and_needs_a_backup_id_to_restore(self) -> None:
         c = self.c
         self.create("reused", "again")
         for text in ("first", "second"):
@@ -130,7 +130,7 @@ class Restores(OnVaultedCluster):
         self.assertEqual(re.findall(r"\b[0-9a-f]{8}\b", c.vault("list", "reused", "renamed")), [first])
         self.assertIn("no backup of default/renamed from", c.vault("restore", "reused", "renamed", "--at", "6h", fails=True))
 
-    def test_other_cluster_in_the_repository_is_restored_only_when_named(self) -> None:
+    def test_other_clusters_backups_are_restored_only_with_the_cluster_option(self) -> None:
         c = self.c
         self.incus("project", "create", "both", *SHARED_PROJECT)
         both = ("--project", "both")
@@ -138,7 +138,7 @@ class Restores(OnVaultedCluster):
         c.put("web/root/whose", "ours", *both)
         place = self.create("shared", *both)
         c.vault("run", "shared")
-        with Vaulted(1) as other:
+        with VaultCluster(1) as other:
             other.incus("project", "create", "both", *SHARED_PROJECT)
             for name in ("web", "payroll"):
                 other.incus("init", "tiny", name, *both, given="")
@@ -153,7 +153,8 @@ class Restores(OnVaultedCluster):
         self.assertIn("another cluster", c.vault("restore", "shared", "web", *both, "--cluster", uuid, "--as", "theirs"))
         self.assertEqual(c.get("theirs/root/whose", *both), "theirs")
 
-    def test_dry_run_changes_nothing_and_restore_goes_to_another_project_pool_and_network(self) -> None:
+    def test_dry_run_of_a_restore_to_another_project_prints_the_plan_and_changes_nothing(self) -> None:
+        """Then runs the restore, and checks that the instance uses the chosen project, pool and network."""
         c, networks = self.c, [f"v{side}{os.getpid()}" for side in "ab"]
         for target in [*(["--target", m.name] for m in c.members), []]:
             self.incus("storage", "create", "other", "dir", *target)
@@ -179,7 +180,7 @@ class Restores(OnVaultedCluster):
         self.incus("start", "moved", "--project", "test")
         self.assertEqual(c.get("moved/v/state", "--project", "test"), "saved")
 
-    def test_restore_that_does_not_fit_is_refused_before_it_writes(self) -> None:
+    def test_restore_into_a_pool_without_enough_space_is_refused_before_writing(self) -> None:
         c, disk = self.c, self.tmpfs("tight", "24M")
         for target in (["--target", "n1", f"source={disk}"], ["--target", "n2"], ["--target", "n3"], []):
             self.incus("storage", "create", "tight", "dir", *target)
@@ -190,7 +191,7 @@ class Restores(OnVaultedCluster):
         self.assertIn("Not enough space on n1", c.vault("restore", "roomy", "large", "--as", "nofit", "--pool", "tight", fails=True))
         self.assertLess(allocated(disk), 1 << 20)
 
-    def test_failed_project_restore_stays_outstanding_across_a_run(self) -> None:
+    def test_failed_project_restore_can_be_finished_after_later_backup_runs(self) -> None:
         c, shop = self.c, ("--project", "shop")
         self.incus("project", "create", "shop", *SHARED_PROJECT)
 
@@ -212,7 +213,7 @@ class Restores(OnVaultedCluster):
         c.vault("restore", "steps", *shop)
         self.assertEqual((c.names(*shop), c.shown("steps")["restores"]), (["db", "web"], []))
 
-    def test_project_restore_brings_back_a_volume_that_was_attached_at_the_last_run(self) -> None:
+    def test_project_restore_recreates_a_volume_that_was_deleted_after_the_last_backup(self) -> None:
         c = self.c
         self.with_volume("stays", "--target", "n1")
         c.put("stays/v/state", "saved")
@@ -225,7 +226,7 @@ class Restores(OnVaultedCluster):
         self.incus("storage", "volume", "attach", "default", "stays-v", "stays", "v", "/v")
         self.assertEqual(c.get("stays/v/state"), "saved")
 
-    def test_restored_replica_does_not_launch_its_deleted_application(self) -> None:
+    def test_restored_replica_of_a_deleted_application_stays_stopped(self) -> None:
         c = self.c
         self.incus("profile", "create", "app")
         self.incus("profile", "set", "app", "application.image=tiny", "application.replicas=1")
@@ -239,7 +240,7 @@ class Restores(OnVaultedCluster):
         self.assertEqual(self.incus("profile", "get", "app", "application.replicas"), "0\n")
         self.assertEqual(self.incus.rows("list", "look", "-c", "s"), [["STOPPED"]])
 
-    def test_copy_gets_the_saved_volume_although_its_profile_has_changed(self) -> None:
+    def test_copy_from_a_backup_gets_the_backed_up_volume_despite_later_profile_changes(self) -> None:
         c = self.c
         for name in ("then", "now", "added"):
             self.incus("storage", "volume", "create", "default", name, "--target", "n1")
@@ -256,7 +257,7 @@ class Restores(OnVaultedCluster):
         self.assertEqual(c.inside("user2", "cat /v/state; grep -c ' /w ' /proc/mounts; true"), "saved0\n")
         self.assertIn("is not a valid time", c.vault("restore", "changed", "user", "--as", "user3", "--at", "2026-02-30", fails=True))
 
-    def test_replaced_replica_does_not_get_the_volume_of_its_successor(self) -> None:
+    def test_replaced_application_replica_is_not_restored_onto_the_volume_of_its_successor(self) -> None:
         c = self.c
         self.incus("storage", "volume", "create", "default", "rows", "--target", "n2")
         self.incus("profile", "create", "base")
@@ -272,7 +273,7 @@ class Restores(OnVaultedCluster):
         self.assertIn("application base has replaced it", c.vault("restore", "replaced", "--project", "default"))
         self.assertNotIn(old, c.names())
 
-    def test_copy_in_another_project_is_not_taken_for_a_deleted_volume(self) -> None:
+    def test_copy_of_a_volume_in_another_project_does_not_prevent_restoring_the_original(self) -> None:
         c, live = self.c, ("--project", "live")
         self.incus("project", "create", "live", *SHARED_PROJECT)
         self.incus("storage", "volume", "create", "default", "d", "--target", "n1", *live)
@@ -283,7 +284,7 @@ class Restores(OnVaultedCluster):
         c.vault("restore", "staged", *live)
         self.assertEqual((c.volumes("default", *live), c.volumes("default", "--project", "staging")), (["d"], ["d"]))
 
-    def test_path_keeps_acls_links_and_private_parents_and_reports_its_losses(self) -> None:
+    def test_path_restore_keeps_acls_links_and_permissions_and_reports_what_it_skipped(self) -> None:
         c = self.c
         self.incus("launch", "tiny", "meta", "--target", "n2", given="")
         c.inside("meta", "mkdir -pm 700 /root/p; cd /root/p; mkdir d; cd d; echo x >secret; echo y >tool; ln tool hard; ln -s tool link; "
@@ -314,8 +315,9 @@ class Restores(OnVaultedCluster):
             self.assertEqual(in_container(describe), before)
 
 
-class Settings(OnVaultedCluster):
-    def test_create_says_whether_it_opened_or_created_and_asks_about_the_own_disk_at_a_terminal(self) -> None:
+class Settings(OnVaultCluster):
+    def test_create_command_reports_whether_the_repository_is_new_or_existing(self) -> None:
+        """Also checks that, in a terminal, the command asks before it creates a repository on the server's own disk."""
         c, share = self.c, self.tmpfs("share", "32M")
         key = os.path.join(c.folder, "mine.key")
         with open(key, "w") as f:
@@ -335,7 +337,7 @@ class Settings(OnVaultedCluster):
         self.assertRegex(c.vault(*words), "Created a new repository.*\nWarning: .* own disk")
         c.vault("delete", "nas")
 
-    def test_scoped_vault_holds_the_records_only_when_asked(self) -> None:
+    def test_scoped_vault_backs_up_the_cluster_database_only_with_records_true(self) -> None:
         c = self.c
         self.incus("project", "create", "shop", *SHARED_PROJECT)
         self.incus("init", "tiny", "web", "--project", "shop", given="")
@@ -348,7 +350,7 @@ class Settings(OnVaultedCluster):
         c.vault("set", "scoped", "records=")
         self.assertEqual(c.shown("scoped")["config"]["records"], "false")
 
-    def test_utf16_key_counts_in_full_and_a_binary_key_is_refused(self) -> None:
+    def test_utf16_key_file_is_read_completely_and_a_binary_key_file_is_refused(self) -> None:
         c, place = self.c, os.path.join(self.c.folder, "windows")
         for name, content in (("windows", "correct horse\r\n".encode("utf-16")), ("short", "c".encode("utf-16")), ("binary", b"k\0rest")):
             with open(c.key_file(name), "wb") as f:
@@ -359,7 +361,7 @@ class Settings(OnVaultedCluster):
         self.assertIn("is binary", c.vault("create", "binary", "--to", place + "2", "--key-file", c.key_file("binary"), fails=True))
         self.assertEqual(c[0].unix().ask("PATCH", "/1.0/vaults/windows", {"secrets": {"key": "k\0rest"}}).status, 400)
 
-    def test_rotated_key_replaces_the_old_one(self) -> None:
+    def test_rotated_key_opens_the_repository_and_the_old_key_does_not(self) -> None:
         c = self.c
         self.incus("init", "tiny", "turn", given="")
         self.create("rotated", "turn")
@@ -372,7 +374,7 @@ class Settings(OnVaultedCluster):
         self.assertIn("default/turn", c.restic("rotated", "snapshots"))
         c.vault("check", "rotated")
 
-    def test_excluded_paths_are_left_out_of_root_and_volumes(self) -> None:
+    def test_excluded_paths_are_omitted_from_backups_of_root_disks_and_volumes(self) -> None:
         c = self.c
         self.with_volume("lean")
         c.inside("lean", "mkdir -p /root/a/cache /v/cache; touch /root/a/cache/x /root/a/kept /v/cache/x /v/kept")
@@ -397,7 +399,7 @@ class Settings(OnVaultedCluster):
         self.assertIn("the backups of old/deleted expire", c.vault("run", "expiring"))
         self.assertEqual([len(c.backups("expiring", f"old/{name}")) for name in ("deleted", "deselected")], [0, 1])
 
-    def test_vault_with_a_time_of_day_waits_for_it(self) -> None:
+    def test_vault_scheduled_for_a_time_of_day_backs_up_at_that_time(self) -> None:
         c = self.c
         self.incus("init", "tiny", "night", given="")
         due = (int(time.time()) + 20) // 60 * 60 + 60
@@ -407,8 +409,8 @@ class Settings(OnVaultedCluster):
 
 
 class Interruptions(unittest.TestCase):
-    def test_limited_run_on_another_member_shows_progress_and_can_be_cancelled(self) -> None:
-        with Vaulted() as c, ThreadPoolExecutor() as beside:
+    def test_bandwidth_limited_backup_on_another_member_shows_progress_and_can_be_cancelled(self) -> None:
+        with VaultCluster() as c, ThreadPoolExecutor() as beside:
             leader = c.leader()
             c.incus("launch", "tiny", "slow", "--target", next(m.name for m in c.members if m is not leader), given="")
             c.inside("slow", "head -c 8000000 /dev/urandom >/root/noise")
@@ -428,8 +430,8 @@ class Interruptions(unittest.TestCase):
             c.vault("set", "nas", "bandwidth=")
             c.vault("run", "nas")
 
-    def test_killed_restore_leaves_all_or_nothing_and_a_repeat_finishes_it(self) -> None:
-        with Vaulted(1) as c:
+    def test_restore_interrupted_by_a_crash_leaves_no_partial_instance_and_can_be_repeated(self) -> None:
+        with VaultCluster(1) as c:
             files = c.fill("db", "n1")
             c.create("nas", "db")
             c.vault("run", "nas")
@@ -447,13 +449,13 @@ class Interruptions(unittest.TestCase):
                     c.vault("restore", "nas", "db")
                     self.assertEqual((c.files("db"), c.volumes(), c.shown("nas")["restores"]), (files, ["db-data"], []))
 
-    def test_instance_of_an_offline_member_is_restored_after_its_removal_and_a_run(self) -> None:
-        with Vaulted() as c:
+    def test_instance_of_an_offline_member_is_restored_only_after_the_member_is_removed(self) -> None:
+        with VaultCluster() as c:
             files = c.fill("db", "n3")
             c.incus("init", "tiny", "web", "--target", "n1", given="")
             c.create("nas")
             c.vault("run", "nas")
-            end_of(c[2])
+            kill_server(c[2])
             wait_for(lambda: "OFFLINE" in c.incus("cluster", "list"), 90, 0.5)
             for what in (["db"], ["--project", "default"]):
                 self.assertIn("incus cluster remove --force n3", c.vault("restore", "nas", *what, "--target", "n1", fails=True))
@@ -462,8 +464,8 @@ class Interruptions(unittest.TestCase):
             c.vault("restore", "nas", "--project", "default")
             self.assertEqual(c.files("db"), files)
 
-    def test_recovery_leaves_surviving_files_alone_and_adds_only_what_is_lost(self) -> None:
-        with Vaulted(1) as c:
+    def test_disaster_recovery_keeps_surviving_files_and_restores_only_lost_files(self) -> None:
+        with VaultCluster(1) as c:
             os.mkdir(f"{c.folder}/disk")
             c.incus("storage", "create", "data", "dir", f"source={c.folder}/disk")
             layouts = {"both": ("data", "data"), "root": ("data", "default"), "volume": ("default", "data")}
@@ -489,8 +491,8 @@ class Interruptions(unittest.TestCase):
             self.assertEqual({name: c.inside(name, "cat /root/state /v/state").split() for name in layouts},
                              {"both": ["tuesday", "tuesday"], "root": ["tuesday", "monday"], "volume": ["monday", "tuesday"]})
 
-    def test_recovered_application_runs_once_on_its_own_data(self) -> None:
-        with Vaulted() as c:
+    def test_disaster_recovery_starts_one_application_replica_with_its_original_data(self) -> None:
+        with VaultCluster() as c:
             c.incus("storage", "volume", "create", "default", "rows", "--target", "n3")
             c.incus("profile", "create", "db")
             c.incus("profile", "device", "add", "db", "v", "disk", "pool=default", "source=rows", "path=/v")
@@ -501,12 +503,12 @@ class Interruptions(unittest.TestCase):
             place = c.create("nas")
             c.vault("run", "nas")
             c.lose()
-            c.bring_back("nas", place)
+            c.restore_cluster("nas", place)
             self.assertEqual(wait_for(lambda: c.names("status=running"), 60, 0.2), [replica])
             self.assertEqual((c.names(), c.get(f"{replica}/v/state")), ([replica], "saved"))
 
-    def test_replacement_servers_inherit_their_keys_unless_overridden(self) -> None:
-        with Vaulted() as c:
+    def test_replacement_servers_inherit_pool_and_network_settings_unless_overridden(self) -> None:
+        with VaultCluster() as c:
             disks = [f"{c.folder}/disk{n}" for n in range(5)]
             for disk in disks:
                 os.mkdir(disk)

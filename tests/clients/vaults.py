@@ -1,4 +1,4 @@
-"""A cluster with a vault, and helpers for tests and trials. Needs root and restic."""
+"""Provides a cluster with helpers for tests of vaults (backup repositories). Needs root and restic."""
 import contextlib
 import json
 import os
@@ -18,9 +18,9 @@ if [ -f "$f" ] && [ ! -L "$f" ]; then stat -c '%n %a %u %g %h %Y' "$f"; md5sum <
 
 
 @contextlib.contextmanager
-def sftp_server(folder: str) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """Runs an sshd on loopback. Yields the location of a vault there, and the options that let members in."""
-    port, ssh = free_port(), os.path.join(folder, "ssh")
+def sftp_server(directory: str) -> Iterator[tuple[str, tuple[str, ...]]]:
+    """Runs an sshd on loopback. Yields the SFTP location for a vault, and the `muster vault` options for the SSH login."""
+    port, ssh = free_port(), os.path.join(directory, "ssh")
     os.makedirs("/run/sshd", exist_ok=True)
     os.mkdir(ssh)
     for key in ("host", "client"):
@@ -37,7 +37,7 @@ def sftp_server(folder: str) -> Iterator[tuple[str, tuple[str, ...]]]:
             server.kill()
 
 
-class Vaulted(Cluster):
+class VaultCluster(Cluster):
     def __init__(self, count: int = 3, env: dict[str, str] | None = None) -> None:
         super().__init__(count, env)
         self.wait_voters(count if count > 2 else 1)
@@ -88,7 +88,7 @@ class Vaulted(Cluster):
         return self.inside(name, FILES, *project)
 
     def put(self, path: str, text: str, *more: str) -> None:
-        """Writes INSTANCE/PATH."""
+        """Writes `text` to a file in an instance. `path` has the form INSTANCE/PATH."""
         self.incus("file", "push", "-", path, "--mode", "0644", *more, given=text)
 
     def get(self, path: str, *more: str) -> str:
@@ -116,7 +116,7 @@ class Vaulted(Cluster):
         self.members = [Member(self.folder, m.name + "-new").start().wait_ready() for m in self.members]
         self.incus = Incus(self.folder, self[0].dir)
 
-    def bring_back(self, name: str, to: str) -> str:
+    def restore_cluster(self, name: str, to: str) -> str:
         """Restores the whole cluster from the vault with one command per server, and returns the output."""
         said = self.vault("restore", name, "--everything", "--to", to, "--key-file", self.key_file(name), "--name", "n1")
         commands = [line.split()[2:] for line in said.splitlines() if line.startswith("  muster vault restore")]

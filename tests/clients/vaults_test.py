@@ -1,4 +1,4 @@
-"""`muster vault`, with restic, real containers, and an sshd on loopback."""
+"""Tests `muster vault` with restic, real containers, and an sshd on loopback."""
 import glob
 import json
 import os
@@ -10,8 +10,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from loopback import ROOT, wait_for
-from replicas_test import end_of
-from vaults import Vaulted, sftp_server
+from replicas_test import kill_server
+from vaults import VaultCluster, sftp_server
 
 
 def restics_of(place: str) -> list[int]:
@@ -28,7 +28,7 @@ def restics_of(place: str) -> list[int]:
 class Vaults(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.c = Vaulted(env={"MUSTER_TEST_VAULT_SILENCE_S": "20"})
+        cls.c = VaultCluster(env={"MUSTER_TEST_VAULT_SILENCE_S": "20"})
         cls.addClassCleanup(cls.c.__exit__, None)
         cls.incus = cls.c.incus
 
@@ -83,7 +83,7 @@ class Vaults(unittest.TestCase):
         subprocess.run(["mount", "--bind", "-o", "ro", place, place], check=True)
         c.vault("restore", "shut", "locked", "--as", "read-only")
         subprocess.run(["umount", place], check=True)
-        alone = ["restic", "--no-cache", "-r", place, "-p", c.key_file("shut"), "key", "passwd"]  # takes an exclusive lock and waits for input
+        alone = ["restic", "--no-cache", "-r", place, "-p", c.key_file("shut"), "key", "passwd"]  # this command takes an exclusive lock and waits for input
         with subprocess.Popen(alone, stdin=subprocess.PIPE) as lost:
             try:
                 wait_for(lambda: any(len(name) == 64 for name in os.listdir(f"{place}/locks")), 60)
@@ -94,7 +94,7 @@ class Vaults(unittest.TestCase):
                 lost.wait()
         self.assertEqual((c.files("read-only"), c.files("despite")), (files, files))
 
-    def test_target_failure_raises_a_warning_and_keeps_earlier_backups(self) -> None:
+    def test_target_failure_during_a_backup_raises_a_warning_and_keeps_earlier_backups(self) -> None:
         c, disk = self.c, os.path.join(self.c.folder, "disk")
         os.mkdir(disk)
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=24M", "nas", disk], check=True)
@@ -148,7 +148,7 @@ class Vaults(unittest.TestCase):
         self.assertEqual([b["id"] == first[0]["id"] for b in c.backups("small", "default/kept")], [False])
         self.assertNotIn("Backup to a vault", c.warnings())
 
-    def test_scheduled_backup_and_check_run_and_damage_is_detected(self) -> None:
+    def test_scheduled_backup_is_verified_and_later_repository_damage_is_detected(self) -> None:
         c = self.c
         c.fill("daily", "n2")
         place = self.create("auto", "--every", "1d", "daily")
@@ -180,11 +180,11 @@ class Vaults(unittest.TestCase):
 
 
 class Sftp(unittest.TestCase):
-    """Several members save at once. restic 0.14 retries for about a minute if the lock of another member vanishes
-    before it is read, so this cluster keeps the default timeout."""
+    """Uses the default timeout, because several members back up at once, and restic 0.14 retries for about a minute if another member's
+    lock disappears before restic reads it."""
 
     def test_project_is_restored_from_an_sftp_repository(self) -> None:
-        c = self.enterContext(Vaulted())
+        c = self.enterContext(VaultCluster())
         place, login = self.enterContext(sftp_server(c.folder))
         shop = ("--project", "shop")
         c.incus("project", "create", "shop", "-c", "features.images=false", "-c", "limits.instances=3")
@@ -206,8 +206,9 @@ class Sftp(unittest.TestCase):
 
 
 class Losses(unittest.TestCase):
-    def test_replica_member_backs_up_for_a_lost_owner_and_a_lost_cluster_is_restored(self) -> None:
-        with Vaulted() as c:
+    def test_whole_cluster_is_restored_including_a_backup_taken_from_a_replica(self) -> None:
+        """The member of c3 is down during the backup, so the member with its replica makes the backup."""
+        with VaultCluster() as c:
             for target in [*(["--target", m.name, "size=400MiB"] for m in c.members), []]:
                 c.incus("storage", "create", "fast", "btrfs", *target)
             files = {"c1": c.fill("c1", "n1"), "c2": c.fill("c2", "n2", "-c", "security.privileged=true"), "c3": c.fill("c3", "n3", "-s", "fast", pool="fast")}
@@ -216,7 +217,7 @@ class Losses(unittest.TestCase):
             c.incus("config", "set", "c3", "cluster.replicas=1")
             wait_for(lambda: any(r["age_ms"] is not None for r in c[0].unix().get("/1.0/cluster/overview").metadata["replicas"]), 60, 0.2)
             place = c.create("nas")
-            end_of(c[2])
+            kill_server(c[2])
             c.leader()
             self.assertRegex(c.vault("run", "nas"), "default/c3 is saved, by n[12]")
             self.assertIn("its replica has nothing new", c.vault("run", "nas", fails=True))
@@ -226,7 +227,7 @@ class Losses(unittest.TestCase):
             shutil.move(place, place + "-moved")
             self.assertIn("has no member", c.vault("restore", "nas", "--everything", "--to", place + "-moved", "--key-file", c.key_file("nas"), fails=True))
             began = time.time()
-            said = c.bring_back("nas", place + "-moved")
+            said = c.restore_cluster("nas", place + "-moved")
             self.assertIn("vault nas resumes its backups", said)
             self.assertEqual(c.incus.rows("list", "-c", "nsL"), [["c1", "RUNNING", "n1"], ["c2", "STOPPED", "n2"], ["c3", "RUNNING", "n3"]])
             self.assertEqual({name: c.files(name) for name in files}, files)

@@ -3,10 +3,11 @@
 muster_executable(muster-change-row SOURCES change_row.cpp LINKS muster_storage)
 
 # Further tests of features that the cluster tier already covers.
-set(extended acknowledged forwarding history identity addresses advisories advisories_images bounded certificate changes crash_alone crowd data_dir disks doors
-  effects evacuation_plans fencing footprint fresh front habits host_safety ids image_files images joins keep lan large link_names live_devices
-  memory_pools metacharacters mirrors nic_rules overlay_members owners pool_files power private promotion protection random_changes remake replay
-  replicas_of_folders rounds server_networks split_images spreads states stops syncs travel vanish web_images)
+set(extended acknowledged_changes forwarding history identity addresses advisories advisories_images bounded certificate changes restart_after_crash
+  crowd data_dir disks project_restrictions container_keys evacuation_plans fencing unset_keys fresh front everyday_features host_safety ids
+  image_files images joins keep overlay_network large_cluster link_names live_devices memory_pools metacharacters directory_syncs nic_rules
+  overlay_members data_safety pool_files power private promotion protection random_changes remake replay replicas_in_dir_pools btrfs_syncs
+  server_networks split_images spreads states stops syncs travel vanish web_images)
 
 # Slow tests of which the cluster tier runs these cases only.
 set(core_of_exec Exec.test_control_is_not_needed_and_the_order_is_free Exec.test_signals_go_to_the_command
@@ -24,8 +25,8 @@ set(core_of_volumes Volumes.test_copies_are_whole_wherever_they_go Volumes.test_
 # lxcfs 6 serves nothing unless it may read /proc/1/personality, which sandboxes forbid for their own init.
 set(launcher_of_lxcfs ${CMAKE_SOURCE_DIR}/tests/support/own-pid-namespace)
 
-set(serial crowd failover replicas replicas_of_folders snapshot)  # they measure time, or keep both cores busy
-set(busy data_dir healing joins large power quorum roles scriptlets security upgrade)
+set(serial crowd failover replicas replicas_in_dir_pools snapshot)  # they measure time, or keep both cores busy
+set(busy data_dir healing joins large_cluster power quorum roles scriptlets security upgrade)
 set(longest advisories healing images keep kept metacharacters promotion protection remake snapshot volumes)  # they begin first
 set(with_client certificate files members removal sql)
 

@@ -1,4 +1,4 @@
-"""A cluster of two architectures. n3 and n4 report the foreign one, because a preloaded library changes their uname."""
+"""Tests a cluster with two CPU architectures. A preloaded library makes uname report the foreign architecture on n3 and n4."""
 import hashlib
 import io
 import json
@@ -40,21 +40,21 @@ class MixedCluster(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = Cluster(0)
         cls.addClassCleanup(cls.cluster.__exit__, None)
-        folder = cls.cluster.folder
-        cls.web = WebServer(folder)
+        directory = cls.cluster.folder
+        cls.web = WebServer(directory)
         cls.addClassCleanup(cls.web.server.shutdown)
-        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", f"{folder}/uname.so"], input=UNAME % FOREIGN, text=True, check=True)
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", f"{directory}/uname.so"], input=UNAME % FOREIGN, text=True, check=True)
         native = {"SSL_CERT_FILE": cls.web.certificate}
-        cls.foreign = {**native, "LD_PRELOAD": f"{folder}/uname.so", "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        cls.foreign = {**native, "LD_PRELOAD": f"{directory}/uname.so", "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
         for name, cls.cluster.env in (("n1", native), ("n2", native), ("n3", cls.foreign), ("n4", cls.foreign)):
             cls.cluster.add(name)
         cls.cluster.wait_voters(3)
         cls.api = cls.cluster[0].unix(60)
-        subprocess.run([f"{ROOT}/tools/make-image", f"{folder}/tiny.tar.gz"], check=True)
-        put_image(cls.api, f"{folder}/tiny.tar.gz", "native")
-        os.mkdir(f"{folder}/tree")
-        subprocess.run(["tar", "-C", f"{folder}/tree", "-xf", f"{folder}/tiny.tar.gz"], check=True)
-        cls.web.files["/root.tar.xz"] = subprocess.run(["tar", "-C", f"{folder}/tree/rootfs", "-I", "xz -0", "-cf", "-", "."],
+        subprocess.run([f"{ROOT}/tools/make-image", f"{directory}/tiny.tar.gz"], check=True)
+        put_image(cls.api, f"{directory}/tiny.tar.gz", "native")
+        os.mkdir(f"{directory}/tree")
+        subprocess.run(["tar", "-C", f"{directory}/tree", "-xf", f"{directory}/tiny.tar.gz"], check=True)
+        cls.web.files["/root.tar.xz"] = subprocess.run(["tar", "-C", f"{directory}/tree/rootfs", "-I", "xz -0", "-cf", "-", "."],
                                                        check=True, capture_output=True).stdout
         cls.web.files["/streams/v1/index.json"] = json.dumps(
             {"index": {"images": {"datatype": "image-downloads", "path": "images.json", "products": ["tiny"]}}}).encode()
@@ -62,7 +62,7 @@ class MixedCluster(unittest.TestCase):
 
     @classmethod
     def publish(cls, serial):
-        """Publishes "both" for both architectures, and "only-ARCHITECTURE" for one."""
+        """Publishes an image per architecture, each with the shared alias "both" and its own alias "only-ARCHITECTURE"."""
         root, products, cls.newest = cls.web.files["/root.tar.xz"], {}, {}
         for architecture in (NATIVE, FOREIGN):
             packed = cls.web.files[f"/{architecture}.tar.xz"] = metadata(architecture, serial)
@@ -114,7 +114,7 @@ class MixedCluster(unittest.TestCase):
                               self.api.get(f"/1.0/cluster/members/{name}").metadata["architecture"],
                               self.api.get(f"/1.0/resources?target={name}").metadata["cpu"]["architecture"]], [expected] * 4)
 
-    def test_a_remote_alias_resolves_for_the_target_also_from_the_cache(self):
+    def test_a_remote_alias_resolves_to_the_architecture_of_the_target_member_even_when_cached(self):
         for number, (target, expected) in enumerate([("n2", NATIVE), ("n3", FOREIGN), ("n1", NATIVE), ("n4", FOREIGN)]):
             self.assertEqual(self.create(f"c{number}", target, self.remote("both")), (target, expected))
 
@@ -122,10 +122,10 @@ class MixedCluster(unittest.TestCase):
         self.assertEqual({self.create(f"c{number}", "", self.remote("both")) for number in range(4)},
                          {("n1", NATIVE), ("n2", NATIVE), ("n3", FOREIGN), ("n4", FOREIGN)})
 
-    def test_an_alias_of_one_architecture_goes_to_a_member_of_that_architecture(self):
+    def test_an_alias_with_one_architecture_is_placed_on_a_member_of_that_architecture(self):
         self.assertEqual(self.create("c1", "", self.remote(f"only-{FOREIGN}")), ("n3", FOREIGN))
 
-    def test_an_empty_instance_has_the_stated_architecture_or_that_of_its_member(self):
+    def test_an_empty_instance_gets_the_requested_architecture_or_else_its_members_architecture(self):
         self.assertEqual(self.create("c1", "n3", {"type": "none"}), ("n3", FOREIGN))
         self.assertEqual(self.create("c2", "", {"type": "none"}, architecture=FOREIGN), ("n4", FOREIGN))
 
@@ -133,12 +133,12 @@ class MixedCluster(unittest.TestCase):
         self.api.done("PATCH", "/1.0", {"config": {key: value}})
         self.addCleanup(self.api.done, "PATCH", "/1.0", {"config": {key: ""}})
 
-    def test_a_scriptlet_chooses_among_all_architectures_of_an_alias(self):
+    def test_a_scriptlet_can_place_an_instance_on_any_architecture_that_the_alias_offers(self):
         for number, (member, architecture) in enumerate((("n3", FOREIGN), ("n3", FOREIGN), ("n1", NATIVE), ("n1", NATIVE))):
             self.set_server_key("instances.placement.scriptlet", f'def instance_placement(request, candidate_members):\n  set_target("{member}")\n')
             self.assertEqual(self.create(f"c{number}", "", self.remote("both")), (member, architecture))
 
-    def test_the_default_architecture_yields_to_a_group_that_cannot_run_it(self):
+    def test_the_default_architecture_is_ignored_when_the_target_group_cannot_run_it(self):
         self.api.done("POST", "/1.0/cluster/groups", {"name": "emulated", "members": ["n3"]})
         self.addCleanup(self.api.done, "DELETE", "/1.0/cluster/groups/emulated")
         self.addCleanup(self.api.done, "PUT", "/1.0/cluster/groups/emulated", {"members": []})
@@ -146,13 +146,13 @@ class MixedCluster(unittest.TestCase):
         self.assertEqual(self.create("c1", "@emulated", self.remote("both")), ("n3", FOREIGN))
         self.assertEqual(self.create("c2", "", self.remote("both"))[1], NATIVE)
 
-    def test_an_empty_rebuild_keeps_a_32_bit_architecture(self):
+    def test_an_empty_rebuild_keeps_the_32_bit_architecture_of_the_instance(self):
         small = {"x86_64": "i686", "aarch64": "armv7l"}[NATIVE]
         self.create("c1", "n1", {"type": "none"}, architecture=small)
         self.api.done("POST", "/1.0/instances/c1/rebuild", {"source": {"type": "none"}})
         self.assertEqual(self.place("c1"), ("n1", small))
 
-    def test_an_update_keeps_the_architecture_of_each_cached_image(self):
+    def test_an_update_of_cached_images_keeps_the_architecture_of_each_image(self):
         self.create("c1", "n1", self.remote("both"))
         self.create("c2", "n3", self.remote("both"))
         old = self.newest
@@ -162,7 +162,7 @@ class MixedCluster(unittest.TestCase):
         cached = {one["architecture"]: one["fingerprint"] for one in self.api.get("/1.0/images?recursion=1").metadata if one["cached"]}
         self.assertEqual(cached, self.newest)
 
-    def test_a_target_of_another_architecture_is_refused_and_nothing_changes(self):
+    def test_a_target_member_of_another_architecture_is_refused_and_nothing_changes(self):
         local = {"type": "image", "alias": "native"}
         self.create("c1", "n1", local)
         self.create("c2", "n3", self.remote("both"))
@@ -188,7 +188,7 @@ class MixedCluster(unittest.TestCase):
         self.api.done("POST", "/1.0/instances", backup, headers={"Content-Type": "application/octet-stream", "X-Incus-name": "c2"})
         self.assertEqual(self.place("c2"), ("n4", FOREIGN))
 
-    def test_evacuation_moves_to_a_member_of_the_same_architecture(self):
+    def test_evacuation_moves_instances_to_a_member_of_the_same_architecture(self):
         self.create("c1", "n3", self.remote("both"))
         self.create("c2", "n4", self.remote("both"))
         self.api.done("POST", "/1.0/cluster/members/n4/state", {"action": "evacuate"})
@@ -234,7 +234,7 @@ class MixedCluster(unittest.TestCase):
         self.assertEqual(self.statuses(), {"c1": ("n3", "Stopped"), "c2": ("n3", "Stopped")})
 
     def test_an_application_runs_only_on_members_of_the_architecture_of_its_image(self):
-        self.create("c1", "n3", self.remote("both"))  # caches the image
+        self.create("c1", "n3", self.remote("both"))  # creating an instance caches the remote image
         self.api.done("POST", "/1.0/profiles", {"name": "shop", "config": {"application.image": self.newest[FOREIGN], "application.replicas": "2"}})
 
         def members_and_states():
@@ -266,7 +266,7 @@ class MixedCluster(unittest.TestCase):
         wait_for(lambda: any(one["on"] for one in self.replicas()), 40, 0.2)
         self.assertEqual({one["on"] for one in self.replicas() if one["on"]}, {"n4"})
 
-    def test_without_a_second_member_of_the_architecture_the_status_says_so(self):
+    def test_without_a_second_member_of_the_architecture_status_explains_the_missing_replica(self):
         with Cluster(1) as small:
             small.env = self.foreign
             small.add("n2")

@@ -1,4 +1,4 @@
-"""An evacuation checks its targets first, keeps the order of stops and starts, and reports what became of each instance."""
+"""Tests that an evacuation checks its targets first, stops and starts instances in order, and reports the result for each instance."""
 import contextlib
 import glob
 import http.client
@@ -34,7 +34,7 @@ class EvacuationPlans(ProtectedCluster):
         self.launch(name, target, {**QUICK, **(config or {})}, **more)
         self.addCleanup(self.remove, name)
 
-    def test_instances_go_only_where_they_can_start(self):
+    def test_instances_are_evacuated_only_to_members_where_they_can_start(self):
         for name in ("n2", "n3"):
             sh(*self.member(name).prefix, "ip", "link", "add", "dmz0", "type", "bridge")
         self.begin("own", "n3", devices=proxy("tcp:10.77.0.3:8080"))
@@ -56,8 +56,8 @@ class EvacuationPlans(ProtectedCluster):
         self.assertEqual(self.change_member("rack2", "restore"), "")
         self.assertEqual([self.where(name) for name in ("own", "port", "lan")], [("rack2", "Running")] * 3)
 
-    def test_a_failed_start_leads_to_another_member(self):
-        """The parent exists on n1, so the plan chooses n1, but there the parent is not an Ethernet interface."""
+    def test_a_failed_start_on_the_planned_target_is_retried_on_another_member(self):
+        """The plan chooses n1, where the NIC's parent interface exists. The start fails there because that parent is not an Ethernet interface."""
         sh("ip", "tuntap", "add", "odd0", "mode", "tun")
         for name in ("n2", "n3"):
             sh(*self.member(name).prefix, "ip", "link", "add", "odd0", "type", "bridge")
@@ -66,7 +66,7 @@ class EvacuationPlans(ProtectedCluster):
         self.assertEqual((self.change_member("n3", "evacuate"), self.where("odd")), ("", ("n2", "Running")))
         self.assertEqual((self.change_member("n3", "restore"), self.where("odd")), ("", ("n3", "Running")))
 
-    def test_stops_and_starts_follow_their_priorities(self):
+    def test_stops_and_starts_during_an_evacuation_follow_the_boot_priorities(self):
         for name, seconds, config in (("app", 3, {"boot.stop.priority": "10", "boot.autostart.priority": "1"}),
                                       ("db", 0, {"boot.stop.priority": "1", "boot.autostart.priority": "10", "boot.autostart.delay": "3"})):
             self.begin(name, "n2", {**config, "boot.host_shutdown_timeout": "30"}, start=False)
@@ -82,7 +82,7 @@ class EvacuationPlans(ProtectedCluster):
             self.assertGreaterEqual(when("db", "told"), when("app", "ended"), action)
             self.assertGreaterEqual(when("app", "started") - when("db", "ended"), 3, action)
 
-    def test_the_scriptlet_sees_earlier_decisions(self):
+    def test_the_scriptlet_sees_the_placements_made_earlier_in_the_same_evacuation(self):
         for name in ("s1", "s2"):
             self.begin(name, "n3", {"user.service": "s"})
         self.configure({"instances.placement.scriptlet": APART})
@@ -91,7 +91,7 @@ class EvacuationPlans(ProtectedCluster):
         self.assertEqual({self.where(name)[0] for name in ("s1", "s2")}, {"n1", "n2"})
         self.assertEqual(self.change_member("n3", "restore"), "")
 
-    def test_a_paused_instance_with_a_backup_moves_and_stays_paused(self):
+    def test_a_paused_instance_stays_paused_and_keeps_its_backup_when_it_is_moved(self):
         self.begin("paused", "n2")
         self.api.done("POST", "/1.0/instances/paused/backups", {"name": "b0"})
         backup = self.api.get("/1.0/instances/paused/backups/b0/export").body
@@ -107,7 +107,7 @@ class EvacuationPlans(ProtectedCluster):
         self.api.done("DELETE", "/1.0/instances/paused/backups/b0")
         wait_for(lambda: not glob.glob(files))
 
-    def test_the_backups_of_a_volume_follow_it(self):
+    def test_the_backups_of_a_volume_stay_available_after_evacuation_and_restore(self):
         volume = "/1.0/storage-pools/default/volumes/custom"
         self.api.done("POST", f"{volume}?target=n2", {"name": "data"})
         self.api.done("POST", f"{volume}/data/backups", {"name": "b0", "volume_only": True, "expires_at": "2100-01-01T00:00:00Z"})
@@ -119,7 +119,7 @@ class EvacuationPlans(ProtectedCluster):
             self.assertEqual([(b["volume_only"], b["expires_at"][:4]) for b in listed], [(True, "2100")])
             self.assertEqual(self.api.get(f"{volume}/data/backups/b0/export").body, backup)
 
-    def test_the_mode_of_an_evacuation_survives_a_crash(self):
+    def test_the_mode_of_an_evacuation_is_kept_when_it_resumes_after_a_daemon_crash(self):
         """If the evacuation's mode were lost, the instance would stop, because it has cluster.evacuate=stop."""
         self.begin("forced", "n2", {"cluster.evacuate": "stop"})
         member = self.member("n2")

@@ -1,4 +1,4 @@
-"""The guard stops instances only while failover is on, and a member that was cut off gets its address back from a copy."""
+"""Tests that the fencing guard stops instances only while failover is enabled, and that a disconnected member reclaims its address from a clone of itself."""
 import signal
 import struct
 import subprocess
@@ -10,7 +10,7 @@ from lives import running
 from loopback import wait_for
 from protected import PROTECTED, ProtectedCluster
 
-LEASE_END_OFFSET = 8  # in the file "guard": milliseconds of CLOCK_BOOTTIME, or 0 if the guard is disarmed
+LEASE_END_OFFSET = 8  # the file "guard" stores the lease end here, in milliseconds of CLOCK_BOOTTIME, or 0 if disarmed
 
 
 def lease_end_of(member):
@@ -27,7 +27,7 @@ def arm_guard(member, seconds):
 class Fencing(ProtectedCluster):
     threshold_s = 0
 
-    def test_a_restarted_daemon_disarms_the_guard_if_failover_is_off(self):
+    def test_a_restarted_daemon_disarms_the_fencing_guard_if_failover_is_disabled(self):
         member = self.member("n2")
         self.configure({"cluster.healing_threshold": "20"})
         self.launch("db", "n2", PROTECTED)
@@ -43,7 +43,8 @@ class Fencing(ProtectedCluster):
         wait_for(lambda: lease_end_of(member) == 0, 30)
         self.assertEqual(member.unix().get("/1.0/instances/db/state").metadata["pid"], pid)
 
-    def test_a_fence_while_the_daemon_was_dead_is_reported_and_leases_are_not(self):
+    def test_a_fencing_that_happened_while_musterd_was_down_is_reported_after_its_restart(self):
+        """Also checks that lease updates do not appear in `muster history`."""
         member = self.member("n2")
         self.launch("alone", "n2", PROTECTED)
         self.addCleanup(self.remove, "alone")
@@ -59,7 +60,7 @@ class Fencing(ProtectedCluster):
         wait_for(lambda: running([member]), 30)
         self.assertNotIn("Config updated; by muster", self.muster("history"))
 
-    def test_a_member_that_was_cut_off_gets_its_address_back_from_a_copy(self):
+    def test_a_member_reclaims_its_address_record_from_a_clone_after_a_partition(self):
         member, copy = self.member("n3"), self.cluster.member("n3-copy")
 
         def recorded_address():
@@ -67,10 +68,10 @@ class Fencing(ProtectedCluster):
         member.process.send_signal(signal.SIGSTOP)
         subprocess.run(["cp", "-a", member.dir, copy.dir], check=True)
         member.process.send_signal(signal.SIGCONT)
-        # No member can connect to the copy, so it announces its address and writes nothing else.
+        # No member can connect to the clone, so the clone announces its address and writes nothing else.
         sh("nft", f"add table ip t; add chain ip t c {{ type filter hook input priority 0; }}; add rule ip t c tcp dport {copy.port} reject")
         sh("ip", "link", "set", "v3", "down")
-        sh("ip", "route", "add", "unreachable", member.ip)  # the member's address is seen to be vacant
+        sh("ip", "route", "add", "unreachable", member.ip)  # makes the other members see that no server is at the old address
         sh(*self.member("n2").prefix, "ip", "route", "add", "unreachable", member.ip)
         self.cluster.members.append(copy.start())
         wait_for(lambda: recorded_address() == copy.address, 40, 0.2)

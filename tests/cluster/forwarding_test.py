@@ -1,4 +1,4 @@
-"""Requests that one member passes on to another. Needs root."""
+"""Tests requests that one member forwards to another member. Needs root."""
 import unittest
 
 from hosts import HostsTest
@@ -9,7 +9,7 @@ class Forwarding(HostsTest):
     host_count = 2
 
     def test_first_request_after_a_power_cut_does_not_use_a_dead_connection(self):
-        self.assertEqual(self.api.get("/1.0?target=n2").status, 200)  # n1 keeps the connection
+        self.assertEqual(self.api.get("/1.0?target=n2").status, 200)  # n1 keeps its connection to n2 open after this request
         self.cluster[1].power_cycle()
         wait_for(lambda: all(one["linked"] for one in self.cluster[1].status()["members"] if one["name"] == "n1"))
         wait_for(lambda: all(one["reachable"] for one in self.n1.status()["members"]))

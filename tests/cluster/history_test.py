@@ -1,4 +1,4 @@
-"""The daemon log and `muster history` say what happened, to which object, and who asked. Needs root."""
+"""Tests that the daemon log and `muster history` record what happened, to which object, and who requested it. Needs root."""
 import re
 import unittest
 
@@ -18,14 +18,14 @@ class History(WithImage):
         self.assertEqual(run.returncode, 0, run.stderr)
         return run.stdout
 
-    def test_1_joins_log_no_failures(self):
+    def test_1_successful_joins_write_no_failure_messages_to_the_log(self):
         logged(self.cluster[0], 'info: events: Cluster member "n3" added')
         for member in self.cluster.members:
             self.assertNotRegex(member.log_text(), "with 403|Connection to member|denied|offline|left alone")
         self.assertNotRegex(self.cluster[2].log_text(), "is now the leader.* via n3\n.*added")
         self.assertNotIn('"n2" added', self.cluster[2].log_text(), "a joiner logs only what happens after its join")
 
-    def test_2_every_member_logs_a_deletion_once_with_its_client(self):
+    def test_2_every_member_logs_a_deletion_once_and_names_the_requesting_client(self):
         first, _, third = self.cluster.members
         first.unix().done("POST", "/1.0/projects", {"name": "shop", "config": {"features.profiles": "false"}})
         pair = make_certificate(self.cluster.folder, "tenant")
@@ -45,7 +45,7 @@ class History(WithImage):
         self.assertEqual(tenant.get("/1.0/instances?project=default").status, 403)
         logged(first, 'Request "GET /1.0/instances\\?project=default" denied; by certificate')
 
-    def test_3_failover_and_fence_are_logged_as_automatic(self):
+    def test_3_failover_and_fencing_are_logged_as_automatic_actions(self):
         lost = self.cluster.leader()
         rest = [member for member in self.cluster.members if member is not lost]
         client = rest[0].unix(60)
@@ -61,7 +61,7 @@ class History(WithImage):
             line, = logged(member, "warning: events: " + failover.replace("(n\\d)", "n\\d"), 60)
             logged(member, f'warning: events: Cluster member "{lost.name}" is offline')
             logged(member, r"is now the leader .*elected in term \d+")
-        for line_of_history in ("is offline", failover):  # the two thresholds are equal, so either may come first
+        for line_of_history in ("is offline", failover):  # the offline and healing thresholds are equal, so either event may come first
             self.assertRegex(self.history(rest[0], "--warnings", lost.name), line_of_history)
 
         owner, other = sorted(rest, key=lambda member: member.name != re.search(failover, line)[1])

@@ -1,4 +1,4 @@
-"""On one server: no network of a tenant or an administrator takes or damages what belongs to the host or to others."""
+"""Tests on one server that a network of a tenant or an administrator cannot take over or damage resources of the host or of other projects."""
 import socket
 
 from hosts import LINK, OUTSIDE, HostsTest, in_parallel
@@ -26,7 +26,7 @@ class OneServer(HostsTest):
         addresses = set().union(*(namespace.addresses() for namespace in self.n1.namespaces()))
         self.assertEqual(addresses & {"fd42:7::1", "fd42:7:a0::1", "fd42:7:b0::1"}, {"fd42:7::1"})
 
-    def test_a_network_never_takes_the_route_of_the_servers_link(self):
+    def test_a_network_whose_subnet_overlaps_the_servers_own_link_is_refused(self):
         connect = self.cluster.tenant("routes", {"restricted.networks.uplinks": "any"})
         for name, subnet in (("plain", f"{LINK}.0/24"), ("padded", "10.78.06.0/24")):
             self.assertEqual(self.tenant_network(connect, "routes", name, {"ipv4.address": subnet}).status // 100, 4, subnet)
@@ -51,7 +51,7 @@ class OneServer(HostsTest):
         self.n1.run("nft", "flush", "ruleset")
         self.eventually(observe, expected)
 
-    def test_a_drop_rule_of_the_operator_stays_in_force(self):
+    def test_a_drop_rule_in_the_host_firewall_also_applies_to_tenant_traffic(self):
         self.serve(self.outside, 7000, 7001)
         self.n1.run("nft", OPERATOR_FIREWALL)
         self.addCleanup(self.n1.run, "nft", "delete", "table", "inet", "filter")
@@ -61,7 +61,7 @@ class OneServer(HostsTest):
         self.eventually(lambda: a.reaches(OUTSIDE, 7001), "outside")
         self.assertIsNone(a.reaches(OUTSIDE, 7000))
 
-    def test_a_wildcard_in_the_operators_firewall_names_a_bridge(self):
+    def test_a_wildcard_rule_for_a_bridge_in_the_host_firewall_clears_the_firewall_warning(self):
         self.n1.run("nft", OPERATOR_FIREWALL)
         self.addCleanup(self.n1.run, "nft", "delete", "table", "inet", "filter")
         self.bridge()
@@ -70,14 +70,14 @@ class OneServer(HostsTest):
         self.n1.run("nft", 'add rule inet filter forward iifname "br*" accept')
         self.eventually(is_warned, False)
 
-    def test_default_egress_allow_does_not_open_neighbours_on_a_bridge(self):
+    def test_default_egress_allow_does_not_bypass_ingress_rules_of_containers_on_the_same_bridge(self):
         self.acl("web", ingress=[80])
         self.bridge({"security.acls": "web", "security.acls.default.egress.action": "allow"})
         a, b = self.launch("a", self.n1, "br0"), self.launch("b", self.n1, "br0", ports=[22, 80])
         self.eventually(lambda: a.reaches(b.address, 80), "b")
         self.assertIsNone(a.reaches(b.address, 22))
 
-    def test_a_shared_address_does_not_expose_the_servers_services(self):
+    def test_a_shared_forward_address_does_not_expose_the_servers_own_ports(self):
         self.overlay()
         web = self.launch("web", self.n1, "lan", ports=[80])
         self.serve(self.n1, 22)
@@ -86,7 +86,7 @@ class OneServer(HostsTest):
         self.assertIsNone(self.outside.reaches(f"{LINK}.100", 22))
         self.assertEqual(self.outside.reaches(self.n1.host_address, 22), "n1")
 
-    def test_a_udp_flow_follows_its_load_balancer(self):
+    def test_a_udp_flow_switches_backend_when_its_load_balancer_changes(self):
         self.overlay()
         backends = [self.launch(name, self.n1, "lan") for name in "ab"]
         for backend in backends:
@@ -107,14 +107,14 @@ class OneServer(HostsTest):
         a.set_devices(eth0=None)
         self.assertEqual(self.launch("b", self.n1, "lan", {"ipv4.address": "10.7.0.50"}).address, "10.7.0.50")
 
-    def test_a_subnet_that_would_strand_a_fixed_address_is_refused(self):
+    def test_a_subnet_change_that_excludes_the_static_address_of_a_nic_is_refused(self):
         url = self.overlay()
         self.launch("a", self.n1, "lan", {"ipv4.address": "10.7.0.60"})
         changed = self.api.ask("PATCH", url, {"config": {"ipv4.address": "10.9.0.1/24"}})
         self.assertEqual(changed.status // 100, 4, changed)
         self.assertEqual(self.api.get(url).metadata["config"]["ipv4.address"], "10.7.0.1/24")
 
-    def test_a_wide_port_range_is_forwarded_or_refused_at_once(self):
+    def test_a_wide_port_range_in_a_forward_is_either_applied_or_refused_immediately(self):
         self.overlay()
         url = f"/1.0/networks/lan/forwards/{self.n1.host_address}"
         self.delete_later(url)
@@ -128,7 +128,7 @@ class OneServer(HostsTest):
 
 
 class LargeAcl(HostsTest):
-    def test_a_rule_with_many_address_sets_stays_small_and_blocks_nobody(self):
+    def test_acl_rule_with_many_address_sets_uses_little_memory_and_does_not_block_other_tenants(self):
         a, b = self.cluster.tenant("a"), self.cluster.tenant("b")
         sets = [{"name": f"s{i}", "addresses": [f"2001:db8::{i}"]} for i in range(300)]
         answers = in_parallel(lambda body: a().ask("POST", "/1.0/network-address-sets?project=a", body), sets)
@@ -147,7 +147,7 @@ class LargeAcl(HostsTest):
 
 
 class AgedCluster(HostsTest):
-    def test_networks_4096_records_apart_do_not_share_an_uplink(self):
+    def test_networks_whose_record_ids_differ_by_4096_do_not_share_an_uplink(self):
         connect = self.cluster.tenant("web")
         self.serve(self.outside, 7000)
         self.overlay()

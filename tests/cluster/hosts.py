@@ -1,4 +1,4 @@
-"""Test servers that are as separate as real ones: each has its own network, mount and PID namespace and its own /sys.
+"""Provides test servers that are isolated like real servers: each has its own network, mount and PID namespace and its own /sys.
 
 The test process moves into a private network namespace too, where it plays the servers' router and the outside world.
 So no packet leaves the machine, and tests can run side by side. Needs root."""
@@ -21,10 +21,10 @@ from clients import make_certificate, trust
 from loopback import Client, Member, tls_context, upload_image, wait_for
 
 CLONE_NEWNET = 0x40000000
-LINK = "10.78.6"  # server N has LINK.N
+LINK = "10.78.6"  # server number N has the IPv4 address LINK.N
 OUTSIDE = f"{LINK}.254"
 LIBC = ctypes.CDLL(None, use_errno=True)
-# The first process of a server. It reaps orphans, and ends when the test process closes its input.
+# This script is PID 1 of a test server. It reaps orphans, and exits when the test process closes its standard input.
 BOOT = """set -e
 mount -t sysfs sysfs "$1"
 mount --rbind /sys/fs/cgroup "$1/fs/cgroup"
@@ -65,7 +65,7 @@ def in_parallel(function, items):
 
 
 class Service:
-    """Answers each TCP connection or UDP packet with its name and the client's address."""
+    """A test service that answers each TCP connection or UDP packet with the service's name and the client's address."""
 
     def __init__(self, listener, name):
         self.listener, self.name = listener, name
@@ -87,11 +87,11 @@ class Service:
                 connection, client = self.listener.accept()
             except OSError:
                 return
-            with connection, contextlib.suppress(OSError):  # the client may have given up
+            with connection, contextlib.suppress(OSError):  # the client may have closed the connection
                 connection.sendall(self.reply(client))
 
     def close(self):
-        with contextlib.suppress(OSError):  # UDP reports that it is not connected, and wakes the thread all the same
+        with contextlib.suppress(OSError):  # on a UDP socket, shutdown() fails with ENOTCONN but still wakes the thread
             self.listener.shutdown(socket.SHUT_RDWR)
         self.thread.join(5)
         self.listener.close()
@@ -129,7 +129,7 @@ class Namespace:
             self.services.pop().close()
 
     def ask(self, address, port, kind=socket.SOCK_STREAM, source=None, timeout_s=1.0):
-        """Returns the answer of a Service as [its name, the client's address], or [] if none comes."""
+        """Connects to a Service and returns [service name, client address], or [] if no answer arrives."""
         with self.open_socket(socket.AF_INET6 if ":" in address else socket.AF_INET, kind) as client:
             client.settimeout(timeout_s)
             if source:
@@ -150,7 +150,7 @@ class Namespace:
         return self.run("dig", "+short", "+time=1", "+tries=1", f"@{server}", name, *options, check=False).strip()
 
     def ip(self, *arguments):
-        """Returns what `ip` shows, as JSON."""
+        """Runs `ip -j` in the namespace and returns the parsed output."""
         return json.loads(self.run("ip", "-j", *arguments) or "[]")
 
     def addresses(self, *selection):
@@ -158,13 +158,13 @@ class Namespace:
 
 
 class Host(Namespace, Member):
-    """A server and its musterd."""
+    """A test server with its own namespaces, and the musterd that runs on the server."""
 
-    def __init__(self, folder, number):
-        Member.__init__(self, folder, f"n{number}")
+    def __init__(self, directory, number):
+        Member.__init__(self, directory, f"n{number}")
         Namespace.__init__(self, self.name)
         self.number, self.port, self.host_address = number, 8443, f"{LINK}.{number}"
-        self.advertised = self.host_address  # what other members dial
+        self.advertised = self.host_address  # the address that other members connect to
         self.power = self.init = None
 
     @property
@@ -194,13 +194,13 @@ class Host(Namespace, Member):
         return self
 
     def connect(self, bridge, interface, address):
-        """Adds an interface whose other end is a port of a bridge of the test."""
+        """Adds a veth interface to the server, and attaches its peer to a bridge in the test's namespace."""
         run("ip", "link", "add", f"{bridge}.{self.number}", "master", bridge, "up", "type", "veth", "peer", "name", interface,
             "address", f"02:78:06:00:0{interface[-1]}:{self.number:02x}", "netns", str(self.init))
         self.run("ip", "-batch", "-", text=f"addr add {address} dev {interface}\nlink set {interface} up\n")
 
     def power_off(self):
-        """Ends all processes at once. Only the data directory stays."""
+        """Simulates a power cut: kills all processes of the server at once and keeps only its data directory."""
         if self.power is None:
             return
         self.stop_services()
@@ -215,7 +215,7 @@ class Host(Namespace, Member):
         groups = "muster/" + self.dir.replace("/", "-")
         for tree in glob.glob(f"/sys/fs/cgroup/{groups}") + glob.glob(f"/sys/fs/cgroup/*/{groups}"):
             for group, _, _ in os.walk(tree, topdown=False):
-                with contextlib.suppress(OSError):  # the kernel may still be releasing it; muster reuses such a group
+                with contextlib.suppress(OSError):  # the kernel may still be releasing the cgroup, and muster can reuse a leftover cgroup
                     os.rmdir(group)
 
     def power_on(self):
@@ -227,16 +227,16 @@ class Host(Namespace, Member):
 
     @property
     def pid(self):
-        """The process id of musterd, as the test sees it."""
+        """Returns the PID of musterd in the test's PID namespace."""
         return child_of(self.process.pid)
 
     def kill(self, sig=signal.SIGKILL):
-        """Ends musterd only."""
+        """Sends a signal to musterd and waits for its exit. The server's other processes keep running."""
         os.kill(self.pid, sig)
         return self.process.wait(60)
 
     def processes(self, program):
-        """Returns the ids, as the test sees them, of this server's running processes of a program."""
+        """Returns the PIDs, in the test's PID namespace, of the processes of `program` on this server."""
         own, found = os.readlink(f"/proc/{self.init}/ns/pid"), []
         for pid in filter(str.isdigit, os.listdir("/proc")):
             with contextlib.suppress(OSError), open(f"/proc/{pid}/comm", encoding="utf-8") as name:
@@ -263,7 +263,7 @@ class Host(Namespace, Member):
         return sorted(lines)
 
     def replace_file(self, path, text):
-        """Gives this server its own version of a file of the machine, until it is powered off."""
+        """Bind-mounts a file with `text` over `path`, on this server only and until the server is powered off."""
         own = f"{self.dir}.{os.path.basename(path)}"
         with open(own, "w", encoding="utf-8") as file:
             file.write(text)
@@ -290,7 +290,7 @@ class Container(Namespace):
         self.cluster.api.done("PUT", self.url("/state"), {"action": action, "force": True})
 
     def find(self):
-        """Waits until the container runs, and finds its namespace."""
+        """Waits until the container runs, and records its PID, its server and its network namespace."""
         self.pid = wait_for(lambda: max((self.cluster.api.get(self.url("/state")).metadata or {}).get("pid", 0), 0), 60, 0.1)
         location = self.cluster.api.get(self.url()).metadata["location"]
         self.host = next((host for host in self.cluster.hosts if host.name == location), self.cluster[0])
@@ -304,7 +304,7 @@ class Container(Namespace):
         return self.address
 
     def set_devices(self, **devices):
-        """Adds or replaces devices; None removes one."""
+        """Adds or replaces devices of the container. A value of None removes the device."""
         stored = self.cluster.api.get(self.url()).metadata
         stored["devices"] = {name: device for name, device in {**stored["devices"], **devices}.items() if device}
         self.cluster.api.done("PUT", self.url(), stored)
@@ -320,12 +320,12 @@ class Container(Namespace):
 
 
 class Hosts:
-    """A cluster of such servers, with the image "tiny". `outside` is the test's own namespace."""
+    """A cluster of isolated test servers (see Host) with the image "tiny". `outside` is the test's own network namespace."""
 
     def __init__(self, count):
         assert os.geteuid() == 0, "namespaces are made by root only"
         self.folder = tempfile.mkdtemp(prefix="muster.")
-        os.chmod(self.folder, 0o711)  # containers' users pass through it
+        os.chmod(self.folder, 0o711)  # the containers' unprivileged users must be able to traverse this directory
         self.hosts, self.containers = [], []
         self.before = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
         call_libc("unshare", CLONE_NEWNET)
@@ -349,7 +349,7 @@ class Hosts:
 
     @property
     def api(self):
-        """A new connection of the administrator to n1."""
+        """Returns a new API client for n1 with administrator rights."""
         return self[0].unix(90)
 
     def add_link(self, name, address):
@@ -372,7 +372,7 @@ class Hosts:
         return [one for one in self.api.get("/1.0/warnings?recursion=1").metadata if one["status"] != "resolved"]
 
     def tenant(self, name, config=None):
-        """Creates a restricted project with networks of its own. Returns a function that connects a client bound to it."""
+        """Creates a restricted project with its own networks. Returns a function that opens a client restricted to that project."""
         self.api.done("POST", "/1.0/projects", {"name": name, "config": {
             "restricted": "true", "features.networks": "true", "features.images": "false", **(config or {})}})
         self.api.done("PATCH", f"/1.0/profiles/default?project={name}", {"devices": {"root": {"type": "disk", "path": "/", "pool": "default"}}})
@@ -406,7 +406,7 @@ class Hosts:
 
 
 class HostsTest(unittest.TestCase):
-    """The tests of a class share a cluster. What a test creates through these methods is deleted after it."""
+    """Base class for tests that share one cluster. Objects created through its methods are deleted after each test."""
     host_count = 1
 
     @classmethod
@@ -420,7 +420,7 @@ class HostsTest(unittest.TestCase):
         return self.cluster.api
 
     def delete_later(self, url):
-        """The test may also delete the object itself, or fail to create it."""
+        """Deletes the object at `url` after the test, if the object exists then."""
         def delete():
             if self.api.get(url).status != 404:
                 self.api.done("DELETE", url)
@@ -440,12 +440,12 @@ class HostsTest(unittest.TestCase):
         return self.create("/1.0/networks", {"name": "br0", "config": {"ipv4.address": "10.20.0.1/24", "ipv4.nat": "true", **(config or {})}})
 
     def acl(self, name, ingress=(), egress=()):
-        """Creates an ACL that allows these TCP ports."""
+        """Creates an ACL that allows the TCP ports listed in `ingress` and `egress`."""
         rules = lambda ports: [{"action": "allow", "state": "enabled", "protocol": "tcp", "destination_port": str(port)} for port in ports]
         return self.create("/1.0/network-acls", {"name": name, "ingress": rules(ingress), "egress": rules(egress)})
 
     def forward(self, network, address, ports=(), target=None):
-        """Forwards these TCP ports to the target, or all ports if none is named."""
+        """Creates a network forward from `address` to `target` for the given TCP ports, or for all ports if `ports` is empty."""
         return self.create(f"/1.0/networks/{network}/forwards", {
             "listen_address": address, "config": {"target_address": target} if target and not ports else {},
             "ports": [{"protocol": "tcp", "listen_port": str(port), "target_address": target} for port in ports]})

@@ -1,4 +1,4 @@
-"""A copy of a member's disk cannot act as that member, and a voter is healthy only while it accepts entries."""
+"""Tests that a copy of a member's disk cannot act as that member, and that a voter counts as healthy only while it accepts log entries."""
 import contextlib
 import glob
 import json
@@ -26,7 +26,7 @@ def status_of(member):
 
 @contextlib.contextmanager
 def hanging_disk(member):
-    """Stops the thread that writes the member's log."""
+    """Simulates a hung disk by stopping the thread that writes the member's Raft log."""
     def name_of(task):
         with contextlib.suppress(OSError), open(task + "/comm", encoding="utf-8") as name:
             return name.read().strip()
@@ -52,7 +52,7 @@ class Identity(unittest.TestCase):
         wait_for(lambda: (through or self.member).unix().ask("POST", "/1.0/profiles", {"name": name}).status in (201, 409))
 
     def reason(self, text, asked=None):
-        """Waits until `muster status` gives a reason with this text."""
+        """Waits until `muster status` lists a reason that contains `text`, and returns that reason."""
         return wait_for(lambda: [one for one in status_of(asked or self.other)["reasons"] if text in one], 30, 0.2)[0]
 
     def assert_excluded(self, server, why):
@@ -65,8 +65,8 @@ class Identity(unittest.TestCase):
         os.rename(copy, self.member.dir)
         self.member.start().wait_ready()
 
-    def test_copy_at_another_address_is_refused_while_the_member_runs(self):
-        for self.member in (self.cluster[0], self.cluster[2]):  # the first dials the others, the last is dialled
+    def test_clone_of_a_running_member_at_another_address_is_refused(self):
+        for self.member in (self.cluster[0], self.cluster[2]):  # the first member opens its links to the others, and the last member accepts them
             self.other = self.cluster[1]
             clone = Member(self.cluster.folder, self.member.name + "-clone")
             self.member.process.send_signal(signal.SIGSTOP)
@@ -85,7 +85,7 @@ class Identity(unittest.TestCase):
         self.cluster.restart(clone)
         self.assert_excluded(clone, "same identity")
 
-    def test_disk_from_an_earlier_run_does_not_vote_but_can_recover_the_cluster(self):
+    def test_member_started_from_an_outdated_disk_cannot_vote_but_can_run_muster_recover(self):
         self.member.kill()
         copy = copy_disk(self.member, self.member.dir + ".copy")
         self.cluster.restart(self.member)
@@ -106,7 +106,7 @@ class Identity(unittest.TestCase):
         self.cluster.restart(self.member)
         self.write("recovered")
 
-    def test_log_that_went_back_within_one_run_excludes_the_member(self):
+    def test_member_whose_raft_log_lost_acknowledged_entries_is_excluded(self):
         self.write("early")
         self.member.process.send_signal(signal.SIGSTOP)
         copy = copy_disk(self.member, self.member.dir + ".copy")
@@ -118,7 +118,7 @@ class Identity(unittest.TestCase):
         self.assert_excluded(self.member, "its log has gone backwards")
         self.reason(f"{self.member.name}: {OUTDATED}")
 
-    def test_voter_that_accepts_no_entries_is_not_counted(self):
+    def test_voter_that_accepts_no_log_entries_is_not_counted_as_reachable(self):
         with hanging_disk(self.member):
             self.write("unseen", self.leader)
             self.reason(f"{self.member.name}: Cluster member does not accept log entries")

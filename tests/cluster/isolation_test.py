@@ -1,4 +1,4 @@
-"""Tenants are kept away from the members and from other projects, and ACLs hold for single NICs on a bridge."""
+"""Tests that tenant networks are isolated from the members and from other projects, and that ACLs apply to single NICs on a bridge."""
 import contextlib
 import select
 import socket
@@ -27,7 +27,7 @@ class Isolation(HostsTest):
         return [container.reaches(*target) for target in (
             (f"{LINK}.1", 53), (f"{LINK}.1", 22), (f"{LINK}.2", 22), (private.address, 80), (OUTSIDE, 7000), (f"{LINK}.1", 8080))]
 
-    def test_a_tenant_reaches_only_what_is_public_until_the_operator_opens_its_network(self):
+    def test_a_tenant_reaches_no_member_or_private_network_until_isolation_is_disabled(self):
         private_bridge = {"name": "private", "config": {"ipv4.address": "10.30.0.1/24", "ipv4.nat": "true", "dns.mode": "none"}}
         self.create("/1.0/networks", private_bridge)
         private = self.launch("private", self.n1, "private", ports=[8080, 80])
@@ -46,7 +46,7 @@ class Isolation(HostsTest):
         operators = self.launch("operators", self.n1, "private")
         self.assertEqual(operators.reaches(f"{LINK}.2", 22), "n2")
 
-    def test_a_tenant_publishes_a_service_within_its_subnets(self):
+    def test_a_tenant_publishes_a_forward_only_within_its_allowed_subnets(self):
         self.overlay()
         own = self.create("/1.0/networks", {"name": "own", "config": OWN}, "shop")
         web = self.launch("web", self.n2, "own", ports=[80], project="shop")
@@ -57,12 +57,12 @@ class Isolation(HostsTest):
         self.delete_later(url)
         self.assertEqual([publish("own", 100), publish("lan", 66), publish("own", 65)], [403, 404, 201])
         self.eventually(lambda: self.outside.reaches(f"{LINK}.65", 80), "web")
-        holders = lambda: [host.name for host in self.cluster.hosts if f"{LINK}.65" in host.addresses()]
-        self.eventually(lambda: len(holders()) == 1 and tenant.get(url).metadata["held_by"] == holders(), True)
-        self.assertEqual([tenant.get("/1.0/networks/own/state?project=shop").metadata["ovn"]["chassis"]], holders())
+        address_owners = lambda: [host.name for host in self.cluster.hosts if f"{LINK}.65" in host.addresses()]
+        self.eventually(lambda: len(address_owners()) == 1 and tenant.get(url).metadata["held_by"] == address_owners(), True)
+        self.assertEqual([tenant.get("/1.0/networks/own/state?project=shop").metadata["ovn"]["chassis"]], address_owners())
         self.assertEqual(tenant.ask("PATCH", own, {"config": {"security.isolation": "false"}}).status, 403)
 
-    def test_a_nic_stays_isolated_while_it_is_removed(self):
+    def test_a_nic_of_a_tenant_cannot_reach_members_while_the_nic_is_being_removed(self):
         self.overlay()
         self.bridge({"dns.mode": "none"})
         for name in ("lan", "br0"):
@@ -73,13 +73,13 @@ class Isolation(HostsTest):
                 with container.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as sender, ThreadPoolExecutor(1) as pool:
                     removal = pool.submit(self.api.done, "PUT", url, {**self.api.get(url).metadata, "devices": {}})
                     while not removal.done():
-                        with contextlib.suppress(OSError):  # rejected, or the NIC is gone
+                        with contextlib.suppress(OSError):  # the packet is rejected, or the NIC has been removed
                             sender.sendto(b"x", (f"{LINK}.2", 5000))
                         time.sleep(0.001)
                     removal.result()
                 self.assertEqual(select.select([service], [], [], 0)[0], [])
 
-    def test_a_forward_on_a_bridge_is_created_on_its_target(self):
+    def test_a_forward_on_a_bridge_is_created_on_the_target_member(self):
         self.bridge()
         url = f"/1.0/networks/br0/forwards/{LINK}.2"
         self.delete_later(url)
@@ -97,7 +97,7 @@ class Rules(HostsTest):
                          ["a", None, None, None])
         self.assertEqual(self.n1.reaches(b.address, 22), "b")
 
-    def test_an_ingress_rule_overrides_only_an_unset_egress_default(self):
+    def test_an_ingress_rule_admits_a_neighbour_only_while_the_default_egress_action_is_unset(self):
         self.acl("web", ingress=[80], egress=[22])
         for name, url in (("br0", self.bridge({"security.acls": "web"})), ("lan", self.overlay({"security.acls": "web"}))):
             with self.subTest(network=name):
@@ -106,7 +106,7 @@ class Rules(HostsTest):
                 self.api.done("PATCH", url, {"config": {"security.acls.default.egress.action": "reject"}})
                 self.assertIsNone(a.reaches(b.address, 80))
 
-    def test_a_tagged_frame_does_not_bypass_the_acls_of_a_bridge(self):
+    def test_a_tagged_vlan_frame_does_not_bypass_the_acls_of_a_bridge(self):
         self.acl("shut")
         url = self.bridge()
         a, b = self.launch("a", self.n1, "br0"), self.launch("b", self.n1, "br0")
@@ -125,7 +125,7 @@ class Rules(HostsTest):
         self.api.done("PATCH", url, {"config": {"security.acls": "shut"}})
         self.assertFalse(arrives())
 
-    def test_a_router_gets_its_routes_and_rules_back(self):
+    def test_a_router_of_an_overlay_gets_its_routes_and_rules_back_after_a_flush(self):
         self.acl("web", ingress=[80])
         self.overlay({"security.acls": "web"})
         a, b = self.launch("a", self.n1, "lan"), self.launch("b", self.n1, "lan", ports=[22, 80])
@@ -134,7 +134,7 @@ class Rules(HostsTest):
         router.run("nft", "flush", "ruleset")
         self.eventually(lambda: [a.reaches(b.address, 80), a.reaches(b.address, 22)], ["b", None])
 
-    def test_overlay_names_are_not_resolved_without_dns(self):
+    def test_overlay_instance_names_do_not_resolve_with_dns_mode_none(self):
         url = self.overlay()
         a = self.launch("a", self.n1, "lan")
         wait_for(lambda: a.address in a.resolve("10.7.0.1", "a.incus"))
@@ -147,7 +147,7 @@ class Rules(HostsTest):
         self.api.done("PATCH", url, {"config": {"bridge.mtu": "9000"}})
         self.assertEqual(self.n1.ip("link", "show", "dev", "br0")[0]["mtu"], 9000)
 
-    def test_a_list_that_does_not_fit_into_a_dhcp_option_is_refused(self):
+    def test_a_list_of_search_domains_too_long_for_a_dhcp_option_is_refused(self):
         domains = ",".join(f"{'x' * 50}{n}.test" for n in range(5))
         refused = self.api.ask("PATCH", self.overlay(), {"config": {"dns.search": domains}})
         self.assertEqual((refused.status, "255 bytes" in refused.json["error"]), (400, True))

@@ -1,4 +1,4 @@
-"""Host interface names: a container changes only its own interfaces, even if another interface has taken one of their names."""
+"""Tests that a container changes only its own host interfaces, even if an unrelated interface has taken one of their names."""
 import json
 import secrets
 import subprocess
@@ -31,7 +31,7 @@ class LinkNames(Holding):
         nic = {"type": "nic", "nictype": "p2p", "name": "eth0", **more}
         return self.client().ask("PATCH", f"/1.0/instances/{instance}", {"devices": {"a": nic}})
 
-    def test_foreign_interface_with_a_former_host_name_is_left_alone(self) -> None:
+    def test_unrelated_interface_that_takes_the_former_host_name_of_a_nic_is_left_alone(self) -> None:
         first, second = self.name(), self.name()
         nic = {"type": "nic", "nictype": "p2p", "name": "eth0", "host_name": first, "limits.ingress": "10Mbit"}
         before = self.launch("a1", devices={"a": nic})
@@ -50,7 +50,7 @@ class LinkNames(Holding):
         self.assertEqual(kind_of(first), "bridge")
         wait_for(lambda: kind_of(second) == "none")
 
-    def test_host_name_of_an_existing_interface_is_refused(self) -> None:
+    def test_start_fails_if_the_host_name_of_a_nic_is_taken_by_an_existing_interface(self) -> None:
         taken = self.name()
         self.make_link(taken)
         self.launch("a1")
@@ -75,45 +75,45 @@ class LinkNames(Holding):
         wait_for(lambda: ports() == before)
 
     def test_physical_nic_renamed_in_the_container_returns_to_the_host(self) -> None:
-        card, other = self.name(), self.name()
-        subprocess.run(["ip", "link", "add", card, "type", "veth", "peer", "name", other], check=True)
-        look = lambda: {key: value for key, value in json.loads(output("ip", "-j", "link", "show", "dev", card))[0].items()
-                        if key in ("address", "link", "ifindex", "mtu")}
-        before = look()
-        nic = {"type": "nic", "nictype": "physical", "parent": card, "name": "eth0"}
+        parent, other = self.name(), self.name()
+        subprocess.run(["ip", "link", "add", parent, "type", "veth", "peer", "name", other], check=True)
+        link_details = lambda: {key: value for key, value in json.loads(output("ip", "-j", "link", "show", "dev", parent))[0].items()
+                                if key in ("address", "link", "ifindex", "mtu")}
+        before = link_details()
+        nic = {"type": "nic", "nictype": "physical", "parent": parent, "name": "eth0"}
         self.launch("a1", devices={"a": nic})
         self.run_in("a1", "sh", "-c", "ip link set eth0 down; ip link set eth0 name kept; ip link set kept up; ip link add eth0 type veth")
         self.client().done("PUT", "/1.0/instances/a1", {"devices": {}, "profiles": ["default"]})
-        self.assertEqual(look(), before)
+        self.assertEqual(link_details(), before)
         self.assertNotIn("kept", self.run_in("a1", "ls", "/sys/class/net"))
 
     def test_physical_nic_returns_to_the_host_despite_an_ifindex_conflict(self) -> None:
-        card, other = self.name(), self.name()
-        subprocess.run(["ip", "link", "add", card, "type", "veth", "peer", "name", other], check=True)
-        number = json.loads(output("ip", "-j", "link", "show", "dev", card))[0]["ifindex"]
+        parent, other = self.name(), self.name()
+        subprocess.run(["ip", "link", "add", parent, "type", "veth", "peer", "name", other], check=True)
+        number = json.loads(output("ip", "-j", "link", "show", "dev", parent))[0]["ifindex"]
         pid = self.launch("a1")
         subprocess.run(["nsenter", "-t", str(pid), "-n", "ip", "link", "add", "own0", "index", str(number), "type", "veth", "peer", "name", "own1"], check=True)
-        nic = {"type": "nic", "nictype": "physical", "parent": card, "name": "lan"}
+        nic = {"type": "nic", "nictype": "physical", "parent": parent, "name": "lan"}
         self.client().done("PATCH", "/1.0/instances/a1", {"devices": {"a": nic}})
         self.client().done("PUT", "/1.0/instances/a1", {"devices": {}, "profiles": ["default"]})
-        self.assertEqual(json.loads(output("ip", "-j", "link", "show", "dev", card))[0]["link"], other)
+        self.assertEqual(json.loads(output("ip", "-j", "link", "show", "dev", parent))[0]["link"], other)
         self.assertIn("own0", self.run_in("a1", "ls", "/sys/class/net").split())
 
     def test_hot_plugged_physical_nic_returns_to_the_host_on_stop(self) -> None:
-        card, other = self.name(), self.name()
-        subprocess.run(["ip", "link", "add", card, "type", "veth", "peer", "name", other], check=True)
-        nic = {"type": "nic", "nictype": "physical", "parent": card, "name": "lan"}
+        parent, other = self.name(), self.name()
+        subprocess.run(["ip", "link", "add", parent, "type", "veth", "peer", "name", other], check=True)
+        nic = {"type": "nic", "nictype": "physical", "parent": parent, "name": "lan"}
         first = self.launch("a1")
         self.client().done("PATCH", "/1.0/instances/a1", {"devices": {"a": nic}})
-        self.assertEqual(kind_of(card), "none")
+        self.assertEqual(kind_of(parent), "none")
         self.run_in("a1", "reboot", "-f")
         wait_for(lambda: self.wait_running("a1") != first)
         wait_for(lambda: "lan" in self.run_in("a1", "ls", "/sys/class/net").split())
         self.stop("a1")
-        self.assertEqual(kind_of(card), "veth")
+        self.assertEqual(kind_of(parent), "veth")
         self.assertIsNone(self.change("a1", "start"))
         self.stop("a1")
-        self.assertEqual(kind_of(card), "veth")
+        self.assertEqual(kind_of(parent), "veth")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""tmpfs pools: a host reboot empties them, and only their files are lost."""
+"""Tests tmpfs pools. A host reboot empties such a pool, but muster keeps the records of its instances and volumes."""
 import os
 import subprocess
 import unittest

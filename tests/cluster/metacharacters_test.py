@@ -1,4 +1,4 @@
-"""Every text that the API takes is refused, or is kept as text and has no effect on a shell or a helper program."""
+"""Tests that every string the API accepts is stored as plain text and has no effect on a shell or a helper program."""
 import contextlib
 import copy
 import os
@@ -6,14 +6,14 @@ import os
 from clients import encoded
 from hosts import LINK, OUTSIDE, HostsTest
 
-# On the test's server, `tac` only leaves a trace that it was run. "zq" marks text that must not reach a program.
-ONE_LINE = ["$(tac)", "`tac`", ";tac;", "';tac;'", '";tac;"', "|tac&", " --zq=1",  # shell and options
-            ";add table ip zq;", '";add table ip zq;#', "}zq{", " accept #zq",  # nftables
-            ",option:zq", "/zq/#",  # dnsmasq
-            '" include: "zq', "(zq\\"]  # nsd
+# On the test server, `tac` is replaced by a script that records its execution. "zq" marks text that must not reach a program.
+ONE_LINE = ["$(tac)", "`tac`", ";tac;", "';tac;'", '";tac;"', "|tac&", " --zq=1",  # injections into a shell or a command line
+            ";add table ip zq;", '";add table ip zq;#', "}zq{", " accept #zq",  # injections into nftables rules
+            ",option:zq", "/zq/#",  # injections into the dnsmasq configuration
+            '" include: "zq', "(zq\\"]  # injections into the nsd configuration
 SEVERAL_LINES = ["\ntac\n", "\n}\ntable ip zq {\n", "\nconf-file=zq\n", '"\nzone:\nname: "zq', "\n$INCLUDE zq\n", "\n}\nnotify_master zq\n"]
 PAYLOADS = ONE_LINE + SEVERAL_LINES
-# A validator may look at only a part of a value, so payloads are put into values that are valid.
+# A validator may check only part of a value, so the payloads are inserted into these valid sample values.
 SAMPLES = {
     "ipv4.address": "10.7.0.1/24", "ipv6.address": "fd42:7:a::1/64", "ipv4.dhcp.gateway": "10.7.0.1", "ipv4.dhcp.expiry": "10h",
     "ipv4.dhcp.ranges": "10.7.0.2-10.7.0.99", "ipv4.dhcp.routes": "192.0.2.0/24,10.7.0.9", "ipv4.nat.address": f"{LINK}.1",
@@ -80,7 +80,7 @@ class Metacharacters(HostsTest):
         texts = [namespace.run("nft", "list", "ruleset", check=False) for namespace in self.n1.namespaces()]
         texts += [line for program in ("dnsmasq", "keepalived", "nsd") for line in self.n1.command_lines(program)]
         for directory, _, names in os.walk(f"{self.n1.dir}/networks"):
-            # The .next file holds a raw.dnsmasq that dnsmasq has rejected.
+            # dnsmasq.raw.next holds a value of raw.dnsmasq that dnsmasq has rejected, so that file is skipped.
             for path in filter(os.path.isfile, (os.path.join(directory, name) for name in names if name != "dnsmasq.raw.next")):
                 with contextlib.suppress(OSError), open(path, errors="replace", encoding="utf-8") as file:  # the file may be replaced meanwhile
                     texts += [line for line in file if " IN TXT " not in line and " IN CAA " not in line]  # TXT and CAA records hold quoted text
@@ -92,7 +92,7 @@ class Metacharacters(HostsTest):
             self.assertEqual([text[-300:] for text in self.generated_texts() if "zq" in text or "tac)" in text or ";tac" in text], [], what)
 
     def send_payloads(self, sample, attempt):
-        """Calls `attempt` with values until it has seen every payload. Free text takes them all at once."""
+        """Calls `attempt` with all payloads joined to `sample`. If that value is refused, tries each payload separately."""
         for group in (ONE_LINE, SEVERAL_LINES):
             if not attempt(sample + "".join(group)):
                 for value in (value for payload in group for value in variants(sample, payload)):
@@ -101,7 +101,7 @@ class Metacharacters(HostsTest):
     def check_field(self, url, document, path, exercise=None, method="PUT"):
         def attempt(value):
             is_accepted = self.request(method, url, with_value(document, path, value))
-            # The server keeps its own volatile keys, and an error of dnsmasq does not undo a change.
+            # The server ignores client values for volatile keys, and stores raw.dnsmasq even if dnsmasq rejects the value.
             is_stored_if_accepted = not str(path[-1]).startswith("volatile.") and path[-1] not in PASSED_THROUGH
             if is_stored_if_accepted and (is_accepted or value.endswith((ONE_LINE[0], ONE_LINE[-1], SEVERAL_LINES[-1]))):
                 stored = value_at(self.client.get(url).metadata, path)
@@ -138,7 +138,7 @@ class Metacharacters(HostsTest):
         self.assert_no_effect(url)
 
     def start_and_stop(self, name):
-        """A value may keep the instance from starting, such as the path of a disk that does not exist."""
+        """Starts and stops the instance. The start may fail, for example because a payload has made a disk path invalid."""
         url = f"/1.0/instances/{encoded(name)}/state"
         if self.request("PUT", url, {"action": "start"}):
             self.assert_no_effect(f"the start of {name}")
@@ -153,7 +153,7 @@ class Metacharacters(HostsTest):
         url = self.create("/1.0/networks", {"name": "net0", "type": kind, "config": config})
         return url, {"config": self.client.get(url).metadata["config"]}
 
-    def test_every_key_table_has_a_test(self):
+    def test_every_table_of_configuration_keys_is_covered_by_an_injection_test(self):
         known = {"server", "instance", "project", "cluster", "cluster-group", "devices"}
         self.assertEqual([entity for entity in self.tables if entity not in known and not entity.startswith(("network-", "storage-"))], [])
 
@@ -168,7 +168,7 @@ class Metacharacters(HostsTest):
         for entity in (name for name in self.tables if name.startswith("network-")):
             keys, kind = self.tables[entity]["common"], entity.removeprefix("network-")
             url, document = self.network(kind, {key: SAMPLES[key] for key in ("ipv4.address", "ipv6.address", "parent") if key in keys})
-            if "parent" in keys:  # each member has its own parent
+            if "parent" in keys:  # the parent interface is a member-specific key
                 url += "&target=n1"
                 document = {"config": self.client.get(url).metadata["config"]}
             self.check_keys(url, document, keys)
@@ -183,7 +183,7 @@ class Metacharacters(HostsTest):
                         self.assertEqual(self.client.get("/1.0/storage-pools/p?target=n1").metadata["config"][key], value)
                     self.request("DELETE", "/1.0/storage-pools/p")
                     return is_accepted
-                # Whatever the payload is, a source stays a path below the test's directory.
+                # The prefix keeps a pool's source below the test's directory, whatever the payload is.
                 is_path = key == "source"
                 self.send_payloads("" if is_path else "1GiB", lambda value: attempt(f"{self.cluster.folder}/pool{value}" if is_path else value))
         url = self.create("/1.0/storage-pools/default/volumes/custom", {"name": "data"})

@@ -1,7 +1,7 @@
-"""Random changes to networks, ACLs and forwards, mixed with faults, and a model of the outcome.
+"""Applies random changes and faults to networks, ACLs and forwards, and compares the outcome with a model.
 
-After the changes, who can reach whom must equal the model's prediction, and the kernel state of each member must equal
-what the same member builds from nothing after a power cycle."""
+After the changes, reachability must match the model's prediction, and the kernel state of each member must equal
+the state that the same member builds from scratch after a power cycle."""
 import ipaddress
 import json
 import random
@@ -10,7 +10,7 @@ from hosts import LINK, OUTSIDE, HostsTest, in_parallel
 
 PORTS = (80, 81)
 SUBNETS = {"lan": "10.7.0", "br0": "10.20.0"}
-# Name: network, index of the server, address. A bridge connects only the containers of one server.
+# Maps each container to its network, server index and address. A bridge connects only the containers of one server.
 CONTAINERS = {"a": ("lan", 0, "10.7.0.10"), "b": ("lan", 1, "10.7.0.11"), "c": ("lan", 1, "10.7.0.12"),
               "d": ("br0", 0, "10.20.0.10"), "e": ("br0", 0, "10.20.0.11")}
 ADDRESSES = {"outside": OUTSIDE, **{name: address for name, (_, _, address) in CONTAINERS.items()}}
@@ -21,15 +21,15 @@ DEFAULT_KEYS = {direction: f"security.acls.default.{direction}.action" for direc
 
 
 class Model:
-    """The configuration, in the API's own form, and what follows from it."""
+    """Holds the network configuration in the API's format, and predicts which connections are allowed."""
 
     def __init__(self):
-        # The model requires both ends to allow a connection, which holds only while this key is set: see docs/how-to/networks.md.
+        # The model assumes that both ends must allow a connection. That holds only with an explicit default egress action; see docs/how-to/networks.md.
         self.networks = {name: {DEFAULT_KEYS["egress"]: "reject"} for name in SUBNETS}
         self.nics = {name: {} for name in CONTAINERS}
         self.acls = {name: {"ingress": [], "egress": []} for name in ACLS}
         self.address_set = [OUTSIDE]
-        self.forwards = {}  # listen address: {listen port: (container, port)}
+        self.forwards = {}  # maps a listen address to {listen port: (container, port)}
 
     def covers(self, subject, address):
         ranges = self.address_set if subject == "$some" else [subject or "0.0.0.0/0"]
@@ -43,7 +43,7 @@ class Model:
         acls = [acl for level in levels for acl in level.get("security.acls", "").split(",") if acl]
         if not acls:
             return True
-        defaults = {way: next((level[key] for level in levels if level.get(key)), "reject") for way, key in DEFAULT_KEYS.items()}
+        defaults = {side: next((level[key] for level in levels if level.get(key)), "reject") for side, key in DEFAULT_KEYS.items()}
         actions = {rule["action"] for acl in acls for rule in self.acls[acl][direction]
                    if rule["state"] != "disabled" and rule["destination_port"] in ("", str(port))
                    and self.covers(rule["source"], ADDRESSES[sender]) and self.covers(rule["destination"], ADDRESSES[receiver])}
@@ -55,7 +55,7 @@ class Model:
         return self.allows(sender, "egress", sender, receiver, port) and self.allows(receiver, "ingress", sender, receiver, port)
 
     def matrix(self):
-        """Returns who answers, or None, by sender, address and port."""
+        """Maps each (sender, address, port) to the name of the container that should answer, or to None."""
         pairs = [(sender, receiver) for sender in CONTAINERS for receiver in ADDRESSES
                  if receiver == "outside" or (receiver != sender and CONTAINERS[receiver][0] == CONTAINERS[sender][0])]
         answers = {(sender, ADDRESSES[receiver], port): receiver if self.connects(sender, receiver, port) else None
@@ -68,7 +68,7 @@ class Model:
 
 
 def firewall_of(namespace):
-    """Returns one line for each object. Only the order of the rules in a chain has a meaning."""
+    """Returns one line per nftables object. Rules include their position in the chain, because only that order matters."""
     lines, positions = [], {}
     for item in json.loads(namespace.run("nft", "-j", "-s", "list", "ruleset"))["nftables"]:
         (kind, fields), = item.items()
@@ -96,7 +96,7 @@ def kernel_state(host):
             found += [f"route {pick(route, 'type', 'dst', 'gateway', 'via', 'dev', 'table', 'metric', 'metrics')}"
                       for route in namespace.ip(family, "route", "show", "table", "all") if route.get("protocol") != "kernel"]
             found += [f"policy {family} {json.dumps(rule)}" for rule in namespace.ip(family, "rule")]
-        # With each DHCP answer, dnsmasq turns the entry of a container's own interface into an ordinary one.
+        # With each DHCP reply, dnsmasq makes the container's permanent neighbour entry dynamic, so those entries are skipped.
         found += [f"neighbour {pick(one, 'dst', 'dev', 'lladdr')}" for one in namespace.ip("neigh", "show", "nud", "permanent")
                   if not (one["dev"].startswith("c") and "." in one["dst"])]
         is_elected = lambda line: line.startswith("address") and f'"{SHARED_ADDRESS}"' in line
@@ -117,7 +117,7 @@ class RandomChanges(HostsTest):
         for name, subnet in SUBNETS.items():
             self.api.done("POST", "/1.0/networks", {"name": name, "type": "ovn" if name == "lan" else "bridge", "config": {
                 "ipv4.address": f"{subnet}.1/24", "ipv4.nat": "true", "ipv6.address": "none", **self.model.networks[name]}})
-            self.outside.run("ip", "route", "add", f"{subnet}.0/24", "via", self.n1.host_address)  # needed while NAT is off
+            self.outside.run("ip", "route", "add", f"{subnet}.0/24", "via", self.n1.host_address)  # this route is needed while NAT is off
         self.serve(self.outside, *PORTS)
         self.senders = {"outside": self.outside}
         for name, (network, host, address) in CONTAINERS.items():
@@ -225,7 +225,7 @@ class RandomChanges(HostsTest):
         print(f"  {sum(map(bool, expected.values()))} of {len(expected)} connections pass, as predicted", flush=True)
 
     def settled_state(self, host):
-        """Returns the kernel state once it has stayed the same over three checks of the matrix."""
+        """Returns the server's kernel state once that state has stayed the same across three reachability checks."""
         states = []
         while len(states) < 4 or any(state != states[-1] for state in states[-4:]):
             self.assertLess(len(states), 30, f"the state of {host.name} keeps changing")
@@ -239,7 +239,7 @@ class RandomChanges(HostsTest):
         changes = [self.change_acl] * 4 + [self.change_nic] * 4 + [self.change_network_acls, self.change_network_key, self.change_forward] * 3 + [
             self.change_address_set, self.change_spare_network]
         faults = [self.cut_power] * power_cuts + [self.flush_firewall, self.kill_dnsmasq, self.kill_keepalived] * (count // 20)
-        # A power cut late in the run would leave little for the comparison with a fresh member.
+        # Power cuts happen in the first two thirds of the run, so that enough later changes remain for the final comparison.
         steps = [self.random.randrange(count * 2 // 3 if fault == self.cut_power else count) for fault in faults]
         for step in range(count):
             self.random.choice(changes)()

@@ -1,4 +1,4 @@
-"""NICs and proxy devices of running containers follow their configuration, without any shell script."""
+"""Tests that the NICs and proxy devices of running instances follow their configuration, and that no shell script is involved."""
 import glob
 import os
 import socket
@@ -23,16 +23,16 @@ class NicRules(HostsTest):
     def frame_arrives(self, sender, receiver, ether_type, payload):
         """Sends a raw frame to the receiver's MAC address."""
         macs = b"".join(bytes.fromhex(link_of(one)["address"].replace(":", "")) for one in (receiver, sender))
-        with receiver.open_socket(socket.AF_PACKET, socket.SOCK_RAW) as ear, sender.open_socket(socket.AF_PACKET, socket.SOCK_RAW) as mouth:
-            ear.bind(("eth0", ether_type))
-            ear.settimeout(1)
-            mouth.sendto(macs + struct.pack(">H", ether_type) + payload, ("eth0", 0))
+        with receiver.open_socket(socket.AF_PACKET, socket.SOCK_RAW) as receiving, sender.open_socket(socket.AF_PACKET, socket.SOCK_RAW) as sending:
+            receiving.bind(("eth0", ether_type))
+            receiving.settimeout(1)
+            sending.sendto(macs + struct.pack(">H", ether_type) + payload, ("eth0", 0))
             try:
-                return bool(ear.recv(2000))
+                return bool(receiving.recv(2000))
             except TimeoutError:
                 return False
 
-    def test_filters_and_proxy_rules_come_back_until_the_container_stops(self):
+    def test_filters_and_proxy_rules_are_restored_after_tampering_and_removed_on_stop(self):
         self.bridge()
         a, b = self.launch("a", self.n1, "br0", FILTERED, ports=[80]), self.launch("b", self.n1, "br0", ports=[80])
         a.set_devices(web={"type": "proxy", "nat": "true", "listen": f"tcp:{LINK}.1:8080", "connect": "tcp:10.20.0.10:80"})
@@ -45,7 +45,7 @@ class NicRules(HostsTest):
         self.assertEqual(self.chains(), [])
         self.assertNotIn("8080", self.n1.run("nft", "list", "ruleset"))
 
-    def test_rules_that_an_earlier_release_stored_come_back(self):
+    def test_rules_stored_in_the_format_of_an_earlier_release_are_restored_after_a_flush(self):
         self.bridge()
         a = self.launch("a", self.n1, "br0", FILTERED, ports=[80])
         a.set_devices(web={"type": "proxy", "nat": "true", "listen": f"tcp:{LINK}.1:8080", "connect": "tcp:10.20.0.10:80"})
@@ -58,7 +58,8 @@ class NicRules(HostsTest):
         self.n1.start().wait_ready(60)
         self.eventually(lambda: (self.chains(), self.outside.reaches(f"{LINK}.1", 8080)), (["fwd.a.eth0", "in.a.eth0"], "a"))
 
-    def test_a_virtual_machine_has_routes_and_gets_its_rules_back(self):
+    def test_a_virtual_machine_has_its_firewall_rules_restored_after_a_flush(self):
+        """Also checks the VM's routes, the MTU of its tap, and the cleanup when the VM stops."""
         bridge = self.bridge()
         self.overlay()
         self.api.done("POST", "/1.0/instances", {
@@ -67,9 +68,9 @@ class NicRules(HostsTest):
                         "eth1": {"type": "nic", "network": "lan", "ipv4.address": "10.7.0.10"},
                         "eth2": {"type": "nic", "nictype": "routed", "parent": "eth0", "ipv4.address": f"{LINK}.77"},
                         "web": {"type": "proxy", "nat": "true", "listen": f"tcp:{LINK}.1:8080", "connect": "tcp:10.20.0.10:80"}}})
-        machine = Container(self.cluster, "a", "default")
-        self.addCleanup(machine.delete)
-        machine.change_state("start")
+        vm = Container(self.cluster, "a", "default")
+        self.addCleanup(vm.delete)
+        vm.change_state("start")
         routed = {route["dst"] for namespace in self.n1.namespaces() for route in namespace.ip("route")}
         self.assertLessEqual({"10.7.0.10", f"{LINK}.77"}, routed)
         observe = lambda: (self.chains(), "8080" in self.n1.run("nft", "list", "ruleset"), len(self.n1.ip("neigh", "show", "proxy")))
@@ -79,10 +80,10 @@ class NicRules(HostsTest):
         for value, mtu in (("1300", 1300), ("", 1500)):
             self.api.done("PATCH", bridge, {"config": {"bridge.mtu": value}})
             self.eventually(lambda: link_of(self.n1, "tap0")["mtu"], mtu)
-        machine.change_state("stop")
+        vm.change_state("stop")
         self.assertEqual(observe(), ([], False, 0))
 
-    def test_a_udp_flow_ends_with_its_proxy_device(self):
+    def test_a_udp_flow_stops_when_its_proxy_device_is_removed(self):
         self.bridge()
         a = self.launch("a", self.n1, "br0", {"ipv4.address": "10.20.0.10"})
         a.serve(514, socket.SOCK_DGRAM)
@@ -93,14 +94,14 @@ class NicRules(HostsTest):
         a.set_devices(log=None)
         self.assertIsNone(send())
 
-    def test_an_ip_filter_drops_other_ether_types(self):
+    def test_an_ip_filter_drops_frames_of_unknown_ether_types(self):
         self.bridge({"ipv6.address": "fd42:20::1/64"})
         a, b = self.launch("a", self.n1, "br0", {"ipv4.address": "10.20.0.10"}), self.launch("b", self.n1, "br0")
         self.assertTrue(self.frame_arrives(a, b, EXPERIMENTAL_ETHER_TYPE, bytes(50)))
         a.set_nic({"security.ipv4_filtering": "true", "security.ipv6_filtering": "true", "ipv6.routes": "2001:db8:0:10::/60"})
         self.assertFalse(self.frame_arrives(a, b, EXPERIMENTAL_ETHER_TYPE, bytes(50)))
 
-    def test_a_nic_with_acl_keys_keeps_to_its_own_addresses(self):
+    def test_a_nic_with_acl_keys_cannot_send_or_receive_with_a_spoofed_address(self):
         self.bridge({"ipv6.address": "fd42:20::1/64"})
         a = self.launch("a", self.n1, "br0", {"ipv4.address": "10.20.0.10", "ipv6.address": "fd42:20::10", **{
             f"security.acls.default.{direction}.action": "allow" for direction in ("ingress", "egress")}}, ports=[80])
@@ -112,14 +113,14 @@ class NicRules(HostsTest):
         self.assertIsNone(a.reaches(b.address, 80, source=("10.20.0.99", 0)))
         for sender, interface in ((b, "eth0"), (self.n1, "br0")):
             sender.run("ip", "neigh", "replace", "10.20.0.99", "lladdr", link_of(a)["address"], "dev", interface)
-            with a.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as ear, sender.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as mouth:
-                ear.bind(("", 9000))
-                ear.settimeout(10)
+            with a.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as receiving, sender.open_socket(socket.AF_INET, socket.SOCK_DGRAM) as sending:
+                receiving.bind(("", 9000))
+                receiving.settimeout(10)
                 for address in ("10.20.0.99", a.address):
-                    mouth.sendto(address.encode(), (address, 9000))
-                self.assertEqual(ear.recv(100).decode(), a.address)
+                    sending.sendto(address.encode(), (address, 9000))
+                self.assertEqual(receiving.recv(100).decode(), a.address)
 
-    def test_a_device_name_is_no_nftables_command(self):
+    def test_a_device_name_cannot_inject_an_nftables_command(self):
         self.bridge()
         a = self.launch("a", self.n1, "br0")
         name = "x;add table ip injected;add chain bridge incus y"
@@ -129,7 +130,7 @@ class NicRules(HostsTest):
         a.set_devices(**{name: None})
         self.assertEqual(self.chains(), [])
 
-    def test_a_new_mtu_reaches_running_containers(self):
+    def test_a_new_network_mtu_is_applied_to_running_containers(self):
         for url, name, network, usual in ((self.bridge(), "a", "br0", 1500), (self.overlay(), "b", "lan", None)):
             container = self.launch(name, self.n1, network)
             self.api.done("PATCH", url, {"config": {"bridge.mtu": "1300"}})
@@ -150,7 +151,8 @@ class NicRules(HostsTest):
             refused = self.api.ask("PATCH", b.url(), {"devices": {"eth0": {"type": "nic", "network": "lan", "ipv6.address": address}}})
             self.assertEqual(refused.status, 400, refused)
 
-    def test_hooks_are_fixed_text_and_run_again_when_a_container_reboots(self):
+    def test_hooks_configure_nics_and_sysctls_again_when_a_container_reboots(self):
+        """Also checks that the hook commands are fixed text without user input."""
         self.overlay()
         a = self.cluster.create("a", self.n1, {
             "eth0": {"type": "nic", "network": "lan", "name": "eth0"},
@@ -163,7 +165,7 @@ class NicRules(HostsTest):
         with open(f"{directory}/config", encoding="utf-8") as config:
             hooks = [line.split(" = ")[1].strip() for line in config if line.startswith("lxc.hook.")]
         self.assertEqual(sorted(hooks), [f"/proc/$PPID/exe hook {kind} '{directory}'" for kind in ("start", "stop")])
-        self.n1.run("kill", "-TERM", str(first))  # makes BusyBox's init reboot
+        self.n1.run("kill", "-TERM", str(first))  # SIGTERM makes BusyBox's init reboot the container
         wait_for(lambda: a.find().pid != first, 60, 0.1)
         a.serve(80)
         self.eventually(lambda: self.outside.reaches(f"{LINK}.77", 80), "a")

@@ -1,4 +1,4 @@
-"""Requests of clients other than the stock one: web UIs, pylxd, lxc and Prometheus."""
+"""Tests requests from clients other than the incus command: web UIs, pylxd, lxc and Prometheus."""
 import os
 import unittest
 
@@ -47,7 +47,7 @@ class OtherClients(unittest.TestCase):
         self.assertEqual(run_in(self.unix, "c1", "stat", "-c", "%F %a %u", "/root/d")[1], "directory 750 3\n")
         self.assertEqual(self.unix.get("/1.0/instances/c1/files?path=/root/d").headers["X-LXD-type"], "directory")
 
-    def test_backup_ignores_optimized_storage(self) -> None:
+    def test_backup_request_with_optimized_storage_creates_an_ordinary_backup(self) -> None:
         self.unix.done("POST", "/1.0/instances/c1/backups", {"name": "b", "optimized_storage": True})
         self.assertFalse(self.unix.get("/1.0/instances/c1/backups/b").metadata["optimized_storage"])
 

@@ -1,4 +1,4 @@
-"""The overlay network and its shared addresses across servers that are really separate."""
+"""Tests the overlay network and its shared (floating) addresses across servers in separate namespaces."""
 import signal
 
 from hosts import LINK, OUTSIDE, HostsTest
@@ -9,7 +9,7 @@ STRICT_FIREWALL = """table inet filter { chain input { type filter hook input pr
 
 
 class SeveralServers(HostsTest):
-    def holders(self, address):
+    def members_with_address(self, address):
         return [host.name for host in self.cluster.hosts if address in host.addresses()]
 
 
@@ -27,19 +27,19 @@ class TwoServers(SeveralServers):
             host.connect("pub", "eth1", f"{PUBLIC}.{host.number}/24")
             host.run("ip", "addr", "add", f"fd78:6::{host.number}/64", "dev", "eth0", "nodad")
 
-    def test_a_forward_at_a_members_second_address_takes_only_its_ports(self):
+    def test_a_forward_on_a_members_second_address_captures_only_the_forwarded_ports(self):
         self.overlay()
         web = self.launch("web", self.n2, "lan", ports=[22, 80])
         self.serve(self.n2, 22)
         self.forward("lan", f"{PUBLIC}.2", [80], web.address)
-        # Once a shared address that was added later is held, keepalived would have claimed the first one too.
+        # By the time this later shared address answers, keepalived would also have claimed the member's address if it were going to.
         self.forward("lan", f"{PUBLIC}.101", [80], web.address)
         self.eventually(lambda: self.outside.reaches(f"{PUBLIC}.101", 80), "web")
         self.eventually(lambda: self.outside.reaches(f"{PUBLIC}.2", 80), "web")
-        self.assertEqual(self.holders(f"{PUBLIC}.2"), ["n2"])
+        self.assertEqual(self.members_with_address(f"{PUBLIC}.2"), ["n2"])
         self.assertEqual(self.outside.reaches(f"{PUBLIC}.2", 22), "n2")
 
-    def test_one_member_holds_a_shared_address_behind_strict_firewalls(self):
+    def test_one_member_only_claims_a_shared_address_despite_strict_host_firewalls(self):
         for host in self.cluster.hosts:
             host.run("nft", STRICT_FIREWALL)
             self.addCleanup(host.run, "nft", "delete", "table", "inet", "filter")
@@ -47,14 +47,14 @@ class TwoServers(SeveralServers):
         web = self.launch("web", self.n2, "lan", ports=[80])
         self.forward("lan", f"{PUBLIC}.100", target=web.address)
         self.eventually(lambda: self.outside.reaches(f"{PUBLIC}.100", 80), "web")
-        # A member that does not hear the holder claims the address after three missed advertisements.
+        # A member claims the address after missing three VRRP advertisements, so wait until more than three have been sent.
         for host in self.cluster.hosts:
             host.run("nft", "add chain inet filter heard { type filter hook input priority 10; }; add rule inet filter heard meta l4proto vrrp counter")
         heard = lambda host: int(host.run("nft", "list", "chain", "inet", "filter", "heard").split("packets")[1].split()[0])
         self.eventually(lambda: max(map(heard, self.cluster.hosts)) >= 8, True)
-        self.eventually(lambda: len(self.holders(f"{PUBLIC}.100")), 1)
+        self.eventually(lambda: len(self.members_with_address(f"{PUBLIC}.100")), 1)
 
-    def test_an_ipv6_shared_address_is_answered_with_and_without_an_ipv4_one(self):
+    def test_an_ipv6_forward_address_works_with_and_without_an_ipv4_forward(self):
         self.overlay({"ipv6.address": "fd42:7::1/64", "ipv6.nat": "true"})
         self.launch("web", self.n2, "lan", {"hwaddr": "10:66:6a:00:00:10"}, ports=[80])
         target = "fd42:7::1266:6aff:fe00:10"
@@ -62,11 +62,11 @@ class TwoServers(SeveralServers):
         self.eventually(lambda: self.outside.reaches("fd78:6::101", 80), "web")
         for url in both:
             self.api.done("DELETE", url)
-        self.eventually(lambda: self.holders(f"{LINK}.100") + self.holders("fd78:6::101"), [])
+        self.eventually(lambda: self.members_with_address(f"{LINK}.100") + self.members_with_address("fd78:6::101"), [])
         self.forward("lan", "fd78:6::100", target=target)
         self.eventually(lambda: self.outside.reaches("fd78:6::100", 80), "web")
 
-    def test_without_nat_all_members_get_out_when_the_range_is_routed_to_one(self):
+    def test_without_nat_containers_on_all_members_reach_the_outside_through_a_route_to_one_member(self):
         self.serve(self.outside, 7000)
         self.overlay({"ipv4.nat": "false"})
         self.outside.run("ip", "route", "add", "10.7.0.0/24", "via", self.n1.host_address)
@@ -86,7 +86,7 @@ class TwoServers(SeveralServers):
 class StoppedDaemon(SeveralServers):
     host_count = 3
 
-    def test_an_acl_protects_its_container_from_a_member_without_musterd(self):
+    def test_new_acl_blocks_traffic_from_a_member_whose_daemon_is_stopped(self):
         self.api.done("PATCH", "/1.0", {"config": {"cluster.offline_threshold": "10"}})
         self.overlay()
         self.acl("shut")
@@ -112,16 +112,16 @@ class RemovedMember(SeveralServers):
         self.api.done("PUT", "/1.0/cluster/members/n3", {**member, "roles": member["roles"] + ["ovn-chassis"]})
         n3.unix().done("PATCH", "/1.0", {"config": {"core.dns_address": n3.host_address}})
         self.forward("lan", shared, target=web.address)
-        self.eventually(lambda: (self.holders(shared), bool(n3.processes("nsd"))), (["n3"], True))
+        self.eventually(lambda: (self.members_with_address(shared), bool(n3.processes("nsd"))), (["n3"], True))
         self.eventually(lambda: self.outside.reaches(shared, 80), "web")
         self.api.done("DELETE", "/1.0/cluster/members/n3?force=1")
-        self.eventually(lambda: self.holders(shared) in (["n1"], ["n2"]), True)
+        self.eventually(lambda: self.members_with_address(shared) in (["n1"], ["n2"]), True)
         self.eventually(lambda: n3.processes("keepalived") + n3.processes("nsd"), [])
         self.eventually(lambda: self.outside.reaches(shared, 80), "web")
 
 
 class NamedMember(SeveralServers):
-    def test_the_overlay_reaches_a_member_whose_address_is_a_name(self):
+    def test_overlay_reaches_a_member_whose_address_is_a_host_name(self):
         n2 = self.cluster.add_host()
         n2.advertised = "n2.test"
         for host in self.cluster.hosts:

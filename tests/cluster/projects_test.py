@@ -1,4 +1,4 @@
-"""Deleting projects and profiles: which objects are deleted with them, and which stay usable."""
+"""Tests which objects are deleted together with a project or profile, and which objects stay usable."""
 import unittest
 
 from on_three import WithImage
@@ -22,7 +22,7 @@ class Projects(WithImage):
         self.unix.done("POST", f"{VOLUMES}?{inside}&target=n1", {"name": "data"})
         self.unix.done("PATCH", f"/1.0/profiles/default?{inside}", {"devices": {
             "data": {"type": "disk", "pool": "default", "source": "data", "path": "/data"}}})
-        self.unix.done("POST", f"{VOLUMES}?target=n1", {"name": "same"})  # in the default project
+        self.unix.done("POST", f"{VOLUMES}?target=n1", {"name": "same"})  # this volume of the same name is in the default project
         self.assertIn("Only empty projects", self.unix.ask("DELETE", "/1.0/projects/p").json["error"])
 
         key = "security.protection.delete"
@@ -41,7 +41,7 @@ class Projects(WithImage):
         self.assertEqual(self.unix.get("/1.0/images/aliases/tiny").status, 200)
         self.assertEqual(self.unix.ask("DELETE", "/1.0/projects/default?force=1").status, 403)
 
-    def test_internal_deletion_rechecks_delete_protection(self) -> None:
+    def test_internal_instance_deletion_checks_delete_protection_again(self) -> None:
         """The internal request that deletes an instance while its project is emptied checks the protection again when it runs."""
         self.unix.done("POST", "/1.0/instances", {"name": "g1", "source": {"type": "image", "alias": "tiny"},
                                                   "config": {"security.protection.delete": "true"}})

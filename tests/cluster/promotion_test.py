@@ -1,4 +1,4 @@
-"""Replicas stay usable after a member's removal or a second loss, and an operator can promote them."""
+"""Tests that replicas stay usable after a member's removal or a second failure, and that an operator can promote them."""
 import unittest
 
 from loopback import wait_for
@@ -20,7 +20,7 @@ class Removal(ProtectedCluster):
         wait_for(lambda: self.verdict(name)["replicas"], 30, 0.2)
         self.muster("replica", "sync", name)
 
-    def test_replicas_outlive_the_forced_removal_of_members(self):
+    def test_replicas_can_be_promoted_after_the_forced_removal_of_the_instances_member(self):
         self.api.done("POST", f"{VOLUMES}?target=n4", {"name": "own"})
         self.launch_with_data("kept", devices={"v": {"type": "disk", "pool": "default", "source": "own", "path": "/v"}})
         for name in ("undeleted", "chosen"):
@@ -58,7 +58,7 @@ class Removal(ProtectedCluster):
 
 
 class HealOnRequest(ProtectedCluster):
-    def test_stopped_instances_move_and_the_others_are_named(self):
+    def test_manual_heal_moves_replicated_instances_and_names_those_without_a_replica(self):
         self.configure({"cluster.healing_failback": "true"})
         self.launch("stopped", "n3", PROTECTED)
         self.launch("bare", "n3")
@@ -93,12 +93,12 @@ class HealOnRequest(ProtectedCluster):
         self.assertEqual([self.where(name) for name in ("twice", "stopped")], [("n3", "Running")] * 2)
 
     def attach_late_volume(self):
-        """A profile can change while the owner is down, so no sync can follow."""
+        """Attaches a volume through a profile while the instance's member is down, so that no replica contains the volume."""
         self.error_of("PATCH", "/1.0/profiles/late", {"devices": {"v": {"type": "disk", "pool": "default", "source": "late", "path": "/v"}}})
 
 
 class Rejoin(ProtectedCluster):
-    def test_a_replaced_server_recovers_its_newest_files(self):
+    def test_reset_and_rejoined_server_recovers_local_files_that_are_newer_than_the_replica(self):
         self.api.done("POST", f"{VOLUMES}?target=n3", {"name": "own"})
         self.launch("db", "n3", BY_HAND, devices={"v": {"type": "disk", "pool": "default", "source": "own", "path": "/v"}})
         wait_for(lambda: self.verdict("db")["replicas"], 30, 0.2)
@@ -133,7 +133,7 @@ class Rejoin(ProtectedCluster):
 class SecondLoss(ProtectedCluster):
     count = 5
 
-    def test_a_replica_of_the_previous_owner_is_used(self):
+    def test_second_failover_uses_a_replica_that_was_synced_before_the_first_failover(self):
         for name in ("n1", "n2"):
             self.api.done("PATCH", f"/1.0/cluster/members/{name}", {"config": {"scheduler.instance": "manual"}})
         self.configure({"cluster.max_voters": "5"})

@@ -1,4 +1,4 @@
-"""A cluster on separate hosts with failover turned on, and the steps that tests of failover share."""
+"""Provides a cluster with failover enabled, on separate network namespaces, and helpers for failover tests."""
 import json
 import os
 import unittest
@@ -7,14 +7,14 @@ from apart import Apart
 from clients import run_in
 from lives import running
 from loopback import upload_image, wait_for
-from replicas_test import end_of
+from replicas_test import kill_server
 
 THRESHOLD_S = 4
 PROTECTED = {"cluster.replicas": "1", "cluster.replicas.interval": "5s", "cluster.healing": "replica"}
 
 
 class ProtectedCluster(unittest.TestCase):
-    """Requests go to n1, which the tests never take down."""
+    """Base class for failover tests. Requests go to n1, which the tests never take down."""
     count = 3
     threshold_s = THRESHOLD_S
 
@@ -97,7 +97,7 @@ class ProtectedCluster(unittest.TestCase):
         return self.error_of("POST", f"/1.0/cluster/members/{name}/state", {"action": action, "mode": mode})
 
     def power_off(self, name):
-        end_of(self.member(name))
+        kill_server(self.member(name))
         wait_for(lambda: not running([self.member(name)]))
 
     def power_on(self, name):

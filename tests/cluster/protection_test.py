@@ -1,4 +1,4 @@
-"""The failover verdict stays correct after ordinary administration, and a lost member returns to service by itself."""
+"""Tests that failover predictions stay correct after ordinary administration, and that a failed member returns to service automatically."""
 import os
 import re
 import unittest
@@ -24,7 +24,7 @@ class Protection(ProtectedCluster):
         self.muster("replica", "sync", "imageless")
 
     def prepare_group_change(self):
-        """Returns the member that the project may still use."""
+        """Removes the planned failover target from the project's cluster group. Returns the remaining target member."""
         self.api.done("POST", "/1.0/cluster/groups", {"name": "tenant", "members": ["n1", "n2", "n3"]})
         self.api.done("POST", "/1.0/projects", {"name": "p", "config": {
             "features.images": "false", "features.profiles": "false", "restricted": "true", "restricted.cluster.groups": "tenant", **PROTECTED}})
@@ -36,7 +36,7 @@ class Protection(ProtectedCluster):
         return allowed
 
     def prepare_taken_port(self):
-        """Returns the member on which the port stays free."""
+        """Occupies an instance's proxy port on its planned failover target. Returns the member on which the port is still free."""
         self.launch("web", "n3", PROTECTED, devices=PORT)
         first = self.wait_protected("web")["to"]
         self.launch("front", first, devices=PORT)
@@ -60,9 +60,9 @@ class Protection(ProtectedCluster):
             listed = set(re.findall(r"^\| `failover\.([a-z_.]+)` \|", page.read(), re.M))
         web = next(one for one in self.api.get("/1.0/cluster/overview").metadata["failover"] if one["name"] == "web")
         self.assertEqual({*web, *(f"replicas.{name}" for name in web["replicas"][0])} - {"replicas"}, listed)
-        told = self.muster("what-if", "--lose", "n3", code=1)
-        self.assertRegex(told, r"default/web: yes: to n[12], losing up to \d+ s")
-        self.assertIn("default/bound: no: ", told)
+        prediction = self.muster("what-if", "--lose", "n3", code=1)
+        self.assertRegex(prediction, r"default/web: yes: to n[12], losing up to \d+ s")
+        self.assertIn("default/bound: no: ", prediction)
 
     def begin_slow_operations(self):
         self.api.ask("PUT", "/1.0/instances/restarting/state", {"action": "restart", "timeout": 90})
@@ -70,7 +70,8 @@ class Protection(ProtectedCluster):
         for name in ("restarting", "moving"):
             wait_for(lambda one=name: run_in(self.api, one, "test", "-e", "/run/ending")[0] == 0, 60, 0.2)
 
-    def test_verdicts_hold_when_the_member_fails_and_it_returns_to_service(self):
+    def test_instances_fail_over_as_predicted_after_administrative_changes(self):
+        """Also checks that the failed member returns to service, and that a restore moves its instances back."""
         self.launch("bound", "n3", PROTECTED, devices={"http": {**PORT["http"], "listen": "tcp:10.77.0.3:8080"}})
         self.launch("plain", "n3", {"boot.autostart": "true"})
         for name in ("restarting", "moving"):
@@ -101,7 +102,7 @@ class Protection(ProtectedCluster):
             wait_for(lambda: self.member_status("n3") == "Online", 60, 0.5)
             self.assertNotEqual(self.where("saved")[0], "n3")
             self.muster("undelete", "saved-before-failover")
-            self.act("saved-before-failover", "start")  # this must leave nothing in the way of "saved"
+            self.act("saved-before-failover", "start")  # starting the old copy must not block the restore of "saved" to n3
             self.assertEqual(self.change_member("n3", "restore"), "")
             self.assertEqual([self.where(name) for name in ("saved", "web", "imageless", "bound")], [("n3", "Running")] * 4)
         self.assertEqual(watch.twice, set())
@@ -110,8 +111,8 @@ class Protection(ProtectedCluster):
 
 
 class RestartedLeader(ProtectedCluster):
-    def test_a_leader_without_contact_to_the_owner_asks_the_other_members(self):
-        """n1 has had contact with the owner. n1 is evacuated, so that the restarted n2 becomes the leader."""
+    def test_restarted_leader_that_never_reached_the_failed_member_still_fails_over_its_instance(self):
+        """The leader must ask n1, which has had contact with n3. n1 is evacuated, so that the restarted n2 becomes the leader."""
         self.assertEqual(self.change_member("n1", "evacuate"), "")
         self.launch("db", "n3", PROTECTED)
         self.wait_protected("db")
@@ -138,7 +139,7 @@ class FailedFailover(ProtectedCluster):
 class TwoMembers(ProtectedCluster):
     count = 2
 
-    def test_failover_with_one_voter_is_warned_of(self):
+    def test_enabling_failover_with_only_one_voter_raises_a_warning(self):
         self.launch("db", "n2", PROTECTED)
         self.launch("voter", "n1", PROTECTED)
         self.assertIn("stop their protected instances", wait_for(lambda: self.warnings("Failover needs three voters"), 30)[""])

@@ -1,4 +1,4 @@
-"""A server dies, and its containers restart on other members with their files. Needs root and btrfs."""
+"""Tests that the containers of a failed server restart on other members with their files. Needs root and btrfs."""
 import contextlib
 import glob
 import os
@@ -14,9 +14,9 @@ from lives import running
 from loopback import Cluster, Member, upload_image, wait_for
 
 POOLS = "/1.0/storage-pools"
-SECONDS = 4
+HEALING_THRESHOLD_S = 4
 REPLICATED = {"cluster.replicas": "1", "cluster.replicas.interval": "5s", "cluster.healing": "replica"}
-# Writes after init has unmounted the volume would land below the mount point. So the writer works inside the volume and stops when a write there fails.
+# This script appends numbered lines to the root disk and the volume. It works inside /v, so that writes fail once init has unmounted the volume.
 WRITER = """n=$(tail -n 1 /lines | cut -d' ' -f1)
 [ ! -d /v ] || cd /v
 while :; do
@@ -27,7 +27,7 @@ while :; do
 done"""
 
 
-def end_of(member: Member) -> float:
+def kill_server(member: Member) -> float:
     """Kills all processes of the server at once, as in a power cut, and returns the time."""
     pids = [member.process.pid]
     for path in glob.glob("/proc/[0-9]*/cmdline"):
@@ -40,7 +40,7 @@ def end_of(member: Member) -> float:
     for run in glob.glob(os.path.join(member.dir, "containers/i*[0-9]/run")):
         with open(run) as f:
             pids += [int(pid) for pid in re.findall(r"^init: (\d+)", f.read(), re.M)]
-    # The daemon goes first: if it saw a container end, it would record the instance as stopped.
+    # The daemon is killed first. If it saw a container exit, it would record the instance as stopped.
     for pid in dict.fromkeys(pid for pid in pids if pid > 1):
         try:
             os.kill(pid, signal.SIGKILL)
@@ -72,7 +72,7 @@ class ReplicaCluster(unittest.TestCase):
             config = {"size": cls.size} if cls.disks == "btrfs" else {"source": cls.make_disk(member)}
             cls.unix.done("POST", f"{POOLS}?target={member.name}", {**pool, "config": config})
         cls.unix.done("POST", POOLS, pool)
-        cls.unix.done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": str(SECONDS), "cluster.offline_threshold": "10"}})
+        cls.unix.done("PATCH", "/1.0", {"config": {"cluster.healing_threshold": str(HEALING_THRESHOLD_S), "cluster.offline_threshold": "10"}})
 
     @classmethod
     def make_disk(cls, member: Member) -> str:
@@ -103,7 +103,7 @@ class ReplicaCluster(unittest.TestCase):
     def replicas(self, name: str) -> list[dict[str, Any]]:
         return [r for r in self.unix.get("/internal/overview").metadata["replicas"] if r["name"] == name]
 
-    def is_whole(self, name: str) -> bool:
+    def has_complete_replica(self, name: str) -> bool:
         now = self.replicas(name)
         return len(now) == 1 and now[0]["age_ms"] is not None
 
@@ -116,7 +116,7 @@ class ReplicaCluster(unittest.TestCase):
         self.assertEqual({after - before for before, after in zip(seen, seen[1:])} - {0}, {1})
         self.assertGreaterEqual(seen[-1], self.lines(name)[-1][0] - 100)
 
-    def begin_writer(self, name: str) -> None:
+    def start_writer(self, name: str) -> None:
         self.unix.done("POST", f"/1.0/instances/{name}/files?path=/writer", WRITER, headers={"X-Incus-type": "file"})
         run_in(self.unix, name, "sh", "-c", "echo 0 0 > /lines; echo '::respawn:/bin/sh /writer' >> /etc/inittab; echo old > /mark; "
                "dd if=/dev/urandom of=/noise bs=1M count=20")
@@ -146,23 +146,23 @@ class ReplicaCluster(unittest.TestCase):
 
 
 class Replicas(ReplicaCluster):
-    def test_a_replica_from_an_earlier_stay_is_not_shown(self) -> None:
-        """Failover would not use such a replica. The interval is long, but the first sync does not wait for it."""
+    def test_a_replica_that_predates_a_move_away_and_back_is_not_listed(self) -> None:
+        """Failover would not use such an outdated replica. The first sync after a move does not wait for the long sync interval."""
         self.launch("b1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "1H"})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/b1")
         self.addCleanup(self.unix.done, "PUT", "/1.0/instances/b1/state", {"action": "stop", "force": True})
-        wait_for(lambda: self.is_whole("b1"))
+        wait_for(lambda: self.has_complete_replica("b1"))
         for target in ("n1" if self.replicas("b1")[0]["on"] == "n3" else "n3", "n2"):
             begun = time.monotonic()
             self.unix.done("POST", f"/1.0/instances/b1?target={target}", {"name": "b1", "migration": True, "live": True})
-        wait_for(lambda: self.is_whole("b1"))
+        wait_for(lambda: self.has_complete_replica("b1"))
         self.assertLess(self.replicas("b1")[0]["age_ms"] / 1000, time.monotonic() - begun)
 
-    def test_a_running_container_moves(self) -> None:
+    def test_a_running_container_moves_with_short_downtime_and_loses_no_writes(self) -> None:
         """Nearly all files are sent before the container stops, and a second move finds most of them on the target."""
         self.launch("m1", "n2", {}, "own")
         self.unix.done("POST", f"{POOLS}/fast/volumes/custom/own/snapshots?target=n2", {"name": "before"})
-        self.begin_writer("m1")
+        self.start_writer("m1")
         self.unix.done("PUT", "/1.0/instances/m1/state", {"action": "restart", "force": True})
         wait_for(lambda: self.lines("m1")[-1][0] > 20)
         self.unix.done("POST", "/1.0/instances/m1/snapshots", {"name": "before"})
@@ -182,22 +182,22 @@ class Replicas(ReplicaCluster):
 
     def test_a_server_failure_restarts_its_container_from_the_replica(self) -> None:
         self.launch("w1", "n1", REPLICATED, "data")
-        self.begin_writer("w1")
+        self.start_writer("w1")
         self.limit("w1")
         self.unix.done("POST", "/1.0/instances/w1/snapshots", {"name": "before"})
         run_in(self.unix, "w1", "sh", "-c", "echo new > /mark")
         self.unix.done("PUT", "/1.0/instances/w1/state", {"action": "restart", "force": True})
         self.launch("h1", "n1", {"cluster.replicas": "1", "cluster.replicas.interval": "5s"})
         self.launch("o1", "n1", {**REPLICATED, "cluster.replicas.interval": "1H", "cluster.replicas.oldest": "1S"})
-        wait_for(lambda: self.is_whole("h1"))
+        wait_for(lambda: self.has_complete_replica("h1"))
         run_in(self.unix, "h1", "sh", "-c", "echo mine > /mark")
-        wait_for(lambda: self.is_whole("w1") and self.lines("w1")[-1][0] > 100, 30)
+        wait_for(lambda: self.has_complete_replica("w1") and self.lines("w1")[-1][0] > 100, 30)
         before = self.shown("w1")
         wait_for(lambda: "volatile.healing.guarded" in self.shown("w1")["config"])
         time.sleep(6)  # a second sync has begun by then
-        ended = end_of(self.cluster[0])
+        ended = kill_server(self.cluster[0])
         place = os.path.basename(os.readlink(os.path.join(self.cluster[0].dir, "containers/w1")))
-        wait_for(lambda: [on for on, _ in running(self.cluster.members, place) if on != "n1"], SECONDS + 5)
+        wait_for(lambda: [on for on, _ in running(self.cluster.members, place) if on != "n1"], HEALING_THRESHOLD_S + 5)
         took = time.time() - ended
         wait_for(lambda: self.shown("w1")["status"] == "Running")
         now = self.shown("w1")
@@ -216,12 +216,12 @@ class Replicas(ReplicaCluster):
         warned = [w["last_message"] for w in self.unix.get("/1.0/warnings?recursion=1").metadata if "replica" in w["type"]]
         self.assertIn("muster undelete", warned[0])
         self.assertIn(warned[0], self.unix.get("/1.0/instances/w1/logs/lxc.log").body.decode())
-        self.assertEqual(self.shown("o1")["location"], "n1")  # its replica is too old
-        self.go_on_at_request("h1")
+        self.assertEqual(self.shown("o1")["location"], "n1")  # o1 stays because its replica is older than cluster.replicas.oldest
+        self.fail_over_manually("h1")
         wait_for(lambda: self.shown("o1")["location"] != "n1")
-        self.come_back("w1")
+        self.check_return_of_failed_server("w1")
 
-    def go_on_at_request(self, name: str) -> None:
+    def fail_over_manually(self, name: str) -> None:
         """Requests the failover of an instance that has no automatic failover configured."""
         self.assertEqual(self.shown(name)["location"], "n1")
 
@@ -231,8 +231,8 @@ class Replicas(ReplicaCluster):
         wait_for(lambda: (self.shown(name)["location"] != "n1", self.shown(name)["status"]) == (True, "Running"))
         self.assertEqual(run_in(self.unix, name, "cat", "/mark")[1], "mine\n")
 
-    def come_back(self, name: str) -> None:
-        """Restarts the lost server, which keeps the data that only it has and receives the changes."""
+    def check_return_of_failed_server(self, name: str) -> None:
+        """Restarts the failed server. Checks that it keeps its unsynced files for `muster undelete`, and gets only the changes as a replica."""
         n1 = self.cluster[0]
         self.cluster.restart(n1)
         for left in (name, "data"):

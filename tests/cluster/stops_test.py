@@ -1,4 +1,4 @@
-"""Queued stops: a forced stop does not wait for other operations, and event listeners learn how each stop ends."""
+"""Tests that a forced stop does not wait for other operations, and that event listeners learn how each stop ends."""
 import threading
 import time
 import unittest
@@ -23,7 +23,7 @@ class Stops(Holding):
         self.assertEqual(asked.status, 202, asked)
         return str(asked.json["operation"])
 
-    def end_of(self, operation: str, seconds: int = SOON) -> str:
+    def result_of(self, operation: str, seconds: int = SOON) -> str:
         said = self.client().get(f"{operation}/wait?timeout={seconds}")
         return str(said.json.get("error") or said.metadata["err"] or said.metadata["status"])
 
@@ -31,9 +31,9 @@ class Stops(Holding):
         for ephemeral in (False, True):
             self.launch_slow("a1", ephemeral=ephemeral)
             first, second = self.begin("a1"), self.begin("a1", timeout=2)
-            self.assertIn("it has not stopped within 2 s; use --force", self.end_of(second))
-            self.assertEqual(self.end_of(self.begin("a1", force=True)), "Success")
-            self.assertEqual(self.end_of(first), "Success")
+            self.assertIn("it has not stopped within 2 s; use --force", self.result_of(second))
+            self.assertEqual(self.result_of(self.begin("a1", force=True)), "Success")
+            self.assertEqual(self.result_of(first), "Success")
             if not ephemeral:
                 self.assertEqual(self.status("a1"), "Stopped")
                 self.client().done("DELETE", "/1.0/instances/a1")
@@ -42,10 +42,10 @@ class Stops(Holding):
     def test_forced_stop_overrides_a_clean_stop_from_before_a_daemon_restart(self) -> None:
         self.launch_slow("a1")
         self.begin("a1")
-        time.sleep(0.5)  # the helper has signalled the container to stop, and outlives the daemon
+        time.sleep(0.5)  # by now the helper, which outlives the daemon, has signalled the container to stop
         self.cluster[1].kill()
         self.cluster.restart(self.cluster[1])
-        self.assertEqual(self.end_of(self.begin("a1", force=True)), "Success")
+        self.assertEqual(self.result_of(self.begin("a1", force=True)), "Success")
 
     def test_forced_stop_does_not_wait_for_a_running_backup(self) -> None:
         self.launch_slow("a1")
@@ -53,7 +53,7 @@ class Stops(Holding):
         made = self.client().ask("POST", "/1.0/instances/a1/backups", {"name": "b", "compression_algorithm": "bzip2"})
         self.assertEqual(made.status, 202, made)
         began = time.monotonic()
-        self.assertEqual(self.end_of(self.begin("a1", force=True)), "Success")
+        self.assertEqual(self.result_of(self.begin("a1", force=True)), "Success")
         self.assertEqual(self.status("a1"), "Stopped")
         self.assertLess(time.monotonic() - began, SOON)
         now = lambda: self.client().get(made.json["operation"]).metadata["status"]
@@ -64,16 +64,15 @@ class Stops(Holding):
         self.launch_slow("a1")
         self.run_in("a1", "dd", "if=/dev/urandom", "of=/root/big", "bs=1M", "count=40")
         for backup in "bcd":  # each operation has its own thread, so the stop may reach the queue before the start
-            self.assertEqual(self.end_of(self.begin("a1", force=True)), "Success")
+            self.assertEqual(self.result_of(self.begin("a1", force=True)), "Success")
             self.client().ask("POST", "/1.0/instances/a1/backups", {"name": backup, "compression_algorithm": "bzip2"})
-            results = [self.end_of(operation, 60) for operation in [self.begin("a1", "start"), self.begin("a1", force=True)]]
+            results = [self.result_of(operation, 60) for operation in [self.begin("a1", "start"), self.begin("a1", force=True)]]
             if results != ["Success", "The instance is already stopped"]:
                 break
         self.assertEqual(results, ["Success", "Success"])
         self.assertEqual(self.status("a1"), "Stopped")
 
-    def test_member_restart_fails_its_operations_for_remote_listeners(self) -> None:
-        """A listener on another member receives the failure event."""
+    def test_listener_on_another_member_gets_a_failure_event_when_a_restart_aborts_an_operation(self) -> None:
         self.launch_slow("a1")
         events = WebSocket.unix(self.member.socket, "/1.0/events?type=operation")
         operation = self.begin("a1").rsplit("/", 1)[1]

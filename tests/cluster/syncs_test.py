@@ -1,5 +1,5 @@
-"""Sync streams between three members with their own network interfaces: schedules, fallback, space and bandwidth. Needs root,
-btrfs and tc."""
+"""Tests replica syncs between three members in separate network namespaces: scheduling, fallback to full copies, disk space and bandwidth.
+Needs root, btrfs and tc."""
 import contextlib
 import fcntl
 import glob
@@ -20,15 +20,15 @@ OFTEN = {"cluster.replicas": "1", "cluster.replicas.interval": "5s"}
 SELDOM = {"cluster.replicas": "1", "cluster.replicas.interval": "1H"}
 
 
-def fill(folder: str, leave: int) -> str:
-    """Fills the disk of a directory until `leave` bytes are free. Returns the file that does it."""
-    with open(f"{folder}/filler", "ab") as filler:
-        os.posix_fallocate(filler.fileno(), filler.tell(), max(1, shutil.disk_usage(folder).free - leave))
+def fill(directory: str, leave: int) -> str:
+    """Fills the file system of a directory until `leave` bytes are free. Returns the path of the filler file."""
+    with open(f"{directory}/filler", "ab") as filler:
+        os.posix_fallocate(filler.fileno(), filler.tell(), max(1, shutil.disk_usage(directory).free - leave))
     return filler.name
 
 
 def set_read_only(subvolume: str, is_read_only: bool) -> None:
-    """Keeps the received uuid, which `btrfs property set` would clear."""
+    """Sets a subvolume's read-only flag by ioctl, because `btrfs property set` would clear the received UUID."""
     set_flags, read_only = 0x4008941a, 2
     fd = os.open(subvolume, os.O_RDONLY)
     try:
@@ -45,14 +45,14 @@ class Syncs(ReplicaCluster):
         super().setUpClass()
         cls.unix = cls.cluster[0].unix(60)  # n1 is never stopped
         cls.disk = cls.make_small_pool("small")
-        cls.tight = cls.make_small_pool("tight")  # for cases that must not be affected by the trash of other cases
+        cls.tight = cls.make_small_pool("tight")  # a second pool, free of the trash that other cases leave in the first
 
     @classmethod
     def make_small_pool(cls, pool: str) -> dict[str, str]:
         """Creates a small pool and returns the mount point of its disk on each member."""
         disks = {m.name: cls.make_small_disk(m, pool) for m in cls.cluster.members}
-        for name, folder in disks.items():
-            cls.unix.done("POST", f"{POOLS}?target={name}", {"name": pool, "driver": "dir", "config": {"source": f"{folder}/pool"}})
+        for name, directory in disks.items():
+            cls.unix.done("POST", f"{POOLS}?target={name}", {"name": pool, "driver": "dir", "config": {"source": f"{directory}/pool"}})
         cls.unix.done("POST", POOLS, {"name": pool, "driver": "dir"})
         return disks
 
@@ -107,13 +107,13 @@ class Syncs(ReplicaCluster):
         return wait_for(find, 40, 0.1)[0]
 
     def first_sync(self, name: str) -> dict[str, Any]:
-        wait_for(lambda: self.is_whole(name), 40, 0.1)
+        wait_for(lambda: self.has_complete_replica(name), 40, 0.1)
         return self.replicas(name)[0]
 
     def described(self, place: str, on: str) -> dict[str, Any]:
         return self.member(on).unix().get(f"/internal/replicas/{place[1:]}").json
 
-    def test_a_slow_replica_member_does_not_delay_another(self) -> None:
+    def test_a_slow_replica_member_does_not_delay_syncs_to_another_member(self) -> None:
         self.begin("slow", OFTEN, 20)
         good = self.first_sync("slow")["on"]
         other = "n2" if good == "n3" else "n3"
@@ -155,7 +155,7 @@ class Syncs(ReplicaCluster):
         wait_for(lambda: self.described(place, on)["volumes"] != attached)
         self.unix.done("DELETE", "/1.0/instances/changed")
 
-    def test_a_missing_base_image_is_sent_again_after_its_record_was_deleted(self) -> None:
+    def test_a_missing_base_image_is_resent_to_the_replica_even_after_the_image_was_deleted(self) -> None:
         fingerprint = upload_image(self.unix, self.cluster.folder, "doomed", "2")
         self.begin("based", OFTEN, image="doomed")
         on, place = self.first_sync("based")["on"], self.place("based")
@@ -166,7 +166,7 @@ class Syncs(ReplicaCluster):
         subprocess.run(["mv", unpacked, f"{self.member(on).dir}/storage-pools/fast/gone"], check=False, capture_output=True)
         wait_for(lambda: os.path.exists(unpacked))
 
-    def test_the_last_confirmation_survives_a_restart_of_the_replica_member(self) -> None:
+    def test_the_last_confirmed_sync_time_survives_a_restart_of_the_replica_member(self) -> None:
         self.begin("idle", OFTEN, target="n2")
         self.configure("idle", {"cluster.replicas": "2"})
         wait_for(lambda: self.replica_on("idle", "n3")["age_ms"] is not None, 40, 0.1)
@@ -179,7 +179,7 @@ class Syncs(ReplicaCluster):
         self.cluster.restart(self.cluster[2])
         self.assertAlmostEqual(time.time() - self.described(place, "n3")["age_ms"] / 1000, confirmed, delta=2)
 
-    def test_a_first_sync_that_does_not_fit_is_refused_until_there_is_space(self) -> None:
+    def test_a_first_sync_is_refused_until_the_replica_member_has_enough_disk_space(self) -> None:
         filler = fill(self.disk["n2"], 25 << 20)
         self.begin("large", {"cluster.replicas": "2"}, 20, pool="small")
         wait_for(lambda: "its first sync needs 20 MiB" in self.replica_on("large", "n2")["why"], 40, 0.05)
@@ -187,13 +187,13 @@ class Syncs(ReplicaCluster):
         os.remove(filler)
         wait_for(lambda: self.replica_on("large", "n2")["age_ms"] is not None, 45, 0.2)
 
-    def test_a_new_snapshot_in_a_dir_pool_is_sent_as_its_differences(self) -> None:
+    def test_a_new_snapshot_in_a_dir_pool_is_synced_incrementally(self) -> None:
         self.begin("saved", SELDOM, 8, pool="small")
         self.shell("saved", "echo old > /gone")
         first, place = self.first_sync("saved"), self.place("saved")
         self.shell("saved", "rm /gone; echo new >> /table")
         self.unix.done("POST", "/1.0/instances/saved/snapshots", {"name": "before"})
-        self.unix.done("PUT", "/1.0/instances/saved", {**self.shown("saved"), "restore": "before"})  # starts a sync
+        self.unix.done("PUT", "/1.0/instances/saved", {**self.shown("saved"), "restore": "before"})  # restoring a snapshot starts a sync
         later = wait_for(lambda: [r for r in self.replicas("saved") if r["age_ms"] is not None and r["bytes"] != first["bytes"]], 40, 0.1)
         self.assertLess(later[0]["bytes"], 1 << 20)
         [there] = glob.glob(f"{self.disk[first['on']]}/pool/replicas/{place}/snapshot-*/files")
@@ -202,12 +202,12 @@ class Syncs(ReplicaCluster):
         self.assertEqual(sorted(os.listdir(here)), sorted(os.listdir(there)))
 
     def warnings_on_full_disk(self, words: str, free_mib: float) -> list[dict[str, Any]]:
-        """Fills n3's disk again, because deleted trash frees space, and returns the warnings with these words."""
+        """Fills n3's disk again, because purging the trash frees space. Returns the warnings whose type contains `words`."""
         fill(self.disk["n3"], int(free_mib * 2**20))
         return [w for w in self.unix.get("/1.0/warnings?recursion=1").metadata if words in w["type"]]
 
     def fill_beside_kept_files(self) -> str:
-        """Returns the directory of the kept files, once the other trash is gone and the warning is raised."""
+        """Fills n3's disk until muster purges ordinary trash and warns about files kept after a failover. Returns their directory."""
         thrown = {}
         for name in ("kept", "plain"):
             self.begin(name, {}, target="n3", pool="small")
@@ -219,7 +219,7 @@ class Syncs(ReplicaCluster):
         wait_for(lambda: self.warnings_on_full_disk("may be deleted early", 3) and not os.path.exists(thrown["plain"]), 60, 0.2)
         return thrown["kept"]
 
-    def test_files_kept_after_a_failover_outlast_other_trash_and_cause_a_warning(self) -> None:
+    def test_files_kept_after_a_failover_are_purged_last_from_a_full_disk_and_raise_a_warning(self) -> None:
         self.assertTrue(os.path.exists(self.fill_beside_kept_files()))
         self.assertIn("kept-before-failover", self.warnings_on_full_disk("may be deleted early", 3)[0]["last_message"])
 
@@ -235,15 +235,16 @@ class Syncs(ReplicaCluster):
         self.unix.done("POST", f"/1.0/instances/limited?target={'n2' if first['on'] == 'n3' else 'n3'}", {"migration": True, "live": True})
         self.assertGreater(time.monotonic() - begun, 2.6)
 
-    def test_a_sync_that_a_move_waits_for_gets_the_bandwidth_of_moves(self) -> None:
+    def test_a_sync_that_a_move_waits_for_uses_the_bandwidth_limit_for_moves(self) -> None:
         self.set_key("cluster.sync_bandwidth", "1Mbit")
-        self.begin("urgent", SELDOM, 20)  # the sync alone would outlast the wait for the move
+        self.begin("urgent", SELDOM, 20)  # at the sync bandwidth, this data would take longer than the move's timeout
         [on] = wait_for(lambda: [r["on"] for r in self.replicas("urgent") if r["on"]], 40, 0.1)
         wait_for(lambda: glob.glob(f"{self.member(on).dir}/storage-pools/fast/replicas/{self.place('urgent')}/round-*"))
         self.unix.done("POST", f"/1.0/instances/urgent?target={on}", {"migration": True, "live": True})
         self.assertEqual(self.shown("urgent")["location"], on)
 
-    def test_a_complete_replica_on_a_full_disk_is_not_promised_and_has_its_image_unpacked(self) -> None:
+    def test_a_complete_replica_on_a_full_disk_is_reported_as_unusable_for_failover(self) -> None:
+        """Also checks that the replica member has unpacked the instance's image in advance."""
         fingerprint = upload_image(self.unix, self.cluster.folder, "fresh", "3")
         self.begin("cramped", {**SELDOM, "cluster.replicas": "2"}, pool="tight", image="fresh")
         wait_for(lambda: self.replica_on("cramped", "n2")["age_ms"] is not None, 40, 0.1)
@@ -258,9 +259,9 @@ class Syncs(ReplicaCluster):
         wait_for(lambda: problem_on_full_disk() == 'its storage pool "tight" has no space left for a start', 30, 0.2)
 
     def sync_to_full_disk(self, name: str, free_mib: int) -> str:
-        """Returns the error of a sync to n2. Keeps its disk full meanwhile, because deleted trash frees space."""
+        """Runs a sync to n2 and returns its error. Keeps refilling n2's disk meanwhile, because purging the trash frees space."""
         def keep_full() -> bool:
-            with contextlib.suppress(OSError):  # the sync has taken the space
+            with contextlib.suppress(OSError):  # the running sync has already filled the disk
                 fill(self.tight["n2"], free_mib << 20)
             return True
         keep_full()

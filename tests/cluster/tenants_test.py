@@ -1,4 +1,4 @@
-"""Restricted clients: their rights at commit, what they see, and their shares of a member."""
+"""Tests restricted clients: their rights when a change is committed, what they can see, and their resource limits on a member."""
 import glob
 import hashlib
 import json
@@ -17,7 +17,7 @@ ROOT_DISK = {"root": {"type": "disk", "path": "/", "pool": "default"}}
 NO_FILES = {"type": "none"}
 BINARY = {"Content-Type": "application/octet-stream"}
 
-# Opens more connections than the guest API has, and reads none of the answers.
+# This script opens more connections than the guest API allows, and leaves the responses unread.
 GUEST_API_HOG = """
 import socket, sys
 held = []
@@ -78,7 +78,7 @@ class Tenants(unittest.TestCase):
         return self.admin.get(f"/1.0/instances/{name}/backups/b/export").body + padding
 
     def import_around(self, pair, project, name, backup, meanwhile):
-        """Calls `meanwhile` while half of a backup is uploaded; returns whether the instance was created."""
+        """Uploads a backup and calls `meanwhile` halfway through. Returns whether the instance was created."""
         uploads = os.path.join(self.node.dir, "images/.upload.*")
         before = set(glob.glob(uploads))
 
@@ -124,14 +124,14 @@ class Tenants(unittest.TestCase):
         refused = client.ask("PATCH", "/1.0/profiles/p?project=keys", {"config": {"application.replicas": "1001"}})
         self.assertIn("limit of 1000", refused.json["error"])
 
-    def test_all_projects_lists_only_the_images_of_the_tenant(self):
+    def test_all_projects_image_list_of_a_tenant_contains_only_its_own_images(self):
         client = self.node.tls(*self.tenant("pictures", {"features.images": "true"}))
         own = upload_image(client, self.cluster.folder, "own", "2", "pictures")
         self.assertEqual([i["fingerprint"] for i in client.get("/1.0/images?all-projects=true&recursion=1").metadata], [own])
         for path in (f"/1.0/images/{self.image}", f"/1.0/images/{self.image}/export", "/1.0/images/aliases/tiny"):
             self.assertEqual(client.get(path + "?all-projects=true").status, 403, path)
 
-    def test_a_tenant_refreshes_a_copy_on_another_member(self):
+    def test_a_tenant_refreshes_an_instance_copy_on_another_member_and_the_copy_keeps_its_uuid(self):
         client = self.other.tls(*self.tenant("copying", {"restricted.cluster.target": "allow"}), timeout=60)
         client.done("POST", "/1.0/instances?project=copying&target=n1", {"name": "a", "source": NO_FILES})
         copy = {"name": "b", "source": {"type": "copy", "source": "a"}}
@@ -139,13 +139,14 @@ class Tenants(unittest.TestCase):
         source, before = (client.get(f"/1.0/instances/{name}?project=copying").metadata for name in "ab")
         client.done("POST", "/1.0/instances?project=copying", {**copy, "source": {**copy["source"], "refresh": True}})
         path = "/1.0/instances/b?project=copying"
-        client.done("PUT", path, source)  # as the stock client does after a refresh
+        client.done("PUT", path, source)  # the incus client sends this request after a refresh
         now = client.get(path).metadata
         self.assertEqual(now["config"]["volatile.uuid"], before["config"]["volatile.uuid"])
         chosen = {**now, "config": {**now["config"], "volatile.uuid": source["config"]["volatile.uuid"]}}
         self.assertEqual(client.ask("PUT", path, chosen).status, 403)
 
-    def test_a_tenant_reads_its_own_warnings_which_do_not_degrade_cluster_health(self):
+    def test_a_tenant_reads_only_its_own_warnings(self):
+        """Also checks that a tenant's warnings do not make `muster status` fail."""
         client = self.node.tls(*self.tenant("faulty"))
         neighbour = self.node.tls(*self.tenant("neighbour"))
         names = [f"p{i}" for i in range(20)]
@@ -170,7 +171,7 @@ class Tenants(unittest.TestCase):
             client.done("DELETE", f"/1.0/profiles/{name}?project=faulty")
         self.assertEqual(warnings(), [])
 
-    def test_an_application_gets_its_replica_once_its_image_exists(self):
+    def test_an_application_with_a_missing_image_starts_once_the_image_exists(self):
         client = self.node.tls(*self.tenant("waiting"))
         client.done("POST", "/1.0/profiles?project=waiting", {
             "name": "web", "config": {"application.replicas": "1", "application.image": "later"}})
@@ -194,7 +195,7 @@ class Tenants(unittest.TestCase):
             for hidden in ('project="default"', "muster_log_term", "incus_warnings_total"):
                 self.assertNotIn(hidden, text)
 
-    def test_the_log_of_a_shared_acl_is_closed_to_tenants(self):
+    def test_the_log_of_a_shared_acl_cannot_be_read_by_tenants(self):
         sharing = self.node.tls(*self.tenant("sharing"))
         owning = self.node.tls(*self.tenant("owning", {"features.networks": "true"}))
         self.admin.done("POST", "/1.0/network-acls", {"name": "web"})
@@ -203,7 +204,7 @@ class Tenants(unittest.TestCase):
         self.assertEqual(sharing.get("/1.0/network-acls/web/log?project=sharing").status, 403)
         self.assertEqual(owning.get("/1.0/network-acls/web/log?project=owning").status, 200)
 
-    def test_listings_name_the_users_of_acls_and_address_sets(self):
+    def test_listings_of_acls_and_address_sets_include_used_by(self):
         client = self.node.tls(*self.tenant("listing", {"features.networks": "true"}))
         client.done("POST", "/1.0/network-address-sets?project=listing", {"name": "office", "addresses": ["192.0.2.1"]})
         client.done("POST", "/1.0/network-acls?project=listing", {"name": "db"})
@@ -214,7 +215,7 @@ class Tenants(unittest.TestCase):
             listed = client.get(f"/1.0/{kind}?project=listing&recursion=1").metadata
             self.assertEqual({one["name"]: one["used_by"] for one in listed}, users)
 
-    def test_a_browser_on_the_allowed_origin_is_let_in(self):
+    def test_a_browser_request_is_accepted_only_from_the_allowed_origin(self):
         client = self.node.tls(*self.tenant("dashboard"))
         site = "https://dash.example"
         self.admin.done("PATCH", "/1.0", {"config": {"core.https_allowed_origin": site}})
@@ -226,7 +227,7 @@ class Tenants(unittest.TestCase):
                     answer = client.ask(method, "/1.0/profiles/default?project=dashboard", body, headers)
                     self.assertEqual(answer.status, status, (origin, relation, method))
 
-    def test_a_quota_is_enforced_and_shown(self):
+    def test_a_quota_on_profiles_is_enforced_and_shown_in_the_project_state(self):
         client = self.node.tls(*self.tenant("counted", {"limits.profiles": "2"}))
         client.done("POST", "/1.0/profiles?project=counted", {"name": "second"})
         self.assertIn("limits.profiles", client.ask("POST", "/1.0/profiles?project=counted", {"name": "third"}).json["error"])
@@ -234,7 +235,7 @@ class Tenants(unittest.TestCase):
         self.assertEqual(resources["profiles"], {"Limit": 2, "Usage": 2})
         self.assertEqual(resources["network-acls"], {"Limit": 1000, "Usage": 0})
 
-    def test_a_project_at_its_connection_limit_does_not_block_others(self):
+    def test_a_project_at_its_connection_limit_does_not_block_other_projects(self):
         pair = self.tenant("crowded", {"limits.connections": "2"})
         held = [web_socket(raw_tls(self.node, *pair), "/1.0/events?project=crowded") for _ in range(2)]
         refused = self.node.tls(*self.client_of("crowded", "colleague")).get("/1.0")
@@ -245,7 +246,7 @@ class Tenants(unittest.TestCase):
             socket.close()
         wait_for(lambda: self.node.tls(*pair).get("/1.0").status == 200)
 
-    def test_a_container_that_holds_all_guest_connections_does_not_block_others(self):
+    def test_a_container_that_exhausts_guest_api_connections_does_not_block_other_containers(self):
         def inside(pid, program):
             return ["nsenter", "-t", str(pid), "--pid", sys.executable, "-c", program, os.path.join(self.node.dir, "guestapi/sock")]
 
@@ -256,7 +257,7 @@ class Tenants(unittest.TestCase):
             read = subprocess.run(inside(reader, GUEST_API_READER), capture_output=True, text=True, check=False)
         self.assertIn("answered", read.stdout, read.stderr)
 
-    def test_the_support_archive_shows_only_harmless_values(self):
+    def test_the_support_archive_masks_values_that_may_be_secret(self):
         self.admin.done("POST", "/1.0/profiles", {
             "name": "cache", "description": "hidden-description",
             "config": {"oci.entrypoint": "redis --requirepass hidden-argument", "oci.healthcheck": "cli -a hidden-check",
@@ -276,7 +277,7 @@ class Tenants(unittest.TestCase):
 
 
 class EventHistory(unittest.TestCase):
-    def test_a_busy_project_does_not_erase_the_events_of_another(self):
+    def test_busy_project_does_not_evict_the_event_history_of_another_project(self):
         with Cluster(1) as cluster:
             admin = cluster[0].unix()
             admin.done("PATCH", "/1.0", {"config": {"cluster.events_kept": "1MiB"}})

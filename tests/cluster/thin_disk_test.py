@@ -1,4 +1,4 @@
-"""A disk that runs out of space although it reports free space, as a thin volume does: lost writes must be reported as errors."""
+"""Tests that lost writes are reported as errors on a disk that runs out of space while reporting free space, as a thin volume does."""
 import os
 import subprocess
 import unittest
@@ -24,7 +24,7 @@ class ThinDisk(unittest.TestCase):
         subprocess.run(["mkfs.ext4", "-q", "-O", "^has_journal", below + "/disk"], check=True)
         subprocess.run(["mount", "-o", "loop", below + "/disk", self.disk], check=True)
 
-    def test_a_copy_that_the_disk_has_lost_is_an_error(self) -> None:
+    def test_directory_copy_fails_when_the_disk_loses_its_writes(self) -> None:
         source = os.path.join(self.cluster.folder, "source")
         os.mkdir(source)
         for n in range(30):
@@ -33,7 +33,7 @@ class ThinDisk(unittest.TestCase):
         done = subprocess.run([*HELPER, "copy-folder", source, self.disk + "/copy"], capture_output=True, text=True, check=False)
         self.assertNotEqual(done.returncode, 0)
 
-    def test_an_image_that_the_disk_has_lost_is_not_imported(self) -> None:
+    def test_image_import_fails_when_the_disk_loses_its_writes(self) -> None:
         n1 = Member(self.cluster.folder, "n1")
         self.cluster.members.append(n1)
         os.makedirs(n1.dir + "/images")

@@ -1,4 +1,4 @@
-"""`muster undelete` restores accidentally deleted objects, whichever member held them."""
+"""Tests that `muster undelete` restores deleted instances and volumes, whichever member stored them."""
 import concurrent.futures
 import fcntl
 import glob
@@ -14,7 +14,7 @@ VOLUMES = "/1.0/storage-pools/default/volumes/custom"
 class Undelete(Holding):
     count = 2
 
-    def back(self, *arguments: str) -> str:
+    def undelete(self, *arguments: str) -> str:
         done = self.member.muster("undelete", *arguments, timeout=60)
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
@@ -26,8 +26,8 @@ class Undelete(Holding):
 
     def test_instances_and_volumes_are_undeleted_with_snapshots_and_backups(self) -> None:
         client = self.client()
-        self.assertIn("nothing was deleted", self.back())
-        for name in ("c1", "c1", "c2"):  # undelete picks the newest instance of a name
+        self.assertIn("nothing was deleted", self.undelete())
+        for name in ("c1", "c1", "c2"):  # c1 is deleted twice, and undelete picks the newest instance of that name
             self.launch(name, target="n2", config={"user.which": name})
             self.write_file(name)
             client.done("POST", f"/1.0/instances/{name}/snapshots", {"name": "s"})
@@ -38,14 +38,14 @@ class Undelete(Holding):
         client.done("POST", f"{VOLUMES}/v/snapshots", {"name": "t"})
         client.done("POST", f"{VOLUMES}/v/backups", {"name": "b"})
         client.done("DELETE", f"{VOLUMES}/v")
-        self.assertEqual(self.back().count("on n2"), 4)
-        self.assertIn("c1 is back on n2, stopped", self.back("c1"))
+        self.assertEqual(self.undelete().count("on n2"), 4)
+        self.assertIn("c1 is back on n2, stopped", self.undelete("c1"))
         client.done("PUT", "/1.0/instances/c1/state", {"action": "start"})
         self.check_file("c1")
         self.assertEqual([s["name"] for s in client.get("/1.0/instances/c1/snapshots?recursion=1").metadata], ["s"])
         refused = self.member.muster("undelete", "c1", timeout=60)
         self.assertIn("there is an instance", refused.stderr)
-        self.assertIn("volume v is back", self.back("v", "--type", "volume"))
+        self.assertIn("volume v is back", self.undelete("v", "--type", "volume"))
         self.assertEqual(client.get(f"{VOLUMES}/v").metadata["config"]["user.a"], "b")
         wait_for(lambda: len(client.get(f"{VOLUMES}/v/snapshots").metadata) == 1)
         for path in ("/1.0/instances/c1", f"{VOLUMES}/v"):
@@ -58,14 +58,14 @@ class Undelete(Holding):
             self.launch(name, ephemeral=True)
             self.write_file(name)
             self.assertIsNone(self.change(name, "stop", **end))
-            self.assertIn(name, self.back(name))
+            self.assertIn(name, self.undelete(name))
             self.client().done("PUT", f"/1.0/instances/{name}/state", {"action": "start"})
             self.check_file(name)
 
     def test_instance_that_never_ran_is_undeleted(self) -> None:
         self.client().done("POST", "/1.0/instances", {"name": "n", "source": {"type": "image", "alias": "tiny"}})
         self.client().done("DELETE", "/1.0/instances/n")
-        self.back("n")
+        self.undelete("n")
         self.assertIsNone(self.change("n", "start"))
 
     def test_instance_is_undeleted_after_its_image_was_deleted(self) -> None:
@@ -76,7 +76,7 @@ class Undelete(Holding):
         client.done("DELETE", "/1.0/instances/c1")
         client.done("DELETE", f"/1.0/images/{self.image}")
         wait_for(lambda: not os.path.exists(f"{self.member.dir}/images/{self.image}"))
-        self.back("c1")
+        self.undelete("c1")
         client.done("PUT", "/1.0/instances/c1/state", {"action": "start"})
         self.check_file("c1")
 
@@ -89,10 +89,10 @@ class Undelete(Holding):
         client.done("POST", f"{VOLUMES}/v", {"name": "v", "pool": "p2"})
         moved = VOLUMES.replace("default", "p2")
         client.done("POST", f"{moved}/v?target=n2", {"name": "v", "migration": True, "source": {"location": "n1"}})
-        self.assertIn("nothing was deleted", self.back())
+        self.assertIn("nothing was deleted", self.undelete())
         client.done("DELETE", f"{moved}/v")
-        self.assertEqual(self.back().count("volume"), 1)
-        self.assertIn("volume v is back on n2", self.back("v"))
+        self.assertEqual(self.undelete().count("volume"), 1)
+        self.assertIn("volume v is back on n2", self.undelete("v"))
 
     def test_contents_of_a_deleted_pool_can_be_undeleted(self) -> None:
         client = self.client()
@@ -105,15 +105,15 @@ class Undelete(Holding):
         client.done("DELETE", "/1.0/instances/c1")
         client.done("DELETE", VOLUMES.replace("default", "p2") + "/v")
         client.done("DELETE", "/1.0/storage-pools/p2")
-        self.back("v")
+        self.undelete("v")
         self.assertEqual(client.get(f"{VOLUMES}/v").status, 200)
         self.assertIn('Storage pool "p2" is missing', self.member.muster("undelete", "c1", timeout=60).stderr)
         self.make_pool()
-        self.back("c1")
+        self.undelete("c1")
         client.done("PUT", "/1.0/instances/c1/state", {"action": "start"})
         self.check_file("c1")
 
-    def test_refused_undelete_succeeds_once_the_obstacle_is_removed(self) -> None:
+    def test_undelete_refused_for_a_quota_or_missing_project_succeeds_once_that_is_fixed(self) -> None:
         client = self.client()
         client.done("POST", "/1.0/projects", {"name": "small", "config": {"limits.disk": "300MiB"}})
         for name, size in (("v", "200MiB"), ("w", "190MiB")):
@@ -124,25 +124,25 @@ class Undelete(Holding):
             refused = self.member.muster("undelete", "v", "--project", "small", timeout=60)
             self.assertIn("Reached maximum aggregate value", refused.stderr)
         client.done("DELETE", f"{VOLUMES}/w?project=small")
-        self.assertIn("volume v is back", self.back("v", "--project", "small"))
+        self.assertIn("volume v is back", self.undelete("v", "--project", "small"))
         client.done("DELETE", f"{VOLUMES}/v?project=small")
         client.done("DELETE", "/1.0/projects/small")
         for _ in range(2):
             refused = self.member.muster("undelete", "v", "--project", "small", timeout=60)
             self.assertIn('Project "small" is missing', refused.stderr)
         client.done("POST", "/1.0/projects", {"name": "small"})
-        self.assertIn("volume v is back", self.back("v", "--project", "small"))
+        self.assertIn("volume v is back", self.undelete("v", "--project", "small"))
 
     def test_moved_instance_is_not_listed_as_deleted(self) -> None:
         client = self.client()
         self.launch("m1", target="n1")
         self.stop("m1")
-        noted = os.path.join(directory_of(self.member), "record")
-        wait_for(lambda: os.path.exists(noted), 40)
+        record_file = os.path.join(directory_of(self.member), "record")
+        wait_for(lambda: os.path.exists(record_file), 40)
         client.done("POST", "/1.0/instances/m1?target=n2", {"name": "m1", "migration": True})
         client.done("POST", "/1.0/instances/m1", {"name": "web"})
-        wait_for(lambda: not os.path.exists(noted))
-        self.assertNotIn("m1", self.back())
+        wait_for(lambda: not os.path.exists(record_file))
+        self.assertNotIn("m1", self.undelete())
         self.assertNotEqual(self.member.muster("undelete", "m1").returncode, 0)
         self.assertEqual(client.get("/1.0/instances/web").metadata["location"], "n2")
 
@@ -162,7 +162,7 @@ class OnlyCopy(Holding):
         self.assertTrue(os.path.exists(begun))
         client.ask("POST", "/1.0/instances/c1?target=n2", {"name": "c1", "migration": True})
         target.process.wait(60)
-        wait_for(lambda: not os.path.exists(begun))  # with this marker, files without a record would be deleted
+        wait_for(lambda: not os.path.exists(begun))  # while this marker file exists, muster would delete files that have no database record
         client.done("DELETE", "/1.0/cluster/members/n2?force=1")
         self.assertEqual(client.get("/1.0/instances/c1").status, 404)
         source.unix(60).done("POST", "/internal/recover/import", {"pools": [{"name": "default"}]})
@@ -170,7 +170,7 @@ class OnlyCopy(Holding):
         self.check_file("c1")
 
     def test_volume_is_recoverable_at_the_source_when_the_move_target_is_lost(self) -> None:
-        """The sender is killed right after the record has changed, and then the target is lost permanently."""
+        """The source is killed right after the volume's database record has changed, and then the target is lost permanently."""
         client, target, source = self.client(), self.cluster[1], self.cluster[2]
         source.kill(15)
         source.start(env={"MUSTER_TEST_FAULT": "volume.after_remake"}).wait_ready()
@@ -192,23 +192,23 @@ class OnlyCopy(Holding):
         self.assertEqual(content(files + "/data"), "the only one")
 
 
-class Twice(Holding):
-    def test_two_recoveries_at_once_leave_one_whole_instance(self) -> None:
+class ConcurrentRecoveries(Holding):
+    def test_two_concurrent_recoveries_produce_one_intact_instance(self) -> None:
         self.launch("c1")
         self.write_file("c1")
         self.stop("c1")
-        noted = lambda: glob.glob(self.member.dir + "/**/containers/i*/record", recursive=True)
-        wait_for(noted, 40)
+        record_file = lambda: glob.glob(self.member.dir + "/**/containers/i*/record", recursive=True)
+        wait_for(record_file, 40)
         self.member.kill(15)
         self.assertEqual(self.member.muster("reset", "--yes").returncode, 0)
         self.member.start("--bootstrap").wait_ready()
         wait_for(lambda: self.client().get("/1.0/storage-pools/default").status == 200)
         upload_image(self.client(), self.cluster.folder)
-        wish = {"pools": [{"name": "default"}]}
-        wait_for(lambda: self.client().ask("POST", "/internal/recover/validate", wish).metadata)
-        with open(os.path.dirname(noted()[0]) + "/lock", "w") as lock, concurrent.futures.ThreadPoolExecutor() as at_once:
+        request = {"pools": [{"name": "default"}]}
+        wait_for(lambda: self.client().ask("POST", "/internal/recover/validate", request).metadata)
+        with open(os.path.dirname(record_file()[0]) + "/lock", "w") as lock, concurrent.futures.ThreadPoolExecutor() as at_once:
             fcntl.flock(lock, fcntl.LOCK_EX)  # the first recovery creates its record and then waits for this lock
-            recover = lambda: self.client().ask("POST", "/internal/recover/import", wish).status
+            recover = lambda: self.client().ask("POST", "/internal/recover/import", request).status
             first = at_once.submit(recover)
             wait_for(lambda: self.client().get("/1.0/instances/c1").status == 200)
             second = at_once.submit(recover)

@@ -1,4 +1,4 @@
-"""One zone cannot keep the DNS server from answering for the others."""
+"""Tests that a faulty or oversized network zone cannot keep the DNS server from answering for other zones."""
 import os
 import signal
 
@@ -27,7 +27,7 @@ class Zones(HostsTest):
         self.assertEqual(self.add_record(zone, name, {"type": "A", "value": "192.0.2.1"}).status, 201)
         self.assert_served(f"{name}.{zone}")
 
-    def test_a_tenants_peer_with_an_invalid_key_name_is_refused(self):
+    def test_a_tenants_zone_with_an_invalid_peer_key_or_dns_name_is_refused(self):
         connect = self.cluster.tenant("a", {"features.networks.zones": "true", "restricted.networks.zones": "a.example"})
         for config in ({f"peers.{'x' * 60}.key": SECRET}, {f"peers.{'x' * 63}.key": SECRET}, {"peers.ns..key": SECRET},
                        {"peers.ns.key": "QR=="}, {"peers.ns.key": SECRET, "peers.NS.key": SECRET},
@@ -38,7 +38,7 @@ class Zones(HostsTest):
         self.n1.power_cycle()
         self.assert_served("one.good.example")
 
-    def test_a_key_name_of_another_zone_is_refused(self):
+    def test_a_key_name_that_collides_with_a_peer_key_of_another_zone_is_refused(self):
         self.zone("k.example", {"peers.a_b.key": SECRET})
         created = self.api.ask("POST", "/1.0/network-zones", {"name": "k.example_a", "config": {"peers.b.key": SECRET}})
         self.assertEqual(created.status, 400, created)
@@ -49,7 +49,7 @@ class Zones(HostsTest):
         self.assertEqual(self.add_record("good.example", ".".join(["x" * 61] * 4), address).status, 400)
         self.assertEqual(self.add_record("good.example", "ttl", {**address, "ttl": 2 ** 31}).status, 400)
 
-    def test_a_zone_is_limited_and_the_largest_one_is_served(self):
+    def test_a_zone_with_5000_entries_is_served_and_further_entries_are_refused(self):
         self.zone("large.example")
         for record in range(5):
             entries = [{"type": "A", "value": f"10.{record}.{i // 250}.{i % 250}"} for i in range(1000 if record else 999)]
@@ -60,7 +60,7 @@ class Zones(HostsTest):
         self.assertIn("5000 entries", refused.json["error"])
         self.assert_new_record_is_served("beside-large")
 
-    def test_a_faulty_zone_has_a_warning_and_others_keep_their_server(self):
+    def test_a_faulty_zone_raises_a_warning_while_other_zones_are_still_served(self):
         self.assert_new_record_is_served("before")
         first = min(self.n1.processes("nsd"))
         url = self.zone("bad.example")

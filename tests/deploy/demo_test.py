@@ -9,11 +9,11 @@ from loopback import ROOT
 
 class Demo(unittest.TestCase):
     def test_demo_runs_to_completion_and_cleans_up(self) -> None:
-        told = subprocess.run([sys.executable, "tools/demo.py", "--once"], cwd=ROOT, env={**os.environ, "MUSTER_BIN": os.path.join(ROOT, "build/demo/bin")},
+        done = subprocess.run([sys.executable, "tools/demo.py", "--once"], cwd=ROOT, env={**os.environ, "MUSTER_BIN": os.path.join(ROOT, "build/demo/bin")},
                               capture_output=True, text=True, timeout=300, check=False)
-        self.assertEqual(told.returncode, 0, told.stderr)
-        self.assertIn("has caught up and found its container", told.stdout)
-        self.assertEqual(told.stdout.count("Online"), 3, told.stdout)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("has caught up and found its container", done.stdout)
+        self.assertEqual(done.stdout.count("Online"), 3, done.stdout)
         left = subprocess.run(["pgrep", "-af", "--", "--data-dir /tmp/muster-demo/"], capture_output=True, text=True, check=False)
         self.assertEqual((left.stdout, os.path.exists("/tmp/muster-demo")), ("", False))
 

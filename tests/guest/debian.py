@@ -41,7 +41,7 @@ def apt_sources() -> list[str]:
 
 
 def bootstrap(root: Path, packages: Iterable[str], *options: str) -> None:
-    """Runs mmdebstrap, in namespaces of its own so that an interrupted run leaves no mount or process."""
+    """Runs mmdebstrap in its own mount and PID namespace, so that an interrupted run leaves no mount or process behind."""
     proxies = [line for line in output("apt-config", "dump").splitlines() if line.startswith("Acquire::")
                and any(word in line.split()[0] for word in ("::Proxy", "::Check-Date", "::Check-Valid-Until"))]
     output("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",

@@ -18,8 +18,8 @@ from pathlib import Path
 import debian
 
 HOST_ADDRESS = "10.77.0.1"
-TIMEOUT_S = 600  # of any single step: emulation on a busy host is very slow
-MACHINES = {  # architecture: QEMU's command and options of the kernel
+TIMEOUT_S = 600  # timeout of a single step; emulation on a busy host is very slow
+MACHINES = {  # maps an architecture to its QEMU command and kernel options
     "amd64": (["qemu-system-x86_64", "-M", "q35", "-cpu", "Nehalem"], "console=ttyS0"),
     "arm64": (["qemu-system-aarch64", "-M", "virt", "-cpu", "cortex-a57"], "console=ttyAMA0 apparmor=0"),  # nothing in that guest loads AppArmor profiles
 }
@@ -109,14 +109,14 @@ class Guest:
         return text
 
     def power_off(self) -> str:
-        """Shuts a guest with systemd down and returns what its console showed meanwhile."""
+        """Shuts down a guest that runs systemd, and returns the console output of the shutdown."""
         before = len(self.console())
         self.run("dmesg --console-level info; systemd-run --no-block --on-active=1 --timer-property=AccuracySec=1ms systemctl poweroff")
         self.qemu.wait(TIMEOUT_S)
         return self.console()[before:]
 
     def console(self) -> str:
-        """Returns the console's output so far. With systemd it includes the journal."""
+        """Returns the guest's console output so far, which includes the journal if the guest runs systemd."""
         return self.console_file.read_text(errors="replace")
 
     def print_console(self) -> None:

@@ -1,4 +1,4 @@
-"""The Debian package on the system that users have: Debian's kernel, systemd, cgroup v2 and AppArmor.
+"""Tests the Debian package in a VM that is set up like a user's server: Debian's kernel, systemd, cgroup v2 and AppArmor.
 
 All tests share one boot and one container. They run in the order of their names; the shutdown is last."""
 import contextlib
@@ -43,7 +43,7 @@ class PackageInGuest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        directory = Path(BIN).parent / "tests/guest/run"  # a fixed name: the next run removes what a killed one has left
+        directory = Path(BIN).parent / "tests/guest/run"  # the name is fixed, so that the next run removes the files of a killed run
         shutil.rmtree(directory, ignore_errors=True)
         directory.mkdir(parents=True)
         cls.addClassCleanup(shutil.rmtree, directory)
@@ -91,20 +91,20 @@ class PackageInGuest(unittest.TestCase):
         return self.member.request("GET", "/1.0/instances/web/state")
 
     def counter(self, file: str, name: str) -> int:
-        """Returns the sum of a counter over the container's cgroups, as the host sees them."""
+        """Returns the sum of a counter over the container's cgroups, read from outside the container."""
         text = self.guest.run(f"find /sys/fs/cgroup/muster -path '*/container/*' -name {file} -exec cat {{}} +")
         return sum(map(int, re.findall(rf"^{name} (\d+)$", text, re.M)))
 
-    def test_a_guest_has_cgroup_v2_and_apparmor(self) -> None:
+    def test_a_guest_system_boots_with_cgroup_v2_and_apparmor_enabled(self) -> None:
         self.assertEqual(self.guest.run("stat -f -c %T /sys/fs/cgroup; aa-enabled").split(), ["cgroup2fs", "Yes"])
         self.assertEqual(self.guest.run("systemctl is-active apparmor muster muster-containers").split(), ["active"] * 3)
 
-    def test_doctor_finds_no_error(self) -> None:
+    def test_doctor_finds_no_error_on_a_fresh_installation(self) -> None:
         findings = {one["check"]: one for one in json.loads(self.guest.attempt("muster doctor --json")[1])["findings"]}
         self.assertEqual([one for one in findings.values() if one["level"] == "error"], [])
         self.assertEqual([findings[check]["level"] for check in ("apparmor", "cgroups", "subordinate-ids")], ["ok"] * 3, findings)
 
-    def test_container_reaches_running(self) -> None:
+    def test_container_reaches_the_systemd_state_running(self) -> None:
         self.assertEqual(self.inside("systemctl is-system-running || systemctl --failed"), "running")
 
     def test_container_is_confined_by_its_apparmor_profile(self) -> None:
@@ -145,10 +145,10 @@ class PackageInGuest(unittest.TestCase):
             return next((one["address"] for one in addresses if one["family"] == "inet"), None)
         own = wait_for(address, TIMEOUT_S, 1)
         self.assertIn(ipaddress.ip_address(own), SUBNET)
-        # Packets leave the overlay and return: the container connects to a port of its host.
+        # The container connects to a port of its host, which shows that packets leave the overlay and replies return.
         wait_for(lambda: execute(self.member.client(), "web", f"bash -c ': </dev/tcp/{self.guest.address}/{API_PORT}'")[0] == 0, TIMEOUT_S, 1)
 
-    def test_restart_of_the_daemon_keeps_the_container(self) -> None:
+    def test_restart_of_the_daemon_keeps_the_container_running(self) -> None:
         daemon = "systemctl show -P MainPID muster"
         old_daemon, pid = self.guest.run(daemon), self.state()["pid"]
         self.guest.run(f"systemctl restart muster; muster ready --wait {TIMEOUT_S}")
@@ -157,7 +157,7 @@ class PackageInGuest(unittest.TestCase):
         self.assertEqual(self.state()["pid"], pid)
         self.assertEqual(self.inside("systemctl is-system-running"), "running")
 
-    def test_z_shutdown_stops_the_container_and_unmounts_everything(self) -> None:
+    def test_z_host_shutdown_stops_the_container_cleanly_and_unmounts_all_file_systems(self) -> None:
         # A unit in the container leaves a file when it is stopped. A unit of the host that stops
         # right after muster's units reports that file.
         self.inside("systemd-run --remain-after-exit -p 'ExecStop=/bin/touch /root/stopped-in-order' true")
@@ -167,7 +167,7 @@ class PackageInGuest(unittest.TestCase):
         self.assertIn("witness:stopped-in-order", console)
         self.assertIn("reboot: Power down", console)
         trouble = r"Failed (to )?unmount|target is busy|Waiting for process|timed out|Failed with result|Unable to finalize"
-        # These two units of Debian's packages end with status 1 when they are stopped.
+        # Debian's lxc and lxcfs units exit with status 1 when they are stopped, which is not muster's fault.
         of_debian = r"\b(lxc|lxcfs)\.service: Failed with result 'exit-code'"
         self.assertEqual([line for line in console.splitlines() if re.search(trouble, line) and not re.search(of_debian, line)], [])
 

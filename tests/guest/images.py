@@ -28,12 +28,12 @@ def write(path: Path, text: str) -> None:
 
 
 def recipe() -> list[str]:
-    """Returns the code that builds images, so that a change to it invalidates the cached ones."""
+    """Returns the source code that builds the images, so that a change to that code invalidates the cached images."""
     return [path.read_text() for path in (Path(__file__), Path(debian.__file__), *sorted(FILES.iterdir()))]
 
 
 def kernel_hook(architecture: str) -> str:
-    """Returns a hook of mmdebstrap that unpacks Debian's kernel without the tools for an initrd, which are slow."""
+    """Returns an mmdebstrap hook that unpacks Debian's kernel without installing the slow initrd tools."""
     return textwrap.dedent(f"""\
         set -e; export APT_CONFIG="$MMDEBSTRAP_APT_CONFIG"; cd "$1/tmp"
         apt-get download $(apt-cache depends linux-image-cloud-{architecture} | sed -n 's/.*Depends: //p')
@@ -91,7 +91,7 @@ def container_hook(image: Path) -> str:
 def systemd_image(directory: Path, dependencies: str) -> Path:
     """Returns an image of the host's release with systemd, AppArmor and the packages of a Depends field.
 
-    One bootstrap serves twice: its first stage becomes a container image, the additional file container.tar."""
+    The first stage of the bootstrap is also saved as a container image, in the additional file container.tar."""
     def create(image: Path) -> None:
         root = image / "root"
         wanted = shlex.quote(f"apparmor, busybox-static, fuse3, kmod, lxcfs, {dependencies}")
@@ -103,12 +103,12 @@ def systemd_image(directory: Path, dependencies: str) -> Path:
         write(root / "etc/hostname", "guest\n")
         write(root / "etc/hosts", "127.0.0.1 localhost guest\n")
         write(root / "etc/resolv.conf", "")
-        write(root / "etc/machine-id", "0123456789abcdef0123456789abcdef\n")  # without it systemd applies its presets
+        write(root / "etc/machine-id", "0123456789abcdef0123456789abcdef\n")  # without a machine id, systemd would apply its first-boot presets
         write(root / "etc/systemd/system.conf.d/emulated.conf", "[Manager]\nDefaultTimeoutStartSec=600\n")
         write(root / "etc/systemd/system/command-server.service", COMMAND_UNIT)
         debian.output("chroot", root, "systemctl", "enable", "command-server.service")
         debian.output("chroot", root, "systemctl", "disable", "systemd-networkd.service")
-        # The guest has no terminal, and periodic maintenance only costs time.
+        # These units are masked because the guest has no terminal, and periodic maintenance would only slow the test.
         debian.output("chroot", root, "systemctl", "mask", "getty.target", "timers.target", "e2scrub_reap.service", "ldconfig.service")
         # Compiling the AppArmor profiles of other packages would take a third of the boot. A scenario that needs
         # one, such as lxc-containers for a privileged container, loads it from this directory.

@@ -6,7 +6,7 @@ import debian
 from guest import TIMEOUT_S, Guest
 from loopback import BIN, ROOT, Client
 
-PACKAGE = "/root/muster.deb"  # in the guest
+PACKAGE = "/root/muster.deb"  # path inside the guest
 API_PORT = 8080
 
 

@@ -1,4 +1,4 @@
-"""Runs linters on the files that are not listed in older.txt. The listed files have never been held to the linters."""
+"""Runs linters on the files that are not listed in older.txt. The listed files predate the linters and are exempt."""
 import concurrent.futures
 import hashlib
 import json
@@ -13,7 +13,7 @@ import unittest
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("MUSTER_BUILD", os.path.join(ROOT, "build/release"))
 TOPS = ("schemas", "storage", "actors", "http", "tools", "tests")
-# The first of the names in packages.txt that is installed.
+# Uses the first installed clang-tidy version of those that packages.txt lists.
 CLANG_TIDY = shutil.which("clang-tidy-16") or shutil.which("clang-tidy-19") or "clang-tidy"
 CLANG_FORMAT = shutil.which("clang-format-19") or "clang-format"
 
@@ -32,7 +32,7 @@ def run(*command: str, **more: object) -> tuple[int, str]:
 
 
 def sources_of(unit: str) -> list[str]:
-    """Returns the sources of a translation unit: the file itself, or the sources that a batch includes."""
+    """Returns the sources of a translation unit: the file itself, or the sources that a unity build file includes."""
     if not os.path.exists(unit) or "cmake_pch" in unit:
         return []
     with open(unit, encoding="utf-8") as f:
@@ -48,28 +48,29 @@ def flags_of(wanted: set[str]) -> dict[str, set[str]]:
             for entry in entries for name in sources_of(os.path.join(entry["directory"], entry["file"])) if name in wanted}
 
 
-def units_of(groups: list[list[str]], flags: dict[str, set[str]], folder: str) -> list[str]:
-    """Writes one translation unit per group of sources into `folder`. Library headers take most of the time, and a unit parses them only once."""
+def units_of(groups: list[list[str]], flags: dict[str, set[str]], directory: str) -> list[str]:
+    """Writes one translation unit per group of sources into `directory`. Library headers take most of the time, and a unit parses them only once."""
     entries = []
     for names in groups:
-        unit = os.path.join(folder, f"unit_{len(entries)}.cpp")
-        told = sorted(set().union(*(flags[name] for name in names)))
+        unit = os.path.join(directory, f"unit_{len(entries)}.cpp")
+        unit_flags = sorted(set().union(*(flags[name] for name in names)))
         with open(unit, "w", encoding="utf-8") as f:
-            for header in (flag.split()[1] for flag in told if flag.startswith("-include ")):  # read as source, because the precompiled header is gcc's
+            # The header is inlined as source, because clang cannot read gcc's precompiled header.
+            for header in (flag.split()[1] for flag in unit_flags if flag.startswith("-include ")):
                 with open(header, encoding="utf-8") as lines:
                     f.writelines(line for line in lines if line.startswith("#include"))
             f.writelines(f'#include "{os.path.join(ROOT, name)}"\n' for name in names)
-        rest = " ".join(flag for flag in told if not flag.startswith("-include "))
+        rest = " ".join(flag for flag in unit_flags if not flag.startswith("-include "))
         entries.append({"directory": BUILD, "file": unit, "command": f"/usr/bin/c++ {rest} -w -c {unit}"})
-    with open(os.path.join(folder, "compile_commands.json"), "w", encoding="utf-8") as f:
+    with open(os.path.join(directory, "compile_commands.json"), "w", encoding="utf-8") as f:
         json.dump(entries, f)
     return [entry["file"] for entry in entries]
 
 
-def tidy(folder: str, unit: str, names: list[str]) -> list[str]:
+def tidy(directory: str, unit: str, names: list[str]) -> list[str]:
     only = json.dumps([{"name": name} for name in names])
-    said = run(CLANG_TIDY, "--quiet", "-p", folder, f"--config-file={ROOT}/.clang-tidy", f"--line-filter={only}", f"--header-filter=^{re.escape(ROOT)}/",
-               "--extra-arg=-ferror-limit=0", unit, env={**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})[1]  # huge pages save time
+    said = run(CLANG_TIDY, "--quiet", "-p", directory, f"--config-file={ROOT}/.clang-tidy", f"--line-filter={only}", f"--header-filter=^{re.escape(ROOT)}/",
+               "--extra-arg=-ferror-limit=0", unit, env={**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})[1]  # huge pages make clang-tidy faster
     return [line for line in said.split("\n") if re.search(rf"^{re.escape(ROOT)}/.*error: |fatal error: ", line)]
 
 
@@ -79,11 +80,11 @@ def read_all(wanted: set[str]) -> list[str]:
     flags = flags_of(wanted)
     assert flags
     left, found = sorted(flags), []
-    with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+    with tempfile.TemporaryDirectory() as directory, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for most in (50, 8, 1):
-            rooms = [[name for name in left if name.split("/")[0] == top] for top in TOPS]
-            groups = [names[at:at + most] for names in rooms for at in range(0, len(names), most)]
-            said = list(pool.map(lambda unit, names: tidy(folder, unit, names + headers), units_of(groups, flags, folder), groups))
+            modules = [[name for name in left if name.split("/")[0] == top] for top in TOPS]
+            groups = [names[at:at + most] for names in modules for at in range(0, len(names), most)]
+            said = list(pool.map(lambda unit, names: tidy(directory, unit, names + headers), units_of(groups, flags, directory), groups))
             left = []
             for names, lines in zip(groups, said):
                 broken = {file_in(line) for line in lines if "clang-diagnostic-error" in line and len(names) > 1}
@@ -112,20 +113,20 @@ def files_to_format() -> list[str]:
 
 
 class Lint(unittest.TestCase):
-    def test_cpp_is_formatted(self) -> None:
+    def test_cpp_sources_pass_clang_format(self) -> None:
         self.maxDiff = None
         self.assertEqual(run(CLANG_FORMAT, "--dry-run", "-Werror", "--ferror-limit=1", *files_to_format()), (0, ""))
 
-    def test_new_cpp_is_tidy(self) -> None:
+    def test_new_cpp_files_pass_clang_tidy(self) -> None:
         self.maxDiff = None
         self.assertEqual(read_all(set(new_files(".cpp", ".hpp"))), [])
 
-    def test_new_python_is_clean(self) -> None:
+    def test_new_python_files_pass_flake8(self) -> None:
         names = new_files(".py")
         self.assertTrue(names)
         self.assertEqual(run("flake8", *names), (0, ""))
 
-    def test_new_python_of_the_product_has_types(self) -> None:
+    def test_new_python_files_outside_tests_pass_mypy_strict(self) -> None:
         names = [name for name in new_files(".py") if not name.startswith("tests/")]
         if names:
             self.assertEqual(run("mypy", "--strict", *names)[0], 0)

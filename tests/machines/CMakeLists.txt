@@ -3,20 +3,20 @@ if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   return()  # muster runs virtual machines on x86_64 only
 endif()
 muster_add_test(machine_guest COMMAND ./guest.py ${CMAKE_SOURCE_DIR}/build/guest PROPERTIES FIXTURES_SETUP machine_guest)
-muster_server_test(machines_test machines_test)
+muster_server_test(vms_test vms_test)
 muster_server_test(adopt_test adopt_test CORE_CASES Adopt.test_a_disk_of_each_format_is_imported Adopt.test_a_container_backup_from_proxmox_is_imported)
 muster_server_test(moves_test moves_test TIER extended PROPERTIES RUN_SERIAL TRUE)  # its lease is short
 muster_server_test(adopt_inputs_test adopt_inputs_test TIER extended)
-muster_server_test(kvm_trial_test kvm_trial_test TIER extended PROPERTIES RUN_SERIAL TRUE)  # the trial has a deadline
+muster_server_test(kvm_probe_test kvm_probe_test TIER extended PROPERTIES RUN_SERIAL TRUE)  # the KVM probe has a timeout
 
 # CI runs one case of each of these modules. The long tier runs them whole, as their cases build on each other.
 set(run_cases python3 -W ignore ${CMAKE_SOURCE_DIR}/tests/support/run_cases.py)
-muster_add_test(machine_devices_test TIER extended NEEDS test_programs
-  COMMAND ${run_cases} machine_devices_test --only Devices.test_4_a_snapshot_covers_all_disks_under_one_freeze)
+muster_add_test(vm_devices_test TIER extended NEEDS test_programs
+  COMMAND ${run_cases} vm_devices_test --only Devices.test_4_snapshot_of_a_running_vm_includes_unflushed_writes_on_all_disks)
 muster_add_test(live_moves_test TIER extended NEEDS test_programs
-  COMMAND ${run_cases} live_moves_test --only LiveMoves.test_1_a_target_without_the_bridge_is_refused_while_the_guest_runs_on)
-muster_server_test(machine_devices_test_all machine_devices_test TIER long)
+  COMMAND ${run_cases} live_moves_test --only LiveMoves.test_1_move_to_a_member_without_the_bridge_is_refused_and_the_vm_keeps_running)
+muster_server_test(vm_devices_test_all vm_devices_test TIER long)
 muster_server_test(live_moves_test_all live_moves_test TIER long PROPERTIES RUN_SERIAL TRUE)
-set_tests_properties(machine_devices_test live_moves_test machine_devices_test_all live_moves_test_all
+set_tests_properties(vm_devices_test live_moves_test vm_devices_test_all live_moves_test_all
   PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 1800)
-set_tests_properties(machines_test adopt_inputs_test adopt_test adopt_test_rest moves_test PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 900 COST 100)
+set_tests_properties(vms_test adopt_inputs_test adopt_test adopt_test_rest moves_test PROPERTIES FIXTURES_REQUIRED "incus_client;machine_guest" TIMEOUT 900 COST 100)

@@ -1,4 +1,4 @@
-"""`muster adopt`: file types, what its preview names and refuses, and repeated runs against a server. No guest boots."""
+"""Tests `muster adopt` without booting a guest: input file types, the warnings and refusals of the preview, and repeated imports from a server."""
 import glob
 import gzip
 import io
@@ -13,7 +13,7 @@ import zipfile
 from adopt_test import vma
 from incus_test import Incus
 from loopback import upload_image
-from yard import Yard
+from vm_cluster import VmCluster
 
 DISK = bytes(510) + b"\x55\xaa" + os.urandom(1 << 16).ljust((1 << 20) - 512, b"\0")
 OVF = """<?xml version="1.0"?>
@@ -46,35 +46,35 @@ tools.syncTime = "TRUE"
 class AdoptInputs(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.yard = Yard(1)
-        cls.addClassCleanup(cls.yard.__exit__, None)
-        cls.incus = cls.yard.incus
+        cls.cluster = VmCluster(1)
+        cls.addClassCleanup(cls.cluster.__exit__, None)
+        cls.incus = cls.cluster.incus
         cls.incus("network", "create", "lan", "--type=ovn", "ipv4.address=10.93.0.1/24", "ipv6.address=none")
-        upload_image(cls.yard[0].unix(60), cls.yard.folder, "box")
+        upload_image(cls.cluster[0].unix(60), cls.cluster.folder, "box")
 
     def write(self, name: str, content: bytes) -> str:
-        path = os.path.join(self.yard.folder, name)
+        path = os.path.join(self.cluster.folder, name)
         with open(path, "wb") as f:
             f.write(content)
         return path
 
     def convert(self, name: str, *options: str) -> str:
-        path = os.path.join(self.yard.folder, name)
+        path = os.path.join(self.cluster.folder, name)
         subprocess.run(["qemu-img", "convert", "-f", "raw", *options, self.write("source.raw", DISK), path], check=True)
         return path
 
     def adopt(self, *arguments: str, fails: bool = False) -> str:
-        done = self.yard[0].muster("adopt", *arguments, timeout=300)
+        done = self.cluster[0].muster("adopt", *arguments, timeout=300)
         self.assertEqual(done.returncode != 0, fails, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
     def root_disk(self, name: str) -> bytes:
-        path, = glob.glob(f"{self.yard[0].dir}/containers/i*[0-9]/tree-{self.yard.shown(name)['config']['volatile.uuid']}/root.img")
+        path, = glob.glob(f"{self.cluster[0].dir}/containers/i*[0-9]/tree-{self.cluster.shown(name)['config']['volatile.uuid']}/root.img")
         with open(path, "rb") as f:
             return f.read()
 
     def container_backup(self, config: str, firewall: str = "", acl: str = "") -> str:
-        path = os.path.join(self.yard.folder, "vzdump-lxc.tar")
+        path = os.path.join(self.cluster.folder, "vzdump-lxc.tar")
         with tarfile.open(path, "w", format=tarfile.PAX_FORMAT) as tar:
             for name, text in (("etc/vzdump/pct.conf", config), ("etc/vzdump/pct.fw", firewall), ("srv/shared", "x")):
                 entry = tarfile.TarInfo("./" + name)
@@ -91,11 +91,11 @@ class AdoptInputs(unittest.TestCase):
             self.adopt(file, "--yes")
             self.assertTrue(self.root_disk(os.path.basename(file).split(".")[0]) == DISK, file)
 
-    def test_other_file_types_are_refused_by_name_even_with_a_firmware(self) -> None:
+    def test_other_file_types_are_refused_with_an_error_that_names_the_type(self) -> None:
         packed = io.BytesIO()
         with zipfile.ZipFile(packed, "w") as archive:
             archive.writestr("disk.raw", DISK)
-        with tarfile.open(os.path.join(self.yard.folder, "some.tar.gz"), "w:gz") as tar:
+        with tarfile.open(os.path.join(self.cluster.folder, "some.tar.gz"), "w:gz") as tar:
             tar.add(self.write("disk.raw", DISK), "disk.raw")
         for file, named in ((self.write("a.zip", packed.getvalue()), "ZIP archive"), (tar.name, "tar archive"),
                             (self.write("a.iso", (bytes(0x8001) + b"CD001").ljust(1 << 17, b"\0")), "ISO image"),
@@ -108,7 +108,7 @@ class AdoptInputs(unittest.TestCase):
         for name, cut, *options in (("t.qcow2", "", "qcow2"), ("c.qcow2", "", "qcow2", "-c"), ("t.vdi", "", "vdi"), ("s.vmdk", "", "vmdk"),
                                     ("f.vmdk", "f-flat.vmdk", "vmdk", "-o", "subformat=monolithicFlat")):
             with self.subTest(name):
-                path, cut = (os.path.join(self.yard.folder, one) for one in (name, cut or name))
+                path, cut = (os.path.join(self.cluster.folder, one) for one in (name, cut or name))
                 subprocess.run(["qemu-img", "convert", "-f", "raw", "-O", *options, full, path], check=True)
                 self.adopt(path)
                 os.truncate(cut, os.path.getsize(cut) - (1 << 20))
@@ -121,9 +121,10 @@ class AdoptInputs(unittest.TestCase):
                 packed[-8] ^= 1
                 self.assertIn("incorrect data check", self.adopt(self.write(name, bytes(packed)), "--yes", fails=True))
 
-    def test_the_boot_disk_becomes_the_root_and_descriptors_are_read_as_saved(self) -> None:
+    def test_the_boot_disk_of_a_vmware_descriptor_becomes_the_root_disk(self) -> None:
+        """Also checks descriptors in UTF-16, OVF deployment options, and the project's disk limit."""
         self.convert("sys disk.vmdk", "-O", "vmdk")
-        subprocess.run(["qemu-img", "create", "-qf", "vmdk", os.path.join(self.yard.folder, "blank.vmdk"), "1M"], check=True)
+        subprocess.run(["qemu-img", "create", "-qf", "vmdk", os.path.join(self.cluster.folder, "blank.vmdk"), "1M"], check=True)
         vmx = VMX.replace("base.VMDK", "blank.vmdk").replace("of vmx", "two").replace("00:00:02", "00:00:04")
         vmx += 'nvme0:0.present = "TRUE"\nnvme0:0.fileName = "sys disk.vmdk"\nscsi0:0.sharing = "multi-writer"\n'
         said = self.adopt(self.write("two.vmx", vmx.encode("utf-16")), "--network", "lan")
@@ -139,48 +140,49 @@ class AdoptInputs(unittest.TestCase):
         self.incus("project", "create", "small", "-c", "limits.disk=2MiB")
         self.assertIn("limits.disk", self.adopt(path, "--network", "lan", "--project", "small", "--storage", "default", fails=True))
         self.assertRegex(self.adopt(path, "--network", "lan", "--yes"), "(?s)deployment option large.*EulaSection")
-        self.assertEqual(self.yard.shown("sized")["config"]["limits.cpu"], "2")
+        self.assertEqual(self.cluster.shown("sized")["config"]["limits.cpu"], "2")
 
-    def test_an_ova_brings_its_hardware_and_all_disks(self) -> None:
-        with tarfile.open(os.path.join(self.yard.folder, "app.ova"), "w") as tar:
+    def test_an_ova_is_imported_with_its_hardware_settings_and_all_disks(self) -> None:
+        with tarfile.open(os.path.join(self.cluster.folder, "app.ova"), "w") as tar:
             tar.add(self.write("app.ovf", (OVF % "app.vmdk").encode()), "app.ovf")
             tar.add(self.convert("app.vmdk", "-O", "vmdk", "-o", "subformat=streamOptimized"), "app.vmdk")
         said = self.adopt(tar.name, "--network", "lan", "--yes")
         self.assertRegex(said, "(?s)VmxNet3.*USB controller")
-        shown = self.yard.shown("My-appliance")
+        shown = self.cluster.shown("My-appliance")
         self.assertEqual([shown["config"].get(key) for key in ("limits.cpu", "limits.memory", "security.csm")], ["2", "3072MiB", None])
         self.assertEqual(shown["devices"]["eth0"]["hwaddr"], "00:50:56:00:00:01")
         self.assertEqual(self.incus("storage", "volume", "get", "default", shown["devices"]["disk1"]["source"], "size"), f"{2 << 20}\n")
         self.assertTrue(self.root_disk("My-appliance") == DISK)
 
-    def test_a_descriptor_that_is_malformed_or_names_a_file_elsewhere_is_refused(self) -> None:
-        os.symlink(self.write("elsewhere.raw", DISK), os.path.join(self.yard.folder, "link.vmdk"))
+    def test_a_descriptor_that_is_malformed_or_refers_outside_its_directory_is_refused(self) -> None:
+        os.symlink(self.write("elsewhere.raw", DISK), os.path.join(self.cluster.folder, "link.vmdk"))
         for text, why in ((OVF % "../elsewhere.raw", "beside the descriptor"), (OVF % "link.vmdk", "beside the descriptor"),
                           (OVF[:300], "Cannot read the OVF"), ("<Envelope>" + "<a>" * 10_000, "more than 4096 tags")):
             self.assertIn(why, self.adopt(self.write("bad.ovf", text.encode()), fails=True))
 
-    def test_a_vmx_file_brings_its_hardware_and_warns_of_snapshot_files(self) -> None:
+    def test_a_vmx_file_is_imported_with_its_hardware_settings_and_a_warning_about_snapshot_files(self) -> None:
         self.convert("base.VMDK", "-O", "vmdk")
         self.write("base-000001.vmdk", b"")
         said = self.adopt(self.write("old.vmx", VMX.encode()), "--network", "lan", "--yes")
         for named in ("base-000001.vmdk", "pvscsi", "tools.synctime"):
             self.assertIn(named, said)
-        shown = self.yard.shown("of-vmx")
+        shown = self.cluster.shown("of-vmx")
         self.assertEqual((shown["config"]["limits.memory"], shown["devices"]["eth0"]["hwaddr"]), ("256MiB", "00:0c:29:00:00:02"))
         self.assertTrue(self.root_disk("of-vmx") == DISK)
 
-    def test_mount_points_enlarge_the_root_disk_and_named_acls_are_kept_or_listed(self) -> None:
+    def test_mount_points_in_a_proxmox_backup_enlarge_the_root_disk(self) -> None:
+        """Also checks that POSIX ACL entries with user names are either kept or reported."""
         config = "hostname: files\nrootfs: t:d0,size=16M\nmp0: t:d1,mp=/srv,backup=1,size=0.5G\nmp1: t:d2,mp=/opt,size=9G\n"
         acl = "user::rw-,user:www-data:rw-,user:alice:r--,group::r--,mask::rw-,other::---"
         said = self.adopt(self.container_backup(config, acl=acl), "--yes")
         self.assertIn("ACL entry for user alice", said)
         self.assertIn("mp1, whose files are not in the backup", said)
-        self.assertEqual(self.yard.shown("files")["devices"]["root"]["size"], "528MiB")
-        self.incus("export", "files", os.path.join(self.yard.folder, "files.tar"), "--compression", "none")
-        with tarfile.open(os.path.join(self.yard.folder, "files.tar")) as tar:
+        self.assertEqual(self.cluster.shown("files")["devices"]["root"]["size"], "528MiB")
+        self.incus("export", "files", os.path.join(self.cluster.folder, "files.tar"), "--compression", "none")
+        with tarfile.open(os.path.join(self.cluster.folder, "files.tar")) as tar:
             self.assertIn("user:33:rw-", tar.getmember("backup/container/rootfs/srv/shared").pax_headers["SCHILY.acl.access"])
 
-    def test_the_preview_names_what_will_differ(self) -> None:
+    def test_the_preview_lists_settings_that_the_import_changes_or_omits(self) -> None:
         config = "name: guest\nostype: win10\nscsihw: pvscsi\nscsi0: t:d0,size=1M,ssd=1\nnet0: vmxnet3=02:00:00:00:00:07,bridge=lan\n"
         said = self.adopt(self.write("a.vma", vma(config, {"drive-scsi0": DISK})))
         self.incus("profile", "device", "add", "default", "eth0", "nic", "network=lan")
@@ -189,7 +191,7 @@ class AdoptInputs(unittest.TestCase):
         for named in ("win10", "pvscsi", "ssd=1", "vmxnet3", "entry: first", "entry: second", "[older]", "IN DROP", "gains device eth0"):
             self.assertIn(named, said)
 
-    def test_the_preview_refuses_what_the_import_refuses(self) -> None:
+    def test_the_preview_refuses_the_same_invalid_options_as_the_import(self) -> None:
         self.incus("project", "create", "full", "-c", "limits.instances=0", "-c", "features.profiles=false")
         backup = self.container_backup("hostname: guest\n")
         for why, *more in (("nosuch", "--storage", "nosuch"), ("nosuch", "--network", "nosuch"), ("limits.cpu", "-c", "limits.cpu=many"),
@@ -197,13 +199,14 @@ class AdoptInputs(unittest.TestCase):
             self.assertIn(why, self.adopt(backup, *more, fails=True))
         self.assertIn("aarch64", self.adopt(self.write("arm.vma", vma("arch: aarch64\n", {"drive-scsi0": DISK})), fails=True))
 
-    def test_a_server_keeps_its_own_volumes_and_a_second_run_transfers_the_changes(self) -> None:
-        old = self.yard.member("old")
-        self.yard.members.append(old)
-        self.yard.host(old, 9)
+    def test_a_second_import_from_a_server_transfers_changes_but_never_overwrites_used_copies(self) -> None:
+        """Also checks that a local volume with the same name is left alone."""
+        old = self.cluster.member("old")
+        self.cluster.members.append(old)
+        self.cluster.host(old, 9)
         old.start("--bootstrap").wait_ready()
-        there = Incus(self.yard.folder, old.dir)
-        upload_image(old.unix(60), self.yard.folder, "box")
+        there = Incus(self.cluster.folder, old.dir)
+        upload_image(old.unix(60), self.cluster.folder, "box")
         for incus, name in ((self.incus, "mine"), (there, "theirs")):
             incus("storage", "volume", "create", "default", "data")
             incus("launch", "box", name, given="")
@@ -220,15 +223,15 @@ class AdoptInputs(unittest.TestCase):
         self.assertTrue(self.root_disk("machine") == DISK)
         self.assertEqual(self.incus("config", "get", "theirs", "user.note"), "new\n")
         self.incus("start", "theirs")
-        self.assertEqual(self.yard.inside("theirs", "cat /v/whose /root/whose; echo here | tee /v/whose >/root/whose").split(), ["theirs", "later"] * 2)
-        self.assertEqual(self.yard.inside("mine", "cat /v/whose"), "mine")
+        self.assertEqual(self.cluster.inside("theirs", "cat /v/whose /root/whose; echo here | tee /v/whose >/root/whose").split(), ["theirs", "later"] * 2)
+        self.assertEqual(self.cluster.inside("mine", "cat /v/whose"), "mine")
         self.incus("stop", "-f", "theirs")
         there("init", "box", "mine", given="")
         said = self.adopt(old.dir, "--yes", fails=True)
         self.assertIn("an unrelated instance has the name mine", said)
         self.assertEqual(said.count("has been started here"), 2)
-        # Neither an export and import, nor a rename, nor a detached volume makes the copies count as unused.
-        export = os.path.join(self.yard.folder, "theirs.tar")
+        # The imported copies still count as used after their volume is detached, after an export and import, and after a rename.
+        export = os.path.join(self.cluster.folder, "theirs.tar")
         for step in (("config", "device", "remove", "theirs", "data"), ("export", "theirs", export), ("delete", "theirs"), ("import", export)):
             self.incus(*step)
         self.assertEqual(self.adopt(old.dir, "--yes", fails=True).count("has been started here"), 2)
@@ -236,9 +239,9 @@ class AdoptInputs(unittest.TestCase):
         self.assertIn("it is here already as ours", self.adopt(old.dir, "--yes", fails=True))
         self.incus("storage", "volume", "attach", "default", "data-adopted", "ours", "data", "/v")
         self.incus("start", "ours")
-        self.assertEqual(self.yard.inside("ours", "cat /v/whose /root/whose").split(), ["here"] * 2)
+        self.assertEqual(self.cluster.inside("ours", "cat /v/whose /root/whose").split(), ["here"] * 2)
 
-    def test_a_volume_that_a_profile_attaches_to_a_running_instance_counts_as_used(self) -> None:
+    def test_a_volume_loses_its_unused_marker_when_a_profile_attaches_it_to_a_running_instance(self) -> None:
         for step in ("storage volume create default brief user.adopted.unused=true", "profile create brief", "launch box user -p default -p brief",
                      "profile device add brief v disk pool=default source=brief path=/v", "profile device remove brief v"):
             self.incus(*step.split(), given="")

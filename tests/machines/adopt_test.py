@@ -1,5 +1,5 @@
-"""`muster adopt`: disks, Proxmox archives as its documentation describes them, exports, and a server with six projects. That server is
-another muster, unless ADOPT_INCUSD names an Incus daemon to use instead."""
+"""Tests `muster adopt` with disk images, Proxmox archives built from Proxmox's documentation, Incus exports, and a server with six
+projects. The source server is another muster, unless ADOPT_INCUSD names an Incus daemon."""
 import glob
 import gzip
 import hashlib
@@ -13,7 +13,7 @@ from typing import Any
 
 from incus_test import Incus
 from loopback import Member, upload_image
-from yard import GUEST, Yard
+from vm_cluster import GUEST, VmCluster
 
 CLUSTER = 1 << 16
 QEMU_CONF = """boot: order=ide2;scsi1;net0\r
@@ -70,16 +70,16 @@ def vma(config: str, disks: dict[str, bytes]) -> bytes:
 class Adopt(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.yard = Yard(1)
-        cls.addClassCleanup(cls.yard.__exit__, None)
-        cls.incus = cls.yard.incus
+        cls.cluster = VmCluster(1)
+        cls.addClassCleanup(cls.cluster.__exit__, None)
+        cls.incus = cls.cluster.incus
         cls.incus("network", "create", "lan", "--type=ovn", "ipv4.address=10.93.0.1/24", "ipv6.address=none")
-        cls.old = cls.yard.member("old")
-        cls.yard.members.append(cls.old)
-        cls.yard.host(cls.old, 9)
-        cls.there = Incus(cls.yard.folder, cls.old.dir)
+        cls.old = cls.cluster.member("old")
+        cls.cluster.members.append(cls.old)
+        cls.cluster.host(cls.old, 9)
+        cls.there = Incus(cls.cluster.folder, cls.old.dir)
         cls.start_old(cls.old)
-        upload_image(cls.old.unix(60), cls.yard.folder)
+        upload_image(cls.old.unix(60), cls.cluster.folder)
 
     @classmethod
     def start_old(cls, old: Member) -> None:
@@ -94,16 +94,16 @@ class Adopt(unittest.TestCase):
         cls.there("profile", "device", "add", "default", "root", "disk", "path=/", "pool=default")
 
     def path(self, name: str) -> str:
-        return os.path.join(self.yard.folder, name)
+        return os.path.join(self.cluster.folder, name)
 
     def adopt(self, *arguments: str, fails: bool = False) -> str:
-        done = self.yard[0].muster("adopt", *arguments, timeout=300)
+        done = self.cluster[0].muster("adopt", *arguments, timeout=300)
         self.assertEqual(done.returncode != 0, fails, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
     def assert_disk(self, name: str, like: str) -> None:
         """Asserts that the VM's disk equals the file `like`. Any additional bytes must be zeros."""
-        tree = f"{self.yard[0].dir}/containers/i*[0-9]/tree-{self.yard.shown(name)['config']['volatile.uuid']}"
+        tree = f"{self.cluster[0].dir}/containers/i*[0-9]/tree-{self.cluster.shown(name)['config']['volatile.uuid']}"
         subprocess.run(["qemu-img", "compare", "-qf", "raw", "-F", "raw", like, *glob.glob(f"{tree}/root.img")], check=True)
 
     def test_a_disk_descriptor_cannot_include_other_host_files(self) -> None:
@@ -120,10 +120,10 @@ class Adopt(unittest.TestCase):
             subprocess.run(["qemu-img", "convert", "-f", "raw", "-O", form, f"{GUEST}/guest.raw", file], check=True)
             before = os.stat(file)
             self.assertIn("nothing was changed", self.adopt(file))
-            self.assertIsNone(self.yard.shown(f"old-{form}"))
+            self.assertIsNone(self.cluster.shown(f"old-{form}"))
             self.adopt(file, "--yes")
             self.assert_disk(f"old-{form}", f"{GUEST}/guest.raw")
-            self.assertNotIn("security.csm", self.yard.shown(f"old-{form}")["config"], "it has a partition for UEFI")
+            self.assertNotIn("security.csm", self.cluster.shown(f"old-{form}")["config"], "it has a partition for UEFI")
             self.assertEqual(os.stat(file).st_ctime_ns, before.st_ctime_ns)
         self.assertIn("choose another --name", self.adopt(file, fails=True))
         self.assertIn("is neither a disk", self.adopt(__file__, fails=True))
@@ -137,7 +137,7 @@ class Adopt(unittest.TestCase):
             with open(file, "wb") as f:
                 f.write(content)
             self.assertIn(why, self.adopt(file, "--yes", fails=True))
-        self.assertIsNone(self.yard.shown("shop"))
+        self.assertIsNone(self.cluster.shown("shop"))
         with gzip.open(file, "wb", 1) as f:
             f.write(whole)
         self.assertIn("its network vmbr0 does not exist", self.adopt(file))
@@ -145,9 +145,9 @@ class Adopt(unittest.TestCase):
         self.assert_disk("shop", f"{GUEST}/guest.raw")
         self.incus("start", "shop")
         self.addCleanup(self.incus, "stop", "-f", "shop")
-        self.yard.wait_agent("shop")
+        self.cluster.wait_agent("shop")
         small_disk = "/dev/$(grep -lx 2048 /sys/block/sd?/size | cut -d/ -f4)"
-        said = self.yard.inside("shop", f"grep -c ^processor /proc/cpuinfo; cat /sys/class/net/eth0/address; md5sum <{small_disk}")
+        said = self.cluster.inside("shop", f"grep -c ^processor /proc/cpuinfo; cat /sys/class/net/eth0/address; md5sum <{small_disk}")
         self.assertEqual(said.split()[:3], ["2", "bc:24:11:00:00:01", hashlib.md5(data).hexdigest()])
 
     def test_a_container_backup_from_proxmox_is_imported(self) -> None:
@@ -169,10 +169,10 @@ class Adopt(unittest.TestCase):
             add(tar, "./root/page", b"text", uid=33, gid=34, mode=0o640)
             add(tar, "./root/same", type=tarfile.LNKTYPE, linkname="./root/page", uid=33, gid=34, mode=0o640)
         self.adopt(file, "--network", "lan", "--yes")
-        self.assertEqual(self.yard.shown("wiki")["config"]["limits.memory"], "256MiB")
+        self.assertEqual(self.cluster.shown("wiki")["config"]["limits.memory"], "256MiB")
         self.incus("start", "wiki")
-        self.assertEqual(self.yard.inside("wiki", "md5sum " + " ".join(wanted)).split()[::2], list(wanted.values()))
-        said = self.yard.inside("wiki", "stat -c '%a %u %g %h' /root/same; cat /sys/class/net/eth0/address; ls /etc | grep vzdump; true")
+        self.assertEqual(self.cluster.inside("wiki", "md5sum " + " ".join(wanted)).split()[::2], list(wanted.values()))
+        said = self.cluster.inside("wiki", "stat -c '%a %u %g %h' /root/same; cat /sys/class/net/eth0/address; ls /etc | grep vzdump; true")
         self.assertEqual(said.split(), ["640", "33", "34", "2", "bc:24:11:00:00:02"])
 
     def fill(self, name: str, *more: str) -> str:
@@ -197,7 +197,7 @@ class Adopt(unittest.TestCase):
         self.there("export", "exported", self.path("exported.tar.gz"))
         self.there("delete", "exported")
         self.adopt(self.path("exported.tar.gz"), "--yes", "--name", "come")
-        self.assertEqual(self.yard.shown("come")["expanded_config"]["limits.memory"], "100MiB")
+        self.assertEqual(self.cluster.shown("come")["expanded_config"]["limits.memory"], "100MiB")
         self.assert_files("come", files)
 
     def test_a_server_with_six_projects_is_imported(self) -> None:
@@ -226,14 +226,14 @@ class Adopt(unittest.TestCase):
         self.assertIn("container c5", self.adopt(self.old.dir))
         self.assertNotIn("p1", self.incus("project", "list"))
         self.incus("project", "create", "p5", "-c", "features.images=false", "-c", "features.profiles=false",
-                   "-c", "user.adoption.unfinished=true")  # as left by an interrupted import
+                   "-c", "user.adoption.unfinished=true")  # an interrupted import leaves this key behind
         self.adopt(self.old.socket, "--yes")
         self.assertNotIn("unfinished", self.incus("project", "show", "p5"))
         self.assertGreaterEqual(self.adopt(self.old.socket, "--yes").count("it is here already"), 20)
         self.assertEqual(source(), before)
         for n, project in enumerate(files):
             self.assert_files(f"c{n}", files[project], "--project", project)
-        self.assertEqual(self.incus("network", "get", self.yard.shown("bridged")["devices"]["eth0"]["network"], "ipv4.address"), "10.94.0.1/24\n")
+        self.assertEqual(self.incus("network", "get", self.cluster.shown("bridged")["devices"]["eth0"]["network"], "ipv4.address"), "10.94.0.1/24\n")
         self.assertEqual(self.incus("project", "get", "p5", "limits.instances"), "4\n")
         self.assertEqual(self.incus("exec", "c0", "cat", "/sys/class/net/eth0/address", given=""), self.there("config", "get", "c0", "volatile.eth0.hwaddr"))
         if "ADOPT_INCUSD" not in os.environ:

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""The smallest guest that behaves like an image for Incus: Debian's cloud kernel and busybox, on a disk that boots by
+"""Builds a minimal VM image that behaves like an Incus image: Debian's cloud kernel and busybox, on a disk that boots by
 BIOS and by UEFI. It takes its agent from the CD-ROM, and its address by DHCP.
 
-    guest.py FOLDER     makes FOLDER/guest.tar, and its parts: guest.raw, rootfs.img, metadata.tar
+    guest.py DIRECTORY     creates DIRECTORY/guest.tar and its parts: guest.raw, rootfs.img, metadata.tar
 """
 import glob
 import lzma
@@ -20,10 +20,10 @@ BOOT_MIB, ROOT_MIB = 31, 96
 MODULES = "virtio_pci virtio_scsi virtio_blk sd_mod sr_mod isofs virtio_console virtio_net virtio_balloon ext4 button evdev"
 KERNEL_LINE = "console=ttyS0 quiet mitigations=off panic=-1 cryptomgr.notests no_timer_check"
 
-FIRST = """#!/bin/busybox sh
+INITRD_INIT = """#!/bin/busybox sh
 for m in /modules/*; do /bin/busybox insmod $m; done
 /bin/busybox mount -t devtmpfs none /dev
-# Linux gives disks their letters as they answer, so the first disk need not be sda.
+# Linux names disks in the order in which they respond, so the first disk need not be sda.
 until /bin/busybox mount -t ext4 /dev/[sv]d?2 /root; do /bin/busybox sleep 0.1; done
 exec /bin/busybox switch_root /root /sbin/init
 """
@@ -92,7 +92,7 @@ def modules_in_order(kernel: str) -> list[str]:
     order: list[str] = []
 
     def add(name: str) -> None:
-        path = known.get(name.replace("-", "_"))  # a module that is not listed is built in
+        path = known.get(name.replace("-", "_"))  # a module without a file is built into the kernel
         if path and path not in order:
             needs = re.search(rb"\0depends=([^\0]*)", read_module(path))
             for other in needs[1].decode().split(",") if needs else []:
@@ -105,10 +105,10 @@ def modules_in_order(kernel: str) -> list[str]:
 
 def make_initrd(work: str, kernel: str) -> str:
     tree = f"{work}/first"
-    for folder in ("bin", "dev", "root", "modules"):
-        os.makedirs(f"{tree}/{folder}")
+    for directory in ("bin", "dev", "root", "modules"):
+        os.makedirs(f"{tree}/{directory}")
     shutil.copy("/bin/busybox", f"{tree}/bin")
-    put(f"{tree}/init", FIRST)
+    put(f"{tree}/init", INITRD_INIT)
     for n, path in enumerate(modules_in_order(kernel)):
         with open(f"{tree}/modules/{n:02}.ko", "wb") as f:
             f.write(read_module(path))
@@ -132,8 +132,8 @@ def make_boot(work: str, kernel: str) -> str:
 
 def make_root(work: str) -> str:
     tree = f"{work}/root"
-    for folder in ("bin", "sbin", "dev", "proc", "sys", "run", "root", "mnt", "tmp", "var/log", "var/run"):
-        os.makedirs(f"{tree}/{folder}")
+    for directory in ("bin", "sbin", "dev", "proc", "sys", "run", "root", "mnt", "tmp", "var/log", "var/run"):
+        os.makedirs(f"{tree}/{directory}")
     shutil.copy("/bin/busybox", f"{tree}/bin")
     for name in set(run("/bin/busybox", "--list").split()) - {"busybox"}:
         os.symlink("/bin/busybox", f"{tree}/{'sbin' if name == 'init' else 'bin'}/{name}")
@@ -155,28 +155,28 @@ def make_disk(path: str, boot: str, root: str) -> None:
         run("dd", f"if={part}", f"of={path}", "bs=4096", f"seek={at * MIB // 4096}", "conv=notrunc,sparse", "status=none")
 
 
-def pack(folder: str, work: str, metadata: str = METADATA, name: str = "guest") -> None:
-    """Packs FOLDER/NAME.raw as a unified image and as a split image."""
+def pack(directory: str, work: str, metadata: str = METADATA, name: str = "guest") -> None:
+    """Packs the disk NAME.raw in `directory` as a unified image and as a split image."""
     put(f"{work}/metadata.yaml", metadata)
     put(f"{work}/templates/hostname.tpl", "{{ instance.name }}\n")
-    run("qemu-img", "convert", "-f", "raw", "-O", "qcow2", f"{folder}/{name}.raw", f"{folder}/rootfs.img")
+    run("qemu-img", "convert", "-f", "raw", "-O", "qcow2", f"{directory}/{name}.raw", f"{directory}/rootfs.img")
     for path, has_disk in (("metadata.tar", False), (f"{name}.new", True)):
-        with tarfile.open(f"{folder}/{path}", "w") as tar:
+        with tarfile.open(f"{directory}/{path}", "w") as tar:
             tar.add(f"{work}/metadata.yaml", "metadata.yaml")
             tar.add(f"{work}/templates", "templates")
             if has_disk:
-                tar.add(f"{folder}/rootfs.img", "rootfs.img")
-    os.rename(f"{folder}/{name}.new", f"{folder}/{name}.tar")
+                tar.add(f"{directory}/rootfs.img", "rootfs.img")
+    os.rename(f"{directory}/{name}.new", f"{directory}/{name}.tar")
 
 
-def make(folder: str) -> str:
+def make(directory: str) -> str:
     """Builds the image and returns its path. An existing image that is newer than this script is reused."""
-    image = f"{folder}/guest.tar"
+    image = f"{directory}/guest.tar"
     if not os.path.exists(image) or os.path.getmtime(image) < os.path.getmtime(__file__):
-        os.makedirs(folder, exist_ok=True)
+        os.makedirs(directory, exist_ok=True)
         with tempfile.TemporaryDirectory() as work:
-            make_disk(f"{folder}/guest.raw", make_boot(work, fetch_kernel(work)), make_root(work))
-            pack(folder, work)
+            make_disk(f"{directory}/guest.raw", make_boot(work, fetch_kernel(work)), make_root(work))
+            pack(directory, work)
     return image
 
 

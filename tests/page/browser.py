@@ -32,9 +32,9 @@ class Browser:
         self.socket = WebSocket(line, "/" + page["webSocketDebuggerUrl"].split("/", 3)[3], host="localhost")
 
     def port(self) -> int:
-        told = os.path.join(self.folder, "DevToolsActivePort")
-        wait_for(lambda: os.path.exists(told) and os.path.getsize(told) > 0, 60)
-        with open(told, encoding="ascii") as f:
+        port_file = os.path.join(self.folder, "DevToolsActivePort")
+        wait_for(lambda: os.path.exists(port_file) and os.path.getsize(port_file) > 0, 60)
+        with open(port_file, encoding="ascii") as f:
             return int(f.readline())
 
     def __enter__(self) -> "Browser":
@@ -45,7 +45,7 @@ class Browser:
         self.process.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def tell(self, method: str, **what: Any) -> Any:
+    def call(self, method: str, **what: Any) -> Any:
         self.asked += 1
         self.socket.send(json.dumps({"id": self.asked, "method": method, "params": what}))
         while True:
@@ -55,12 +55,12 @@ class Browser:
                 return said["result"]
 
     def value(self, expression: str) -> Any:
-        said = self.tell("Runtime.evaluate", expression=expression, awaitPromise=True, returnByValue=True)
+        said = self.call("Runtime.evaluate", expression=expression, awaitPromise=True, returnByValue=True)
         assert "exceptionDetails" not in said, said
         return said["result"].get("value")
 
     def open(self, address: str) -> None:
-        self.tell("Page.navigate", url=address)
+        self.call("Page.navigate", url=address)
 
     def text(self) -> str:
         return str(self.value("document.body ? document.body.innerText : ''"))
@@ -81,15 +81,15 @@ class Browser:
     def type(self, text: str) -> None:
         for one in text:
             if one == "\n":
-                self.tell("Input.dispatchKeyEvent", type="keyDown", key="Enter", code="Enter", text="\r", windowsVirtualKeyCode=13)
-                self.tell("Input.dispatchKeyEvent", type="keyUp", key="Enter", code="Enter", windowsVirtualKeyCode=13)
+                self.call("Input.dispatchKeyEvent", type="keyDown", key="Enter", code="Enter", text="\r", windowsVirtualKeyCode=13)
+                self.call("Input.dispatchKeyEvent", type="keyUp", key="Enter", code="Enter", windowsVirtualKeyCode=13)
             else:
-                self.tell("Input.dispatchKeyEvent", type="char", text=one)
+                self.call("Input.dispatchKeyEvent", type="char", text=one)
 
     def show_as(self, width: int, scheme: str) -> None:
-        self.tell("Emulation.setDeviceMetricsOverride", width=width, height=600, deviceScaleFactor=1, mobile=width < 600)
-        self.tell("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+        self.call("Emulation.setDeviceMetricsOverride", width=width, height=600, deviceScaleFactor=1, mobile=width < 600)
+        self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
 
     def picture(self, path: str) -> None:
         with open(path, "wb") as f:
-            f.write(base64.b64decode(self.tell("Page.captureScreenshot")["data"]))
+            f.write(base64.b64decode(self.call("Page.captureScreenshot")["data"]))

@@ -1,8 +1,8 @@
-"""Tasks in Incus's web UI: the start page, the clicks and inputs, and the expected state of the server afterwards."""
+"""Defines tasks in Incus's web UI: the starting view, the clicks and inputs, and the expected state of the server afterwards."""
 from collections.abc import Callable
 from typing import Any
 
-Step = str | tuple[str, str]  # a button by its name; a field with its value; or one of the VERBS of ./incus with its value
+Step = str | tuple[str, str]  # a button label, a (field, value) pair, or a (step type, value) pair; see STEP_TYPES in ./incus
 C1 = "project/default/instance/c1"
 OF_C1 = C1 + "/configuration"
 THE_C1 = "/1.0/instances/c1"
@@ -118,7 +118,7 @@ TASKS: list[tuple[str, str, list[Step], str, Callable[[Any], bool]]] = [
     ("upload a machine's ISO", ISOS, ["Upload custom ISO", ("file", "some.iso"), ("name", "cd"), "Upload"], THE_ISO, has("content_type", "iso")),
     ("create a machine of an ISO", ALL + "/create", [("name", "m2"), "Use custom ISO", "Select", "Create"],
      "/1.0/instances/m2", lambda said: is_there(said) and has_device("source", "cd")(said)),
-    # The UI shows no screen while the start is still listed among the operations.
+    # The UI shows no graphical console while the start is still listed among the operations.
     ("start a machine at its screen", "project/default/instance/m2/console", ["Start instance", ("see", "Reconnect")],
      OPERATIONS, lambda said: not has_done("Starting instance")(said)),
     ("see a machine's firmware", "project/default/instance/m2/console", [("drawn", "#spice-screen canvas")],

@@ -1,4 +1,4 @@
-"""muster's web UI in a real browser, against three members with containers."""
+"""Tests muster's web UI in a real browser, against three members with containers."""
 import http.client
 import os
 import pathlib
@@ -15,20 +15,20 @@ from on_three import WithImage
 HOSTILE = "<img src=x onerror=\"document.title='hit'\">"
 
 
-class Page(WithImage):
+class WebUi(WithImage):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
         cls.unix = cls.cluster[0].unix(60)
         cls.unix.done("POST", "/1.0/instances?target=n2", {"name": "web", "description": HOSTILE, "start": True,
                                                            "source": {"type": "image", "alias": "tiny"}})
-        cls.door = subprocess.Popen(cls.cluster[0].muster_command("page"), stdout=subprocess.PIPE, text=True)
-        cls.addClassCleanup(cls.door.wait)
-        cls.addClassCleanup(cls.door.kill)
-        cls.door.stdout.readline()
+        cls.proxy = subprocess.Popen(cls.cluster[0].muster_command("page"), stdout=subprocess.PIPE, text=True)
+        cls.addClassCleanup(cls.proxy.wait)
+        cls.addClassCleanup(cls.proxy.kill)
+        cls.proxy.stdout.readline()
         cls.browser = Browser()
         cls.addClassCleanup(cls.browser.__exit__, None, None, None)
-        cls.address = cls.door.stdout.readline().strip()
+        cls.address = cls.proxy.stdout.readline().strip()
         cls.browser.open(cls.address)
 
     def setUp(self) -> None:
@@ -52,7 +52,7 @@ class Page(WithImage):
         for name in ("n1", "n2", "n3"):
             self.assertIn(name, self.browser.text())
 
-    def test_instances_are_found_stopped_and_started(self) -> None:
+    def test_instances_can_be_stopped_and_started_from_the_instance_list(self) -> None:
         self.browser.click("Instances")
         self.browser.wait_text("1 of 1")
         self.picture("instances")
@@ -95,7 +95,7 @@ class Page(WithImage):
         self.browser.wait_text("<img src=x>")
         self.picture("log")
 
-    def test_replicas_are_listed(self) -> None:
+    def test_replicas_are_listed_on_the_overview_with_a_link_to_their_instance(self) -> None:
         self.unix.done("PATCH", "/1.0/instances/web", {"config": {"cluster.replicas": "1"}})
         self.addCleanup(self.unix.done, "PATCH", "/1.0/instances/web", {"config": {"cluster.replicas": ""}})
         wait_for(lambda: self.unix.get("/1.0/cluster/overview").metadata["replicas"])
@@ -112,15 +112,15 @@ class Page(WithImage):
 
     def open_by_client(self, project: str) -> None:
         """Opens the UI through `incus webui`, over TLS, with a certificate that is restricted to the project."""
-        folder = self.cluster.folder
-        token = Incus(folder, self.cluster[0].dir)("config", "trust", "add", project, "-q", "--restricted", "--projects", project)
-        incus = Incus(folder)
+        directory = self.cluster.folder
+        token = Incus(directory, self.cluster[0].dir)("config", "trust", "add", project, "-q", "--restricted", "--projects", project)
+        incus = Incus(directory)
         incus("remote", "add", "there", token.split()[-1], "--project", project)
-        door = subprocess.Popen([INCUS, "webui", "there:"], stdout=subprocess.PIPE, text=True, env={**incus.env, "BROWSER": "none"})
-        self.addCleanup(door.wait)
-        self.addCleanup(door.kill)
+        proxy = subprocess.Popen([INCUS, "webui", "there:"], stdout=subprocess.PIPE, text=True, env={**incus.env, "BROWSER": "none"})
+        self.addCleanup(proxy.wait)
+        self.addCleanup(proxy.kill)
         self.addCleanup(self.browser.open, self.browser.value("location.href"))
-        self.browser.open(door.stdout.readline().split()[-1])
+        self.browser.open(proxy.stdout.readline().split()[-1])
 
     def test_user_with_a_restricted_certificate_sees_only_its_projects(self) -> None:
         self.unix.done("POST", "/1.0/projects", {"name": "red", "config": {"features.images": "false", "features.profiles": "false"}})
@@ -139,14 +139,14 @@ class Page(WithImage):
         self.browser.wait_text("1 of 1")
         self.assertNotIn("voters", self.browser.text())
 
-    def test_load_and_failed_operations_are_shown(self) -> None:
+    def test_load_of_members_and_failed_operations_are_shown_on_the_overview(self) -> None:
         begun = self.unix.ask("PUT", "/1.0/instances/web/state", {"action": "start"})
         self.unix.get(begun.json["operation"] + "/wait?timeout=30")
         self.browser.wait_text("Failed in the last day")
         self.browser.wait_text("already running")
         self.assertRegex(self.browser.text(), r"\d\s%")
 
-    def test_a_lost_member_is_shown_at_once(self) -> None:
+    def test_a_lost_member_is_shown_as_unreachable_within_five_seconds(self) -> None:
         lost = self.cluster[2]
         lost.kill()
         try:
@@ -159,7 +159,7 @@ class Page(WithImage):
             self.cluster.restart(lost)
         self.browser.wait_text("well")
 
-    def test_a_member_is_evacuated_and_restored(self) -> None:
+    def test_a_member_can_be_evacuated_and_restored_from_the_web_ui(self) -> None:
         def is_as_before() -> bool:
             return [str(self.unix.get(path).metadata[what]) for path, what in (
                 ("/1.0/cluster/members/n2", "status"), ("/1.0/instances/web", "location"))] == ["Online", "n2"]
@@ -193,16 +193,16 @@ class Page(WithImage):
             other.open(self.address)
             other.wait_text("has expired or was already used")
 
-    def open_door(self, **env: str) -> str:
+    def start_proxy(self, **env: str) -> str:
         """Starts another `muster page` proxy and returns its URL."""
-        door = subprocess.Popen(self.cluster[1].muster_command("page"), stdout=subprocess.PIPE, text=True, env={**os.environ, **env})
-        self.addCleanup(door.wait)
-        self.addCleanup(door.kill)
-        door.stdout.readline()
-        return str(door.stdout.readline().strip())
+        proxy = subprocess.Popen(self.cluster[1].muster_command("page"), stdout=subprocess.PIPE, text=True, env={**os.environ, **env})
+        self.addCleanup(proxy.wait)
+        self.addCleanup(proxy.kill)
+        proxy.stdout.readline()
+        return str(proxy.stdout.readline().strip())
 
-    def test_a_second_local_proxy_keeps_the_first_session_valid(self) -> None:
-        for address in self.open_door(), self.browser.value("location.href"):
+    def test_a_second_muster_page_command_does_not_end_the_first_browser_session(self) -> None:
+        for address in self.start_proxy(), self.browser.value("location.href"):
             self.browser.open(address)
             wait_for(lambda address=address: self.browser.value("location.host") == address.split("/")[2])
             self.browser.wait_text("voters reachable")
@@ -211,12 +211,12 @@ class Page(WithImage):
         clock = pathlib.Path(self.cluster.folder, "clock")
         for later, status in (("+9m", 303), ("+11m", 403)):
             clock.write_text("+0", encoding="ascii")
-            host, path = self.open_door(LD_PRELOAD="/usr/$LIB/faketime/libfaketimeMT.so.1", FAKETIME_NO_CACHE="1",
-                                        FAKETIME_TIMESTAMP_FILE=str(clock)).split("/", 3)[2:]
+            host, path = self.start_proxy(LD_PRELOAD="/usr/$LIB/faketime/libfaketimeMT.so.1", FAKETIME_NO_CACHE="1",
+                                          FAKETIME_TIMESTAMP_FILE=str(clock)).split("/", 3)[2:]
             clock.write_text(later, encoding="ascii")
             self.assertEqual(Client(lambda host=host: http.client.HTTPConnection(host, timeout=20)).get("/" + path).status, status)
 
-    def test_a_link_from_another_site_opens_only_the_web_ui(self) -> None:
+    def test_a_link_from_another_site_can_open_the_web_ui_but_not_the_api(self) -> None:
         for path, into, status in (("/ui/", "document", 200), ("/ui/", "iframe", 403), ("/1.0", "document", 403)):
             said = self.cluster[1].tls().get(path, headers={"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": into})
             self.assertEqual(said.status, status, (path, into))
@@ -255,17 +255,17 @@ class Page(WithImage):
         self.assertEqual(client.get("/ui/../musterd").status, 404)
 
 
-class TheirPage(unittest.TestCase):
+class IncusWebUi(unittest.TestCase):
     def test_incus_ui_is_served_beside_the_muster_ui(self) -> None:
-        with tempfile.TemporaryDirectory() as folder:
-            pathlib.Path(folder, "index.html").write_text("theirs", encoding="ascii")
-            with Cluster(1, env={"INCUS_UI": folder}) as cluster:
+        with tempfile.TemporaryDirectory() as directory:
+            pathlib.Path(directory, "index.html").write_text("theirs", encoding="ascii")
+            with Cluster(1, env={"INCUS_UI": directory}) as cluster:
                 client = cluster[0].unix()
                 for path, is_theirs in (("", True), ("cluster/members", True), ("cluster/member/n1", True), ("project/default/instances", True),
                                         ("cluster/", False), ("cluster/page.js", False)):
                     page = client.get("/ui/" + path)
                     self.assertEqual((page.status, page.body == b"theirs"), (200, is_theirs), path)
-                pathlib.Path(folder, "index.html").unlink()
+                pathlib.Path(directory, "index.html").unlink()
                 self.assertIn("INCUS_UI", client.get("/ui/").json["error"])
 
 

@@ -1,7 +1,7 @@
-"""A cluster of Debian 12 and Debian 13 members, each with the libraries and programs of its own release.
+"""Tests a cluster of Debian 12 and Debian 13 members, each with the libraries and programs of its own release.
 
-n1 and n2 run this machine's release. n3 runs in a root directory of the other release, which is created
-and built first. With MUSTER_ROOTS, the root directory in there is used as it is.
+n1 and n2 run the host's release. n3 runs in a root directory of the other release, which is created
+and built first. If MUSTER_ROOTS is set, the existing root directory below that path is used unchanged.
 """
 import os
 import platform
@@ -11,8 +11,8 @@ import unittest
 
 from apart import ApartMember
 from loopback import ROOT, Member, upload_image, wait_for
-from replicas_test import end_of
-from yard import BIOS, SMALL, Yard
+from replicas_test import kill_server
+from vm_cluster import BIOS, SMALL, VmCluster
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 OWN_SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME")
@@ -24,10 +24,10 @@ class OtherReleaseMember(ApartMember):
     program = "/srv/muster/build/release/bin/musterd"
 
     def start(self, *more, env=None):
-        return Member.start(self, *more, env=env)  # without the preloaded clock, which is built for this machine's release
+        return Member.start(self, *more, env=env)  # omits the preloaded clock library, which is built for the host's release
 
 
-class MixedCluster(Yard):
+class MixedCluster(VmCluster):
     def member(self, name):
         return OtherReleaseMember(self.folder, name) if name == "n3" else super().member(name)
 
@@ -52,7 +52,7 @@ class MixedReleases(unittest.TestCase):
         cls.incus("network", "create", "lan", "--type=ovn", "ipv4.address=10.92.0.1/24", "ipv6.address=none")
         cls.incus("config", "set", "cluster.healing_threshold=10", "cluster.offline_threshold=10")
         upload_image(cls.cluster[0].unix(60), cls.cluster.folder, "box")
-        cls.incus("cluster", "set", "n1", "scheduler.instance=manual")  # replicas then go to the other release
+        cls.incus("cluster", "set", "n1", "scheduler.instance=manual")  # with n1 excluded, replicas are placed on the member of the other release
 
     def test_1_each_member_reports_the_liblxc_and_qemu_of_its_release(self):
         def major_versions(member):
@@ -63,7 +63,7 @@ class MixedReleases(unittest.TestCase):
 
     def check_live_move(self, name, *options):
         self.cluster.launch(name, *options, "-c", "migration.stateful=true", "--target", self.older.name)
-        self.cluster.begin_writer(name)
+        self.cluster.start_writer(name)
         boot = self.cluster.boot_id(name)
         self.incus("move", name, "--target", self.newer.name)
         self.cluster.wait_agent(name, 60)
@@ -86,7 +86,7 @@ class MixedReleases(unittest.TestCase):
         unix = self.cluster[0].unix(60)
         wait_for(lambda: any(r["age_ms"] is not None for r in unix.get("/internal/overview").metadata["replicas"]), 90, 0.3)
         wait_for(lambda: "volatile.healing.guarded" in self.cluster.shown(name)["config"], 30, 0.2)
-        end_of(owner)
+        kill_server(owner)
         wait_for(lambda: self.cluster.owner(name) is replica_member and self.cluster.shown(name)["status"] == "Running", 120, 0.3)
         self.assertEqual(self.cluster.inside(name, "cat /root/data"), f"written on {owner.name}")
         self.incus("delete", "-f", name)

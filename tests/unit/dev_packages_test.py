@@ -1,4 +1,4 @@
-"""How tools/dev judges the system and chooses packages. apt and dpkg are the real ones, with databases of the test."""
+"""Tests how tools/dev checks the operating system and chooses packages. Uses the real apt and dpkg with temporary databases."""
 import os
 import subprocess
 import tempfile
@@ -39,20 +39,20 @@ class Packages(unittest.TestCase):
         self.env["DPKG_ADMINDIR"] = os.path.dirname(status)
         subprocess.run(["apt-get", "-qq", "-o", "APT::Sandbox::User=root", "update"], env=self.env, capture_output=True, check=True)
 
-    def test_tested_releases_are_accepted_silently(self):
+    def test_debian_12_and_13_are_accepted_without_a_message(self):
         for version in ("12", "13"):
             for machine in ("x86_64", "aarch64"):
                 done = self.check_system(f'ID=debian VERSION_ID="{version}"', machine)
                 self.assertEqual((done.returncode, done.stderr), (0, ""))
 
-    def test_untested_releases_are_accepted_with_a_note(self):
+    def test_untested_distribution_releases_are_accepted_with_a_notice(self):
         for release in ("ID=debian", 'ID=debian VERSION_ID="14"', 'ID=ubuntu VERSION_ID="24.04"', 'ID=ubuntu VERSION_ID="26.04"',
                         'ID=linuxmint ID_LIKE="ubuntu+debian" VERSION_ID="22"'):
             done = self.check_system(release + " PRETTY_NAME=Sample")
             self.assertEqual(done.returncode, 0, release)
             self.assertIn("have not been run on Sample", done.stderr)
 
-    def test_unsupported_systems_are_refused_by_name(self):
+    def test_unsupported_systems_are_refused_with_an_error_that_names_the_system(self):
         for release in ('ID=debian VERSION_ID="11"', 'ID=ubuntu ID_LIKE=debian VERSION_ID="22.04"', 'ID=fedora VERSION_ID=42', "ID=arch"):
             done = self.check_system(release + " PRETTY_NAME=Sample")
             self.assertEqual(done.returncode, 1, release)
@@ -70,13 +70,13 @@ class Packages(unittest.TestCase):
         done = self.call("choose_packages", given="tidy-16 | tidy-19 | tidy\ng++ | nothing\nsplit-off | nothing\n")
         self.assertEqual((done.returncode, done.stdout.split()), (0, ["tidy-19", "g++"]))
 
-    def test_package_that_apt_lacks_is_named(self):
+    def test_package_that_apt_does_not_offer_is_named_in_the_error(self):
         self.set_up_apt({"present": "1"})
         done = self.call("choose_packages", given="present\nmissing | also-missing\n")
         self.assertEqual(done.returncode, 1)
         self.assertIn("does not offer:\n  missing | also-missing\n", done.stderr)
 
-    def test_derivative_with_old_packages_is_refused(self):
+    def test_distribution_whose_cmake_is_too_old_is_refused(self):
         for version, code in (("3.22.1-1", 1), ("3.28.3-1build7", 0)):
             self.set_up_apt({"cmake": version})
             self.assertEqual(self.call("check_package_age").returncode, code)

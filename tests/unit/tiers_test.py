@@ -1,4 +1,4 @@
-"""Every test is in exactly one tier, so that none drops out of CI unnoticed."""
+"""Checks that every test is in exactly one tier, so that no test drops out of CI unnoticed."""
 import glob
 import json
 import os
@@ -21,7 +21,7 @@ class Second(unittest.TestCase):
 
 
 def registered_tests():
-    with tempfile.TemporaryDirectory() as directory:  # ctest rewrites the log in its directory, which a running ctest uses
+    with tempfile.TemporaryDirectory() as directory:  # ctest rewrites the log in its test directory, so the running ctest's directory is avoided
         with open(os.path.join(directory, "CTestTestfile.cmake"), "w") as f:
             f.write(f'subdirs("{BUILD}")\n')
         listed = subprocess.run(["ctest", "--test-dir", directory, "-C", "long", "--show-only=json-v1"], capture_output=True, check=True)
@@ -29,7 +29,7 @@ def registered_tests():
 
 
 class Tiers(unittest.TestCase):
-    def test_each_test_has_one_tier(self):
+    def test_each_ctest_test_belongs_to_exactly_one_tier(self):
         tests = registered_tests()
         self.assertGreater(len(tests), 100)
         self.assertEqual([t["name"] for t in tests if t.get("LABELS") not in [[tier] for tier in (*CI_TIERS, "long")]], [])
@@ -50,13 +50,13 @@ class Tiers(unittest.TestCase):
             done = subprocess.run([sys.executable, RUN_CASES, "sample", *options], cwd=directory, capture_output=True, text=True, check=False)
         return done.returncode, done.stdout.split()
 
-    def test_core_cases_and_the_rest_are_the_whole_module(self):
+    def test_run_cases_options_only_and_except_select_complementary_cases(self):
         self.assertEqual(self.run_cases(), (1, ["a", "ab", "c"]))
         self.assertEqual(self.run_cases("--only", "First.test_a"), (0, ["a"]))
         self.assertEqual(self.run_cases("--except", "First.test_a"), (1, ["ab", "c"]))
         self.assertEqual(self.run_cases("--except", "Second"), (0, ["a", "ab"]))
 
-    def test_unknown_case_or_empty_selection_fails(self):
+    def test_run_cases_fails_for_an_unknown_case_or_an_empty_selection(self):
         self.assertEqual(self.run_cases("--only", "First.test_a", "First.test_renamed"), (1, []))
         self.assertEqual(self.run_cases("--except", "First", "Second"), (1, []))
 

@@ -12,7 +12,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from loopback import BIN, Cluster, upload_image  # noqa: E402
 import members  # noqa: E402
-from remembered import remembered  # noqa: E402
+from caching_server import caching_server  # noqa: E402
 from state import median_ms, process_use  # noqa: E402
 
 SETTLES_S = 15
@@ -61,7 +61,7 @@ def main():
     with Cluster(1) as c:
         members.grow(c, wanted.members)
         if are_many:
-            members.spread_image(c)
+            members.distribute_image(c)
             members.list_members(c)
             members.count_messages(c)
             rest(c, wanted.idle)
@@ -80,12 +80,12 @@ def main():
         silent = [i["name"] for i in client.get("/1.0/instances?recursion=2").metadata if not i["state"]]
         print(f"{len(silent)} without a state: their members did not answer in time", flush=True)
         if wanted.client:
-            with remembered(c[0], os.path.join(c.folder, "remembered")) as bare:
+            with caching_server(c[0], os.path.join(c.folder, "remembered")) as bare:
                 took, alone = (list_ms(wanted.client, folder) for folder in (c[0].dir, bare))
             print(f"incus list: {took:.0f} ms; the client alone, with the same answers lying ready: {alone:.0f} ms", flush=True)
         if are_many:
             members.evacuate(c)
-            members.suffer(c)
+            members.measure_recoveries(c)
         if are_many and wanted.upgrade:
             members.upgrade(c)
 

@@ -1,4 +1,4 @@
-"""What a cluster of many members costs, and how long it takes to be whole again: for `tools/dev bench fleet`."""
+"""Measures the message cost and the recovery times of a cluster with many members, for `tools/dev bench fleet`."""
 import signal
 import statistics
 import subprocess
@@ -10,7 +10,7 @@ from state import median_ms
 
 COUNTED = ("muster_link_messages_sent_total", "muster_member_requests_total", "muster_member_handshakes_total")
 REST_S = 3.0
-HELD_UP_S = 5.0
+SUSPEND_S = 5.0
 
 
 def seconds(work: Callable[[], object]) -> float:
@@ -24,30 +24,30 @@ def running(cluster: Any) -> list[Any]:
 
 
 def last_follower(cluster: Any) -> Any:
-    """A spare, if there is one: what most members are."""
+    """Returns the last running member that is not the leader. In a large cluster that member is a spare, like most members."""
     return next(m for m in reversed(running(cluster)) if m.status()["role"] != "leader")
 
 
 def write(member: Any) -> None:
-    """Until one is done."""
+    """Sends a write through the member, and retries until the write succeeds."""
     client = member.unix(15)
     wait_for(lambda: client.ask("PATCH", "/1.0/profiles/default", {"description": str(time.time())}).status == 200, 60, 0.005)
 
 
-def wait_whole(cluster: Any) -> None:
-    """Each member reaches all that run, and has applied what the leader has."""
+def wait_converged(cluster: Any) -> None:
+    """Waits until each running member reaches all other running members and has applied the committed log."""
     names = {m.name for m in running(cluster)}
     commit = max(m.status()["commit"] for m in running(cluster)[:5])
 
-    def is_whole(member: Any) -> bool:
+    def has_converged(member: Any) -> bool:
         said = member.status()
         return bool(said["leader"] and said["applied"] >= commit and {m["name"] for m in said["members"] if m["reachable"]} == names)
     for m in running(cluster):
-        wait_for(lambda: is_whole(m), 120, 0.1)
+        wait_for(lambda: has_converged(m), 120, 0.1)
 
 
 def counted(cluster: Any) -> list[float]:
-    """Sums over all members."""
+    """Returns the value of each metric in COUNTED, summed over all running members."""
     sums = dict.fromkeys(COUNTED, 0.0)
     for m in running(cluster):
         for line in m.unix(30).get("/1.0/metrics").body.decode().split("\n"):
@@ -57,7 +57,7 @@ def counted(cluster: Any) -> list[float]:
 
 
 def cost(cluster: Any, work: Callable[[], object], idle: list[float]) -> tuple[list[float], float]:
-    """What is counted beyond the idle rate, until all is at rest again; and the seconds of that."""
+    """Runs `work` and waits one second. Returns how much each counter grew beyond its idle rate, and the elapsed seconds."""
     began = time.monotonic()
     before = counted(cluster)
     work()
@@ -67,7 +67,7 @@ def cost(cluster: Any, work: Callable[[], object], idle: list[float]) -> tuple[l
 
 
 def count_messages(cluster: Any) -> None:
-    """Of one client at the last member, one request after the other."""
+    """Prints the messages, requests and handshakes that each kind of request causes, using one sequential client on the last follower."""
     time.sleep(REST_S)
     total, took = cost(cluster, lambda: time.sleep(9), [0.0] * len(COUNTED))
     idle = [one / took for one in total]
@@ -79,7 +79,7 @@ def count_messages(cluster: Any) -> None:
         time.sleep(0.3)
 
     def event() -> None:
-        client.done("GET", "/1.0/instances/heard/metadata")  # an act that leaves nothing in the log
+        client.done("GET", "/1.0/instances/heard/metadata")  # this read emits an event but writes nothing to the Raft log
 
     client.done("POST", f"/1.0/instances?target={member.name}", {"name": "heard", "start": True, "source": {"type": "image", "alias": "tiny"}})
     rows: list[tuple[str, int, Callable[[], object]]] = [
@@ -97,13 +97,13 @@ def count_messages(cluster: Any) -> None:
 
 
 def grow(cluster: Any, count: int) -> None:
-    """From asking for a token until the new server serves, its start included."""
+    """Adds members until there are `count`. Prints the join times, measured from the token request until the new server is ready."""
     took = [seconds(lambda: cluster.add(f"n{n + 1}")) for n in range(len(cluster.members), count)]
     if took:
         print(f"joins: {statistics.median(took):.2f} s, the last ten {statistics.median(took[-10:]):.2f} s, {max(took):.2f} s at most", flush=True)
 
 
-def spread_image(cluster: Any) -> None:
+def distribute_image(cluster: Any) -> None:
     client = cluster[0].unix(300)
     client.done("PATCH", "/1.0", {"config": {"cluster.images_minimal_replica": "-1"}})
     print(f"an image to all: {seconds(lambda: upload_image(client, cluster.folder)):.2f} s", flush=True)
@@ -126,12 +126,12 @@ def recover(cluster: Any, what: str, fault: Callable[[], object]) -> None:
     asked = last_follower(cluster)
     fault()
     written = seconds(lambda: write(asked))
-    print(f"{what}: the next write after {written:.2f} s, whole after {written + seconds(lambda: wait_whole(cluster)):.2f} s", flush=True)
+    print(f"{what}: the next write after {written:.2f} s, whole after {written + seconds(lambda: wait_converged(cluster)):.2f} s", flush=True)
 
 
-def suffer(cluster: Any) -> None:
-    def hold_up() -> None:
-        for sig, pause in ((signal.SIGSTOP, HELD_UP_S), (signal.SIGCONT, 0.0)):
+def measure_recoveries(cluster: Any) -> None:
+    def suspend_all() -> None:
+        for sig, pause in ((signal.SIGSTOP, SUSPEND_S), (signal.SIGCONT, 0.0)):
             for m in running(cluster):
                 m.process.send_signal(sig)
             time.sleep(pause)
@@ -140,17 +140,17 @@ def suffer(cluster: Any) -> None:
         ports = " or ".join(f"dport = :{m.port}" for m in cluster.members)
         subprocess.run(["ss", "-K", "-t", f"dst 127.0.0.1 and ( {ports} )"], check=True, capture_output=True)
 
-    recover(cluster, f"all held up for {HELD_UP_S:.0f} s", hold_up)
+    recover(cluster, f"all held up for {SUSPEND_S:.0f} s", suspend_all)
     recover(cluster, "all links cut", cut_links)
     for _ in range(3):
         leader = cluster.leader()
         recover(cluster, "leader killed", leader.kill)
         cluster.restart(leader)
-        wait_whole(cluster)
+        wait_converged(cluster)
 
 
 def upgrade(cluster: Any) -> None:
-    """To the same build one level on, one member after the other."""
+    """Times a rolling upgrade of all members to musterd-next, the same build with the next feature level."""
     level = cluster[0].status()["level"]
     began = time.monotonic()
     for m in cluster.members:

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Checks that this system is supported, and installs packages. Sourced by tools/dev.
 #
-# A package list has one requirement a line. "a | b" takes the first name that is installed, or
+# A package list has one requirement per line. "a | b" takes the first name that is installed, or
 # else the first that apt offers; "a | nothing" is for a package that only some releases have. A line
 # that ends in "[amd64]" applies to that architecture only.
 
@@ -28,7 +28,7 @@ check_system() (
   }
   case $2 in x86_64 | aarch64) ;; *) refuse "the architecture $2" ;; esac
   case $ID in
-    debian) [ -z "$VERSION_ID" ] || [ "${VERSION_ID%%.*}" -ge 12 ] || refuse "$PRETTY_NAME" ;;  # testing has no number
+    debian) [ -z "$VERSION_ID" ] || [ "${VERSION_ID%%.*}" -ge 12 ] || refuse "$PRETTY_NAME" ;;  # Debian testing has no version number
     ubuntu) [ "${VERSION_ID%%.*}" -ge 24 ] || refuse "$PRETTY_NAME" ;;
     *) [[ " $ID_LIKE " =~ \ (debian|ubuntu)\  ]] || refuse "$PRETTY_NAME" ;;
   esac
@@ -38,13 +38,13 @@ check_system() (
   esac
 )
 
-# Checks this system once, so that a note about it is not repeated.
+# Checks that the system is supported, only once per run, so that the notice about an untested system is not repeated.
 require_supported_system() {
   [ -n "${is_system_checked:-}" ] || check_system /etc/os-release "$(uname -m)" || return 1
   is_system_checked=1
 }
 
-# Prints the lines of the package lists in "$@" of which no package is installed.
+# Prints each requirement in the package lists "$@" that no installed package satisfies.
 missing_requirements() {
   dpkg-query -W -f '${db:Status-Status} ${Package}\n' |
     awk -v architecture="[$(dpkg --print-architecture)]" '
@@ -55,7 +55,7 @@ missing_requirements() {
       { for (i = 1; i <= NF; i++) if ($i in installed) next; print }' - "$@"
 }
 
-# Reads requirements, and prints for each the package to install. Fails if apt offers none for one.
+# Reads requirements from standard input and prints the package to install for each. Fails if apt cannot satisfy a requirement.
 choose_packages() {
   local requirements names
   requirements=$(cat)
@@ -79,7 +79,7 @@ choose_packages() {
       }'
 }
 
-# Distributions that derive from Debian number their releases as they like, so CMake's version stands for their age.
+# Fails if the distribution is too old. Debian derivatives have arbitrary release numbers, so the CMake version indicates their age.
 check_package_age() {
   local version
   version=$(LC_ALL=C apt-cache policy cmake | awk '$1 == "Candidate:" { print $2 }')
@@ -88,7 +88,7 @@ check_package_age() {
   return 1
 }
 
-# Installs what is missing of the package lists in "$@".
+# Installs the missing packages of the package lists in "$@".
 install_packages() {
   local missing packages
   require_supported_system || return 1
@@ -103,7 +103,7 @@ install_packages() {
   as_root env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -yq --no-install-recommends $packages
 }
 
-# Fails if something in the package lists in "$@" is missing. Does not need root.
+# Fails if a package of the package lists in "$@" is missing. Does not need root.
 require_packages() {
   local missing
   require_supported_system || return 1
@@ -114,7 +114,7 @@ require_packages() {
 }
 
 # Gives root a range of subordinate ids for unprivileged containers; Debian reserves none. The
-# smaller range of earlier releases is extended if nobody else has the ids above it.
+# smaller range of earlier releases is extended if no other user has the ids above that range.
 grant_subordinate_ids() {
   local file
   for file in /etc/subuid /etc/subgid; do

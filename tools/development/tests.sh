@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # `tools/dev test`: selects the tests of a tier, builds what they need, and runs them. Sourced by tools/dev.
 
-# ctest_in PRESET ARGUMENTS...
+# ctest_in PRESET ARGUMENTS...: runs ctest in the build directory of the preset.
 ctest_in() {
   ctest --test-dir "build/$1" "${@:2}"
 }
@@ -11,7 +11,7 @@ selected_tests() {
   ctest_in "$@" --show-only 2>/dev/null | sed -n 's/^ *Test *#[0-9]*: //p'
 }
 
-# The thread sanitizer cannot follow a container, and needs a CAF that is built with it.
+# Prepares a run with ThreadSanitizer, which needs an instrumented CAF, and a plain muster-box because it cannot follow a process into a container.
 prepare_thread_sanitizer() {
   build release --target muster-box
   export MUSTER_TEST_HELPER=$PWD/build/release/bin/muster-box
@@ -20,12 +20,12 @@ prepare_thread_sanitizer() {
   export LD_LIBRARY_PATH
 }
 
-# install_for_tier TIER PATTERN
+# install_for_tier TIER PATTERN: installs the packages that the selected tests need.
 install_for_tier() {
   local lists=(tools/packages.txt tests/packages.txt)
   case $1 in
     quick) require_packages tools/packages.txt; return ;;
-    default) [ -z "$2" ] || lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;  # a pattern may match these tests
+    default) [ -z "$2" ] || lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;  # a pattern may select the lint or guest tests
     extended) lists+=(tests/lint/packages.txt tests/guest/packages.txt) ;;
     long) lists+=(tests/platforms/packages.txt tests/platforms/arm64/packages.txt) ;;
   esac
@@ -38,7 +38,7 @@ install_for_tier() {
   grant_subordinate_ids
 }
 
-# run_selected PRESET JOBS CTEST_ARGUMENTS...: ends with the line "N passed, N failed".
+# run_selected PRESET JOBS CTEST_ARGUMENTS...: runs the tests and prints "N passed, N failed" as the last line.
 run_selected() {
   local preset=$1 jobs=$2 log=build/$1/ctest.log status=0 total failed
   shift 2
@@ -50,7 +50,7 @@ run_selected() {
 }
 
 run_tests() {
-  local tier=default preset=release pattern='' selection=() names jobs=4  # tests wait more than they compute
+  local tier=default preset=release pattern='' selection=() names jobs=4  # four jobs suit even few cores, because tests mostly wait
   while [ $# -gt 0 ]; do
     case $1 in
       --quick | --extended | --long) [ "$tier" = default ] || usage; tier=${1#--} ;;
@@ -61,11 +61,11 @@ run_tests() {
     esac
     shift
   done
-  # With a pattern, the quick and the default tier offer every test of CI.
+  # With a pattern, the quick and default tiers select from all tests that CI runs.
   case $tier in
     quick) [ -n "$pattern" ] || selection=(-L '^(unit|actor)$'); [ "$preset" != release ] || preset=quick ;;
     default) [ -n "$pattern" ] || selection=(-L '^(unit|actor|cluster)$') ;;
-    extended) selection=(-L '^extended$'); [ "$jobs" = 1 ] || jobs=5 ;;  # one more for the tests at idle priority
+    extended) selection=(-L '^extended$'); [ "$jobs" = 1 ] || jobs=5 ;;  # the fifth job is for the tests that run at idle priority
     long) selection=(-C long -L '^long$') ;;
   esac
   [ -z "$pattern" ] || selection+=(-R "$pattern")
@@ -75,14 +75,14 @@ run_tests() {
   install_for_tier "$tier" "$pattern"
   echo "== 2 of 3: building build/$preset (after $SECONDS s)"
   configure "$preset"
-  cmake --build "build/$preset" --target build.ninja >/dev/null  # lists tests that were added since
+  cmake --build "build/$preset" --target build.ninja >/dev/null  # regenerates the build files, so that ctest knows newly added tests
   mapfile -t names < <(selected_tests "$preset" "${selection[@]}")
   if [ ${#names[@]} = 0 ]; then
     echo "No test of this tier matches \"$pattern\". \"ctest --test-dir build/$preset -C long -N\" lists all tests." >&2
     return 1
   fi
   if [ "$tier" = extended ] && [ -z "$pattern" ]; then
-    compile "$preset"  # the benchmarks too, which no test needs
+    compile "$preset"  # builds everything, including the benchmarks that no test needs
   else
     compile "$preset" --target "${names[@]/#/for_}"
   fi

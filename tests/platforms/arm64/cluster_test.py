@@ -1,4 +1,4 @@
-"""An arm64 member, in an emulated guest with Debian's kernel, in a cluster of x86_64 members."""
+"""Tests a cluster of x86_64 members with one arm64 member, which runs in an emulated guest with Debian's kernel."""
 import io
 import shlex
 import sys
@@ -24,7 +24,7 @@ class HostMember(Member):
 
 
 def convert_image(source: Path, destination: Path) -> None:
-    """Writes the BusyBox test image with the arm64 BusyBox."""
+    """Copies the BusyBox test image, replacing its BusyBox with the arm64 build."""
     with tarfile.open(source) as old, tarfile.open(destination, "w:gz") as new:
         for entry in old:
             content = file.read() if entry.isfile() and (file := old.extractfile(entry)) else b""
@@ -45,7 +45,7 @@ class MixedCluster(unittest.TestCase):
         files = {f"/usr/bin/{name}": BUILD / "bin" / name for name in PROGRAMS}
         cls.guest = cls.enterClassContext(Guest(IMAGE, directory, files, "arm64"))
         cls.addClassCleanup(lambda: print(cls.guest.attempt("tail -40 /root/musterd.log")[1], file=sys.stderr))
-        # Three x86_64 voters: the quorum does not depend on the speed of the emulation.
+        # The three x86_64 members are the voters, so that the quorum does not depend on the speed of the emulation.
         for name in ("n1", "n2", "n3"):
             options = ["--join", cls.token(name)] if cls.cluster.members else ["--bootstrap"]
             cls.cluster.members.append(HostMember(directory, name).start(*options))
@@ -85,7 +85,7 @@ class MixedCluster(unittest.TestCase):
                          {"n1": "x86_64", "n2": "x86_64", "n3": "x86_64", "arm": "aarch64"})
 
     def test_aarch64_image_is_placed_on_the_arm64_member_and_runs(self) -> None:
-        for name in ("first", "second"):  # by load alone, the second would go to another member
+        for name in ("first", "second"):  # placement by load alone would put the second instance on another member
             instance = self.create(name, "aarch64")
             self.assertEqual((instance["location"], instance["architecture"]), ("arm", "aarch64"))
         self.request("PUT", "/1.0/instances/first/state", {"action": "start"})
@@ -94,7 +94,7 @@ class MixedCluster(unittest.TestCase):
         self.request("PUT", "/1.0/instances/first/state", {"action": "stop", "force": True})
 
     def test_x86_64_images_are_never_placed_on_the_arm64_member(self) -> None:
-        # There are enough instances that, by load alone, the arm64 member would get one.
+        # With this many instances, placement by load alone would put some on the arm64 member.
         self.assertEqual({self.create(f"x{number}", "x86_64")["location"] for number in range(12)}, {"n1", "n2", "n3"})
 
     def test_x86_64_image_is_refused_on_the_arm64_member(self) -> None:

@@ -25,7 +25,7 @@ def libraries() -> list[str]:
 
 
 def create_sysroot() -> list[str]:
-    """Unpacks the libraries, the programs of the guest and its kernel. Returns the packages."""
+    """Unpacks the arm64 libraries, the guest's programs and its kernel into the sysroot. Returns the package names."""
     packages = ["libc6-dev", "libstdc++6", *libraries(), *GUEST_PACKAGES]
     debian.cached(SYSROOT.parent, packages,
                   lambda _: debian.unpack(SYSROOT, packages, "arm64", "--extract-hook=" + images.kernel_hook("arm64")))

@@ -1,4 +1,4 @@
-"""The unit and actor tests of the cross build, under qemu-user or, where that cannot run them, in the guest."""
+"""Runs the cross-built unit and actor tests under qemu-user, or in an arm64 guest if they need a real kernel."""
 import json
 import os
 import subprocess
@@ -10,7 +10,7 @@ from cross_build import BUILD, IMAGE, SYSROOT
 from guest import Guest, isolate
 
 # qemu-user renumbers real-time signals, has no user namespaces or CLONE_PARENT, and cannot start arm64 programs.
-# The forked writers of storage_test also end abnormally there.
+# The forked writer processes of storage_test also exit abnormally under qemu-user.
 NEED_A_KERNEL = ("container_test", "network_rules_test", "process_test", "scriptlet_test", "storage_test")
 
 
@@ -21,13 +21,13 @@ class GuestWithInstructionClock(Guest):
 
 
 def test_programs() -> dict[str, list[str]]:
-    """Returns the command of each Boost.Test program of the cross build. It begins with the emulator."""
+    """Returns the command line, including the emulator, of each Boost.Test program of the cross build."""
     listed = subprocess.run(["ctest", "--test-dir", BUILD, "-L", "^(unit|actor)$", "--show-only=json-v1"], capture_output=True, check=True)
     return {test["name"]: test["command"] for test in json.loads(listed.stdout)["tests"] if "--log_level=test_suite" in test.get("command", [])}
 
 
 class UnderQemuUser(unittest.TestCase):
-    def test_each_program_passes(self) -> None:
+    def test_each_arm64_test_program_passes_under_qemu_user(self) -> None:
         programs = {name: command for name, command in test_programs().items() if name not in NEED_A_KERNEL}
         self.assertGreater(len(programs), 25)
         for name, command in programs.items():
@@ -38,7 +38,7 @@ class UnderQemuUser(unittest.TestCase):
 
 
 class InGuest(unittest.TestCase):
-    def test_each_program_passes(self) -> None:
+    def test_each_arm64_test_program_that_needs_a_kernel_passes_in_the_guest(self) -> None:
         isolate()
         files = {f"/usr/bin/{name}": BUILD / "bin" / name for name in (*NEED_A_KERNEL, "muster-scriptlet")}
         with tempfile.TemporaryDirectory() as directory, GuestWithInstructionClock(IMAGE, Path(directory), files, "arm64") as guest:

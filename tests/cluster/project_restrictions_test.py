@@ -15,7 +15,7 @@ SECRET = "payroll"
 ROOT_DISK = {"root": {"type": "disk", "path": "/", "pool": "default"}}
 
 
-def readable() -> Iterator[str]:
+def readable_paths() -> Iterator[str]:
     """Yields the readable paths below /1.0, as listed in the API reference."""
     with open(os.path.join(ROOT, "docs/reference/api.md"), encoding="utf-8") as f:
         for path in re.findall(r"^\| GET \| `(/1\.0[^`]*)` \|", f.read(), re.M):
@@ -37,7 +37,7 @@ def backup(name: str, own: dict[str, Any], kept: dict[str, Any]) -> bytes:
     return made.getvalue()
 
 
-class Doors(unittest.TestCase):
+class ProjectRestrictions(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.cluster = Cluster(1)
@@ -60,9 +60,9 @@ class Doors(unittest.TestCase):
         client.done("POST", f"/1.0/instances?project={project}",
                     {"name": name, "source": {"type": "none"}, "devices": ROOT_DISK, **more})
 
-    # --- information leaks
+    # Tests of information leaks.
 
-    def hide(self) -> None:
+    def create_secret_objects(self) -> None:
         """Creates objects that the tenant must not see, each with SECRET in its name."""
         self.unix.done("POST", "/1.0/projects", {"name": SECRET + "-p"})
         self.unix.done("POST", "/1.0/storage-pools/default/volumes/custom", {"name": "shared"})
@@ -84,29 +84,29 @@ class Doors(unittest.TestCase):
                 "id": client.get("/1.0/operations?recursion=1").metadata.get("success", [{"id": "none"}])[0]["id"]}
 
     def test_no_response_leaks_names_from_other_projects(self) -> None:
-        self.hide()
+        self.create_secret_objects()
         keys = self.unix.get("/1.0/metadata/configuration").metadata["configs"]["project"]
         features = sorted({k for group in keys.values() for one in group["keys"] for k in one if k.startswith("features.")})
         self.assertGreater(len(features), 4)
-        told, answered = [], 0
+        leaks, answered = [], 0
         for n, off in enumerate([[], features, *([f] for f in features)]):
             project = f"tenant{n}"
             client = self.tenant(project, {f: str(f not in off).lower() for f in features})
             self.create(client, project, "mine")
             names = self.own_names(client, project)
-            for path, query in itertools.product(readable(), ("&recursion=2", "&all-projects=true&recursion=1")):
+            for path, query in itertools.product(readable_paths(), ("&recursion=2", "&all-projects=true&recursion=1")):
                 for name in re.findall(r"(?:([^/]+)/)?\{(\w+)(?:\.\.\.)?\}", path):
                     path = re.sub(r"\{" + name[1] + r"(\.\.\.)?\}", names.get(name[1], names.get(name[0], "none")), path, count=1)
                 answer = client.get(f"{path}?project={project}{query}")
                 answered += answer.status == 200
                 if SECRET.encode() in answer.body:
-                    told.append((path + query, off))
-        self.assertEqual(told, [])
+                    leaks.append((path + query, off))
+        self.assertEqual(leaks, [])
         self.assertGreater(answered, 200)
 
-    # --- restricted settings
+    # Tests of restricted settings.
 
-    def wishes(self) -> Iterator[dict[str, Any]]:
+    def settings(self) -> Iterator[dict[str, Any]]:
         """Yields the settings to try: each known key with a valid value, volatile keys, and devices."""
         keys = self.unix.get("/1.0/metadata/configuration").metadata["configs"]["instance"]
         valid = {"bool": "true", "integer": "1", "string": "1"}
@@ -124,7 +124,7 @@ class Doors(unittest.TestCase):
                        {"type": "unix-char", "path": "/dev/kmsg"}, {"type": "disk", "pool": "default", "source": "none", "path": "/d"}):
             yield {"devices": {"x": device}}
 
-    def asked(self, client: Client, method: str, path: str, body: Any) -> bool:
+    def succeeds(self, client: Client, method: str, path: str, body: Any) -> bool:
         """Sends a request and returns whether it succeeded."""
         is_file = isinstance(body, bytes)
         answer = client.ask(method, path, body, {"Content-Type": "application/octet-stream"} if is_file else None)
@@ -132,45 +132,45 @@ class Doors(unittest.TestCase):
             answer = client.get(answer.json["operation"].split("?")[0] + "/wait?timeout=60")
         return answer.status < 300
 
-    def doors(self, client: Client) -> dict[str, Callable[[dict[str, Any]], bool]]:
+    def routes(self, client: Client) -> dict[str, Callable[[dict[str, Any]], bool]]:
         of = "?project=bound"
         new = {"name": "c2", "source": {"type": "none"}}
 
-        def by_profile(wish: dict[str, Any]) -> bool:
-            if not self.asked(client, "POST", "/1.0/profiles" + of, {"name": "door", **wish}):
+        def by_profile(setting: dict[str, Any]) -> bool:
+            if not self.succeeds(client, "POST", "/1.0/profiles" + of, {"name": "door", **setting}):
                 return False
-            done = self.asked(client, "POST", "/1.0/instances" + of, {**new, "profiles": ["default", "door"]})
-            return done or not self.asked(client, "DELETE", "/1.0/profiles/door" + of, None)
+            done = self.succeeds(client, "POST", "/1.0/instances" + of, {**new, "profiles": ["default", "door"]})
+            return done or not self.succeeds(client, "DELETE", "/1.0/profiles/door" + of, None)
 
-        def by_snapshot(wish: dict[str, Any]) -> bool:
-            return self.asked(client, "POST", "/1.0/instances" + of, backup("c2", {}, wish)) and \
-                self.asked(client, "PUT", "/1.0/instances/c2" + of, {"restore": "s0"})
+        def by_snapshot(setting: dict[str, Any]) -> bool:
+            return self.succeeds(client, "POST", "/1.0/instances" + of, backup("c2", {}, setting)) and \
+                self.succeeds(client, "PUT", "/1.0/instances/c2" + of, {"restore": "s0"})
 
-        def by_server(wish: dict[str, Any]) -> bool:
+        def by_server(setting: dict[str, Any]) -> bool:
             """Starts a push migration without waiting for the source's data."""
-            begun = client.ask("POST", "/1.0/instances" + of, {**new, **wish, "source": {"type": "migration", "mode": "push"}})
+            begun = client.ask("POST", "/1.0/instances" + of, {**new, **setting, "source": {"type": "migration", "mode": "push"}})
             return begun.status == 202 and client.ask("DELETE", begun.json["operation"].split("?")[0]).status >= 300
 
         return {
             "server": by_server,
-            "patch": lambda wish: self.asked(client, "PATCH", "/1.0/instances/c1" + of, wish),
-            "create": lambda wish: self.asked(client, "POST", "/1.0/instances" + of, {**new, **wish}),
-            "copy": lambda wish: self.asked(client, "POST", "/1.0/instances" + of,
-                                            {"name": "c2", "source": {"type": "copy", "source": "c1"}, **wish}),
-            "move": lambda wish: self.asked(client, "POST", "/1.0/instances/c1" + of, {"name": "c1", "migration": True, **wish}),
+            "patch": lambda setting: self.succeeds(client, "PATCH", "/1.0/instances/c1" + of, setting),
+            "create": lambda setting: self.succeeds(client, "POST", "/1.0/instances" + of, {**new, **setting}),
+            "copy": lambda setting: self.succeeds(client, "POST", "/1.0/instances" + of,
+                                                  {"name": "c2", "source": {"type": "copy", "source": "c1"}, **setting}),
+            "move": lambda setting: self.succeeds(client, "POST", "/1.0/instances/c1" + of, {"name": "c1", "migration": True, **setting}),
             "profile": by_profile,
-            "import": lambda wish: self.asked(client, "POST", "/1.0/instances" + of, backup("c2", wish, {})),
+            "import": lambda setting: self.succeeds(client, "POST", "/1.0/instances" + of, backup("c2", setting, {})),
             "snapshot": by_snapshot,
         }
 
-    def in_force(self, client: Client, wish: dict[str, Any]) -> bool:
+    def is_in_effect(self, client: Client, setting: dict[str, Any]) -> bool:
         """Returns whether the setting is in effect on any instance of the project, and deletes the objects that the attempt created."""
         found = False
         for one in client.get("/1.0/instances?project=bound&recursion=1").metadata:
-            found = found or any(one["expanded_" + kind].get(key) == value for kind, items in wish.items() for key, value in items.items())
+            found = found or any(one["expanded_" + kind].get(key) == value for kind, items in setting.items() for key, value in items.items())
             if one["name"] != "c1":
                 client.done("DELETE", f"/1.0/instances/{one['name']}?project=bound")
-        self.asked(client, "DELETE", "/1.0/profiles/door?project=bound", None)
+        self.succeeds(client, "DELETE", "/1.0/profiles/door?project=bound", None)
         return found
 
     def test_writing_back_a_fetched_instance_keeps_its_volatile_keys(self) -> None:
@@ -195,20 +195,20 @@ class Doors(unittest.TestCase):
                                        "restricted.devices.disk.paths": "/srv"})
         client.done("PUT", "/1.0/profiles/default?project=bound", {"devices": ROOT_DISK})
         self.create(client, "bound", "c1", devices={})
-        refused, let_in = [], []
-        for wish in self.wishes():
+        refused, accepted = [], []
+        for setting in self.settings():
             now = client.get("/1.0/instances/c1?project=bound").metadata
-            whole = {kind: {**now[kind], **wish.get(kind, {})} for kind in ("config", "devices")}
+            whole = {kind: {**now[kind], **setting.get(kind, {})} for kind in ("config", "devices")}
             body = {**whole, "profiles": ["default"]}
-            if self.asked(client, "PUT", "/1.0/instances/c1?project=bound", body):
+            if self.succeeds(client, "PUT", "/1.0/instances/c1?project=bound", body):
                 client.done("PUT", "/1.0/instances/c1?project=bound", {"profiles": ["default"]})
                 continue
-            refused.append(wish)
-            for name, door in self.doors(client).items():
-                door(wish)
-                if self.in_force(client, wish):
-                    let_in.append((name, wish))
-        self.assertEqual(let_in, [])
+            refused.append(setting)
+            for name, route in self.routes(client).items():
+                route(setting)
+                if self.is_in_effect(client, setting):
+                    accepted.append((name, setting))
+        self.assertEqual(accepted, [])
         self.assertGreater(len(refused), 25)
 
 

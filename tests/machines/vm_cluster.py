@@ -1,4 +1,4 @@
-"""Members on separate hosts that have the guest image, and VM helpers for tests and trials. Needs root."""
+"""Provides a cluster with the test VM image, and helpers for tests of VMs. Each member has its own network namespace. Needs root."""
 import glob
 import json
 import os
@@ -12,10 +12,10 @@ from incus_test import Incus
 from loopback import ROOT, Member, wait_for
 
 GUEST = os.path.join(ROOT, "build/guest")
-BOOT_S = 180  # allows for emulation while other tests run
+BOOT_S = 180  # seconds allowed for an emulated boot while other tests run
 SMALL = ["-c", "limits.memory=192MiB"]
 BIOS = [*SMALL, "-c", "security.csm=true"]
-# Syncs each line to disk before writing the next. Each line includes the guest's uptime.
+# This script appends numbered lines with the guest's uptime, and syncs each line to disk before it writes the next.
 WRITER = """n=$(tail -n 1 /lines | cut -d' ' -f1)
 while :; do n=$((n + 1)); read -r up _ </proc/uptime; echo $n $up >>/lines; sync /lines; echo tick $n >/dev/ttyS0; usleep 20000; done"""
 
@@ -29,7 +29,7 @@ def ask_qemu(run: str, command: str) -> Any:
         return next(said["return"] for said in map(json.loads, s.makefile()) if "id" in said)
 
 
-class Yard(Apart):
+class VmCluster(Apart):
     def __init__(self, count: int = 3) -> None:
         image = guest.make(GUEST)
         super().__init__(count)
@@ -61,7 +61,7 @@ class Yard(Apart):
     def boot_id(self, name: str) -> str:
         return self.inside(name, "cat /proc/sys/kernel/random/boot_id")
 
-    def begin_writer(self, name: str) -> None:
+    def start_writer(self, name: str) -> None:
         self.inside(name, "touch /lines; cat >/run/writer; setsid sh /run/writer </dev/null >/dev/null 2>&1 &", WRITER)
 
     def lines(self, name: str) -> list[int]:

@@ -1,4 +1,4 @@
-"""The KVM probe, with a stand-in for /dev/kvm and a QEMU that emulates when it is asked for KVM. Needs root."""
+"""Tests the KVM probe with a fake /dev/kvm and a QEMU wrapper that emulates when KVM is requested. Needs root."""
 import os
 import subprocess
 import tempfile
@@ -13,7 +13,7 @@ echo "$*" >>/run/trials
 set -- "${@/#kvm/tcg}"
 exec -a qemu /run/qemu -L /usr/share/qemu -L /usr/share/seabios "${@/#host/Nehalem}"
 """
-# Runs in its own mount namespace. $1 is the data directory, and $2 is muster-box.
+# This script runs in its own mount namespace. $1 is the data directory, and $2 is muster-box.
 SCRIPT = f"""
 mount -t tmpfs none /run; cp {QEMU} /run/qemu; touch /run/trials /run/broken; chmod 666 /run/trials
 mount --bind "$1/qemu" {QEMU}
@@ -27,17 +27,17 @@ try "$@"; try "$@"
 """
 
 
-class KvmTrial(unittest.TestCase):
-    def test_a_failure_is_retried_after_a_minute_and_at_once_where_kvm_has_worked(self) -> None:
-        with tempfile.TemporaryDirectory() as folder:
-            with open(f"{folder}/qemu", "w") as f:
+class KvmProbe(unittest.TestCase):
+    def test_failed_kvm_probe_is_cached_for_a_minute_unless_kvm_has_worked_before(self) -> None:
+        with tempfile.TemporaryDirectory() as directory:
+            with open(f"{directory}/qemu", "w") as f:
                 f.write(STAND_IN)
-            os.chmod(f"{folder}/qemu", 0o755)
-            done = subprocess.run(["unshare", "-m", "--propagation", "private", "bash", "-ec", SCRIPT, "-", folder, f"{BIN}/muster-box"],
+            os.chmod(f"{directory}/qemu", 0o755)
+            done = subprocess.run(["unshare", "-m", "--propagation", "private", "bash", "-ec", SCRIPT, "-", directory, f"{BIN}/muster-box"],
                                   capture_output=True, text=True, timeout=120)
-            with open(f"{folder}/said") as f:
+            with open(f"{directory}/said") as f:
                 self.assertEqual(done.stdout.splitlines(), ["fails 1", "fails 1", "works 2", "works 2", "fails 3", "fails 4"], done.stderr + f.read())
-            self.assertTrue(os.path.exists(f"{folder}/kvm-has-worked"))
+            self.assertTrue(os.path.exists(f"{directory}/kvm-has-worked"))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""All servers crash and one restarts alone: it must not revert to a state older than the one it had already applied."""
+"""Tests that a server that restarts alone after all servers crashed does not revert to a state older than it had applied."""
 import base64
 import hashlib
 import os
@@ -13,7 +13,7 @@ from loopback import Cluster, upload_image, wait_for
 TINY = {"type": "image", "alias": "tiny"}
 
 
-class CrashAlone(unittest.TestCase):
+class RestartAfterCrash(unittest.TestCase):
     def test_restart_after_a_crash_does_not_restore_revoked_access_or_removed_devices(self) -> None:
         c = self.enterContext(Cluster(3))
         c.wait_voters(3)

@@ -1,4 +1,4 @@
-"""Acknowledged changes survive a move and can be recovered, and ordinary input is accepted. Needs root."""
+"""Tests that acknowledged changes survive moves and can be recovered, and that ordinary input is accepted. Needs root."""
 import concurrent.futures
 import glob
 import hashlib
@@ -24,7 +24,7 @@ def content(path):
         return file.read()
 
 
-class Acknowledged(unittest.TestCase):
+class AcknowledgedChanges(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = Cluster(2)
@@ -46,7 +46,7 @@ class Acknowledged(unittest.TestCase):
     def test_files_pushed_during_a_move_to_another_pool_are_kept(self):
         directory = self.create("pushed", "a")
         files = "/1.0/instances/pushed/files?path=/"
-        self.assertEqual(self.api.ask("POST", files + "0", b"x").status, 200)  # leaves a session open
+        self.assertEqual(self.api.ask("POST", files + "0", b"x").status, 200)  # this request leaves a file session open
         first, = glob.glob(directory + "/*/0") + glob.glob(directory + "/*/*/0")
         fill(os.path.dirname(first))
         acknowledged = set()
@@ -75,7 +75,7 @@ class Acknowledged(unittest.TestCase):
             self.assertEqual(self.api.get(volume + "/snapshots").metadata, [])
         self.assertEqual(len(self.api.get(volume + "/files?path=/").metadata), 3001)
 
-    def test_damaged_image_file_is_replaced_by_a_launch(self):
+    def test_damaged_image_file_is_replaced_when_an_instance_is_created_from_it(self):
         path = f"{self.n2.dir}/images/{self.image}"
         wait_for(lambda: "2 of 2" in self.n1.muster("status", "images").stdout, 30, 0.2)
         with open(path, "r+b") as file:
@@ -84,7 +84,7 @@ class Acknowledged(unittest.TestCase):
         self.create("repaired", target="n2")
         self.assertEqual(hashlib.sha256(content(path)).hexdigest(), self.image)
 
-    def test_record_file_is_current_when_a_change_is_acknowledged(self):
+    def test_record_file_on_disk_contains_each_change_as_soon_as_it_is_acknowledged(self):
         record = self.create("recorded") + "/record"
         self.assertIn(b"recorded", content(record))
         self.api.done("PATCH", "/1.0/instances/recorded", {"description": "patched"})
@@ -92,7 +92,7 @@ class Acknowledged(unittest.TestCase):
         self.api.done("POST", "/1.0/instances/recorded/snapshots", {"name": "first-snapshot"})
         self.assertIn(b"first-snapshot", content(record))
 
-    def test_recovery_names_a_directory_that_it_cannot_use(self):
+    def test_recovery_reports_the_path_of_an_unusable_instance_directory(self):
         directory = f"{self.n1.dir}/storage-pools/b/containers/i999999"
         os.makedirs(directory + "/rootfs")
         asked = {"pools": [{"name": "b"}]}
@@ -100,25 +100,25 @@ class Acknowledged(unittest.TestCase):
         self.assertEqual((len(found["SkippedDirectories"]), found["DependencyErrors"]), (1, found["SkippedDirectories"]))
         self.assertIn(directory, self.api.ask("POST", "/internal/recover/import", asked).json["error"])
 
-    def test_member_is_written_back_with_roles_from_before_an_election(self):
+    def test_member_update_with_outdated_database_roles_is_accepted(self):
         url = "/1.0/cluster/members/n2"
         read = {**self.api.get(url).metadata, "roles": ["database-leader", "database"], "description": "edited"}
         self.api.done("PUT", url, read)
         now = self.api.get(url).metadata
         self.assertEqual((now["description"], "database-leader" in now["roles"]), ("edited", False))
 
-    def test_body_that_is_too_large_is_refused_with_the_size_limit(self):
+    def test_body_above_the_size_limit_gets_413_and_the_error_states_the_limit(self):
         answer = self.api.ask("POST", "/1.0/profiles", headers={"Content-Length": str(1 << 30)})
         self.assertEqual(answer.status, 413)
         self.assertRegex(answer.json["error"], r"the limit is \d+ bytes")
 
-    def test_colour_codes_are_accepted_in_user_keys_only(self):
+    def test_colour_escape_codes_are_accepted_in_user_keys_and_refused_in_raw_lxc(self):
         config = {"user.motd": "\x1b[31mred\x1b[0m", "cloud-init.user-data": "#cloud-config\n# \x1b[1m\n"}
         self.api.done("POST", "/1.0/profiles", {"name": "colours", "config": config})
         self.assertEqual(self.api.get("/1.0/profiles/colours").metadata["config"], config)
         self.assertEqual(self.api.ask("PATCH", "/1.0/profiles/colours", {"config": {"raw.lxc": "\x1b[1m"}}).status, 400)
 
-    def test_metrics_of_one_project_leave_out_the_others(self):
+    def test_metrics_filtered_by_project_omit_other_projects(self):
         self.api.done("POST", "/1.0/projects", {"name": "other", "config": {"features.profiles": "false"}})
         self.api.done("POST", "/1.0/instances?project=other&target=n1", {"name": "apart", "source": {"type": "none"}})
         shown = {query: b'project="other"' in self.api.get("/1.0/metrics" + query).body for query in ("", "?project=other", "?project=default")}

@@ -1,4 +1,4 @@
-"""The cases of replicas_test.py in dir pools on XFS, plus a case for the pool `default` on any file system."""
+"""Runs the cases of replicas_test.py in dir pools on XFS, and adds cases for dir pools and for the pool `default`."""
 import glob
 import os
 import shutil
@@ -15,16 +15,16 @@ class OnXfs(replicas_test.Replicas):
 
     def test_the_replica_moves_to_another_member_when_its_disk_is_full(self) -> None:
         self.launch("f1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "5s"})
-        wait_for(lambda: self.is_whole("f1"))
+        wait_for(lambda: self.has_complete_replica("f1"))
         full = self.replicas("f1")[0]["on"]
         with open(f"{self.cluster.folder}/disk-of-{full}/filler", "wb") as filler:
             self.addCleanup(os.remove, filler.name)
             os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(filler.name).free - (4 << 20))
-        wait_for(lambda: self.is_whole("f1") and self.replicas("f1")[0]["on"] != full, 60, 0.2)
+        wait_for(lambda: self.has_complete_replica("f1") and self.replicas("f1")[0]["on"] != full, 60, 0.2)
 
-    def test_a_pause_left_by_a_killed_sync_is_ended(self) -> None:
+    def test_a_pause_left_behind_by_a_killed_sync_is_lifted_and_the_container_resumes(self) -> None:
         self.launch("p1", "n2", {"cluster.replicas": "1", "cluster.replicas.interval": "5s"})
-        wait_for(lambda: self.is_whole("p1"))
+        wait_for(lambda: self.has_complete_replica("p1"))
         place = os.path.realpath(f"{self.cluster[1].dir}/containers/p1")
         group = f"muster/{self.cluster[1].dir.replace('/', '-')}/{os.path.basename(place)}/container"
         order = (glob.glob(f"/sys/fs/cgroup/freezer/{group}/freezer.state") or [f"/sys/fs/cgroup/{group}/cgroup.freeze"])[0]
@@ -37,7 +37,7 @@ class OnXfs(replicas_test.Replicas):
 
     def test_sftp_sessions_are_closed_when_the_volume_moves_with_its_instance(self) -> None:
         self.launch("s1", "n2", {}, "served")
-        self.begin_writer("s1")
+        self.start_writer("s1")
         with socket.socket(socket.AF_UNIX) as session, session.makefile("rb") as heard:
             session.settimeout(20)
             session.connect(self.cluster[1].socket)
@@ -59,14 +59,14 @@ class OnXfs(replicas_test.Replicas):
 
     def test_with_the_default_pool_a_container_is_replicated_and_moved(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n2", {"name": "d1", "start": True, "source": {"type": "image", "alias": "tiny"}})
-        self.begin_writer("d1")
-        run_in(self.unix, "d1", "rm", "/bin/vi")  # a file from the image
+        self.start_writer("d1")
+        run_in(self.unix, "d1", "rm", "/bin/vi")  # deletes a file that comes from the image
         self.unix.done("PATCH", "/1.0/instances/d1", {"config": {"cluster.replicas": "1"}})
-        wait_for(lambda: self.is_whole("d1"), 40)
-        holder = self.replicas("d1")[0]["on"]
+        wait_for(lambda: self.has_complete_replica("d1"), 40)
+        replica_member = self.replicas("d1")[0]["on"]
         run_in(self.unix, "d1", "sh", "-c", "echo new > /mark")
-        self.move("d1", holder)
-        self.assertEqual((self.shown("d1")["location"], self.shown("d1")["status"]), (holder, "Running"))
+        self.move("d1", replica_member)
+        self.assertEqual((self.shown("d1")["location"], self.shown("d1")["status"]), (replica_member, "Running"))
         self.assertEqual(run_in(self.unix, "d1", "sh", "-c", "test -e /bin/vi || cat /mark")[1], "new\n")
 
 

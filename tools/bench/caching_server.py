@@ -1,4 +1,4 @@
-"""A server that asks a member once and then repeats the answer: what a client takes against it, it takes by itself."""
+"""Provides a server that caches a member's responses, so that a benchmark can measure the time that the client itself takes."""
 import contextlib
 import functools
 import http.server
@@ -10,21 +10,21 @@ from typing import Any
 
 
 @contextlib.contextmanager
-def remembered(member: Any, folder: str) -> Iterator[str]:
-    """Gives the folder, which has its socket."""
+def caching_server(member: Any, directory: str) -> Iterator[str]:
+    """Runs the caching server, and yields the directory that contains its unix.socket."""
     @functools.cache
     def answer_to(path: str) -> bytes:
         return bytes(member.unix(60).get(path).body)
 
-    class Repeats(http.server.BaseHTTPRequestHandler):
+    class CachingHandler(http.server.BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             body = answer_to(self.path)
             self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n" % len(body) + body)
 
-    os.mkdir(folder)
-    with socketserver.UnixStreamServer(os.path.join(folder, "unix.socket"), Repeats) as server:
+    os.mkdir(directory)
+    with socketserver.UnixStreamServer(os.path.join(directory, "unix.socket"), CachingHandler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
-            yield folder
+            yield directory
         finally:
             server.shutdown()

@@ -1,4 +1,4 @@
-"""File ownership across resets, restores, moves and clock changes: a server never deletes files that belong to another or are still needed."""
+"""Tests that a server never deletes files that are still needed or belong to another server, across resets, restores, moves and clock changes."""
 import contextlib
 import glob
 import os
@@ -26,13 +26,13 @@ def volume(member: Member, name: str, pool: str = "default") -> str:
     return made
 
 
-def files_of(folder: str, text: str) -> list[str]:
-    """Returns the volume files below `folder` that contain `text`."""
-    found = subprocess.run(["grep", "-rlxF", "--include=file", text, folder], capture_output=True, text=True, check=False)
+def files_of(directory: str, text: str) -> list[str]:
+    """Returns the volume files below `directory` that contain `text`."""
+    found = subprocess.run(["grep", "-rlxF", "--include=file", text, directory], capture_output=True, text=True, check=False)
     return found.stdout.split()
 
 
-def is_noted(member: Member, name: str) -> bool:
+def has_record_file(member: Member, name: str) -> bool:
     """Returns whether the volume's record has been written next to its files."""
     records = glob.glob(f"{member.dir}/storage-pools/*/custom/*/record")
     return any(name.encode() in open(path, "rb").read() for path in records)
@@ -45,13 +45,13 @@ def is_halted(member: Member) -> bool:
 
 def recover(client: Client, *pools: str) -> list[str]:
     """Does what `incus admin recover` does, and returns the names of the objects found."""
-    wish = {"pools": [{"name": pool} for pool in pools]}
-    found = wait_for(lambda: client.ask("POST", "/internal/recover/validate", wish).metadata)
-    client.done("POST", "/internal/recover/import", wish)
+    request = {"pools": [{"name": pool} for pool in pools]}
+    found = wait_for(lambda: client.ask("POST", "/internal/recover/validate", request).metadata)
+    client.done("POST", "/internal/recover/import", request)
     return sorted(v["name"] for v in found["UnknownVolumes"])
 
 
-class Owners(unittest.TestCase):
+class DataSafety(unittest.TestCase):
     def test_repeated_resets_keep_all_volumes_recoverable(self) -> None:
         with Cluster(1) as c:
             n1 = c[0]
@@ -79,7 +79,7 @@ class Owners(unittest.TestCase):
                 "name": "c1", "start": True, "source": {"type": "image", "alias": "tiny"}, "devices": {"d": disk}})
             run_in(n1.unix(60), "c1", "sh", "-c", "echo own > /root/f")
             n1.unix(60).done("PUT", "/1.0/instances/c1/state", {"action": "stop", "force": True})
-            wait_for(lambda: is_noted(n2, "data") and glob.glob(n2.dir + "/containers/i*/record"), 30)
+            wait_for(lambda: has_record_file(n2, "data") and glob.glob(n2.dir + "/containers/i*/record"), 30)
             for m in c.members:
                 m.kill()
             self.assertEqual(n1.muster("recover", "--yes").returncode, 0)
@@ -94,7 +94,7 @@ class Owners(unittest.TestCase):
             self.assertEqual(run_in(n2.unix(60), "c1", "cat", "/root/f", "/data/file"), (0, "own\nin data\n"))
             n2.unix(60).done("PUT", "/1.0/instances/c1/state", {"action": "stop", "force": True})
 
-    def test_trial_restore_beside_the_original_server_leaves_its_volumes_alone(self) -> None:
+    def test_second_server_restored_on_the_same_host_leaves_the_original_volumes_alone(self) -> None:
         with Cluster(1) as c:
             n1 = c[0]
             elsewhere = os.path.join(c.folder, "elsewhere")
@@ -112,11 +112,11 @@ class Owners(unittest.TestCase):
             wait_for(lambda: "is the storage pool of another server on this host" in drill.log_text())
             self.assertEqual(drill.unix(60).ask("POST", POOLS + "/there/volumes/custom", {"name": "x"}).status, 503)
             drill.unix(60).done("POST", POOLS + "/default/volumes/custom", {"name": "x"})
-            self.assertEqual([os.listdir(folder) for folder in made], [["file"], ["file"]])
+            self.assertEqual([os.listdir(directory) for directory in made], [["file"], ["file"]])
             self.assertEqual(len(glob.glob(n1.dir + "/storage-pools/default/custom/*")), 1)
 
-    def test_a_restore_formats_no_disk(self) -> None:
-        """Another disk now has the device name of a pool that was created with a request to wipe its disk."""
+    def test_restore_does_not_format_another_disk_that_has_the_device_name_of_a_pool(self) -> None:
+        """The pool was created with source.wipe=true, and its device name now belongs to another disk."""
         assert os.geteuid() == 0, "only root makes a pool on a disk"
         with Cluster(1) as c:
             n1 = c[0]
@@ -150,7 +150,7 @@ class Owners(unittest.TestCase):
             volume(n1, "data")
             client = n1.unix(60)
             client.done("POST", POOLS + "/default/volumes/custom/data/backups", {"name": "monday"})
-            wait_for(lambda: is_noted(n1, "data"), 30)
+            wait_for(lambda: has_record_file(n1, "data"), 30)
             n1.kill()
             nightly = os.path.join(c.folder, "nightly")
             subprocess.run(["cp", "-a", n1.dir, nightly], check=True)
@@ -159,11 +159,11 @@ class Owners(unittest.TestCase):
             n1.start().wait_ready()
             for name in ("o1", "o2", "o3", "o4"):
                 volume(n1, name)
-            for folder in ("storage-pools", "backups"):
-                subprocess.run(["cp", "-a", f"{nightly}/{folder}/.", f"{n1.dir}/{folder}/"], check=True)
+            for directory in ("storage-pools", "backups"):
+                subprocess.run(["cp", "-a", f"{nightly}/{directory}/.", f"{n1.dir}/{directory}/"], check=True)
             n1.kill()  # the first reconciliation runs right after a start
             n1.start().wait_ready()
-            wait_for(lambda: is_noted(n1, "o4"), 40)
+            wait_for(lambda: has_record_file(n1, "o4"), 40)
             client = n1.unix(60)
             self.assertEqual(recover(client, "default"), ["data"])
             listed = {v: len(client.get(f"{POOLS}/default/volumes/custom/{v}/backups").metadata) for v in ("data", "o1", "o2", "o3", "o4")}
@@ -171,15 +171,15 @@ class Owners(unittest.TestCase):
             client.done("POST", POOLS + "/default/volumes/custom/data/snapshots", {"name": "s"})
 
     @contextlib.contextmanager
-    def halted(self, c: Cluster, stop: str, name: str, wish: dict) -> Iterator[dict]:
+    def halted(self, c: Cluster, stop: str, name: str, request: dict) -> Iterator[dict]:
         """Pauses n2 at the point `stop` while it moves or copies a new volume. Yields a dict, which holds the result under "ended" after the context exits."""
         client, n2 = c[0].unix(60), c[1]
         n2.kill(signal.SIGTERM)
         n2.start(env={"MUSTER_TEST_STOP": stop}).wait_ready()
         wait_for(lambda: client.get("/1.0/cluster/members/n2").metadata["status"] == "Online")
         what = {"files": volume(n2, name)}
-        path = f"{POOLS}/default/volumes/custom" + ("" if "type" in wish["source"] else f"/{name}")
-        begun = n2.unix(60).ask("POST", f"{path}?target=n3", wish)
+        path = f"{POOLS}/default/volumes/custom" + ("" if "type" in request["source"] else f"/{name}")
+        begun = n2.unix(60).ask("POST", f"{path}?target=n3", request)
         self.assertEqual(begun.status, 202, begun)
         wait_for(lambda: is_halted(n2))
         yield what
@@ -211,16 +211,16 @@ class Owners(unittest.TestCase):
 
     def test_refused_volume_copy_removes_the_transferred_files(self) -> None:
         with Cluster(3) as c:
-            wish = {"name": "taken", "source": {"type": "copy", "name": "v", "pool": "default", "location": "n2"}}
-            with self.halted(c, "volume.before_remake", "v", wish) as copy:
+            request = {"name": "taken", "source": {"type": "copy", "name": "v", "pool": "default", "location": "n2"}}
+            with self.halted(c, "volume.before_remake", "v", request) as copy:
                 self.assertEqual(len(files_of(c[2].dir, "in v")), 1)
                 volume(c[2], "taken")
             self.assertGreaterEqual(copy["ended"].status, 400)
             self.assertEqual(files_of(c[2].dir, "in v"), [])
             self.assertEqual(len(os.listdir(f"{c[2].dir}/storage-pools/default/custom")), 1)
 
-    def test_unmounted_pool_with_only_an_instance_is_not_initialised_again(self) -> None:
-        """An earlier version left no marker on the pool's disk, and that disk is now unmounted."""
+    def test_pool_whose_disk_is_unmounted_is_not_initialised_again(self) -> None:
+        """The pool holds only an instance, and an earlier release left no marker file on the pool's disk."""
         with Cluster(1) as c:
             n1 = c[0]
             upload_image(n1.unix(60), c.folder)
@@ -255,11 +255,11 @@ class Owners(unittest.TestCase):
             clock.set_ahead(40 * 86400)
             n1.start(env=clock.env).wait_ready()
             volume(n1, "later")
-            wait_for(lambda: is_noted(n1, "later"), 30)  # the member has reconciled its volumes
+            wait_for(lambda: has_record_file(n1, "later"), 30)  # the member has reconciled its volumes
             self.assertEqual(len(n1.unix().get(POOLS + "/default/volumes/custom/data/snapshots").metadata), 1)
             self.assertEqual(len(files_of(n1.dir, "in gone")), 1)
 
-    def test_volume_deleted_under_a_slow_clock_is_not_purged_early(self) -> None:
+    def test_volume_deleted_while_the_clock_was_behind_is_not_purged_from_the_trash_early(self) -> None:
         with Cluster(0) as c:
             n1 = Member(c.folder, "n1")
             c.members.append(n1)
@@ -270,7 +270,7 @@ class Owners(unittest.TestCase):
             n1.unix(60).done("DELETE", POOLS + "/default/volumes/custom/gone")
             n1.kill()
             with open(n1.dir + "/clock", "w") as f:
-                f.write(str(int(time.time() * 1000)))  # as if the correct time had long been trusted
+                f.write(str(int(time.time() * 1000)))  # simulates a server that has trusted the correct time for a long while
             subprocess.run([*HELPER, "sweep", f"data_dir={n1.dir}"], check=True)
             self.assertEqual(len(files_of(n1.dir, "in gone")), 1)
 

@@ -12,7 +12,7 @@ from holding import state
 from loopback import Cluster, upload_image
 
 # Keys that do not change a running container and only affect later operations on it.
-FOR_LATER = ("application.", "boot.", "cloud-init.", "cluster.", "image.", "oci.", "security.protection.", "snapshots.", "user.", "volatile.")
+NOT_APPLIED_LIVE = ("application.", "boot.", "cloud-init.", "cluster.", "image.", "oci.", "security.protection.", "snapshots.", "user.", "volatile.")
 INSTANCE = {
     "limits.cpu": ("1", "0-0"), "limits.cpu.allowance": ("50%", "20ms/50ms"), "limits.cpu.nodes": ("0", "balanced"),
     "limits.cpu.priority": ("0", "5"), "limits.disk.priority": ("0", "9"), "limits.hugepages.1GB": ("1GiB",),
@@ -22,7 +22,8 @@ INSTANCE = {
 DISK = {"limits.max": "2MB", "limits.read": "1MB", "limits.write": "50iops", "path": "/srv", "propagation": "rslave", "readonly": "true", "recursive": "true",
         "required": "false", "shift": "true", "source": "/usr"}
 NIC = {"host_name": "", "hwaddr": "00:16:3e:00:00:08", "limits.ingress": "1Mbit", "mtu": "1300", "name": "lan", "queue.tx.length": "7"}
-NOT_HERE = {"disk": ("initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size"), "nic": (  # covered by other tests
+# Other tests cover these keys.
+TESTED_ELSEWHERE = {"disk": ("initial.gid", "initial.mode", "initial.uid", "initial.user.*", "pool", "raw.mount.options", "size"), "nic": (
     "ipv4.address", "ipv6.address", "network", "nictype", "parent", "limits.egress", "limits.max", "security.mac_filtering",
     "security.ipv4_filtering", "security.ipv6_filtering", "security.acls", "security.acls.default.egress.action",
     "security.acls.default.ingress.action", "ipv4.routes", "ipv4.routes.external", "ipv6.routes", "ipv6.routes.external", "vlan")}
@@ -31,10 +32,10 @@ BRIDGE = {
     "dns.search": "b.example", "ipv4.dhcp": "false", "ipv4.dhcp.expiry": "2h", "ipv4.dhcp.gateway": "10.214.3.9",
     "ipv4.dhcp.ranges": "10.214.3.20-10.214.3.29", "ipv4.dhcp.routes": "10.9.0.0/16,10.214.3.3", "ipv4.nat": "true",
     "ipv6.address": "none", "ipv6.dhcp": "false", "ipv6.nat": "true", "bridge.external_interfaces": ""}
-OF_BRIDGES_ELSEWHERE = {
+BRIDGE_KEYS_TESTED_ELSEWHERE = {
     "ipv4.address", "ipv4.routing", "ipv6.routing", "ipv6.dhcp.stateful", "raw.dnsmasq", "security.acls", "security.isolation", "bridge.driver",
     "dns.zone.forward", "dns.zone.reverse.ipv4", "dns.zone.reverse.ipv6", "ipv4.nat.address", "ipv4.routes", "ipv6.nat.address", "ipv6.routes",
-    *(f"security.acls.default.{way}.{what}" for way in ("egress", "ingress") for what in ("action", "logged"))}
+    *(f"security.acls.default.{direction}.{what}" for direction in ("egress", "ingress") for what in ("action", "logged"))}
 NO_LIMIT = re.compile("stat|usage|procs|tasks|current|events|pressure|peak|failcnt|io_|sectors|time|numa|control|force_empty|kill|reclaim|clone|"
                       "cache|sched_load|notify|release|threads")
 
@@ -48,7 +49,7 @@ def links(*where):
             for link in json.loads(output(*where, "ip", "-j", "link"))]
 
 
-class Footprints(unittest.TestCase):
+class UnsetKeys(unittest.TestCase):
     maxDiff = None
 
     @classmethod
@@ -64,7 +65,7 @@ class Footprints(unittest.TestCase):
         cls.cluster.__exit__(None, None, None)
 
     def live_keys(self, of, kind):
-        """Returns the live-updatable keys."""
+        """Returns the keys of an entity that can be changed on a running object."""
         all_keys = [next(iter(key.items())) for key in self.known[of][kind]["keys"]]
         return {name for name, about in all_keys if about["liveupdate"] == "yes" and not about["longdesc"]}
 
@@ -87,9 +88,9 @@ class Footprints(unittest.TestCase):
 
     def check_container(self, privileged):
         name, self.host_name = "f" + privileged, "zz" + secrets.token_hex(4)
-        folder = os.path.join(self.cluster.folder, name)
-        os.mkdir(folder)
-        devices = {"disk": {"type": "disk", "source": folder, "path": "/mnt"},
+        directory = os.path.join(self.cluster.folder, name)
+        os.mkdir(directory)
+        devices = {"disk": {"type": "disk", "source": directory, "path": "/mnt"},
                    "nic": {"type": "nic", "nictype": "p2p", "host_name": self.host_name}}
         self.unix.done("POST", "/1.0/instances", {"name": name, "start": True, "config": {"security.privileged": privileged}, "devices": devices,
                                                   "source": {"type": "image", "alias": "tiny"}})
@@ -108,23 +109,23 @@ class Footprints(unittest.TestCase):
         whole = self.unix.get(f"/1.0/instances/{name}").metadata
         node = {"major": "7", "minor": "0", "path": "/dev/more"}
         for more in ({"type": "unix-block", **node}, {"type": "unix-char", **node}, {**devices["disk"], "path": "/srv"}, {"type": "nic", "nictype": "p2p"},
-                     {"type": "proxy", "listen": f"unix:{folder}/s", "connect": "tcp:127.0.0.1:1"}):
+                     {"type": "proxy", "listen": f"unix:{directory}/s", "connect": "tcp:127.0.0.1:1"}):
             for now in ({**devices, "more": more}, devices):
                 self.unix.done("PUT", f"/1.0/instances/{name}", {**whole, "devices": now})
-            self.assertEqual((self.footprint(name), os.listdir(folder)), (before, []), more)
+            self.assertEqual((self.footprint(name), os.listdir(directory)), (before, []), more)
 
     def test_container_keys_leave_no_trace_after_being_unset(self):
         self.check_container("false")
 
-    def test_container_keys_leave_no_trace_in_a_privileged_container(self):
+    def test_container_keys_leave_no_trace_in_a_privileged_container_after_being_unset(self):
         self.check_container("true")
 
-    def test_every_live_updatable_key_is_covered(self):
-        live = {key for key in self.live_keys("instance", "instance") if not key.startswith(FOR_LATER)}
+    def test_every_live_updatable_key_is_listed_in_this_test_file(self):
+        live = {key for key in self.live_keys("instance", "instance") if not key.startswith(NOT_APPLIED_LIVE)}
         self.assertEqual(live, set(INSTANCE))
         for kind, tried in (("disk", DISK), ("nic", NIC)):
-            self.assertEqual(self.live_keys("devices", kind), {*tried, *NOT_HERE[kind]})
-        self.assertEqual(self.live_keys("network-bridge", "common") - OF_BRIDGES_ELSEWHERE, set(BRIDGE))
+            self.assertEqual(self.live_keys("devices", kind), {*tried, *TESTED_ELSEWHERE[kind]})
+        self.assertEqual(self.live_keys("network-bridge", "common") - BRIDGE_KEYS_TESTED_ELSEWHERE, set(BRIDGE))
 
     def test_bridge_keys_leave_no_trace_after_being_unset(self):
         name, port = "mt" + secrets.token_hex(4), "mu" + secrets.token_hex(4)

@@ -1,4 +1,4 @@
-"""Everyday Incus features that go beyond the basic control plane."""
+"""Tests everyday Incus features beyond the basic control plane: volumes, consoles, the guest API and bulk operations."""
 import json
 import os
 import socket
@@ -14,7 +14,7 @@ from clients import answer_of, is_closed, make_certificate, raw_unix, run_in, tr
 from loopback import WebSocket, tls_context, wait_for
 from on_three import WithImage
 
-ASKS_AS_GUEST = """
+GUEST_API_CLIENT = """
 import os, socket, sys
 s = socket.socket(socket.AF_UNIX)
 os.chdir(sys.argv[1])
@@ -28,7 +28,7 @@ print(said.decode().split("\\r\\n\\r\\n", 1)[1], end="")
 """
 
 
-def look_by_sftp(member, path: str, file: str) -> tuple[int, int, int]:
+def stat_by_sftp(member, path: str, file: str) -> tuple[int, int, int]:
     """Returns the owner, group and mode of a file, read through the SFTP endpoint at `path`."""
     s = raw_unix(member)
     s.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: sftp\r\n\r\n".encode())
@@ -52,14 +52,14 @@ def look_by_sftp(member, path: str, file: str) -> tuple[int, int, int]:
     return uid, gid, mode & 0o7777
 
 
-def told_at(events: WebSocket) -> Any:
+def next_event(events: WebSocket) -> Any:
     """Returns the metadata of the next event, or an empty result if a ping arrives first."""
     ping = 9
     kind, said = events.read_any()
     return {} if kind == ping else json.loads(said)["metadata"]
 
 
-class Habits(WithImage):
+class EverydayFeatures(WithImage):
     def setUp(self) -> None:
         self.unix = self.cluster[0].unix(60)
         self.addCleanup(self.empty)
@@ -72,8 +72,8 @@ class Habits(WithImage):
 
     def launch(self, name: str, target: str = "n2", **more: object) -> str:
         """Launches an instance and returns its URL."""
-        wish = {"name": name, "start": True, "source": {"type": "image", "alias": "tiny"}, **more}
-        self.unix.done("POST", f"/1.0/instances?target={target}", wish)
+        request = {"name": name, "start": True, "source": {"type": "image", "alias": "tiny"}, **more}
+        self.unix.done("POST", f"/1.0/instances?target={target}", request)
         return f"/1.0/instances/{name}"
 
     def pid(self, at: str) -> int:
@@ -96,7 +96,7 @@ class Habits(WithImage):
                 self.unix.done("PUT", "/1.0/instances/part/state", {"action": "stop", "force": True})
             self.unix.done("DELETE", "/1.0/instances/part")
 
-    def test_disks_are_created_according_to_their_initial_keys(self) -> None:
+    def test_disks_get_the_owner_mode_and_user_keys_given_by_their_initial_keys(self) -> None:
         volumes = "/1.0/storage-pools/default/volumes"
         self.unix.done("POST", volumes + "/custom?target=n2", {"name": "parts"})
         disk = {"type": "disk", "pool": "default"}
@@ -128,8 +128,8 @@ class Habits(WithImage):
             self.assertEqual((got.body == data, got.headers["X-Incus-uid"]), (True, "33"))
         unheard = {("storage-volume-" + what, volume) for what in ("file-pushed", "file-deleted", "restored", "file-retrieved")}
         while unheard:
-            told = json.loads(events.read()[1])["metadata"]
-            unheard.discard((told["action"], told["source"]))
+            event = json.loads(events.read()[1])["metadata"]
+            unheard.discard((event["action"], event["source"]))
 
     def test_files_of_a_volume_require_access_to_its_project(self) -> None:
         volumes = "/1.0/storage-pools/default/volumes/custom"
@@ -171,11 +171,11 @@ class Habits(WithImage):
     def ask_as_guest(self, at: str, path: str, user: int = 0) -> str:
         pid = self.pid(at)
         outside = os.stat(f"/proc/{pid}").st_uid + user
-        done = subprocess.run(["nsenter", "--pid", "-t", str(pid), sys.executable, "-c", ASKS_AS_GUEST,
+        done = subprocess.run(["nsenter", "--pid", "-t", str(pid), sys.executable, "-c", GUEST_API_CLIENT,
                                f"/proc/{pid}/root/dev/incus", path, str(outside)], capture_output=True, text=True, check=True)
         return done.stdout
 
-    def test_cloud_metadata_and_config_in_the_guest_api_are_those_of_the_caller(self) -> None:
+    def test_cloud_metadata_and_config_from_the_guest_api_belong_to_the_calling_instance(self) -> None:
         one = self.launch("g1", config={"user.role": "web", "limits.memory": "100MiB"})
         other = self.launch("g2", config={"user.role": "db"})
         self.assertEqual(self.ask_as_guest(one, "/1.0/config/user.role"), "web")
@@ -214,7 +214,7 @@ class Habits(WithImage):
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as lines:
             for line in (b"", b"<29> ovs|ovn-controller|00017|acl_log|INFO|dropped"):
                 lines.sendto(line, path)
-        self.assertEqual(wait_for(lambda: told_at(events).get("message")), "dropped")
+        self.assertEqual(wait_for(lambda: next_event(events).get("message")), "dropped")
 
     def test_proxy_protocol_from_a_trusted_proxy_sets_the_requestor_address(self) -> None:
         key = "core.https_trusted_proxy"
@@ -231,8 +231,8 @@ class Habits(WithImage):
         with tls_context(*pair).wrap_socket(line) as client:
             client.sendall(b'POST /1.0/profiles HTTP/1.1\r\nHost: x\r\nContent-Length: 12\r\n\r\n{"name":"p"}')
             self.assertEqual(answer_of(client)[0], 201)
-        told = wait_for(lambda: (one := told_at(events)).get("action") == "profile-created" and one)
-        self.assertEqual(told["requestor"]["address"], "192.0.2.1:4711")
+        event = wait_for(lambda: (one := next_event(events)).get("action") == "profile-created" and one)
+        self.assertEqual(event["requestor"]["address"], "192.0.2.1:4711")
 
     def new_volume(self, name: str) -> str:
         """Creates a custom volume and returns its URL."""
@@ -240,7 +240,7 @@ class Habits(WithImage):
         self.unix.done("POST", volumes + "?target=n1", {"name": name})
         return f"{volumes}/{name}"
 
-    def at_once(self, *asked: tuple[str, str, Any]) -> list[bool]:
+    def send_concurrently(self, *asked: tuple[str, str, Any]) -> list[bool]:
         """Sends the requests concurrently and returns whether each succeeded."""
         def is_done(one: tuple[str, str, Any]) -> bool:
             client = self.cluster[0].unix(60)
@@ -252,7 +252,7 @@ class Habits(WithImage):
     def test_concurrent_volume_updates_are_all_applied(self) -> None:
         volume = self.new_volume("noted")
         keys = {f"user.k{n}": "1" for n in range(8)}
-        self.assertEqual(self.at_once(*(("PATCH", volume, {"config": {key: "1"}}) for key in keys)), [True] * 8)
+        self.assertEqual(self.send_concurrently(*(("PATCH", volume, {"config": {key: "1"}}) for key in keys)), [True] * 8)
         self.assertEqual(self.unix.get(volume).metadata["config"], keys)
         self.unix.done("POST", volume + "/snapshots", {"name": "s"})
         self.assertEqual(self.unix.ask("PUT", volume, {"restore": "s"}, {"If-Match": "other"}).status, 412)
@@ -261,8 +261,8 @@ class Habits(WithImage):
         volume = self.new_volume("kept")
         backups = volume + "/backups"
         self.unix.done("POST", volume + "/files?path=/f", os.urandom(4 << 20))
-        self.assertEqual(sum(self.at_once(*[("POST", backups, {"name": "a"})] * 4)), 1)
-        made, renamed = self.at_once(("POST", backups, {"name": "b"}), ("POST", backups + "/a", {"name": "b"}))
+        self.assertEqual(sum(self.send_concurrently(*[("POST", backups, {"name": "a"})] * 4)), 1)
+        made, renamed = self.send_concurrently(("POST", backups, {"name": "b"}), ("POST", backups + "/a", {"name": "b"}))
         self.assertNotEqual(made, renamed)
         left = [one["name"] for one in self.unix.get(backups + "?recursion=1").metadata]
         self.assertEqual(left, ["a", "b"] if made else ["b"])
@@ -348,10 +348,11 @@ class Habits(WithImage):
         self.unix.done("POST", pool + "?target=n2", {"name": "owned", "config": config})
         self.addCleanup(self.unix.done, "DELETE", f"{pool}/owned?target=n2")
         for member in self.cluster.members:
-            self.assertEqual(look_by_sftp(member, f"{pool}/owned/sftp", "/"), (33, 34, 0o750))
-            self.assertEqual(look_by_sftp(member, f"{pool}/owned/sftp", "/../.."), (33, 34, 0o750))
+            self.assertEqual(stat_by_sftp(member, f"{pool}/owned/sftp", "/"), (33, 34, 0o750))
+            self.assertEqual(stat_by_sftp(member, f"{pool}/owned/sftp", "/../.."), (33, 34, 0o750))
 
-    def test_volumes_of_type_iso_are_imported_and_block_volumes_are_refused_in_containers(self) -> None:
+    def test_volumes_of_type_iso_can_be_imported(self) -> None:
+        """Also checks that a block volume cannot be attached to a container."""
         pool = "/1.0/storage-pools/default/volumes/custom"
         with tempfile.TemporaryFile() as image:
             image.truncate(1 << 20)

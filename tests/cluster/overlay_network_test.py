@@ -1,5 +1,5 @@
-"""An overlay network that spans all members: its containers reach each other by name wherever they run. Each member has its own network
-namespace. Needs root, nft and dnsmasq."""
+"""Tests an overlay network that spans all members, on which containers reach each other by name wherever they run. Each member has its own
+network namespace. Needs root, nft and dnsmasq."""
 import contextlib
 import os
 import signal
@@ -14,14 +14,14 @@ from loopback import upload_image, wait_for
 from networks_test import WEB
 
 SO_RCVBUFFORCE = 33
-SWITCH = "/proc/sys/net/bridge/bridge-nf-call-iptables"
+BRIDGE_NETFILTER_SYSCTL = "/proc/sys/net/bridge/bridge-nf-call-iptables"
 GET = "import socket; print(socket.create_connection(('10.77.0.100', 80), 0.3).recv(99).decode())"
 SECRET = "bXVzdGVyLXRlc3QtbXVzdGVyLXRlc3QtbXVzdGVyLXRlc3Q="
 ASK_MANY = """
 import socket
 print(sum(bool(socket.create_connection(("10.77.0.1", 8081), 0.3).recv(99)) for _ in range(20)))
 """
-# Queries the gateway's DNS for instances of its own project and of the other project.
+# This script asks the gateway's DNS server for the instances of the caller's project and of the other project.
 NAMES = """
 import random, socket, struct
 def ask(name):
@@ -61,7 +61,7 @@ class Lan(unittest.TestCase):
         for name in cls.addresses:
             cls.unix.done("PUT", f"/1.0/instances/{name}/state", {"action": "stop", "force": True})
             cls.unix.done("DELETE", f"/1.0/instances/{name}")
-        cls.unix.done("DELETE", "/1.0/networks/lan")  # otherwise the network's DHCP servers would keep running
+        cls.unix.done("DELETE", "/1.0/networks/lan")  # without the deletion, the network's DHCP servers would keep running
 
     @classmethod
     def launch(cls, name: str, target: str, **nic: str) -> str:
@@ -74,9 +74,9 @@ class Lan(unittest.TestCase):
     @classmethod
     def ask(cls, name: str) -> str:
         run_in(cls.unix, name, "sh", "-c", f"cat > /root/lease <<'E'\n{LEASE}E\nchmod 755 /root/lease")
-        told = run_in(cls.unix, name, "sh", "-c", "udhcpc -i eth0 -O mtu -n -q -t 10 -T 1 -s /root/lease 2>&1")[1]
-        assert "has 10.7.0." in told, told
-        return told.split("has ")[1].split(",")[0]
+        output = run_in(cls.unix, name, "sh", "-c", "udhcpc -i eth0 -O mtu -n -q -t 10 -T 1 -s /root/lease 2>&1")[1]
+        assert "has 10.7.0." in output, output
+        return output.split("has ")[1].split(",")[0]
 
     def reaches(self, asker: str, whom: str, family: str = "-4") -> bool:
         return run_in(self.unix, asker, "ping", family, "-c", "1", "-W", "1", whom)[0] == 0
@@ -111,7 +111,7 @@ class Lan(unittest.TestCase):
         self.assertTrue(self.reaches("a", self.addresses["c"]))
         self.assertFalse(self.reaches("b", self.addresses["c"]))
 
-    def test_packets_of_a_container_cannot_reach_a_tunnel_port_or_leave_for_a_routed_range(self) -> None:
+    def test_packets_from_a_container_to_the_tunnel_port_or_a_stopped_nics_routes_are_dropped(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n1", {"name": "off", "source": {"type": "image", "alias": "tiny"}, "devices": {
             "eth0": {"type": "nic", "network": "lan", "ipv4.routes": "203.0.113.0/24"}}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/off")
@@ -131,7 +131,7 @@ class Lan(unittest.TestCase):
         wait_for(lambda: "packets 1 bytes 34 accept" in counted())
         self.assertIn("counter packets 0 bytes 0\n", counted())
 
-    def test_keys_for_mtu_and_mac_are_filled_in_again_when_unset(self) -> None:
+    def test_keys_for_mtu_and_mac_address_return_to_their_defaults_when_unset(self) -> None:
         before = self.unix.get("/1.0/networks/lan").metadata["config"]
         self.unix.done("PATCH", "/1.0/networks/lan", {"config": {"bridge.mtu": "", "bridge.hwaddr": ""}})
         now = self.unix.get("/1.0/networks/lan").metadata["config"]
@@ -145,7 +145,7 @@ class Lan(unittest.TestCase):
                        "devices": {"eth0": {"type": "nic", "network": "lan", "ipv4.address": "10.7.0.77"}}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/heir")
         self.addCleanup(self.unix.done, "PUT", "/1.0/instances/heir/state", {"action": "stop", "force": True})
-        wait_for(lambda: not os.path.exists(left), 2.5)  # sooner than the periodic cleanup of stale entries
+        wait_for(lambda: not os.path.exists(left), 2.5)  # this timeout ends before the periodic cleanup would remove the stale entry
         self.assertEqual(self.ask("heir"), "10.7.0.77")
 
     def test_address_and_dns_name_follow_a_moved_instance(self) -> None:
@@ -161,7 +161,7 @@ class Lan(unittest.TestCase):
         self.assertTrue(self.reaches("c", "m.incus"))
 
     def test_instances_lose_no_packets_while_all_daemons_restart(self) -> None:
-        """All servers are killed, one comes back without a quorum, then the others: no packet is lost."""
+        """Kills all daemons during a ping, restarts one daemon without a quorum, and then restarts the others."""
         init = self.unix.get("/1.0/instances/a/state").metadata["pid"]
         talk = subprocess.Popen(["nsenter", "--target", str(init), "--net", "ping", "-q", "-i", "0.05",
                                  self.addresses["b"]], stdout=subprocess.PIPE, text=True)
@@ -178,16 +178,16 @@ class Lan(unittest.TestCase):
         type(self).unix = self.cluster[0].unix(60)
         wait_for(lambda: self.unix.get("/1.0/networks/lan?consistency=strict").status == 200)
         talk.send_signal(2)
-        told = talk.communicate()[0]
-        self.assertIn(" 0% packet loss", told)
+        output = talk.communicate()[0]
+        self.assertIn(" 0% packet loss", output)
 
     def test_a_crash_does_not_restore_outdated_acl_rules(self) -> None:
         """After a crash, the state on a server's disk is that of its last clean shutdown, and there is no quorum to update it."""
         self.unix.done("POST", "/1.0/network-acls", {"name": "closed"})
-        self.crash_behind_a_rule(writes=4000, has_mark=True)  # the replay takes a while
-        self.crash_behind_a_rule(writes=0, has_mark=False)  # the state that an earlier release leaves on disk
+        self.check_crash_after_acl_change(writes=4000, has_mark=True)  # with many writes, replaying the Raft log takes noticeable time
+        self.check_crash_after_acl_change(writes=0, has_mark=False)  # an earlier release leaves no "applied" file on disk
 
-    def crash_behind_a_rule(self, writes: int, has_mark: bool) -> None:
+    def check_crash_after_acl_change(self, writes: int, has_mark: bool) -> None:
         second, device = self.cluster[1], {"type": "nic", "network": "lan"}
         second.kill(signal.SIGTERM)
         second.start().wait_ready()
@@ -206,7 +206,7 @@ class Lan(unittest.TestCase):
         self.addCleanup(meanwhile.kill)
         second.start()
         wait_for(lambda: second.log_text().count("serves") > served)
-        told = subprocess.run([*ping, "-w", "1"], capture_output=True, text=True, check=False).stdout
+        output = subprocess.run([*ping, "-w", "1"], capture_output=True, text=True, check=False).stdout
         meanwhile.send_signal(signal.SIGINT)
         early = meanwhile.communicate(timeout=10)[0]
         for m in self.cluster.members[::2]:
@@ -217,13 +217,13 @@ class Lan(unittest.TestCase):
         wait_for(lambda: all(one["reachable"] for m in self.cluster.members for one in m.status()["members"]))
         self.unix.done("PATCH", "/1.0/instances/c", {"devices": {"eth0": device}})
         self.assertIn(" 0 received", early)
-        self.assertIn(" 0 received", told)
+        self.assertIn(" 0 received", output)
         self.assertTrue(self.reaches("b", self.addresses["c"]))
 
     def test_with_the_gateway_member_down_another_member_serves_the_forward(self) -> None:
-        if os.path.exists(SWITCH):
-            with open(SWITCH, "w", encoding="ascii") as f:
-                f.write("0")  # otherwise n1's firewall sees the traffic that crosses its bridge
+        if os.path.exists(BRIDGE_NETFILTER_SYSCTL):
+            with open(BRIDGE_NETFILTER_SYSCTL, "w", encoding="ascii") as f:
+                f.write("0")  # without this, n1's firewall would filter the traffic that crosses its bridge
         outside = self.cluster.member("outside")
         self.cluster.host(outside, 9)
         for name in ("n2", "n3"):
@@ -301,11 +301,11 @@ class Lan(unittest.TestCase):
             self.unix.done("DELETE", f"/1.0/projects/{project}?force=1")
         self.assertEqual([name for name in os.listdir(os.path.join(self.cluster[1].dir, "networks")) if "own" in name], [])
 
-    def test_the_stopped_container_does_not_answer_although_its_namespace_is_held(self) -> None:
+    def test_the_stopped_container_does_not_answer_pings_even_if_its_network_namespace_still_exists(self) -> None:
         """The kernel keeps a container's network namespace for a while after the stop, and for as long as a process holds it open."""
         address = self.launch("ends", "n2")
         self.addCleanup(self.unix.done, "DELETE", "/1.0/instances/ends")
-        for _ in range(2):  # the second start meets the interface left by the first
+        for _ in range(2):  # the second start finds the interface that the first run left behind
             init = self.unix.get("/1.0/instances/ends/state").metadata["pid"]
             self.addCleanup(os.close, os.open(f"/proc/{init}/ns/net", os.O_RDONLY))
             self.assertEqual([self.reaches(asker, address) for asker in "ab"], [True, True])
@@ -342,7 +342,7 @@ class Lan(unittest.TestCase):
                                       capture_output=True, text=True, check=False).stdout
         wait_for(lambda: asks() == "20\n", 5)
 
-    def test_a_zone_is_served_to_its_peers(self) -> None:
+    def test_a_zone_is_served_only_to_its_configured_dns_peers(self) -> None:
         self.unix.done("POST", "/1.0/network-zones", {"name": "lan.test", "config": {
             "peers.ns.address": "10.77.0.2", "peers.ns.key": SECRET}})
         self.addCleanup(self.unix.done, "DELETE", "/1.0/network-zones/lan.test")
@@ -376,7 +376,7 @@ class Lan(unittest.TestCase):
             self.unix.done("DELETE", f"/1.0/instances/{name}")
         self.assertEqual(len(given), 1)
 
-    def is_readable_on_the_way(self) -> bool:
+    def is_readable_in_transit(self) -> bool:
         """Returns whether traffic from b to c is readable between the members."""
         wait_for(lambda: self.reaches("b", "c.incus"), 30)
         with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as link:
@@ -401,9 +401,9 @@ class Lan(unittest.TestCase):
         self.unix.done("PATCH", path + "?target=n2", {"config": {key: "another"}})
         self.assertEqual(len(self.unix.get(path + "?target=n2").metadata["config"][key]), 44)
         wait_for(lambda: self.reaches("a", "b.incus"), 30)
-        self.assertFalse(self.is_readable_on_the_way())
+        self.assertFalse(self.is_readable_in_transit())
         self.unix.done("PATCH", path, {"config": {"security.encryption": ""}})
-        self.assertTrue(self.is_readable_on_the_way())
+        self.assertTrue(self.is_readable_in_transit())
         self.assertNotIn(".wireguard", os.listdir(os.path.join(self.cluster[1].dir, "networks")))
 
     def test_a_firewall_reload_does_not_break_connectivity(self) -> None:
@@ -417,7 +417,7 @@ class Lan(unittest.TestCase):
         pid = self.unix.get("/1.0/instances/a/state").metadata["pid"]
         wait_for(lambda: subprocess.check_output(["nsenter", "--net", "-t", str(pid), "ip", "-6", "route", "show", "default", "proto", "ra"]))
 
-    def test_the_outside_is_reachable_over_ipv6(self) -> None:
+    def test_the_outside_network_is_reachable_from_a_container_over_ipv6(self) -> None:
         for n in (1, 2):
             sh(*self.cluster[n].prefix, "ip", "addr", "add", f"fd77::{n}/64", "dev", "eth0", "nodad")
         wait_for(lambda: self.reaches("b", "fd77::2", "-6"))
@@ -437,8 +437,8 @@ class Lan(unittest.TestCase):
         self.assertFalse(os.path.exists(os.path.join(self.cluster[0].dir, "networks/gone")))
 
 
-class Lacking(unittest.TestCase):
-    def test_overlay_network_is_refused_without_dhcp_release(self) -> None:
+class MissingProgram(unittest.TestCase):
+    def test_overlay_network_is_refused_if_the_program_dhcp_release_is_missing(self) -> None:
         with Apart(0) as cluster:
             m = cluster.member("n1")
             cluster.members.append(m)

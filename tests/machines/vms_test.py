@@ -1,4 +1,4 @@
-"""Emulated virtual machines, as the stock client sees them. The cases share one VM, because a boot is slow."""
+"""Tests emulated VMs through the incus client. The cases share one VM, because booting is slow."""
 import base64
 import glob
 import hashlib
@@ -17,29 +17,29 @@ from console_test import Terminal
 from incus_test import Incus
 from loopback import WebSocket, upload_image, wait_for
 from web_images_test import WebServer
-from yard import BIOS, GUEST, SMALL, Yard, ask_qemu
+from vm_cluster import BIOS, GUEST, SMALL, VmCluster, ask_qemu
 
 CLOUD = "#cloud-config\npackages: [less]"
 SPICE_GREETING = b"REDQ" + struct.pack("<IIIIBBIII", 2, 2, 18, 0, 1, 0, 0, 0, 18)
 
 
-def holder_of(lock: str) -> int:
+def pid_holding(lock: str) -> int:
     about = os.stat(lock)
     with open("/proc/locks") as f:
         return int(re.search(rf"\d: FLOCK +ADVISORY +WRITE (\d+) \w+:\w+:{about.st_ino} ", f.read())[1])
 
 
-class Machines(unittest.TestCase):
+class VirtualMachines(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.yard = Yard(1)
-        cls.addClassCleanup(cls.yard.__exit__, None)
-        cls.incus = cls.yard.incus
+        cls.cluster = VmCluster(1)
+        cls.addClassCleanup(cls.cluster.__exit__, None)
+        cls.incus = cls.cluster.incus
         cls.incus("network", "create", "br0", "ipv4.address=10.91.0.1/24", "ipv6.address=none")
-        cls.yard.launch("v1", *SMALL, "-c", "security.secureboot=false", "-c", f"cloud-init.user-data={CLOUD}", "-n", "br0")
+        cls.cluster.launch("v1", *SMALL, "-c", "security.secureboot=false", "-c", f"cloud-init.user-data={CLOUD}", "-n", "br0")
 
     def inside(self, script: str, given: str = "") -> str:
-        return self.yard.inside("v1", script, given)
+        return self.cluster.inside("v1", script, given)
 
     def refused(self, why: str, *arguments: str) -> None:
         done = self.incus.run(*arguments, given="")
@@ -47,25 +47,25 @@ class Machines(unittest.TestCase):
         self.assertNotEqual(done.returncode, 0)
 
     def path(self, name: str) -> str:
-        return os.path.join(self.yard.folder, name)
+        return os.path.join(self.cluster.folder, name)
 
     def test_isolated_qemu_runs_as_its_own_unprivileged_user(self) -> None:
         self.assertEqual(self.inside("hostname; ls -d /sys/firmware/efi; readlink /sys/class/net/eth0 | grep -o 0000:05:00.0").split(),
                          ["v1", "/sys/firmware/efi", "0000:05:00.0"])
-        pid = self.yard.shown("v1", "/state")["pid"]
+        pid = self.cluster.shown("v1", "/state")["pid"]
         with open(f"/proc/{pid}/status") as f:
             says = {line.split(":")[0]: line.split()[1:] for line in f}
         self.assertGreater(int(says["Uid"][0]), 1_900_000_000)
         self.assertEqual((int(says["CapEff"][0], 16), says["Seccomp"], says["NoNewPrivs"]), (0, ["2"], ["1"]))
         self.assertNotEqual(os.readlink(f"/proc/{pid}/ns/net"), os.readlink("/proc/self/ns/net"))
-        unix = self.yard[0].unix()
+        unix = self.cluster[0].unix()
         self.assertIn("/1.0/virtual-machines/v1", unix.get("/1.0/virtual-machines").metadata)
         self.assertNotIn("/1.0/containers/v1", unix.get("/1.0/containers").metadata)
         self.assertIn("virtual-machine/v1", str(unix.get("/1.0/storage-pools/default/volumes").metadata))
         has_kvm = unix.get("/internal/machines").json["kvm"]
         self.assertEqual("Virtual machines are emulated" in self.incus("warning", "list"), not has_kvm)
 
-    def test_commands_run_with_user_environment_streams_and_terminal(self) -> None:
+    def test_commands_in_a_vm_get_the_requested_user_environment_and_terminal(self) -> None:
         done = self.incus.run("exec", "v1", "--user", "7", "--cwd", "/tmp", "--env", "A=b c", "--", "sh", "-c",
                               "id -u; pwd; echo $A; cat; echo bad >&2; exit 3", given="in")
         self.assertEqual((done.returncode, done.stdout, done.stderr), (3, "7\n/tmp\nb c\nin", "bad\n"))
@@ -85,7 +85,7 @@ class Machines(unittest.TestCase):
         deaf.close()
         wait_for(lambda: self.inside("pidof sleep | wc -w") == "0", 30, 0.2)
 
-    def test_files_are_pushed_and_pulled(self) -> None:
+    def test_files_pushed_to_a_vm_are_pulled_back_unchanged(self) -> None:
         content = os.urandom(1 << 20)
         with open(self.path("noise"), "wb") as f:
             f.write(content)
@@ -95,7 +95,7 @@ class Machines(unittest.TestCase):
         with open(self.path("back"), "rb") as f:
             self.assertTrue(f.read() == content)
 
-    def test_cloud_init_finds_its_data(self) -> None:
+    def test_cloud_init_data_is_offered_to_the_guest_on_a_cidata_disk(self) -> None:
         said = self.inside("mount -r -t iso9660 LABEL=cidata /mnt && cat /mnt/meta-data /mnt/user-data; umount /mnt")
         self.assertIn("local-hostname: v1", said)
         self.assertTrue(said.endswith(CLOUD), said)
@@ -103,7 +103,7 @@ class Machines(unittest.TestCase):
     def test_launched_vm_reports_its_state_and_reaches_the_host(self) -> None:
         wait_for(lambda: "10.91.0." in self.incus("list", "v1", "-c4"), 60, 0.3)
         self.inside("ping -c 1 -W 20 10.91.0.1")
-        state = self.yard.shown("v1", "/state")
+        state = self.cluster.shown("v1", "/state")
         self.assertEqual((state["os_info"]["os"], state["disk"]["root"]["total"] >= 10 << 30), ("Tiny", True))
         self.assertGreater(state["processes"], 3)
 
@@ -112,21 +112,22 @@ class Machines(unittest.TestCase):
         console = Terminal(self.incus, "console", "v1")
         self.addCleanup(console.close)
         console.ask("echo $((6 * 7))is", "42is")
-        begun = self.yard[0].unix().ask("POST", "/1.0/instances/v1/console", {"type": "vga"}).json
-        control, data = (WebSocket.unix(self.yard[0].socket, f"{begun['operation']}/websocket?secret={begun['metadata']['metadata']['fds'][n]}")
+        begun = self.cluster[0].unix().ask("POST", "/1.0/instances/v1/console", {"type": "vga"}).json
+        control, data = (WebSocket.unix(self.cluster[0].socket, f"{begun['operation']}/websocket?secret={begun['metadata']['metadata']['fds'][n]}")
                          for n in ("control", "0"))
         data.send(SPICE_GREETING, 2)
         self.assertEqual(data.read()[1][:4], b"REDQ")
         control.sock.shutdown(socket.SHUT_RDWR)
-        self.assertEqual(self.yard[0].unix().get(begun["operation"] + "/wait?timeout=10").metadata["status"], "Success")
+        self.assertEqual(self.cluster[0].unix().get(begun["operation"] + "/wait?timeout=10").metadata["status"], "Success")
 
-    def test_the_client_takes_over_the_console_and_offers_a_spice_socket(self) -> None:
+    def test_the_client_offers_a_spice_socket_for_the_vga_console(self) -> None:
+        """Also checks that --force takes over the text console."""
         for more in ([], ["--force"]):
             console = Terminal(self.incus, "console", "v1", *more)
             self.addCleanup(console.close)
             console.ask("echo $((6 * 7))is", "42is")
-        without_viewers = Incus(self.yard.folder, self.yard[0].dir)
-        without_viewers.env["PATH"] = self.yard.folder
+        without_viewers = Incus(self.cluster.folder, self.cluster[0].dir)
+        without_viewers.env["PATH"] = self.cluster.folder
         screen = Terminal(without_viewers, "console", "v1", "--type=vga")
         self.addCleanup(screen.close)
         offered = wait_for(lambda: screen.shows("spice") and re.search(rb"spice\+unix://(\S+)\s", screen.seen), 30)
@@ -141,41 +142,41 @@ class Machines(unittest.TestCase):
             wait_for(lambda: "Showing screen,RUNNING" not in self.incus("operation", "list", "-f", "csv"))
 
     def test_a_screenshot_is_returned_as_png(self) -> None:
-        picture = self.yard[0].unix(60).get("/1.0/instances/v1/console?type=vga")
+        picture = self.cluster[0].unix(60).get("/1.0/instances/v1/console?type=vga")
         self.assertEqual((picture.headers["Content-Type"], picture.body[1:4], picture.body[-8:-4]), ("image/png", b"PNG", b"IEND"))
         self.assertGreaterEqual(struct.unpack(">I", picture.body[16:20])[0], 640)
 
-    def test_a_snapshot_whose_helper_is_killed_leaves_no_mirror(self) -> None:
-        run = os.path.dirname(os.readlink(f"/proc/{self.yard.shown('v1', '/state')['pid']}/fd/2"))  # the directory of qemu.log
+    def test_a_snapshot_whose_helper_is_killed_leaves_no_qemu_mirror_job(self) -> None:
+        run = os.path.dirname(os.readlink(f"/proc/{self.cluster.shown('v1', '/state')['pid']}/fd/2"))  # the directory of qemu.log
         if subprocess.run(["cp", "--reflink=always", f"{run}/../console.log", self.path("clone")], capture_output=True).returncode == 0:
             self.skipTest("this file system shares blocks: no mirror is made")
-        ask_qemu(run, "stop")  # so the helper waits for the agent
+        ask_qemu(run, "stop")  # with the guest paused, the helper blocks waiting for the agent
         self.addCleanup(ask_qemu, run, "cont")
         with ThreadPoolExecutor() as beside:
             asked = beside.submit(self.incus.run, "snapshot", "create", "v1", "cut")
             wait_for(lambda: [job for job in ask_qemu(run, "query-jobs") if job["status"] == "ready"], 30)
-            os.kill(holder_of(f"{os.path.dirname(run)}/lock"), signal.SIGKILL)
+            os.kill(pid_holding(f"{os.path.dirname(run)}/lock"), signal.SIGKILL)
             self.assertNotEqual(asked.result().returncode, 0)
         wait_for(lambda: "copy" not in [node["node-name"] for node in ask_qemu(run, "query-named-block-nodes")], 30)
         self.assertEqual(ask_qemu(run, "query-jobs"), [])
         self.assertNotIn("cut", self.incus("snapshot", "list", "v1"))
 
     def test_keeping_a_vm_paused_across_a_daemon_restart_does_not_reboot_it(self) -> None:
-        before = self.yard.boot_id("v1")
+        before = self.cluster.boot_id("v1")
         self.incus("pause", "v1")
-        self.yard[0].kill()
-        self.yard.restart(self.yard[0])
-        self.assertEqual(self.yard.shown("v1")["status"], "Frozen")
+        self.cluster[0].kill()
+        self.cluster.restart(self.cluster[0])
+        self.assertEqual(self.cluster.shown("v1")["status"], "Frozen")
         self.refused("frozen", "exec", "v1", "true")
         self.incus("start", "v1")
-        self.assertEqual(self.yard.boot_id("v1"), before)
+        self.assertEqual(self.cluster.boot_id("v1"), before)
 
-    def test_limits_are_changed_on_a_running_vm(self) -> None:
+    def test_limits_for_cpu_memory_and_disk_size_can_be_changed_on_a_running_vm(self) -> None:
         def memory() -> int:
             return int(self.inside("grep MemTotal /proc/meminfo").split()[1]) >> 10
         before = memory()
         self.incus("config", "set", "v1", "limits.cpu=2", "limits.memory=320MiB")
-        run = os.path.dirname(os.readlink(f"/proc/{self.yard.shown('v1', '/state')['pid']}/fd/2"))
+        run = os.path.dirname(os.readlink(f"/proc/{self.cluster.shown('v1', '/state')['pid']}/fd/2"))
         self.assertEqual(len(ask_qemu(run, "query-cpus-fast")), 2)
         # Under emulation, Debian 13's kernel reserves no slots for additional CPUs and ignores the new one.
         usable = "1" if self.inside("cat /sys/devices/system/cpu/possible") == "0" and not self.inside("uname -r").startswith("6.1.") else "2"
@@ -187,7 +188,7 @@ class Machines(unittest.TestCase):
         self.refused("cannot be shrunk", "config", "device", "set", "v1", "root", "size=10GiB")
         self.refused("supports at most", "config", "set", "v1", "limits.cpu=200")
         self.assertEqual(self.incus("config", "get", "v1", "limits.cpu"), "2\n")
-        if not self.yard[0].unix().get("/internal/machines").json["kvm"]:
+        if not self.cluster[0].unix().get("/internal/machines").json["kvm"]:
             self.refused("vCPUs cannot be removed", "config", "set", "v1", "limits.cpu=1")
 
     def test_disks_and_nics_are_hot_plugged_and_unplugged(self) -> None:
@@ -222,7 +223,7 @@ class Machines(unittest.TestCase):
             self.assertIn("written", written.result())
 
     def test_a_disk_larger_than_its_configured_size_prevents_the_start(self) -> None:
-        client = self.yard[0].unix(60)
+        client = self.cluster[0].unix(60)
         root = {"type": "disk", "path": "/", "pool": "default"}
         client.done("POST", "/1.0/profiles", {"name": "sized", "devices": {"root": {**root, "size": "1GiB"}}})
         client.done("POST", "/1.0/instances", {"name": "sized", "type": "virtual-machine", "profiles": ["sized"], "source": {"type": "none"}})
@@ -230,13 +231,13 @@ class Machines(unittest.TestCase):
         for action in ("start", "stop"):
             client.done("PUT", "/1.0/instances/sized/state", {"action": action, "force": True})
         self.refused("cannot be shrunk", "profile", "device", "set", "sized", "root", "size=64MiB")
-        disk, = (f for f in glob.glob(f"{self.yard[0].dir}/containers/i*[0-9]/*/root.img") if os.path.getsize(f) == 1 << 30)
+        disk, = (f for f in glob.glob(f"{self.cluster[0].dir}/containers/i*[0-9]/*/root.img") if os.path.getsize(f) == 1 << 30)
         os.truncate(disk, 2 << 30)  # an imported backup may contain such a disk
         with self.assertRaisesRegex(AssertionError, "disk has 2048 MiB: set the root disk"):
             client.done("PUT", "/1.0/instances/sized/state", {"action": "start"})
 
     def test_unsupported_vm_settings_are_refused_with_a_reason(self) -> None:
-        upload_image(self.yard[0].unix(60), self.yard.folder, "box")
+        upload_image(self.cluster[0].unix(60), self.cluster.folder, "box")
         self.incus("init", "box", "c1", given="")
         self.incus("storage", "volume", "create", "default", "folder")
         add = ("config", "device", "add", "v1", "x")
@@ -255,17 +256,17 @@ class Machines(unittest.TestCase):
         self.incus("init", "tiny", "wrong", "-c", "raw.qemu=-no-such-option", given="")
         self.refused("-no-such-option: invalid option", "start", "wrong")
         self.refused("not running", "file", "pull", "wrong/etc/hostname", "-")
-        self.assertEqual(len(self.yard.qemus(self.yard[0])), 1)
+        self.assertEqual(len(self.cluster.qemus(self.cluster[0])), 1)
 
-    def test_images_in_split_format_are_imported_and_backing_files_are_refused(self) -> None:
+    def test_images_in_split_format_are_imported_unless_they_have_a_backing_file(self) -> None:
         self.incus("image", "import", f"{GUEST}/metadata.tar", f"{GUEST}/rootfs.img", "--alias", "split")
         self.incus("init", "split", "of-two", given="")
-        self.assertEqual(self.yard.shown("of-two")["type"], "virtual-machine")
+        self.assertEqual(self.cluster.shown("of-two")["type"], "virtual-machine")
         subprocess.run(["qemu-img", "create", "-qf", "qcow2", "-F", "raw", "-b", f"{GUEST}/guest.raw", self.path("over.qcow2")], check=True)
         self.refused("depends on another file", "image", "import", f"{GUEST}/metadata.tar", self.path("over.qcow2"))
 
     def test_a_remote_alias_resolves_to_the_vm_disk_image(self) -> None:
-        web = WebServer(self.yard.folder)
+        web = WebServer(self.cluster.folder)
         self.addCleanup(web.server.shutdown)
         with open(f"{GUEST}/metadata.tar", "rb") as metadata, open(f"{GUEST}/rootfs.img", "rb") as disk:
             web.files = {"/m": metadata.read() + bytes(512), "/d": disk.read()}
@@ -276,19 +277,19 @@ class Machines(unittest.TestCase):
         web.files["/list"] = json.dumps({"products": {"t": {"aliases": "tiny/1", "arch": "amd64", "versions": {"1": {"items": items}}}}}).encode()
         with open(web.certificate) as f:
             source = {"type": "image", "protocol": "simplestreams", "server": web.url, "alias": "tiny/1", "certificate": f.read()}
-        self.yard[0].unix(60).done("POST", "/1.0/instances", {"name": "pulled", "type": "virtual-machine", "source": source})
-        self.assertEqual(self.yard.shown("pulled")["config"]["volatile.base_image"], fingerprint)
+        self.cluster[0].unix(60).done("POST", "/1.0/instances", {"name": "pulled", "type": "virtual-machine", "source": source})
+        self.assertEqual(self.cluster.shown("pulled")["config"]["volatile.base_image"], fingerprint)
 
     def test_secure_boot_refuses_an_unsigned_image(self) -> None:
         self.incus("launch", "tiny", "strict", *SMALL, given="")
         self.addCleanup(self.incus, "delete", "-f", "strict")
-        wait_for(lambda: "Access Denied" in self.yard[0].unix().get("/1.0/instances/strict/console").body.decode("latin-1"), 120, 0.3)
-        if not self.yard[0].unix().get("/internal/machines").json["kvm"]:
+        wait_for(lambda: "Access Denied" in self.cluster[0].unix().get("/1.0/instances/strict/console").body.decode("latin-1"), 120, 0.3)
+        if not self.cluster[0].unix().get("/internal/machines").json["kvm"]:
             self.refused("vCPUs cannot be added", "config", "set", "strict", "limits.cpu=2")
 
     def test_snapshot_data_survives_export_import_publish_and_copy(self) -> None:
         """Boots only one more VM, whose disk has passed through a snapshot, an export, an import, a copy and an image."""
-        self.inside("echo then >/root/mark")  # so far only in the guest's page cache
+        self.inside("echo then >/root/mark")  # the file exists only in the guest's page cache so far
         self.incus("snapshot", "create", "v1", "then")
         self.inside("echo later >/root/mark")
         self.incus("export", "v1", self.path("v1.tar"), "--compression", "none")
@@ -302,8 +303,8 @@ class Machines(unittest.TestCase):
         self.incus("launch", "published", "last", *BIOS, given="")
         self.addCleanup(self.incus, "delete", "-f", "last")
         self.incus("image", "delete", "published")
-        self.yard.wait_agent("last")
-        self.assertEqual(self.yard.inside("last", "cat /root/mark; hostname; ls /sys/firmware | grep efi; true").split(), ["then", "last"])
+        self.cluster.wait_agent("last")
+        self.assertEqual(self.cluster.inside("last", "cat /root/mark; hostname; ls /sys/firmware | grep efi; true").split(), ["then", "last"])
         self.incus("stop", "last", "--timeout", "50")
         self.assertIn("guest-shutdown", self.incus("info", "last", "--show-log"))
         self.assertEqual(json.loads(self.incus("query", "/1.0/instances/last/state"))["status"], "Stopped")

@@ -1,4 +1,4 @@
-"""The manual matches the code: links resolve, and docs/reference/events.md lists the events that the code emits."""
+"""Tests that the manual matches the code: links resolve, and docs/reference/events.md lists the events that the code emits."""
 import glob
 import os
 import re
@@ -33,8 +33,8 @@ def dead_links(page):
             yield f"{page}: {to}"
 
 
-def sources(folder):
-    return "\n".join(text_of(p) for p in glob.glob(f"{ROOT}/{folder}/**/*.cpp", recursive=True))
+def sources(directory):
+    return "\n".join(text_of(p) for p in glob.glob(f"{ROOT}/{directory}/**/*.cpp", recursive=True))
 
 
 def words(pattern, text):
@@ -53,7 +53,7 @@ def events_of_code():
     return whole | acts, set(rules), verbs | words(r"\b(?:return start|return stop|return report|return say)\([^;]*;", instances)
 
 
-class Pages(unittest.TestCase):
+class Manual(unittest.TestCase):
     def test_links_in_the_manual_resolve(self):
         self.assertEqual([link for page in pages() for link in dead_links(page)], [])
 

@@ -1,4 +1,4 @@
-"""Container keys take effect when they are set, when they change on a running container, and when they are unset."""
+"""Tests that container keys take effect when they are set, when they change on a running container, and when they are unset."""
 import glob
 import json
 import os
@@ -37,7 +37,7 @@ def soft_limit_kept_as(size: int) -> int:
         os.rmdir(group)
 
 
-class Effects(unittest.TestCase):
+class ContainerKeys(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         assert os.geteuid() == 0, "containers with devices are made by root only"
@@ -86,22 +86,22 @@ class Effects(unittest.TestCase):
                     return f.read().strip()
         return None
 
-    # --- disks
+    # Tests of disk devices.
 
     def test_a_disk_shows_submounts_only_if_it_is_recursive(self):
-        folder = os.path.join(self.cluster.folder, "above")
-        os.makedirs(folder + "/sub")
-        os.makedirs(folder + "/later")
-        os.chmod(folder, 0o777)
-        subprocess.run(["mount", "-t", "tmpfs", "x", folder + "/sub"], check=True)
-        self.addCleanup(subprocess.run, ["umount", folder + "/sub", folder + "/later"], capture_output=True)
-        open(folder + "/sub/hidden", "w").close()
-        disk = {"type": "disk", "source": folder, "path": "/mnt"}
+        directory = os.path.join(self.cluster.folder, "above")
+        os.makedirs(directory + "/sub")
+        os.makedirs(directory + "/later")
+        os.chmod(directory, 0o777)
+        subprocess.run(["mount", "-t", "tmpfs", "x", directory + "/sub"], check=True)
+        self.addCleanup(subprocess.run, ["umount", directory + "/sub", directory + "/later"], capture_output=True)
+        open(directory + "/sub/hidden", "w").close()
+        disk = {"type": "disk", "source": directory, "path": "/mnt"}
         self.launch("d1", devices={"d": disk})
         self.assertEqual(self.sh("d1", "ls /mnt; ls /mnt/sub"), "later\nsub")
-        # A later submount is hidden too, and does not prevent the container from rebooting.
-        subprocess.run(["mount", "-t", "tmpfs", "x", folder + "/later"], check=True)
-        open(folder + "/later/hidden", "w").close()
+        # A submount that appears after the start is hidden too, and does not prevent the container from rebooting.
+        subprocess.run(["mount", "-t", "tmpfs", "x", directory + "/later"], check=True)
+        open(directory + "/later/hidden", "w").close()
         first = self.init("d1")
         run_in(self.unix, "d1", "reboot", "-f")
         wait_for(lambda: self.init("d1") not in (0, first))
@@ -126,15 +126,15 @@ class Effects(unittest.TestCase):
         self.assertEqual((may("k"), may("z")), ("no", "yes"))
 
     def test_read_and_write_limits_of_a_disk_are_applied_to_the_cgroup(self):
-        image, folder = (os.path.join(self.cluster.folder, name) for name in ("fs", "mounted"))
-        os.mkdir(folder)
+        image, directory = (os.path.join(self.cluster.folder, name) for name in ("fs", "mounted"))
+        os.mkdir(directory)
         subprocess.run(["truncate", "-s", "8M", image], check=True)
         subprocess.run(["mkfs.ext4", "-q", image], check=True)
-        subprocess.run(["mount", "-o", "loop", image, folder], check=True)
-        self.addCleanup(subprocess.run, ["umount", folder])
-        on = os.stat(folder).st_dev
+        subprocess.run(["mount", "-o", "loop", image, directory], check=True)
+        self.addCleanup(subprocess.run, ["umount", directory])
+        on = os.stat(directory).st_dev
         device = f"{os.major(on)}:{os.minor(on)}"
-        disk = {"type": "disk", "source": folder, "path": "/mnt"}
+        disk = {"type": "disk", "source": directory, "path": "/mnt"}
         self.launch("i1", devices={"d": {**disk, "limits.read": "1MB", "limits.write": "20iops"}})
 
         def rates():
@@ -152,7 +152,7 @@ class Effects(unittest.TestCase):
         self.put_devices("i1", {"d": disk})
         self.assertEqual(rates(), ["", ""])
 
-    # --- liblxc configuration
+    # Tests of the liblxc configuration.
 
     def test_sysctl_keys_are_applied_and_reset_at_restart(self):
         wanted = {"kernel.shmmax": "99999999", "kernel.msgmax": "16384", "fs.mqueue.msg_max": "20", "net.ipv4.ip_forward": "1",
@@ -177,7 +177,7 @@ class Effects(unittest.TestCase):
         self.assertIn("/proc/sys/kernel/shmmax", opened)
         self.assertEqual([f for f in opened if not f.startswith(tuple("/proc/sys/" + name for name in own))], [])
 
-    def test_lxc_keys_with_a_known_prefix_are_applied_from_raw_lxc(self):
+    def test_lxc_keys_in_raw_lxc_are_applied_and_invalid_keys_are_refused(self):
         lines = ["lxc.cgroup2.devices.allow = c 10:200 rwm", "lxc.cgroup.devices.allow = c 10:200 rwm", "lxc.proc.oom_score_adj = 7",
                  "lxc.sysctl.net.ipv4.ip_forward = 1"]
         self.launch("r1", config={"raw.lxc": "\n".join(lines)})
@@ -195,7 +195,7 @@ class Effects(unittest.TestCase):
             self.assertNotIn("index=on", options)
         self.assertEqual(self.sh("o1", "mv /usr /elsewhere && ls -d /usr /elsewhere 2>/dev/null"), "/elsewhere")
 
-    # --- limits
+    # Tests of resource limits.
 
     def test_processor_limits_set_the_cpuset_and_the_quota(self):
         everybody = cpus()
@@ -212,7 +212,7 @@ class Effects(unittest.TestCase):
             self.launch("p2", config={"limits.cpu": "1"})
             self.assertNotEqual(where("p1"), where("p2"))
             self.launch("p3", config={"limits.cpu": where("p2") + "-" + where("p2")})
-            self.drop_when_done("p2")
+            self.stop("p2")
             self.launch("p4", config={"limits.cpu": "1"})
             wait_for(lambda: where("p4") != where("p3"), 30)
         self.assertEqual(self.set("p1", limits_cpu="", limits_cpu_allowance="").status, 200)
@@ -220,10 +220,10 @@ class Effects(unittest.TestCase):
         self.assertEqual(self.group("p1", "cpu.max", "cpu.cfs_quota_us").split()[0].replace("max", "-1"), "-1")
         self.assertEqual(self.set("p1", limits_cpu_nodes="balanced").status, 200)
 
-    def drop_when_done(self, name):
+    def stop(self, name):
         self.power(name, "stop")
 
-    def test_memory_that_is_too_small_for_a_start_is_refused_as_a_limit(self):
+    def test_memory_too_small_to_start_a_container_is_refused_as_a_limit(self):
         self.launch("m1")
         refused = self.set("m1", limits_memory="512")
         self.assertIn("512MiB", refused.json["error"])
@@ -276,7 +276,7 @@ class Effects(unittest.TestCase):
             self.assertEqual(self.set("w1", limits_memory_swap=value).status, 200)
             self.assertEqual(self.group("w1", "memory.swap.max"), most)
 
-    # --- interfaces
+    # Tests of network interfaces.
 
     def links(self, name):
         return {link["ifname"]: link for link in json.loads(output("nsenter", "-t", str(self.init(name)), "-n", "ip", "-j", "link"))}
@@ -316,7 +316,7 @@ class Effects(unittest.TestCase):
         wait_for(lambda: self.host_link(a))
         self.assertEqual((self.host_link(a)["address"], self.host_link(a)["mtu"]), (own, 1450))
 
-    # --- socket files of proxies
+    # Tests of proxy devices.
 
     def test_the_socket_file_of_a_proxy_is_removed_with_the_device(self):
         self.launch("x1")
@@ -362,7 +362,7 @@ class Effects(unittest.TestCase):
                     self.assertEqual(heard.recv(1000)[:len(said) or 1], said, more)
                     heard.close()
 
-    # --- boot and snapshots
+    # Tests of boot and snapshot keys.
 
     def test_a_startup_schedule_takes_a_snapshot_at_each_start(self):
         names = lambda: [s["name"] for s in self.unix.get("/1.0/instances/b1/snapshots?recursion=1").metadata]
@@ -385,7 +385,7 @@ class Effects(unittest.TestCase):
         self.launch("g1")
         run_in(self.unix, "g1", "sh", "-c", "echo '::shutdown:/bin/touch /root/was-told' >> /etc/inittab")
         self.power("g1", "restart")
-        for action, is_told in (("force-stop", False), ("stop", True), ("force-stop", False), ("", True)):
+        for action, is_clean in (("force-stop", False), ("stop", True), ("force-stop", False), ("", True)):
             self.assertEqual(self.set("g1", boot_host__shutdown__action=action).status, 200)
             self.sh("g1", "rm -f /root/was-told")
             self.assertEqual(self.cluster[0].muster("shutdown", timeout=60).returncode, 0)
@@ -393,9 +393,9 @@ class Effects(unittest.TestCase):
             self.cluster.restart(self.cluster[0])
             type(self).unix = self.cluster[0].unix(60)
             wait_for(lambda: self.unix.get("/1.0/instances/g1").status == 200 and self.init("g1") > 0, 30)
-            self.assertEqual(self.sh("g1", "ls /root"), "was-told" if is_told else "", action)
+            self.assertEqual(self.sh("g1", "ls /root"), "was-told" if is_clean else "", action)
 
-    # --- projects
+    # Tests of project keys.
 
     def test_the_tenant_of_a_restricted_project_gets_only_allowed_devices_and_instances(self):
         root = {"root": {"type": "disk", "path": "/", "pool": "default"}}
@@ -406,20 +406,20 @@ class Effects(unittest.TestCase):
         node = lambda kind: {"type": kind, "path": "/dev/x", "major": "1", "minor": "3"}
         change = lambda **more: self.unix.ask("PATCH", "/1.0/instances/own?project=r", more).status
         backup = lambda: self.unix.ask("POST", "/1.0/instances/own/backups?project=r", {"name": os.urandom(3).hex()}).status
-        wishes = {"devices.proxy": lambda: change(devices={"x": proxy}), "devices.nic": lambda: change(devices={"x": {"type": "nic", "nictype": "p2p"}}),
-                  "devices.unix-char": lambda: change(devices={"x": node("unix-char")}),
-                  "devices.unix-block": lambda: change(devices={"x": node("unix-block")}),
-                  "containers.nesting": lambda: change(config={"security.nesting": "true"}),
-                  "containers.privilege": lambda: change(config={"security.privileged": "true"}),
-                  "containers.lowlevel": lambda: change(config={"linux.kernel_modules": "loop"}), "backups": backup}
-        for key, wish in wishes.items():
+        attempts = {"devices.proxy": lambda: change(devices={"x": proxy}), "devices.nic": lambda: change(devices={"x": {"type": "nic", "nictype": "p2p"}}),
+                    "devices.unix-char": lambda: change(devices={"x": node("unix-char")}),
+                    "devices.unix-block": lambda: change(devices={"x": node("unix-block")}),
+                    "containers.nesting": lambda: change(config={"security.nesting": "true"}),
+                    "containers.privilege": lambda: change(config={"security.privileged": "true"}),
+                    "containers.lowlevel": lambda: change(config={"linux.kernel_modules": "loop"}), "backups": backup}
+        for key, attempt in attempts.items():
             allow = lambda value, key=key: self.unix.done("PATCH", "/1.0/projects/r", {"config": {"restricted." + key: value}})
-            self.assertGreaterEqual(wish(), 400, key)
+            self.assertGreaterEqual(attempt(), 400, key)
             allow("allow")
-            self.assertLess(wish(), 300, key)
+            self.assertLess(attempt(), 300, key)
             self.unix.done("PUT", "/1.0/instances/own?project=r", {"devices": root})
             allow("")
-            self.assertGreaterEqual(wish(), 400, key)
+            self.assertGreaterEqual(attempt(), 400, key)
         for value, is_refused in (("1", True), ("2", False)):
             self.unix.done("PATCH", "/1.0/projects/r", {"config": {"limits.containers": value}})
             if is_refused:

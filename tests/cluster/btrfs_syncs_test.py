@@ -1,4 +1,4 @@
-"""Replica syncs, run by muster-box between two separate btrfs file systems: each sync is applied completely or not at all. Needs root."""
+"""Tests that muster-box applies each replica sync between two btrfs file systems completely or not at all. Needs root."""
 import glob
 import os
 import shutil
@@ -16,7 +16,7 @@ def run(*command: str) -> str:
     return subprocess.run(command, check=True, capture_output=True, text=True).stdout
 
 
-def note_of(number: int) -> str:
+def metadata_of(number: int) -> str:
     return (f"cluster: c1\ninstance: u1\ngeneration: 1\ntree: \nnumber: {number}\nlayout: overlay\nfolder: upper\ncoming: 0\n"
             f"came: 0\nvolume: 12 {VOLUME}\nend\n")
 
@@ -26,7 +26,7 @@ def write(path: str, text: bytes) -> None:
         f.write(text)
 
 
-class Helper(unittest.TestCase):
+class SyncHelperTest(unittest.TestCase):
     """Runs muster-box commands on test directories."""
     folder: str
     live: list[str]
@@ -48,21 +48,21 @@ class Helper(unittest.TestCase):
                 write(f"{place}/small{n}", os.urandom(3000))
             write(f"{place}/new", os.urandom(2 << 20))
 
-    def whole_in(self, store: str) -> tuple[int, list[str]]:
+    def sync_point_in(self, store: str) -> tuple[int, list[str]]:
         """Returns the number of the current sync point and the parts that the store holds."""
         with open(f"{store}/round") as f:
             number = int(f.read().split("number: ")[1].split()[0])
         return number, sorted(name for name in os.listdir(store) if os.path.isdir(f"{store}/{name}"))
 
 
-class Rounds(Helper):
+class BtrfsSyncs(SyncHelperTest):
     size = "300M"
 
     def setUp(self) -> None:
         assert os.geteuid() == 0, "file systems are made by root only"
         self.folder = tempfile.mkdtemp(dir=self.above)
         self.addCleanup(shutil.rmtree, self.folder)
-        self.source, self.holder = (self.make_server(name) for name in ("source", "holder"))
+        self.source, self.replica = (self.make_server(name) for name in ("source", "holder"))
         self.live = [f"{self.source}/containers/i7/upper", f"{self.source}/storage-pools/fast/custom/{VOLUME}"]
         for place in self.live:
             os.makedirs(os.path.dirname(place), exist_ok=True)
@@ -86,10 +86,10 @@ class Rounds(Helper):
         os.symlink("../storage-pools/fast/containers/i7", f"{server}/containers/i7")
         return server
 
-    def make_round(self, number: int, held: int = 0) -> bytes:
+    def make_sync(self, number: int, held: int = 0) -> bytes:
         """Returns the stream of sync `number` for a replica member that already has sync `held`."""
         store = f"{self.source}/{STORE}"
-        self.done("begin-round", store, f"{self.source}/containers/i7", "still", message=note_of(number))
+        self.done("begin-round", store, f"{self.source}/containers/i7", "still", message=metadata_of(number))
         has = "\n"
         for name in (f"round-1-{held}", f"volume-12-1-{held}") if held else ():
             has += f"{name} {run('btrfs', 'subvolume', 'show', f'{store}/{name}').split('UUID:')[1].split()[0].replace('-', '')}\n"
@@ -97,55 +97,55 @@ class Rounds(Helper):
 
     def check_like_source(self, store: str, number: int, alone: bool = True) -> None:
         parts = [f"round-1-{number}", f"volume-12-1-{number}"]
-        counts, there = self.whole_in(store)
+        counts, there = self.sync_point_in(store)
         self.assertEqual((counts, there if alone else parts), (number, parts))
         for part in parts:
             run("diff", "--recursive", "--brief", f"{self.source}/{STORE}/{part}", f"{store}/{part}")
 
     def test_received_sync_survives_a_power_cut(self) -> None:
-        store = f"{self.holder}/{STORE}"
-        self.done("take-round", store, "1", data=self.make_round(1))
+        store = f"{self.replica}/{STORE}"
+        self.done("take-round", store, "1", data=self.make_sync(1))
         self.change()
-        changes = self.make_round(2, held=1)
-        self.assertLess(len(changes), 9 << 20)  # less than the full 12 MiB
+        changes = self.make_sync(2, held=1)
+        self.assertLess(len(changes), 9 << 20)  # a full sync would have 12 MiB
         self.done("take-round", store, "1", data=changes)
-        cut, place = f"{self.folder}/cut.img", f"{self.folder}/cut"  # a copy of the disk's current content
+        cut, place = f"{self.folder}/cut.img", f"{self.folder}/cut"  # a copy of the disk image simulates a power cut
         run("cp", "--sparse=always", f"{self.folder}/holder.img", cut)
         os.mkdir(place)
         if subprocess.run(["mount", "-o", "loop", cut, place], capture_output=True, check=False).returncode != 0:
             run("btrfstune", "-f", "-m", cut)  # kernels before 6.7 mistake the copy for the original
             run("mount", "-o", "loop", cut, place)
         self.addCleanup(run, "umount", place)
-        self.check_like_source(f"{place}/replicas/i7", 2, alone=False)  # recently deleted parts may reappear
+        self.check_like_source(f"{place}/replicas/i7", 2, alone=False)  # recently deleted subvolumes may reappear after the power cut
 
     def test_truncated_sync_keeps_the_previous_sync_point(self) -> None:
-        store = f"{self.holder}/{STORE}"
-        self.done("take-round", store, "1", data=self.make_round(1))
+        store = f"{self.replica}/{STORE}"
+        self.done("take-round", store, "1", data=self.make_sync(1))
         self.change()
-        changes = self.make_round(2, held=1)
+        changes = self.make_sync(2, held=1)
         for length in (0, 100, 400, len(changes) // 3, len(changes) // 2, len(changes) - 1):
             self.assertNotEqual(self.box("take-round", store, "1", data=changes[:length]).returncode, 0, length)
             self.check_like_source(store, 1)
         self.done("take-round", store, "1", data=changes)
         self.check_like_source(store, 2)
-        self.assertNotEqual(self.box("take-round", store, "1", data=changes).returncode, 0)  # a stream that arrives late is refused
+        self.assertNotEqual(self.box("take-round", store, "1", data=changes).returncode, 0)  # a sync that was already applied is refused
 
     def test_nested_subvolume_fails_the_sync_and_keeps_the_last_sync_point(self) -> None:
-        store = f"{self.holder}/{STORE}"
-        self.done("take-round", store, "1", data=self.make_round(1))
+        store = f"{self.replica}/{STORE}"
+        self.done("take-round", store, "1", data=self.make_sync(1))
         run("btrfs", "subvolume", "create", f"{self.live[0]}/within")
-        begun = self.box("begin-round", f"{self.source}/{STORE}", f"{self.source}/containers/i7", "still", message=note_of(2))
+        begun = self.box("begin-round", f"{self.source}/{STORE}", f"{self.source}/containers/i7", "still", message=metadata_of(2))
         self.assertNotEqual(begun.returncode, 0)
         self.assertIn(b"subvolume", begun.stderr)
         self.check_like_source(store, 1)
         run("btrfs", "subvolume", "delete", f"{self.live[0]}/within")
-        self.done("take-round", store, "1", data=self.make_round(3, 1))
+        self.done("take-round", store, "1", data=self.make_sync(3, 1))
         self.check_like_source(store, 3)
 
     def sync(self, number: int, snapshots: tuple[str, ...] = (), backwards: bool = False, verb: str = "send-round") -> int:
-        """Syncs against all parts that the receiver has. Returns the size of the stream."""
-        owner, receiver = (self.holder, self.source) if backwards else (self.source, self.holder)
-        note = note_of(number).replace("volume:", "".join(f"snapshot: {name}\n" for name in snapshots) + "volume:")
+        """Runs one sync, using every subvolume that the receiver has as a possible base. Returns the size of the stream."""
+        owner, receiver = (self.replica, self.source) if backwards else (self.source, self.replica)
+        note = metadata_of(number).replace("volume:", "".join(f"snapshot: {name}\n" for name in snapshots) + "volume:")
         self.done("begin-round", f"{owner}/{STORE}", f"{owner}/containers/i7", "still", message=note)
         for part in glob.glob(f"{receiver}/{STORE}/*-*"):
             fields = dict(line.strip().split(":", 1) for line in run("btrfs", "subvolume", "show", part).splitlines() if ":" in line)
@@ -156,7 +156,7 @@ class Rounds(Helper):
         run("diff", "--recursive", "--brief", f"{owner}/containers/i7/upper", f"{receiver}/{STORE}/round-1-{number}")
         return len(stream)
 
-    def test_with_snapshots_a_sync_holds_only_changes_since_the_newest_common_state(self) -> None:
+    def test_incremental_sync_stays_small_when_snapshots_are_created_or_restored(self) -> None:
         snapshot = f"{self.source}/containers/i7/snapshots/s1"
         os.mkdir(os.path.dirname(snapshot))
         run("btrfs", "subvolume", "snapshot", self.live[0], snapshot)
@@ -176,25 +176,25 @@ class Rounds(Helper):
         snapshot = f"{self.source}/containers/i7/snapshots/s1"
         shutil.copytree(self.live[0], snapshot)
         self.sync(1, ("s1",))
-        run("diff", "--recursive", "--brief", snapshot, f"{self.holder}/{STORE}/snapshot-s1/files")
-        run("btrfs", "subvolume", "delete", f"{self.source}/{STORE}/snapshot-s1")  # the next copy of the snapshot has a different origin
+        run("diff", "--recursive", "--brief", snapshot, f"{self.replica}/{STORE}/snapshot-s1/files")
+        run("btrfs", "subvolume", "delete", f"{self.source}/{STORE}/snapshot-s1")  # the snapshot is then copied again with a new UUID
         self.assertLess(self.sync(2, ("s1",)), 100_000)
 
-    def test_a_former_owner_accepts_an_incremental_sync_with_cloned_data(self) -> None:
+    def test_former_owner_accepts_an_incremental_sync_that_contains_reflinked_data(self) -> None:
         self.sync(1)
         for part, live in zip(("round-1-1", "volume-12-1-1"), self.live):
-            there = live.replace(self.source, self.holder)
+            there = live.replace(self.source, self.replica)
             os.makedirs(os.path.dirname(there), exist_ok=True)
-            run("btrfs", "subvolume", "snapshot", f"{self.holder}/{STORE}/{part}", there)
+            run("btrfs", "subvolume", "snapshot", f"{self.replica}/{STORE}/{part}", there)
             run("cp", "--reflink=always", f"{there}/large", f"{there}/clone")
         self.assertLess(self.sync(2, backwards=True), 100_000)
 
     def test_opening_a_replica_yields_writable_copies_and_is_idempotent(self) -> None:
-        store, there = f"{self.holder}/{STORE}", f"{self.holder}/containers/i7"
-        self.done("take-round", store, "1", data=self.make_round(1))
-        for _ in range(2):  # the caller may repeat the request
+        store, there = f"{self.replica}/{STORE}", f"{self.replica}/containers/i7"
+        self.done("take-round", store, "1", data=self.make_sync(1))
+        for _ in range(2):  # a repeated open-round request must give the same result
             self.done("open-round", store, there, "1")
-            custom = f"{self.holder}/storage-pools/fast/custom"
+            custom = f"{self.replica}/storage-pools/fast/custom"
             [volume] = os.listdir(custom)
             for old, new in zip(self.live, (f"{there}/arrived/upper", f"{custom}/{volume}")):
                 run("diff", "--recursive", "--brief", "--exclude=identity", old, new)

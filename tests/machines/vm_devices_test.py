@@ -1,4 +1,4 @@
-"""Changes, copies and faults of a running virtual machine that writes to its disks and pings. Emulated."""
+"""Tests device changes, copies and faults on a running emulated VM that keeps writing to its disks and sending pings."""
 import glob
 import json
 import os
@@ -9,14 +9,14 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Optional
 
 from loopback import wait_for
-from yard import BIOS, Yard, ask_qemu
+from vm_cluster import BIOS, VmCluster, ask_qemu
 
 GATEWAY = "10.91.0.1"
 DATA_WRITER = "while :; do date >>/mnt/log && sync /mnt/log || echo failed >>/run/errors; usleep 100000; done"
 PINGER = f"while :; do ping -c 1 -W 1 {GATEWAY} >/dev/null 2>&1 && echo >>/run/pongs; usleep 200000; done"
 ASKS_FOR_AN_ADDRESS = "udhcpc -n -q -t 20 -T 1 -s /bin/true 2>&1 | grep 'lease of 10.92.0'"
 APPLIED, PENDING, REFUSED = "applied", "pending", "refused"
-# For each key: a new value and the expected outcome. A refused value is invalid for this device of any VM.
+# Maps each device key to a new value and the expected outcome. REFUSED means that the value is invalid for this device in any VM.
 DISK_KEYS = {
     "boot.priority": ("5", PENDING), "initial.gid": ("1", APPLIED), "initial.mode": ("0700", APPLIED), "initial.uid": ("1", APPLIED),
     "initial.user.note": ("x", APPLIED), "initial.zfs.block_mode": ("true", APPLIED), "io.bus": ("virtio-blk", PENDING), "io.cache": ("unsafe", PENDING),
@@ -36,7 +36,7 @@ NIC_KEYS = {
 
 
 def kernel_has(*commands: str) -> bool:
-    """Tries commands in a network namespace of their own."""
+    """Returns whether the commands succeed in a new network namespace, to detect kernel features."""
     return subprocess.run(["unshare", "-n", "sh", "-ec", "; ".join(commands)], capture_output=True).returncode == 0
 
 
@@ -45,9 +45,9 @@ class Devices(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.yard = Yard(1)
-        cls.addClassCleanup(cls.yard.__exit__, None)
-        incus = cls.incus = cls.yard.incus
+        cls.cluster = VmCluster(1)
+        cls.addClassCleanup(cls.cluster.__exit__, None)
+        incus = cls.incus = cls.cluster.incus
         incus("network", "create", "br0", f"ipv4.address={GATEWAY}/24", "ipv6.address=fd42:91::1/64", "ipv6.dhcp.stateful=true")
         incus("network", "create", "br1", "ipv4.address=10.95.0.1/24", "ipv6.address=none")
         incus("network", "create", "lan", "--type=ovn", "ipv4.address=10.92.0.1/24", "ipv6.address=none")
@@ -56,20 +56,20 @@ class Devices(unittest.TestCase):
         for pool, name, size in (("default", "data", 32), ("default", "spare", 8), ("second", "data", 8)):
             incus("storage", "volume", "create", pool, name, "--type=block", f"size={size}MiB")
         incus("profile", "device", "set", "default", "root", "size=128MiB")
-        cls.yard.launch("v1", *BIOS, "-n", "br0")
+        cls.cluster.launch("v1", *BIOS, "-n", "br0")
         incus("config", "device", "add", "v1", "data", "disk", "pool=default", "source=data")
-        wait_for(lambda: cls.yard.inside("v1", "ls /dev/sdb; true"), 30, 0.3)
-        cls.yard.inside("v1", "mke2fs /dev/sdb >/dev/null 2>&1; mount -t ext4 /dev/sdb /mnt; touch /run/errors /run/pongs")
-        cls.yard.begin_writer("v1")
+        wait_for(lambda: cls.cluster.inside("v1", "ls /dev/sdb; true"), 30, 0.3)
+        cls.cluster.inside("v1", "mke2fs /dev/sdb >/dev/null 2>&1; mount -t ext4 /dev/sdb /mnt; touch /run/errors /run/pongs")
+        cls.cluster.start_writer("v1")
         for script in (DATA_WRITER, PINGER):
-            cls.yard.inside("v1", 'script=$(cat); setsid sh -c "$script" </dev/null >/dev/null 2>&1 &', script)
-        cls.run_directory = os.path.dirname(os.readlink(f"/proc/{cls.yard.shown('v1', '/state')['pid']}/fd/2"))
+            cls.cluster.inside("v1", 'script=$(cat); setsid sh -c "$script" </dev/null >/dev/null 2>&1 &', script)
+        cls.run_directory = os.path.dirname(os.readlink(f"/proc/{cls.cluster.shown('v1', '/state')['pid']}/fd/2"))
 
     def inside(self, script: str) -> str:
-        return self.yard.inside("v1", script)
+        return self.cluster.inside("v1", script)
 
     def pending(self) -> dict[str, str]:
-        return self.yard.shown("v1", "/state")["pending_changes"]
+        return self.cluster.shown("v1", "/state")["pending_changes"]
 
     def hardware(self) -> str:
         return self.inside("cat /sys/class/net/eth*/ifindex /sys/class/net/eth*/address; ls /sys/block | grep '^[sv]d'")
@@ -83,12 +83,12 @@ class Devices(unittest.TestCase):
         self.assertEqual(self.hardware(), hardware)
 
     def patch(self, name: str, device: dict[str, str]) -> Any:
-        return self.yard[0].unix(90).ask("PATCH", "/1.0/instances/v1", {"devices": {name: device}})
+        return self.cluster[0].unix(90).ask("PATCH", "/1.0/instances/v1", {"devices": {name: device}})
 
     def change_and_change_back(self, name: str, changes: dict[str, Optional[str]], key: str, outcome: str, script: str = "") -> None:
         """Changes a device, runs the script in the guest, and reverts the change. The script must succeed. Without a script, a pending
         change must not disturb the guest."""
-        hardware, device = self.hardware(), self.yard.shown("v1")["expanded_devices"][name]
+        hardware, device = self.hardware(), self.cluster.shown("v1")["expanded_devices"][name]
         answer = self.patch(name, {k: v for k, v in {**device, **changes}.items() if v is not None})
         try:
             self.assertEqual(answer.status == 200, outcome != REFUSED, answer.body)
@@ -105,8 +105,8 @@ class Devices(unittest.TestCase):
         self.assertEqual(self.pending(), {})
         self.assert_guest_works(hardware)
 
-    def test_1_every_device_key_is_applied_or_pending_and_the_guest_keeps_its_devices(self) -> None:
-        documented = self.yard[0].unix().get("/1.0/metadata/configuration").metadata["configs"]["devices"]
+    def test_1_changing_any_device_key_of_a_running_vm_does_not_disturb_the_guest(self) -> None:
+        documented = self.cluster[0].unix().get("/1.0/metadata/configuration").metadata["configs"]["devices"]
         for kind, table in (("disk", DISK_KEYS), ("nic", NIC_KEYS)):
             keys = {next(iter(row)) for row in documented[kind]["keys"]}
             self.assertEqual({key for key in keys if not key.endswith("*")} - set(table), set())
@@ -126,7 +126,7 @@ class Devices(unittest.TestCase):
         with self.subTest(nic="routed"):
             self.change_and_change_back("eth0", {"network": None, "nictype": "routed", "ipv4.address": "192.0.2.9"}, "nictype", APPLIED)
 
-    def test_2_a_pending_or_failed_change_blocks_neither_a_filter_nor_a_later_edit(self) -> None:
+    def test_2_ip_filter_applies_immediately_although_other_changes_are_pending_or_failed(self) -> None:
         def forges() -> bool:
             return self.inside(f"ping -c 1 -W 3 -I 10.91.0.250 {GATEWAY} >/dev/null && echo passes; true") == "passes"
         self.inside("ip addr add 10.91.0.250/24 dev eth0")
@@ -142,7 +142,7 @@ class Devices(unittest.TestCase):
         self.incus("profile", "device", "unset", "default", "root", "io.cache")
         wait_for(lambda: self.pending() == {}, 30, 0.3)
 
-    def test_3_a_nic_that_the_guest_releases_after_a_refused_removal_is_plugged_in_again(self) -> None:
+    def test_3_nic_is_plugged_in_again_if_the_guest_releases_it_after_the_removal_timed_out(self) -> None:
         def nics() -> list[str]:
             return self.inside("cat /sys/class/net/eth*/ifindex").split()
         self.incus("config", "device", "add", "v1", "second", "nic", "nictype=p2p")
@@ -150,20 +150,20 @@ class Devices(unittest.TestCase):
         self.incus("pause", "v1")
         self.assertIn("resume the instance first", self.incus.run("config", "device", "remove", "v1", "second").stderr)
         self.incus("start", "v1")
-        ask_qemu(self.run_directory, "stop")  # simulates a guest that is too slow
+        ask_qemu(self.run_directory, "stop")  # simulates a guest that is too slow to release the device
         self.assertIn("did not release the device", self.incus.run("config", "device", "remove", "v1", "second").stderr)
         ask_qemu(self.run_directory, "cont")
         wait_for(lambda: len(nics()) == 2 and nics() != before, 60, 0.3)
         self.incus("config", "device", "remove", "v1", "second")
 
     def read_from_disk(self, disk: str, offset_mib: int, path: str) -> str:
-        part = os.path.join(self.yard.folder, "part")
+        part = os.path.join(self.cluster.folder, "part")
         subprocess.run(["dd", f"if={disk}", f"of={part}", "bs=1M", f"skip={offset_mib}", "status=none"], check=True)
         subprocess.run(["e2fsck", "-fy", part], capture_output=True)
         return subprocess.run(["debugfs", "-R", f"cat {path}", part], capture_output=True, text=True).stdout.strip()
 
     def disks(self, pattern: str) -> set[str]:
-        return set(glob.glob(f"{self.yard[0].dir}/{pattern}"))
+        return set(glob.glob(f"{self.cluster[0].dir}/{pattern}"))
 
     def assert_copies_have_unsynced_files(self, mark: str, *copy: Any) -> None:
         patterns = ("containers/i*[0-9]/**/root.img", "containers/i*[0-9]/snapshots/*/root.img", "storage-pools/default/custom/*/files/disk")
@@ -176,16 +176,16 @@ class Devices(unittest.TestCase):
         volume, = (path for path in new if os.path.getsize(path) == 32 << 20)
         self.assertEqual([self.read_from_disk(root, 32, f"/root/{mark}"), self.read_from_disk(volume, 0, f"/{mark}")], [mark, mark])
 
-    def test_4_a_snapshot_covers_all_disks_under_one_freeze(self) -> None:
+    def test_4_snapshot_of_a_running_vm_includes_unflushed_writes_on_all_disks(self) -> None:
         self.assert_copies_have_unsynced_files("snapped", lambda: self.incus("snapshot", "create", "v1", "all"))
-        self.assertEqual(self.yard.shown("v1", "/snapshots/all")["config"]["volatile.snapshot.frozen"], "true")
+        self.assertEqual(self.cluster.shown("v1", "/snapshots/all")["config"]["volatile.snapshot.frozen"], "true")
         self.assertIn("v1-all", self.incus("storage", "volume", "snapshot", "list", "default", "data"))
         self.incus("copy", "v1/all", "of-snapshot", "-d", "data,source=spare")
         self.incus("delete", "of-snapshot")
         self.incus("snapshot", "delete", "v1", "all")
         self.assertNotIn("v1-all", self.incus("storage", "volume", "snapshot", "list", "default", "data"))
 
-    def test_5_a_volume_snapshot_is_frozen_and_does_not_pause_the_guest(self) -> None:
+    def test_5_a_volume_snapshot_includes_the_unflushed_writes_of_the_running_guest(self) -> None:
         before = self.disks("storage-pools/default/custom/*/files/disk")
         self.inside("echo alone >/mnt/alone")
         self.incus("storage", "volume", "snapshot", "create", "default", "data", "alone")
@@ -193,7 +193,7 @@ class Devices(unittest.TestCase):
         self.assertEqual(self.read_from_disk(copy, 0, "/alone"), "alone")
         self.incus("storage", "volume", "snapshot", "delete", "default", "data", "alone")
 
-    def test_5_a_volume_stays_in_use_while_a_new_source_is_pending(self) -> None:
+    def test_5_a_volume_stays_in_use_until_a_pending_change_of_the_disk_source_is_applied(self) -> None:
         self.incus("config", "device", "set", "v1", "data", "source=spare")
         self.addCleanup(self.incus, "config", "device", "set", "v1", "data", "source=data")
         self.assertIn("still in use by a running virtual machine", self.incus.run("storage", "volume", "delete", "default", "data").stderr)
@@ -201,23 +201,23 @@ class Devices(unittest.TestCase):
         self.assertIn("v1-pending", self.incus("storage", "volume", "snapshot", "list", "default", "data"))
         self.incus("snapshot", "delete", "v1", "pending")
 
-    def test_6_a_vault_backup_with_a_volume_and_an_iso_is_frozen(self) -> None:
+    def test_6_vault_backup_of_a_vm_with_a_volume_and_an_iso_includes_unflushed_writes(self) -> None:
         def muster(*arguments: str) -> None:
-            done = self.yard[0].muster("vault", *arguments, timeout=300)
+            done = self.cluster[0].muster("vault", *arguments, timeout=300)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        iso = os.path.join(self.yard.folder, "cd.iso")
+        iso = os.path.join(self.cluster.folder, "cd.iso")
         with open(iso, "wb") as f:
             f.write(bytes(1 << 16))
         self.incus("storage", "volume", "import", "default", iso, "cd", "--type", "iso")
         self.incus("config", "device", "add", "v1", "cd", "disk", "pool=default", "source=cd")
-        os.mkdir(os.path.join(self.yard.folder, "vault"))
-        muster("create", "nas", "--to", os.path.join(self.yard.folder, "vault"), "--every", "never", "--check", "never")
+        os.mkdir(os.path.join(self.cluster.folder, "vault"))
+        muster("create", "nas", "--to", os.path.join(self.cluster.folder, "vault"), "--every", "never", "--check", "never")
         self.assert_copies_have_unsynced_files("saved", lambda: muster("run", "nas"), lambda: muster("restore", "nas", "v1", "--as", "restored"))
 
     def test_7_a_guest_survives_a_reboot_after_its_memory_was_raised_and_lowered(self) -> None:
         def memory_mib() -> int:
             return int(self.inside("grep MemTotal /proc/meminfo").split()[1]) >> 10
-        first, boot = memory_mib(), self.yard.boot_id("v1")
+        first, boot = memory_mib(), self.cluster.boot_id("v1")
         for mib in (448, 320):
             self.incus("config", "set", "v1", f"limits.memory={mib}MiB")
             wait_for(lambda: memory_mib() == first + mib - 192, 60, 0.3)
@@ -225,19 +225,20 @@ class Devices(unittest.TestCase):
         wait_for(lambda: self.incus.run("exec", "v1", "cat", "/proc/sys/kernel/random/boot_id", given="").stdout.strip() not in ("", boot), 180, 0.5)
         wait_for(lambda: abs(memory_mib() - first - 128) < 16, 60, 0.3)
 
-    def test_8_with_a_hung_agent_exec_fails_and_a_snapshot_records_that_it_is_not_frozen(self) -> None:
+    def test_8_snapshot_with_a_hung_agent_succeeds_and_warns_that_file_systems_were_not_frozen(self) -> None:
+        """Also checks that exec fails with a timeout."""
         self.inside("setsid sh -c 'sleep 1; killall -STOP incus-agent' >/dev/null 2>&1 </dev/null &")
         time.sleep(5)
         with ThreadPoolExecutor() as beside:
             command = beside.submit(self.incus.run, "exec", "v1", "true", given="")
             self.incus("snapshot", "create", "v1", "hung")
             self.assertIn("did not answer within 20 s", command.result().stderr)
-        self.assertEqual(self.yard.shown("v1", "/snapshots/hung")["config"]["volatile.snapshot.frozen"], "false")
+        self.assertEqual(self.cluster.shown("v1", "/snapshots/hung")["config"]["volatile.snapshot.frozen"], "false")
         self.assertIn("Virtual machine was copied without a freeze", [w["type"] for w in json.loads(self.incus("warning", "list", "-f", "json"))])
 
-    def test_9_a_member_whose_kvm_has_worked_does_not_emulate(self) -> None:
-        marker = f"{self.yard[0].dir}/kvm-has-worked"
-        has_kvm = self.yard[0].unix(60).get("/internal/machines").json["kvm"]
+    def test_9_member_on_which_kvm_worked_before_refuses_to_fall_back_to_emulation(self) -> None:
+        marker = f"{self.cluster[0].dir}/kvm-has-worked"
+        has_kvm = self.cluster[0].unix(60).get("/internal/machines").json["kvm"]
         self.assertEqual(os.path.exists(marker), has_kvm)
         with open(marker, "w"):
             self.addCleanup(os.unlink, marker)

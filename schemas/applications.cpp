@@ -18,7 +18,7 @@ constexpr std::string_view unescaped = "\n\r\t'\\";
 
 /// Moves the quoted text at the start of `rest` to `word`. Returns false if the quote is not
 /// closed.
-bool take_quoted(std::string_view& rest, std::string& word) {
+bool read_quoted(std::string_view& rest, std::string& word) {
   const bool has_escapes = rest.front() == '$';
   if (has_escapes) rest.remove_prefix(1);
   const char quote = rest.front();
@@ -91,7 +91,7 @@ std::optional<std::vector<std::string>> split_command(std::string_view line) {
     if (!is_blank && !is_in_word) all.emplace_back();
     is_in_word = !is_blank;
     if (c == '\'' || c == '"' || line.starts_with("$'")) {
-      if (!take_quoted(line, all.back())) return std::nullopt;
+      if (!read_quoted(line, all.back())) return std::nullopt;
       continue;
     }
     if (c == '\\' && line.size() > 1) line.remove_prefix(1);
@@ -133,12 +133,12 @@ void drop_inherited(const state_view& s, const instance& before, string_map& wri
   }
 }
 
-void take_from_image(const state_view& s, instance& i) {
+void copy_image_layer(const state_view& s, instance& i) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
     i.config.merge(inherited_from_image(s, i));
 }
 
-void give_back_to_image(string_map& config) {
+void remove_image_layer_copies(string_map& config) {
   for (const auto& [property, value] : string_map(config))
     if (const auto key = key_for(property); !key.empty() && value_in(config, key) == value)
       config.erase(key);
@@ -165,7 +165,7 @@ std::optional<health_check> health_check_of(const string_map& config) {
     constexpr std::uint64_t port_max = 65'535;
     const auto from = text.find(':') + 1;
     const auto slash = std::min(text.find('/'), text.size());
-    c.by = text.starts_with("tcp:") ? health_check::way::tcp : health_check::way::http;
+    c.by = text.starts_with("tcp:") ? health_check::method::tcp : health_check::method::http;
     c.port =
         static_cast<unsigned>(units::number(text.substr(from, slash - from), port_max).value_or(0));
     c.path = slash == text.size() ? "/" : text.substr(slash);

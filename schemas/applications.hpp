@@ -34,9 +34,9 @@ string_map inherited_from_image(const state_view& s, const instance& i);
 /// of the image that the client has left out is removed from the image layer.
 void drop_inherited(const state_view& s, const instance& before, string_map& written);
 /// Copies the image layer into the instance while members of an earlier release need it there.
-void take_from_image(const state_view& s, instance& i);
+void copy_image_layer(const state_view& s, instance& i);
 /// Removes those copies, before the instance gets another image.
-void give_back_to_image(string_map& config);
+void remove_image_layer_copies(string_map& config);
 
 /// Returns the properties that an image of this container needs in order to run the same way; empty
 /// if it is not an application container.
@@ -44,8 +44,8 @@ string_map properties_of_application(const string_map& config);
 
 /// The values of `oci.healthcheck` and its subkeys.
 struct health_check {
-  enum class way : unsigned char { tcp, http, command };
-  way by = way::command;
+  enum class method : unsigned char { tcp, http, command };
+  method by = method::command;
   unsigned port = 0;
   std::string path{};
   std::vector<std::string> command{};

@@ -9,14 +9,14 @@ namespace muster {
 
 namespace {
 
-using volume_place = std::pair<std::string, std::string>;  ///< pool and name
+using volume_reference = std::pair<std::string, std::string>;  ///< pool and name
 
 /// Returns the volumes of the devices. A source may name a subdirectory: "VOLUME/DIRECTORY".
-std::vector<volume_place> places_in(const device_map& devices) {
-  std::vector<volume_place> all;
+std::vector<volume_reference> volume_references_in(const device_map& devices) {
+  std::vector<volume_reference> all;
   for (const auto& [name, device] : devices) {
     const auto source = value_in(device, "source");
-    volume_place at{value_in(device, "pool"), source.substr(0, source.find('/'))};
+    volume_reference at{value_in(device, "pool"), source.substr(0, source.find('/'))};
     if (value_in(device, "type") == "disk" && !at.first.empty() && !at.second.empty() &&
         std::find(all.begin(), all.end(), at) == all.end())
       all.push_back(std::move(at));
@@ -25,21 +25,22 @@ std::vector<volume_place> places_in(const device_map& devices) {
 }
 
 /// Returns all volumes with this name and pool: each member may have one.
-std::vector<volume> namesakes(const state_view& s, project_id home, const std::string& pool,
-                              const std::string& name) {
+std::vector<volume> volumes_with_same_name(const state_view& s, project_id home,
+                                           const std::string& pool, const std::string& name) {
   const auto in = s.find(table::storage_pool, {}, pool);
   auto all = s.referring<volume>({table::volume, name}, home);
   std::erase_if(all, [&](const volume& v) { return !in || v.pool != *in; });
   return all;
 }
 
-bool has_others(const state_view& s, const instance& i, project_id home, const volume_place& at) {
+bool has_other_users(const state_view& s, const instance& i, project_id home,
+                     const volume_reference& at) {
   bool has = false;
   each_user_of(s, by_place(at.first, at.second), [&](const instance& other) {
     if (has || other.head.id == i.head.id || other.owner != i.owner ||
         home_of(s, other.head.project, "storage.volumes") != home)
       return;
-    const auto places = places_in(expand(s, other).devices);
+    const auto places = volume_references_in(expand(s, other).devices);
     has = std::find(places.begin(), places.end(), at) != places.end();
   });
   return has;
@@ -50,13 +51,14 @@ bool has_others(const state_view& s, const instance& i, project_id home, const v
 std::vector<attached_volume> volumes_of(const state_view& s, const instance& i) {
   std::vector<attached_volume> all;
   const auto home = home_of(s, i.head.project, "storage.volumes");
-  for (const auto& at : places_in(expand(s, i).devices))
-    for (auto& v : namesakes(s, home, at.first, at.second))
-      if (v.owner == i.owner) all.push_back({std::move(v), at.first, has_others(s, i, home, at)});
+  for (const auto& at : volume_references_in(expand(s, i).devices))
+    for (auto& v : volumes_with_same_name(s, home, at.first, at.second))
+      if (v.owner == i.owner)
+        all.push_back({std::move(v), at.first, has_other_users(s, i, home, at)});
   return all;
 }
 
-std::string what_ties(const attached_volume& v, const std::string& root_pool) {
+std::string volume_move_obstacle(const attached_volume& v, const std::string& root_pool) {
   const auto its = "its storage volume \"" + v.row.name + "\" ";
   if (v.is_shared) return its + "is also attached to another instance";
   if (v.pool != root_pool)
@@ -65,9 +67,9 @@ std::string what_ties(const attached_volume& v, const std::string& root_pool) {
   return {};
 }
 
-bool has_namesake(const state_view& s, const volume& v, member_id on) {
+bool has_volume_with_same_name(const state_view& s, const volume& v, member_id on) {
   const auto in = s.row<storage_pool>({}, v.pool);
-  const auto all = namesakes(s, v.head.project, in ? in->name : std::string{}, v.name);
+  const auto all = volumes_with_same_name(s, v.head.project, in ? in->name : std::string{}, v.name);
   return std::any_of(all.begin(), all.end(), [&](const volume& one) { return one.owner == on; });
 }
 

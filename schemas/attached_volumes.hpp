@@ -18,8 +18,8 @@ std::vector<attached_volume> volumes_of(const state_view& s, const instance& i);
 
 /// Returns why the volume cannot move to other members with its instance's files; empty if it can.
 /// @param root_pool the pool of the instance's files
-std::string what_ties(const attached_volume& v, const std::string& root_pool);
+std::string volume_move_obstacle(const attached_volume& v, const std::string& root_pool);
 /// Returns whether the member has another volume with the same name.
-bool has_namesake(const state_view& s, const volume& v, member_id on);
+bool has_volume_with_same_name(const state_view& s, const volume& v, member_id on);
 
 }  // namespace muster

@@ -17,7 +17,7 @@ constexpr std::uint64_t vault_hour_ms = 3'600'000;
 constexpr std::uint64_t vault_day_ms = 24 * vault_hour_ms;
 constexpr std::string_view volume_mark = "volume-";
 
-failure no_place(std::string_view to) {
+failure invalid_location(std::string_view to) {
   return fail(errc::bad_request, in_quotes(std::string(to)) +
                                      " is not a valid vault location: use /DIRECTORY, "
                                      "sftp://USER@HOST[:PORT]/DIRECTORY or s3:https://HOST/BUCKET");
@@ -32,20 +32,20 @@ bool is_login(std::string_view text) {
 }
 
 /// Parses sftp://LOGIN[:PORT]/DIRECTORY, or LOGIN:DIRECTORY as restic and scp write it.
-result<vault_place> read_sftp(std::string_view to) {
+result<vault_location> read_sftp(std::string_view to) {
   auto rest = to.substr(to.find(':') + 1);
   const bool is_url = rest.starts_with("//");
   if (is_url) rest.remove_prefix(2);
   const auto end = rest.find(is_url ? '/' : ':');
-  if (end == std::string_view::npos || end + 1 == rest.size()) return no_place(to);
+  if (end == std::string_view::npos || end + 1 == rest.size()) return invalid_location(to);
   const auto server = rest.substr(0, end);
   const auto colon = std::min(server.find(':'), server.size());
-  vault_place at{vault_place::way::sftp, std::string(server.substr(0, colon)),
-                 std::string(server.substr(std::min(colon + 1, server.size()))),
-                 std::string(rest.substr(is_url ? end : end + 1))};
+  vault_location at{vault_location::backend::sftp, std::string(server.substr(0, colon)),
+                    std::string(server.substr(std::min(colon + 1, server.size()))),
+                    std::string(rest.substr(is_url ? end : end + 1))};
   constexpr std::uint64_t port_max = 65'535;
   if (!is_login(at.login) || (!at.port.empty() && !units::number(at.port, port_max)))
-    return no_place(to);
+    return invalid_location(to);
   return at;
 }
 
@@ -178,15 +178,15 @@ bool has_passed(std::uint64_t since_ms, std::uint64_t span_ms, std::uint64_t now
 
 }  // namespace
 
-result<vault_place> read_vault_place(std::string_view to) {
-  if (!text_rules::is_line(to)) return no_place("…");
-  if (to.starts_with('/') && to.size() > 1) return vault_place{.path = std::string(to)};
+result<vault_location> parse_vault_location(std::string_view to) {
+  if (!text_rules::is_line(to)) return invalid_location("…");
+  if (to.starts_with('/') && to.size() > 1) return vault_location{.path = std::string(to)};
   if (to.starts_with("sftp:")) return read_sftp(to);
   for (const std::string_view start : {"s3:https://", "s3:http://"})
     if (const auto bucket = to.find('/', start.size());
         to.starts_with(start) && bucket != std::string_view::npos && bucket + 1 < to.size())
-      return vault_place{.by = vault_place::way::s3, .path = std::string(to.substr(3))};
-  return no_place(to);
+      return vault_location{.by = vault_location::backend::s3, .path = std::string(to.substr(3))};
+  return invalid_location(to);
 }
 
 result<vault_plan> plan_of(const vault& v) {
@@ -198,7 +198,7 @@ result<vault_plan> plan_of(const vault& v) {
       return fail(errc::bad_request, "a vault has no key " + in_quotes(key) +
                                          ": to, every, at, keep, expire, check, bandwidth, "
                                          "projects, profiles, instances, exclude, records");
-  auto to = read_vault_place(value_in(v.config, "to"));
+  auto to = parse_vault_location(value_in(v.config, "to"));
   if (!to) return to.error();
   const auto every = read_period(v.config, "every", "1d");
   if (!every) return every.error();
@@ -206,7 +206,7 @@ result<vault_plan> plan_of(const vault& v) {
   if (!check) return check.error();
   auto keep = read_keep(v.config.contains("keep") ? v.config.at("keep") : "7d,4w,12m");
   if (!keep) return keep.error();
-  if (to->by == vault_place::way::s3 &&
+  if (to->by == vault_location::backend::s3 &&
       (value_in(v.secrets, s3_id).empty() || value_in(v.secrets, s3_secret).empty()))
     return fail(errc::bad_request,
                 "S3 credentials are missing: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
@@ -279,7 +279,7 @@ vault_note note_in(const state_view& s, const vault& v, const std::string& name)
   return s.by_name<vault_note>(fresh.head.project, name).value_or(fresh);
 }
 
-bool is_resting(const state_view& s, const vault& v) {
+bool is_paused(const state_view& s, const vault& v) {
   return s.only<cluster>().value_or(cluster{}).epoch_counter != v.epoch;
 }
 

@@ -21,19 +21,19 @@ inline constexpr const char* ssh_key = "ssh.key";
 inline constexpr const char* ssh_hosts = "ssh.known_hosts";
 
 /// A vault's location, parsed from the key `to`.
-struct vault_place {
-  enum class way : unsigned char { folder, sftp, s3 };
-  way by = way::folder;
+struct vault_location {
+  enum class backend : unsigned char { folder, sftp, s3 };
+  backend by = backend::folder;
   std::string login{};  ///< sftp: [USER@]HOST
   std::string port{};   ///< sftp; empty: the default port
   std::string path{};   ///< the directory, also for sftp, or the bucket's URL
 };
 /// Parses the key `to`.
 /// @errors errc::bad_request
-result<vault_place> read_vault_place(std::string_view to);
+result<vault_location> parse_vault_location(std::string_view to);
 
 struct vault_plan {
-  vault_place to;
+  vault_location to;
   std::uint64_t every_ms = 0;  ///< 0: only on request
   std::uint64_t check_every_ms = 0;
   std::vector<std::string> keep;  ///< as `restic forget` takes it
@@ -74,7 +74,7 @@ bool is_backup_note(const vault_note& n);
 
 /// Returns the vault's note with this name, or an empty note if there is none yet.
 vault_note note_in(const state_view& s, const vault& v, const std::string& name);
-bool is_resting(const state_view& s, const vault& v);
+bool is_paused(const state_view& s, const vault& v);
 /// Returns whether the schedule asks for another backup of an object last saved at `last_ms`.
 bool is_backup_due(const vault_plan& plan, std::uint64_t last_ms, std::uint64_t now_ms);
 /// Returns whether a run is due. A failed run is retried before the next scheduled one.

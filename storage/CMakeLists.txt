@@ -1,12 +1,12 @@
 muster_library(muster_map_view SOURCES rows/map_view.cpp LINKS muster_records)
 # Files, and what the disk has room for.
 muster_library(muster_files
-  SOURCES disk/sha256.cpp disk/disk_room.cpp disk/steady_file.cpp disk/log_pace.cpp written_disk.cpp applied_mark.cpp disk/folder_modes.cpp identity.cpp condemned.cpp owners/set_back.cpp owners/pool_mark.cpp owners/settled_clock.cpp owners/running_clock.cpp
-          sizes/counted_folder.cpp sizes/subvolumes.cpp sizes/projects.cpp moments/kept_moment.cpp
+  SOURCES disk/sha256.cpp disk/disk_room.cpp disk/steady_file.cpp disk/log_pace.cpp write_error_watch.cpp applied_mark.cpp disk/folder_modes.cpp identity.cpp condemned.cpp owners/provenance.cpp owners/pool_mark.cpp owners/settled_clock.cpp owners/running_clock.cpp
+          sizes/counted_folder.cpp sizes/subvolumes.cpp sizes/projects.cpp subvolumes/readonly_snapshot.cpp
   LINKS muster_records OpenSSL::Crypto)
 # What differs between two trees of files.
 muster_library(muster_differences
-  SOURCES differences/frames.cpp differences/file_facts.cpp differences/tree_list.cpp differences/blocks.cpp differences/tree_scan.cpp differences/difference.cpp differences/replay.cpp differences/demands.cpp
+  SOURCES differences/frames.cpp differences/file_metadata.cpp differences/tree_list.cpp differences/blocks.cpp differences/tree_scan.cpp differences/difference.cpp differences/replay.cpp differences/target_checks.cpp
   LINKS muster_files)
 muster_library(muster_raft_log
   SOURCES log/log_record.cpp log/log_replay.cpp log/log_disk.cpp log/log_file.cpp log/file_content.cpp log/raft_store.cpp

@@ -28,7 +28,7 @@ applied_mark::place applied_mark::read() const {
   return numbers >> last.index.value >> last.term.value ? last : place{};
 }
 
-void applied_mark::note(place last) const {
+void applied_mark::store(place last) const {
   auto text = whose_ + std::to_string(last.index.value) + " " + std::to_string(last.term.value);
   text.resize(applied_mark_bytes, '\n');
   (void)!::pwrite(file_.fd, text.data(), text.size(), 0);

@@ -19,7 +19,7 @@ public:
   /// Reads the mark. Returns index 0 if there is none, or if it belongs to another log.
   [[nodiscard]] place read() const;
   /// Stores the mark. On failure the previous mark stays, which is still valid.
-  void note(place last) const;
+  void store(place last) const;
 
 private:
   std::string whose_;

@@ -26,14 +26,14 @@ if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   endforeach()
 endif()
 muster_library(muster_adopt
-  SOURCES adopt/api_server.cpp adopt/newcomer.cpp adopt/disks.cpp adopt/archives.cpp adopt/vma.cpp adopt/proxmox.cpp adopt/servers.cpp
-          adopt/attributes.cpp adopt/disk_checks.cpp adopt/file_types.cpp adopt/machines.cpp adopt/origins.cpp adopt/ovf.cpp adopt/vmware.cpp
+  SOURCES adopt/api_server.cpp adopt/import_plan.cpp adopt/disks.cpp adopt/archives.cpp adopt/vma.cpp adopt/proxmox.cpp adopt/servers.cpp
+          adopt/attributes.cpp adopt/disk_checks.cpp adopt/file_types.cpp adopt/vm_import.cpp adopt/origins.cpp adopt/ovf.cpp adopt/vmware.cpp
   LINKS muster_http)
 add_subdirectory(doctor)
 file(GLOB commands CONFIGURE_DEPENDS commands/*.cpp)  # a file each, see commands.hpp
 muster_executable(muster
   SOURCES muster.cpp ${commands}
-          page/door.cpp failover/replicas.cpp failover/what_if.cpp status/next_steps.cpp status/screen.cpp vault/vault_screens.cpp status/status.cpp support/masked.cpp support/support.cpp
+          page/local_proxy.cpp failover/replicas.cpp failover/what_if.cpp status/next_steps.cpp status/screen.cpp vault/vault_screens.cpp status/status.cpp support/masked.cpp support/support.cpp
   LINKS muster_adopt muster_doctor muster_offline PkgConfig::ARCHIVE)
 # CLI11 is compiled once for all subcommands.
 set_target_properties(muster PROPERTIES UNITY_BUILD ${MUSTER_BATCHES} UNITY_BUILD_BATCH_SIZE 0)

@@ -4,14 +4,14 @@
 #include "actors/networks/model_builder.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/volumes/server_folders.hpp"
-#include "actors/workflows/applications/application_keeper.hpp"
-#include "actors/workflows/applications/health_keeper.hpp"
+#include "actors/workflows/applications/application_reconciler.hpp"
+#include "actors/workflows/applications/health_checker.hpp"
 #include "actors/workflows/failover/protection_monitor.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
 #include "actors/workflows/instances/stored_backups.hpp"
 #include "actors/workflows/members/member_return.hpp"
 #include "actors/workflows/members/rebalancing.hpp"
-#include "actors/workflows/networks/in_force.hpp"
+#include "actors/workflows/networks/applied_changes.hpp"
 #include "actors/workflows/placement/loads.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "actors/workflows/vaults/vault_runs.hpp"
@@ -93,7 +93,7 @@ node::node_settings daemon::hooks() {
                 [&] { return json; });
     if (is_act) return;
     if (api_) api_->hear_operation(json);
-    elsewhere_->hear(json);
+    elsewhere_->on_event(json);
   };
   n.show_changes = [this](const row_changes& changes) { show_changes(changes); };
   n.show_replaced = [this] { show_replaced(); };
@@ -144,7 +144,7 @@ void daemon::show_changes(const row_changes& changes) {
   if (scheduled_->put(changes) && scheduler_) caf::anon_send(scheduler_, scheduler::look_at_rows{});
   if (touches(changes, table::image)) {
     if (images_) caf::anon_send(images_, images::compare_files{});
-    rows_.ring();
+    rows_.notify();
   }
   if ((touches(changes, table::image) || touches(changes, table::server_config)) && replicator_)
     caf::anon_send(replicator_, images::look_at_copies{});
@@ -153,23 +153,23 @@ void daemon::show_changes(const row_changes& changes) {
   if (touches(changes, table::member) && is_ready_) settle_syslog();
   if (touches(changes, table::token) && api_) api_->follow_tokens();
   if (const auto scope = networks_ ? networks::scope_of(changes) : std::nullopt)
-    caf::anon_send(networks_, networks::follow{*scope});
+    caf::anon_send(networks_, networks::records_changed{*scope});
   if (!touches(changes, table::storage_pool) && !touches(changes, table::network) &&
       !touches(changes, table::leftover) && !touches(changes, table::member))
     return;
-  rows_.ring();
+  rows_.notify();
   if (keeper_) caf::anon_send(keeper_, keeper::look_now{});
 }
 
 /// Anything may be another.
 void daemon::show_replaced() {
   api_->follow_tokens();
-  rows_.ring();
+  rows_.notify();
   events_.tell_all(events::state_replaced{});
   caf::anon_send(images_, images::sweep_files{});
   caf::anon_send(replicator_, images::look_at_copies{});
   caf::anon_send(keeper_, keeper::look_now{});
-  caf::anon_send(networks_, networks::follow{});
+  caf::anon_send(networks_, networks::records_changed{});
   caf::anon_send(scheduler_, scheduler::rows_replaced{});
 }
 
@@ -206,7 +206,7 @@ void daemon::spawn_keeper() {
       const std::lock_guard guard(settling_lock_);
       if (!is_stopping_) settling_ = std::thread([this] { settle_folders(); });
     }
-    rows_.ring();
+    rows_.notify();
   };
   k.log = log_of(log_part::keeper);
   keeper_ = system_.spawn<caf::detached>(keeper::keeper_actor, std::move(k));
@@ -237,10 +237,10 @@ void daemon::spawn_networks() {
 
 /// Waits until what the records say now is in force here. False: a warning about what is not could
 /// not be written. None: it has not looked in time.
-std::optional<bool> daemon::follow_networks(const networks::follow_scope& scope,
+std::optional<bool> daemon::follow_networks(const networks::reconcile_scope& scope,
                                             bool reports_host) {
   const auto done = std::make_shared<std::promise<bool>>();
-  caf::anon_send(networks_, networks::follow{scope, done, reports_host});
+  caf::anon_send(networks_, networks::records_changed{scope, done, reports_host});
   auto followed = done->get_future();
   if (followed.wait_for(limits::parts_deadline) != std::future_status::ready) return std::nullopt;
   return followed.get();
@@ -260,9 +260,10 @@ status daemon::wait_for_rules() {
 /// receive anything before the rules know its NICs.
 status daemon::wait_for_nic_rules(const instance& row) {
   if (!networks::needs_rules_before_start(*node_->local_view(), row)) return ok();
-  if (!follow_networks(networks::follow_scope::of(row.head.project, false), false).value_or(false))
+  if (!follow_networks(networks::reconcile_scope::of(row.head.project, false), false)
+           .value_or(false))
     return fail(errc::unavailable, "The network rules for its NICs were not loaded in time");
-  return workflows::check_rules_here(*node_->local_view(), node_->self(), row);
+  return workflows::check_local_rules(*node_->local_view(), node_->self(), row);
 }
 
 /// The actors that keep what lies on this server's disk as the records want it.
@@ -330,7 +331,7 @@ void daemon::spawn_keepers() {
     if (!at) return fail(errc::not_found, "Cluster member not found");
     if (v.owner != node_->self() && !node_->online().contains(v.owner))
       return fail(errc::unavailable, "Cluster member \"" + at->name + "\" is offline");
-    return workflows::ask_for_files(*work_, workflows::the_cluster("reconcile"),
+    return workflows::confirm_files(*work_, workflows::internal_caller("reconcile"),
                                     {*at, state::pool_name(s, v), {uuid}}, "GET");
   };
   k.forced_ends = [fence = fence_] { return fence->ends(); };
@@ -349,11 +350,11 @@ void daemon::spawn_workflows() {
                           [this](const state_view& s, const workflows::placement_request& about) {
                             return api_->scripts().choose(s, about);
                           },
-                          [this](const networks::follow_scope& scope) {
+                          [this](const networks::reconcile_scope& scope) {
                             return follow_networks(scope, true).value_or(false);
                           }});
-  refresher_ = system_.spawn<caf::detached>(workflows::image_refresher,
-                                            workflows::refresher_of(*work_, stop_member));
+  refresher_ = system_.spawn<caf::detached>(
+      workflows::image_refresher, workflows::make_refresher_settings(*work_, stop_member));
 }
 
 /// What ends containers here that may be started elsewhere.
@@ -424,7 +425,7 @@ status daemon::start() {
     });
   });
   node_ = std::make_unique<node::node>(system_, hooks());
-  elsewhere_ = std::make_unique<http::operations_elsewhere>(
+  elsewhere_ = std::make_unique<http::remote_operations>(
       [this] { return node_->online(); }, [this](const auto& targets) { return ask_all(targets); },
       [this](const std::string& project, const std::string& json) {
         events_.say({events::kind::operation, project, 0}, [&] { return json; });
@@ -480,7 +481,7 @@ bool daemon::has_member() const { return node_->now().ok(); }
 
 status daemon::join(const std::string& token) {
   if (auto joined = node_->join({token, with_.name, with_.address}); !joined) return joined;
-  work_->roles_rest();
+  work_->wait_for_stable_roles();
   return ok();
 }
 
@@ -500,13 +501,13 @@ void daemon::ready() {
   settle_syslog();
   following_ = std::thread([this] { follow_address(); });
   fences_ = system_.spawn<caf::detached>(fence::fence_actor, fence_);
-  healer_ =
-      system_.spawn<caf::detached>(workflows::healer, workflows::healer_of(*work_, stop_member));
-  replicas_ = system_.spawn<caf::detached>(workflows::replica_keeper,
-                                           workflows::replicas_of(*work_, stop_member));
-  for (const auto of :
-       {workflows::vault_keeper_of, workflows::application_keeper_of, workflows::health_keeper_of,
-        workflows::member_return_of, workflows::stored_backups_of, failover::protection_monitor_of})
+  healer_ = system_.spawn<caf::detached>(workflows::healer,
+                                         workflows::make_healer_settings(*work_, stop_member));
+  replicas_ = system_.spawn<caf::detached>(workflows::replica_reconciler,
+                                           workflows::make_replica_settings(*work_, stop_member));
+  for (const auto of : {workflows::make_vault_scheduler, workflows::make_application_reconciler,
+                        workflows::make_health_checker, workflows::make_member_return,
+                        workflows::make_backup_cleaner, failover::make_protection_monitor})
     periodic_.push_back(caf::actor_cast<caf::actor>(
         system_.spawn<caf::detached>(workflows::periodic, of(*work_, stop_member))));
 }
@@ -533,7 +534,7 @@ void daemon::stop() {
     const std::lock_guard guard(syslog_lock_);
     syslog_.reset();
   }
-  rows_.ring();
+  rows_.notify();
   if (auto last =
           [this] {
             const std::lock_guard guard(settling_lock_);

@@ -9,8 +9,8 @@
 #include "actors/networks/networks_actor.hpp"
 #include "actors/workflows/images/image_refresher.hpp"
 #include "actors/workflows/members/healer.hpp"
-#include "actors/workflows/replicas/replica_keeper.hpp"
-#include "http/resources/operations/elsewhere.hpp"
+#include "actors/workflows/replicas/replica_reconciler.hpp"
+#include "http/resources/operations/remote_operations.hpp"
 #include "http/routing/api.hpp"
 #include "tools/service/syslog_socket.hpp"
 
@@ -75,7 +75,7 @@ private:
       const std::vector<std::pair<member_id, std::string>>& targets) const;
   void spawn_keeper();
   void spawn_networks();
-  std::optional<bool> follow_networks(const networks::follow_scope& scope, bool reports_host);
+  std::optional<bool> follow_networks(const networks::reconcile_scope& scope, bool reports_host);
   status wait_for_nic_rules(const instance& row);
   status wait_for_rules();
   void settle_folders();
@@ -90,7 +90,7 @@ private:
   link::caf_config config_;
   caf::actor_system system_;
   events::hub_access events_;
-  workflows::row_bell rows_;
+  workflows::record_signal rows_;
   std::unique_ptr<http::listeners> addresses_;
   std::atomic<bool> has_ended_instances_{false};
   std::atomic<bool> is_ready_{false};
@@ -107,7 +107,7 @@ private:
   bool is_socket_kept_ = false;  ///< the unix socket, by a service manager
   std::unique_ptr<node::node> node_;
   std::unique_ptr<events::event_log> event_log_;
-  std::unique_ptr<http::operations_elsewhere> elsewhere_;
+  std::unique_ptr<http::remote_operations> elsewhere_;
   std::shared_ptr<instances::instance_driver> driver_;
   std::shared_ptr<fence::fence> fence_;
   caf::actor fences_;  ///< looks after it

@@ -27,18 +27,19 @@ void daemon::make_listeners() {
 }
 
 void daemon::listen_at_own_addresses(const string_map& own_config) {
-  if (auto heard = addresses_->serve_metrics(value_in(own_config, "core.metrics_address")); !heard)
-    log_error("Failed to serve metrics: " + heard.error().detail);
-  if (auto heard = addresses_->serve_transfers(value_in(own_config, "cluster.transfer_address"));
-      !heard)
-    log_error("Failed to listen at cluster.transfer_address: " + heard.error().detail);
+  if (auto received = addresses_->serve_metrics(value_in(own_config, "core.metrics_address"));
+      !received)
+    log_error("Failed to serve metrics: " + received.error().detail);
+  if (auto received = addresses_->serve_transfers(value_in(own_config, "cluster.transfer_address"));
+      !received)
+    log_error("Failed to listen at cluster.transfer_address: " + received.error().detail);
 }
 
 void daemon::follow_address() {
-  constexpr auto between_looks = std::chrono::seconds(5);
+  constexpr auto poll_interval = std::chrono::seconds(5);
   address_watch watch(with_.address_as_given);
   do watch.look(node_->address(), [this](const std::string& now) { return move_to(now); });
-  while (!rows_.wait_until(node::clock::now() + between_looks,
+  while (!rows_.wait_until(node::clock::now() + poll_interval,
                            [this] { return is_stopping_.load(); }));
 }
 
@@ -46,8 +47,8 @@ void daemon::follow_address() {
 status daemon::move_to(const std::string& address) {
   if (is_stopping_) return fail(errc::unavailable, "This server is shutting down");
   if (address != node_->address()) return addresses_->set({address, address});
-  const auto heard = http::listeners_of(addresses_->now());
-  if (std::find(heard.begin(), heard.end(), address) == heard.end()) return ok();
+  const auto received = http::listeners_of(addresses_->now());
+  if (std::find(received.begin(), received.end(), address) == received.end()) return ok();
   front_->stop_listening(address);
   const auto port = front_->listen_tls(address, node_->contexts());
   return port ? ok() : status(port.error());
@@ -65,10 +66,10 @@ status daemon::give_to_group(const std::string& path) const {
 /// Serves the guest API on a socket of its own, in a directory that every instance can see. No
 /// other API answers there.
 status daemon::serve_guests() {
-  const auto folder = with_.data_dir + "/guestapi";
+  const auto directory = with_.data_dir + "/guestapi";
   std::error_code failed;
-  std::filesystem::create_directories(folder, failed);
-  ::chmod(folder.c_str(), 0755);
+  std::filesystem::create_directories(directory, failed);
+  ::chmod(directory.c_str(), 0755);
   http::front_settings f;
   f.handle = [this](http::request& r) { return http::answer_guest(*work_, r); };
   f.is_quick = [](http::request&) { return true; };
@@ -82,11 +83,11 @@ status daemon::serve_guests() {
     return no;
   };
   guests_ = std::make_unique<http::front>(std::move(f));
-  if (auto heard = guests_->listen_unix(folder + "/sock"); !heard) return heard;
+  if (auto received = guests_->listen_unix(directory + "/sock"); !received) return received;
   constexpr mode_t for_all = 0666;
-  return ::chmod((folder + "/sock").c_str(), for_all) == 0
+  return ::chmod((directory + "/sock").c_str(), for_all) == 0
              ? ok()
-             : status(fail(errc::unavailable, "Only root may connect to " + folder));
+             : status(fail(errc::unavailable, "Only root may connect to " + directory));
 }
 
 void daemon::settle_syslog() {

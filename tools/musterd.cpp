@@ -74,7 +74,7 @@ void serve(muster::tools::daemon& d, const sigset_t& ends) {
   constexpr std::chrono::milliseconds turn(250);  // the page shows a lost member within a second
   constexpr unsigned turns_between_returns = 40;
   for (unsigned n = 1; !is_told_to_end(ends, turn); ++n) {
-    if (n % turns_between_returns == 0) muster::tools::give_free_memory_back();
+    if (n % turns_between_returns == 0) muster::tools::release_free_memory();
     watched.feed(d.has_member());
     d.tell_of_links();
     if (clock::now() - kept < std::chrono::minutes(1) && !d.has_new_settings()) continue;

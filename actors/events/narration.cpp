@@ -199,9 +199,9 @@ narrated_event narrate_action(const event& e) {
   const auto* worded = std::find_if(std::begin(event_wordings), std::end(event_wordings),
                                     [&](const auto& w) { return w.action == e.action; });
   const bool is_worded = worded != std::end(event_wordings);
-  const auto verb = is_worded ? std::string(worded->words) : verb_text(e.action, about.kind);
+  const auto command = is_worded ? std::string(worded->words) : verb_text(e.action, about.kind);
   return {is_worded ? worded->level : log_level::info,
-          subject + " " + verb + context_text(e.context)};
+          subject + " " + command + context_text(e.context)};
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-muster_core(muster_fence_core SOURCES lease.cpp marks.cpp)
+muster_core(muster_fence_core SOURCES lease.cpp healing_conditions.cpp)
 
 muster_library(muster_guard SOURCES guard.cpp LINKS muster_container_files)
 

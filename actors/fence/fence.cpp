@@ -37,7 +37,7 @@ std::uint64_t noted_lease(const acting_member& me) {
 std::string protected_names(const acting_member& me) {
   std::string names;
   for (const auto& i : me.view->referring<instance>(by_id(table::member, me.self)))
-    if (is_marked(i) && i.wanted != power::stopped) {
+    if (is_fencing_confirmed(i) && i.wanted != power::stopped) {
       const auto in = project_name(*me.view, i.head.project);
       names += (names.empty() ? "" : ", ") + (in == default_project ? "" : in + "/") + i.name;
     }
@@ -81,10 +81,10 @@ status fence::renew(const acting_member& me, std::uint64_t lease_ms) {
 /// An instance is marked once it is guarded, and guarded for as long as it is marked.
 void fence::mark(const acting_member& me) {
   auto others = update_guarded(me.self);
-  const bool unmarks = std::ranges::any_of(others, is_marked);
+  const bool unmarks = std::ranges::any_of(others, is_fencing_confirmed);
   for (auto& i : others) {
     const auto before = i.head.modified;
-    if (is_marked(i))
+    if (is_fencing_confirmed(i))
       i.config.erase(guarded_key);
     else
       i.config[guarded_key] = std::to_string(i.generation);
@@ -102,10 +102,10 @@ std::vector<instance> fence::update_guarded(member_id self) {
   std::set<object_id> guarded;
   for (auto& i : now->view->referring<instance>(by_id(table::member, self))) {
     const bool wants = wants_healing(*now->view, i);
-    if (!wants && !is_marked(i)) continue;
+    if (!wants && !is_fencing_confirmed(i)) continue;
     guarded.insert(i.head.id);
     if (wants && !board_->add(i.head.id)) continue;
-    if (wants != is_marked(i)) mismatched.push_back(std::move(i));
+    if (wants != is_fencing_confirmed(i)) mismatched.push_back(std::move(i));
   }
   board_->keep_only(guarded);
   return mismatched;
@@ -200,7 +200,7 @@ milliseconds fence::look() {
 }
 
 status fence::admit(const state_view& s, const instance& i) {
-  if ((!wants_healing(s, i) && !is_marked(i)) || wanted_lease(s) == 0) return ok();
+  if ((!wants_healing(s, i) && !is_fencing_confirmed(i)) || wanted_lease(s) == 0) return ok();
   if (auto opened = open(); !opened) return opened;
   {
     const std::lock_guard guard(lock_);

@@ -1,6 +1,6 @@
 #pragma once
 #include "actors/fence/guard.hpp"
-#include "actors/fence/marks.hpp"
+#include "actors/fence/healing_conditions.hpp"
 #include "actors/raft/guarded.hpp"
 #include "schemas/acting_member.hpp"
 #include "schemas/commands.hpp"

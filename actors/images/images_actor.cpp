@@ -4,7 +4,7 @@
 #include "actors/state/references/reference_table.hpp"
 #include "schemas/basic/limits.hpp"
 #include "storage/images/image_files.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
 
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -102,7 +102,8 @@ void sweep(const images_settings& with) {
   auto old = storage::images_older_than(with.data_dir, record_comes_within);
   std::erase_if(old, [&](const auto& fingerprint) {
     return is_wanted(*me->view, fingerprint) ||
-           storage::is_spared(with.data_dir, storage::image_path(with.data_dir, fingerprint));
+           storage::predates_lineage(with.data_dir,
+                                     storage::image_path(with.data_dir, fingerprint));
   });
   auto trees = with.unpacked();
   std::erase_if(trees, [&](const auto& fingerprint) {

@@ -32,7 +32,7 @@ struct container_identity {
   std::string instance;  ///< uuid
   std::uint64_t generation = 0;
   layout how = layout::overlay;
-  std::string birth{};  ///< see storage/owners/set_back.hpp
+  std::string birth{};  ///< see storage/owners/provenance.hpp
   bool operator==(const container_identity&) const = default;
 };
 /// @errors errc::not_found, errc::corrupt

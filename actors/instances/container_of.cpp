@@ -1,12 +1,12 @@
 #include "actors/instances/applications/addresses.hpp"
-#include "actors/instances/devices/ends/host_end.hpp"
+#include "actors/instances/devices/host_side/host_interface.hpp"
+#include "actors/instances/devices/hotplug_watch.hpp"
 #include "actors/instances/devices/nic_filter.hpp"
-#include "actors/instances/devices/node_watch.hpp"
 #include "actors/instances/devices/vlans.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "actors/instances/limits/rates.hpp"
-#include "actors/instances/machines/machine_driver.hpp"
 #include "actors/instances/trees/shown_names.hpp"
+#include "actors/instances/vms/vm_driver.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
@@ -18,7 +18,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/net/ports.hpp"
 #include "schemas/network_kinds.hpp"
-#include "schemas/network_places.hpp"
+#include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "storage/disk/sha256.hpp"
@@ -45,7 +45,7 @@ nic nic_on(const state_view& state, const string_map& device, member_id self, pr
     const auto on = kind_of_network(row->type);
     kind = on.nictype;
     const auto part = row->across.parts.find(self);
-    n.link = !on.has_parent                    ? place_name(*row)
+    n.link = !on.has_parent                    ? local_network_name(*row)
              : part == row->across.parts.end() ? std::string{}
                                                : value_in(part->second.config, "parent");
   }
@@ -56,7 +56,7 @@ nic nic_on(const state_view& state, const string_map& device, member_id self, pr
   if (kind == "routed") n.type = routed_type;
   if (kind == "physical") n.type = "phys";
   const auto of_network = row ? value_in(row->config, "vlan") : std::string{};
-  put_into_vlan(n, of_network.empty() ? value_in(device, "vlan") : of_network);
+  assign_vlan(n, of_network.empty() ? value_in(device, "vlan") : of_network);
   return n;
 }
 
@@ -69,7 +69,7 @@ std::string address_for(const std::string& seed) {
 /// Other end of an interface for which nobody has chosen one.
 std::string host_name_for(const state_view& state, const std::string& uuid, const nic& n) {
   const auto config = state.only<server_config>().value_or(server_config{}).config;
-  return made_up_host_name(uuid, n, value_in(config, "instances.nic.host_name") == "mac");
+  return generate_host_name(uuid, n, value_in(config, "instances.nic.host_name") == "mac");
 }
 
 /// `ip` and liblxc would read a number with leading zeros as octal.
@@ -330,7 +330,7 @@ std::vector<reservation> reservations_of(const state_view& state, const device_m
     const auto named = is_wire ? value_in(devices.at(n.device), "network") : n.link;
     const auto on = find_network(state, row.head.project, named);
     if (!on || !kind_of_network(on->type).has_names) continue;
-    const auto name = state::name_on(state, *on, row);
+    const auto name = state::dns_name_on(state, *on, row);
     const auto mode = value_in(on->config, "dns.mode");
     auto address = value_in(devices.at(n.device), "ipv4.address");
     if (const auto lease = leases.find(n.device); lease != leases.end()) address = lease->second;
@@ -385,7 +385,7 @@ void make_machine(const state_view& state, const instance& row, const device_map
 
 /// A running guest keeps its MAC addresses, so filters, routes and DHCP must keep them too.
 void keep_running_addresses(container& c, device_map& devices) {
-  const auto has = machines::running_hardware(c);
+  const auto has = vms::running_hardware(c);
   if (!has) return;
   for (const auto& [name, one] : has->parts) {
     const auto device = devices.find(name);
@@ -397,7 +397,7 @@ void keep_running_addresses(container& c, device_map& devices) {
     if (next == running) continue;
     device->second["hwaddr"] = running;
     if (text_rules::lower(next) != text_rules::lower(running))
-      c.config[machines::next_hwaddr_key(name)] = next;
+      c.config[vms::next_hwaddr_key(name)] = next;
   }
 }
 
@@ -481,7 +481,7 @@ container container_of(const state_view& state, const instance& row, const std::
     add_way(state, row, devices.at(n.device), leases, n);
   }
   c.reservations = reservations_of(state, devices, row, c.nics, leases);
-  if (is_application(c.config)) give_addresses(state, row, devices, c);
+  if (is_application(c.config)) configure_addresses(state, row, devices, c);
   c.disks = disks_of(state, devices, row, data_dir);
   for (auto& d : c.disks)
     if (!d.host_path.empty() && !d.is_shifted && d.node.empty())

@@ -24,11 +24,11 @@ void close_fd(int& fd) {
 }
 
 /// The child's ends of the streams, which this process closes once the child has them.
-struct child_ends {
+struct child_descriptors {
   int in = -1;
   int out = -1;
   int err = -1;
-  ~child_ends() {
+  ~child_descriptors() {
     if (out == in) out = -1;
     if (err == in) err = -1;
     close_fd(in);
@@ -75,7 +75,7 @@ int open_ptmx(int root) {
 
 /// Opens a terminal in the container's devpts, so that programs there can find its name. Returns
 /// false if this user is not allowed to.
-bool open_inner_terminal(exec_process& p, child_ends& child, pid_t init) {
+bool open_inner_terminal(exec_process& p, child_descriptors& child, pid_t init) {
   int root =
       ::open(("/proc/" + std::to_string(init) + "/root").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
   if (root < 0) return false;
@@ -92,7 +92,7 @@ bool open_inner_terminal(exec_process& p, child_ends& child, pid_t init) {
   return child.in >= 0;
 }
 
-bool open_outer_terminal(exec_process& p, child_ends& child) {
+bool open_outer_terminal(exec_process& p, child_descriptors& child) {
   p.out = ::posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
   char name[64] = "";
   if (p.out < 0 || ::grantpt(p.out) != 0 || ::unlockpt(p.out) != 0 ||
@@ -104,7 +104,7 @@ bool open_outer_terminal(exec_process& p, child_ends& child) {
 
 /// Creates the command's terminal.
 /// @param init the container's init; 0: use a terminal of the host
-bool make_terminal(exec_process& p, child_ends& child, pid_t init, unsigned columns,
+bool make_terminal(exec_process& p, child_descriptors& child, pid_t init, unsigned columns,
                    unsigned rows) {
   const bool is_inner = init != 0 && open_inner_terminal(p, child, init);
   if (!is_inner && !open_outer_terminal(p, child)) return false;
@@ -127,7 +127,7 @@ exec_process& exec_process::operator=(exec_process&& other) noexcept {
   return *this;
 }
 
-void exec_process::close_in() { close_fd(in); }
+void exec_process::close_stdin() { close_fd(in); }
 
 void exec_process::close_all() {
   close_fd(in);
@@ -150,9 +150,9 @@ void exec_process::signal(int number) const {
 }
 
 result<exec_process> begin_exec(const instance_driver& driver, const container& c,
-                                const exec_wish& what, unsigned columns, unsigned rows) {
+                                const exec_spec& what, unsigned columns, unsigned rows) {
   exec_process p;
-  child_ends child;
+  child_descriptors child;
   const bool made =
       what.with_terminal
           ? make_terminal(p, child, what.is_console || c.is_machine ? 0 : driver.pid_of(c.id),

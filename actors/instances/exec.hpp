@@ -18,7 +18,7 @@ public:
   int err = -1;     ///< -1 with a terminal
   int exited = -1;  ///< pidfd of the helper
 
-  void close_in();
+  void close_stdin();
   void close_all();
   void resize(unsigned columns, unsigned rows) const;
   /// Sends any signal to the command. The helper receives the number as the value of SIGRTMIN.
@@ -28,6 +28,6 @@ public:
 /// Starts the command with pipes, or with a terminal of that size. The descriptors are
 /// non-blocking.
 result<exec_process> begin_exec(const instance_driver& driver, const container& c,
-                                const exec_wish& what, unsigned columns, unsigned rows);
+                                const exec_spec& what, unsigned columns, unsigned rows);
 
 }  // namespace muster::instances

@@ -20,7 +20,7 @@ struct usage {
   std::uint64_t processes = 0;
 };
 
-struct exec_wish {
+struct exec_spec {
   std::vector<std::string> command;
   string_map environment;
   std::string cwd;
@@ -32,7 +32,7 @@ struct exec_wish {
 };
 
 /// A request to create an image from an instance.
-struct publish_wish {
+struct publish_request {
   storage::metadata_changes metadata;
   std::string compression;
   /// Receives the image file in chunks. A failure aborts the operation.
@@ -42,7 +42,7 @@ struct publish_wish {
 };
 
 /// The contents of a backup, and its source or destination.
-struct backup_wish {
+struct backup_request {
   std::string tree;   ///< directory with the instance's files
   std::string index;  ///< backup/index.yaml
   std::string config;
@@ -99,7 +99,7 @@ public:
   virtual status tidy(const container& c) = 0;
   /// Creates an image from the instance.
   /// @errors errc::refused: the instance is running
-  virtual status publish(const container& c, const publish_wish& what) = 0;
+  virtual status publish(const container& c, const publish_request& what) = 0;
   /// Copies the instance's files, or its subdirectory `from`, to its subdirectory `to`. A running
   /// instance is frozen meanwhile, unless no data needs copying: see `make_like`.
   /// @errors errc::unavailable: not enough free space
@@ -116,14 +116,14 @@ public:
   virtual status gather(const container& now, const container& next,
                         const std::vector<std::string>& snapshots) = 0;
   /// Unpacks the root file systems of a backup file into the instance's directory.
-  virtual status unpack_backup(const container& c, const backup_wish& what) = 0;
+  virtual status unpack_backup(const container& c, const backup_request& what) = 0;
   /// `hand_out` sends directories of the instance to another server; `receive` receives them.
-  virtual status hand_out(const container& c, const backup_wish& what) = 0;
-  virtual status receive(const container& c, const backup_wish& what) = 0;
+  virtual status hand_out(const container& c, const backup_request& what) = 0;
+  virtual status receive(const container& c, const backup_request& what) = 0;
   /// Moves subdirectories of the instance's directory to the trash.
   virtual status drop(const container& c, const std::vector<std::string>& trees) = 0;
   /// Writes a tarball of the instance and its snapshots. The instance may be running.
-  virtual status back_up(const container& c, const backup_wish& what) = 0;
+  virtual status back_up(const container& c, const backup_request& what) = 0;
   /// Sends directories of a stopped instance to the same driver on another member.
   /// @param trees each directory with its name on the receiver
   /// @param take receives the stream in chunks
@@ -157,7 +157,7 @@ public:
   /// @errors errc::busy: the files are being moved to another member
   virtual result<int> files(const container& c) = 0;
   /// Opens an SFTP connection whose root is a host directory. Symbolic links cannot leave it.
-  virtual result<int> files_below(const std::string& folder) = 0;
+  virtual result<int> files_below(const std::string& directory) = 0;
   /// Blocks new changes to the container's files while the returned object exists.
   virtual std::shared_ptr<void> shut_files(object_id id) = 0;
 
@@ -165,7 +165,7 @@ public:
   /// the driver is used.
   std::function<status(const std::string& image)> replace_damaged_image;
   /// Starts a helper that runs the command, and returns its pid. It exits with the command's code.
-  virtual result<pid_t> exec(const container& c, const exec_wish& what,
+  virtual result<pid_t> exec(const container& c, const exec_spec& what,
                              const child_io& io) const = 0;
 
   /// Kills the instance's processes, even during another operation. Returns at once.

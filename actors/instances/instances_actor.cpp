@@ -1,23 +1,23 @@
 #include "actors/instances/instances_actor.hpp"
 
-#include "actors/instances/applications/endings.hpp"
+#include "actors/instances/applications/program_exit.hpp"
 #include "actors/instances/boot/boot_intent.hpp"
 #include "actors/instances/limits/disk_size.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
 #include "actors/instances/lost/record_files.hpp"
-#include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/order_log.hpp"
+#include "actors/instances/scheduling/order_scheduling.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/carrying.hpp"
 #include "actors/instances/travel/settling.hpp"
 #include "actors/instances/trees/shown_names.hpp"
 #include "actors/instances/trees/upkeep.hpp"
-#include "actors/instances/turns/turns.hpp"
-#include "actors/instances/volumes/volume_rounds.hpp"
+#include "actors/instances/vms/vm_files.hpp"
+#include "actors/instances/volumes/volume_maintenance.hpp"
 #include "actors/instances/worker.hpp"
+#include "actors/state/restrictions/instance_references.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
-#include "actors/state/restrictions/ties.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
@@ -26,8 +26,8 @@
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
-#include "schemas/replica_wish.hpp"
-#include "storage/owners/set_back.hpp"
+#include "schemas/replica_policy.hpp"
+#include "storage/owners/provenance.hpp"
 #include "storage/owners/settled_clock.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -53,9 +53,9 @@ void begin_work(self_pointer self, std::function<void()> work) {
 
 /// Whether it runs is not changed by it.
 bool leaves_it_alone(const orders::any& what) {
-  return orders::is_one_of<orders::fit, orders::tidy, orders::snapshot, orders::back_up,
-                           orders::drop_kept, orders::tend, orders::stand_still, orders::send>(
-      what);
+  return orders::is_one_of<orders::apply_devices, orders::clean_up, orders::snapshot,
+                           orders::back_up, orders::delete_files, orders::maintain,
+                           orders::run_frozen, orders::send>(what);
 }
 
 std::uint64_t now_ms(const instances_settings& with) {
@@ -85,11 +85,11 @@ void start_worker(self_pointer self, const order_ptr& what) {
 std::set<object_id> needed_by(const order& o) {
   std::set<object_id> all{o.key.id};
   const auto* remade = std::get_if<orders::remake>(&o.what);
-  if (remade && remade->wish->how == remake_wish::files::of_another)
+  if (remade && remade->wish->how == remake_request::files::of_another)
     all.insert(remade->wish->from.head.id);
   const auto* made = std::get_if<orders::create>(&o.what);
   if (made && made->source) all.insert(made->source->head.id);
-  if (const auto* still = std::get_if<orders::stand_still>(&o.what))
+  if (const auto* still = std::get_if<orders::run_frozen>(&o.what))
     for (const auto& key : still->others) all.insert(key.id);
   return all;
 }
@@ -111,7 +111,7 @@ void take_order(self_pointer self, const order_ptr& what) {
 void stop_at_once(self_pointer self, const order_ptr& what) {
   begin_work(self, [with = self->state.with, one = what] {
     const works_for its_request(one->trace);
-    auto how = stop_beside(*with, *one);
+    auto how = force_stop_during_reads(*with, *one);
     log_order(*with, logged_name(*with, *one), *one, how);
     one->answer.set_value(std::move(how));
   });
@@ -122,15 +122,15 @@ void take_asked(self_pointer self, const order_ptr& what) {
   const auto queue = self->state.queues.find(what->key.id);
   if (queue == self->state.queues.end()) return take_order(self, what);
   const auto& first = *queue->second.front();
-  const auto now = turn_of(*what, queue->second);
+  const auto now = schedule_of(*what, queue->second);
   const auto& with = *self->state.with;
-  const auto me = now == turn::beside ? with.acting() : std::nullopt;
+  const auto me = now == order_schedule::beside ? with.acting() : std::nullopt;
   const auto row = me ? me->view->row<instance>(what->key.project, what->key.id) : std::nullopt;
   if (row && !row->ephemeral) return stop_at_once(self, what);  // else its files go, too
-  const auto how = ending_of(*what);
+  const auto how = stop_mode_of(*what);
   const bool is_stop = std::holds_alternative<orders::stop>(what->what);
-  what->may_be_done = now != turn::waits || (is_stop && awaits_end(first));
-  if (now == turn::ends_first)
+  what->may_be_done = now != order_schedule::waits || (is_stop && is_waiting_for_stop(first));
+  if (now == order_schedule::ends_first)
     with.driver->kill(what->key.id);
   else if (what->may_be_done && !how.force && how.timeout_s > 0)
     self->delayed_send(self, std::chrono::seconds(how.timeout_s), lose_patience{what});
@@ -142,7 +142,7 @@ void give_up(self_pointer self, const order_ptr& what) {
   const auto queue = self->state.queues.find(what->key.id);
   if (queue == self->state.queues.end() || queue->second.front() == what) return;
   if (std::erase(queue->second, what) != 0)
-    what->answer.set_value(fail(errc::refused, not_stopped_within(ending_of(*what).timeout_s)));
+    what->answer.set_value(fail(errc::refused, not_stopped_within(stop_mode_of(*what).timeout_s)));
 }
 
 bool leaves_it_running(const orders::any& what) {
@@ -235,7 +235,7 @@ void remove_stranger(self_pointer self, object_id id) {
   const auto& with = *self->state.with;
   const auto directory = container_directory(with.data_dir, id);
   const auto who = load_container_identity(directory);
-  if ((who && !storage::is_born_here(with.data_dir, directory, who->birth)) || !with.readable())
+  if ((who && !storage::is_created_here(with.data_dir, directory, who->birth)) || !with.readable())
     return;
   const auto me = with.acting();
   if (!me) return;
@@ -272,7 +272,7 @@ void limit(self_pointer self, const instance& row) {
   note_size(self, *me, pool_of(with.data_dir, c.id), check_disk_size(c));
   if (with.driver->fits(c)) return;
   if (self->state.queues.size() < fits_at_once_max)
-    take_order(self, own_order(orders::fit{}, key_of(row)));
+    take_order(self, own_order(orders::apply_devices{}, key_of(row)));
   else
     self->state.known[row.head.id].limited = {};  // at the next look
 }
@@ -291,7 +291,7 @@ void carry_out_task(self_pointer self, const task& t, const instance* row) {
     case step::limit:
       return limit(self, *row);
     case step::tidy:
-      return take_order(self, own_order(orders::tidy{}, key_of(*row)));
+      return take_order(self, own_order(orders::clean_up{}, key_of(*row)));
     case step::abandon:
       return abandon(with, *row);
     case step::leave:
@@ -354,8 +354,8 @@ void sweep(self_pointer self) {
 
 void tend_volumes_of(self_pointer self, const acting_member& me) {
   auto& state = self->state;
-  drop_left_volumes(*state.with, me, state.volumes);
-  tend_volumes(
+  remove_orphaned_volumes(*state.with, me, state.volumes);
+  maintain_volumes(
       state.with, me, state.volumes,
       [&](const std::string& pool, const status& held) { note_size(self, me, pool, held); },
       [&](std::function<void()> what) { begin_work(self, std::move(what)); });
@@ -391,10 +391,10 @@ std::map<object_id, string_map> configs_of_running(const acting_member& me, cons
 void keep_only_copy(const instances_settings& with, const acting_member& me, const instance& row) {
   const auto folder = container_directory(with.data_dir, row.head.id);
   const auto who = load_container_identity(folder);
-  if (!who || !storage::is_born_here(with.data_dir, folder, who->birth)) return;
+  if (!who || !storage::is_created_here(with.data_dir, folder, who->birth)) return;
   log_index noted;
   note_record(*me.view, row, folder, noted);
-  storage::forget_beginning(with.data_dir, folder);
+  storage::remove_provenance(with.data_dir, folder);
 }
 
 /// Snapshots and backups end, and what was cut short leaves files.
@@ -431,7 +431,7 @@ void tend(self_pointer self, const acting_member& me, const situation& seen) {
       note(*state.with, me, application_ends, key_of(row), ok());
     follow_schedule(self, me, row, is_running);
     if (upkeep_of(*me.view, row, state.with->data_dir, settled).is_due())
-      take_order(self, own_order(orders::tend{}, key_of(row)));
+      take_order(self, own_order(orders::maintain{}, key_of(row)));
   }
 }
 
@@ -500,7 +500,7 @@ void note_absence(const acting_member& me, situation& now) {
     if (is_out && row.owner == me.self && !is_running) now.held_back.insert(id);
     const bool came_from_here = origin_of(*me.view, row) == me.self;
     if (row.owner != me.self &&
-        (came_from_here || replica_wish_of(*me.view, row).healing == "recreate"))
+        (came_from_here || replica_policy_of(*me.view, row).healing == "recreate"))
       now.made_anew.insert(id);
   }
 }
@@ -524,9 +524,9 @@ void look(self_pointer self) {
   for (const auto& [id, queue] : state.queues) now.busy.insert(id);
   if (auto run = state.with->driver->shown_since(); std::exchange(state.shown_since, run) != run)
     for (auto& [id, m] : state.known) m.limited = {};  // they may show files of one that has ended
-  for (const auto id : state.nodes.look(*me, now.rows)) state.known[id].limited = {};
+  for (const auto id : state.nodes.poll_changes(*me, now.rows)) state.known[id].limited = {};
   for (const auto& [id, row] : now.rows)  // a guest may release a device at any time
-    if (is_machine(row) && machines::has_unplugged(container_directory(state.with->data_dir, id)))
+    if (is_machine(row) && vms::has_unplugged(container_directory(state.with->data_dir, id)))
       state.known[id].limited = {};
   note_absence(*me, now);
   remember(state.known, now);

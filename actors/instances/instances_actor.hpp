@@ -1,6 +1,6 @@
 #pragma once
 #include "actors/instances/boot/boot_order.hpp"
-#include "actors/instances/devices/node_watch.hpp"
+#include "actors/instances/devices/hotplug_watch.hpp"
 #include "actors/instances/instances_core.hpp"
 #include "actors/instances/orders.hpp"
 #include "schemas/acting_member.hpp"
@@ -80,7 +80,7 @@ struct instances_state {
   std::map<object_id, std::string> logged_failures;  ///< the last reason, until an order succeeds
   log_index records_written_at;                      ///< the entry that the record files follow
   volume_rounds volumes;
-  node_watch nodes;
+  hotplug_watch nodes;
   std::uint64_t forced_ends = 0;   ///< as at the last look
   std::string shown_since;         ///< the same
   std::optional<boot_order> boot;  ///< none: the server has just come up

@@ -10,7 +10,7 @@
 namespace muster::instances {
 
 /// A request to replace an instance's definition, with the source of its new files.
-struct remake_wish {
+struct remake_request {
   enum class files : unsigned char {
     of_image,
     of_another,
@@ -23,12 +23,12 @@ struct remake_wish {
   files how = files::of_image;
   instance from{};  ///< of_another: the source, which may be running
   std::vector<std::pair<std::string, std::string>> trees{};  ///< source and destination directories
-  std::shared_ptr<const backup_wish> theirs = nullptr;       ///< of_another_server, that_lie_ready
+  std::shared_ptr<const backup_request> theirs = nullptr;    ///< of_another_server, that_lie_ready
 };
 
 /// A request to send an instance's files to another member. The files are determined when the order
 /// starts.
-struct parcel_wish {
+struct transfer_request {
   instance of;           ///< the instance when the transfer was prepared; no other is sent
   std::string own_tree;  ///< name of its current tree on the receiver; empty: unchanged
   bool with_snapshots = true;
@@ -50,7 +50,7 @@ namespace orders {
 
 /// Creates the instance's files from its image, or from `files`.
 struct create {
-  std::shared_ptr<const backup_wish> files = nullptr;
+  std::shared_ptr<const backup_request> files = nullptr;
   std::optional<instance> source{};  ///< the instance to copy the files from, for a local copy
 };
 struct start {};
@@ -67,10 +67,10 @@ struct restart {
 struct freeze {};
 struct unfreeze {};
 /// Applies the configured devices to a running instance.
-struct fit {};
-struct tidy {};
+struct apply_devices {};
+struct clean_up {};
 struct publish {
-  std::shared_ptr<const publish_wish> image;
+  std::shared_ptr<const publish_request> image;
 };
 struct snapshot {
   instance_snapshot made;
@@ -79,24 +79,24 @@ struct restore {
   instance_snapshot from;
 };
 struct back_up {
-  std::shared_ptr<const backup_wish> files;  ///< without trees
-  std::optional<backup> made{};              ///< none: the files are sent to another server
+  std::shared_ptr<const backup_request> files;  ///< without trees
+  std::optional<backup> made{};                 ///< none: the files are sent to another server
 };
 /// Removes the files of a deleted snapshot or backup.
-struct drop_kept {
+struct delete_files {
   object what;
 };
 /// Does the due maintenance of snapshots, backups and leftover files.
-struct tend {};
+struct maintain {};
 /// Freezes the instance and `others`, if they are running, while `meanwhile` works on their data.
-struct stand_still {
+struct run_frozen {
   std::function<status()> meanwhile;
   std::vector<row_key> others{};
   bool is_frozen = true;  ///< false: they keep running, and only other orders are blocked
 };
 /// Sends the instance's files to another member.
 struct send {
-  std::shared_ptr<const parcel_wish> parcel;
+  std::shared_ptr<const transfer_request> parcel;
 };
 /// Discards the files of an instance that another member has taken over.
 struct leave {
@@ -104,15 +104,15 @@ struct leave {
 };
 /// Replaces the instance's definition and files.
 struct remake {
-  std::shared_ptr<const remake_wish> wish;
+  std::shared_ptr<const remake_request> wish;
 };
 struct remove {
   instance last;  ///< the record as it was
 };
 
-using any =
-    std::variant<create, start, stop, restart, freeze, unfreeze, fit, tidy, publish, snapshot,
-                 restore, back_up, drop_kept, tend, stand_still, send, leave, remake, remove>;
+using any = std::variant<create, start, stop, restart, freeze, unfreeze, apply_devices, clean_up,
+                         publish, snapshot, restore, back_up, delete_files, maintain, run_frozen,
+                         send, leave, remake, remove>;
 
 template <class... Kinds>
 bool is_one_of(const any& what) {
@@ -137,7 +137,7 @@ struct order {
 using order_ptr = std::shared_ptr<order>;
 
 /// Returns how the order stops the container: by force, or with which timeout.
-inline orders::stop ending_of(const order& o) {
+inline orders::stop stop_mode_of(const order& o) {
   if (const auto* s = std::get_if<orders::stop>(&o.what)) return *s;
   if (const auto* r = std::get_if<orders::restart>(&o.what)) return {r->force, r->timeout_s};
   return {std::holds_alternative<orders::remove>(o.what)};

@@ -1,7 +1,7 @@
 #include "actors/instances/running.hpp"
 
 #include "actors/instances/limits/cgroups.hpp"
-#include "actors/instances/machines/machine_files.hpp"
+#include "actors/instances/vms/vm_files.hpp"
 #include "storage/identity.hpp"
 
 #include <algorithm>
@@ -27,7 +27,7 @@ void add_marked(std::vector<running_container>& all, const fs::path& containers)
       if (const auto run = load_run_mark(entry.path().string());
           run && life_of(*run) != life::ended)
         all.push_back({name, run->init, run->monitor, run->patience_s,
-                       machines::has_run_here(entry.path().string())});
+                       vms::has_run_here(entry.path().string())});
 }
 
 /// Started by a version that writes no `run`, or whose helper was killed before it did.

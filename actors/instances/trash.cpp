@@ -5,12 +5,12 @@
 #include "schemas/basic/fault_point.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/identity.hpp"
-#include "storage/moments/kept_moment.hpp"
 #include "storage/owners/pool_mark.hpp"
+#include "storage/owners/provenance.hpp"
 #include "storage/owners/running_clock.hpp"
-#include "storage/owners/set_back.hpp"
 #include "storage/owners/settled_clock.hpp"
 #include "storage/sizes/counted_folder.hpp"
+#include "storage/subvolumes/readonly_snapshot.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -70,11 +70,11 @@ result<fs::path> put_into(const std::string& data_dir, const fs::path& trash, co
 void spare(const std::string& data_dir, const std::string& directory, const std::string& name) {
   constexpr std::size_t spared_most = 1000;
   if (!name.starts_with("tree-") && !name.starts_with("snapshots/")) return;
-  auto was = storage::load_beginning(data_dir, directory);
+  auto was = storage::load_provenance(data_dir, directory);
   if (!was) return;
   was->spared.push_back(name);
   if (was->spared.size() > spared_most) was->spared.erase(was->spared.begin());
-  (void)storage::store_beginning(data_dir, directory, *was).ok();
+  (void)storage::store_provenance(data_dir, directory, *was).ok();
 }
 
 /// Second in which it came, by its name; 0: nothing was thrown away under such a name.
@@ -106,7 +106,7 @@ bool is_short_of_room(const fs::path& trash) {
 
 /// Also a replica, which is read-only.
 void remove_thrown(const fs::path& path, std::error_code& failed) {
-  storage::drop_moments_in(path);
+  storage::drop_readonly_snapshots_in(path);
   fs::remove_all(path, failed);
 }
 
@@ -234,7 +234,7 @@ status move_to_trash(const std::string& data_dir, object_id id) {
     return fail(errc::refused, mounts.back() + " is still mounted");
   if (fs::exists(real, failed))
     if (auto moved = put_into(data_dir, trash, real, name); !moved) return moved.error();
-  storage::forget_beginning(data_dir, directory);
+  storage::remove_provenance(data_dir, directory);
   if (is_linked) fs::remove(directory, failed);
   const fs::path logs = fs::path(data_dir) / "logs" / name;
   if (!fs::exists(logs, failed)) return ok();

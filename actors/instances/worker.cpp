@@ -4,13 +4,13 @@
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
-#include "actors/instances/machines/machine_files.hpp"
-#include "actors/instances/machines/outcomes.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/carrying.hpp"
 #include "actors/instances/travel/remaking.hpp"
 #include "actors/instances/trees/keeping.hpp"
 #include "actors/instances/trees/upkeep.hpp"
+#include "actors/instances/vms/vm_files.hpp"
+#include "actors/instances/vms/vm_warnings.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/spreads/warnings.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -120,7 +120,7 @@ public:
                   on ? "paused" : "resumed");
   }
   /// Of its own, it is tried once for each change: what cannot be waits for the next start.
-  status operator()(const orders::fit&) {
+  status operator()(const orders::apply_devices&) {
     hold_volumes();
     if (auto has = take_addresses(); !has) return has;
     auto done = driver().fit(box_);
@@ -128,7 +128,7 @@ public:
     with_.log("instance " + row_.name + ": " + done.error().detail);
     return ok();
   }
-  status operator()(const orders::tidy&) { return driver().tidy(box_); }
+  status operator()(const orders::clean_up&) { return driver().tidy(box_); }
   status operator()(const orders::publish& how) {
     if (how.image->snapshot.empty() && driver().pid_of(row_.head.id) != 0)
       return fail(errc::bad_request, "Cannot export a running instance as an image");
@@ -140,9 +140,9 @@ public:
   status operator()(const orders::snapshot& how) { return take_snapshot(subject_, how.made); }
   status operator()(const orders::restore& how) { return restore_snapshot(subject_, how.from); }
   status operator()(const orders::back_up& how) { return back_up(subject_, how); }
-  status operator()(const orders::drop_kept& how) { return drop_kept(subject_, how.what); }
-  status operator()(const orders::tend&) { return tend(subject_); }
-  status operator()(const orders::stand_still& how) {
+  status operator()(const orders::delete_files& how) { return drop_kept(subject_, how.what); }
+  status operator()(const orders::maintain&) { return tend(subject_); }
+  status operator()(const orders::run_frozen& how) {
     std::vector<container> still;
     auto done = how.is_frozen ? freeze_all(how.others, still) : ok();
     if (done) done = how.meanwhile();
@@ -197,7 +197,7 @@ public:
       if (row->owner != self_)
         return fail(errc::refused, "The instance was moved to another cluster member; try again");
       row_ = *std::move(row);
-      if (awaits_promotion(row_) && !orders::is_one_of<orders::stop, orders::tidy>(what_.what))
+      if (awaits_promotion(row_) && !orders::is_one_of<orders::stop, orders::clean_up>(what_.what))
         return needs_promotion(row_);
     }
     box_ = container_of(*view, row_, with_.data_dir);
@@ -209,7 +209,7 @@ public:
                                      container_directory(with_.data_dir, row_.head.id) +
                                      " belong to another instance");
     auto done = std::visit(*this, what_.what);
-    if (box_.is_machine) machines::report_outcomes(with_, row_, box_);
+    if (box_.is_machine) vms::update_vm_warnings(with_, row_, box_);
     return done;
   }
 
@@ -224,7 +224,7 @@ private:
       if (auto row = me->view->row<instance>(key.project, key.id)) all.push_back(*std::move(row));
     for (const auto& row : all) {
       if (driver().pid_of(row.head.id) == 0 || row.wanted == power::frozen) continue;
-      if (machines::is_halted(container_directory(with_.data_dir, row.head.id)))
+      if (vms::is_halted(container_directory(with_.data_dir, row.head.id)))
         continue;  // in a move: only its record may let it go on
       still.push_back(container_of(*me->view, row, with_.data_dir));
       if (auto done = driver().freeze(still.back(), true); !done) return done;
@@ -240,7 +240,7 @@ private:
   /// A machine that has come with its memory goes on. If it cannot, it is started like any other.
   bool wake_arrived() {
     if (row_.wanted == power::stopped ||
-        !machines::has_incoming(container_directory(with_.data_dir, row_.head.id)))
+        !vms::has_incoming(container_directory(with_.data_dir, row_.head.id)))
       return false;
     const auto me = with_.acting();
     auto woken = me ? with_.admit(*me->view, row_)
@@ -281,7 +281,7 @@ private:
     if (auto has = take_addresses(); !has) return has;
     if (auto ruled = with_.await_nic_rules(row_); !ruled) return ruled;
     auto started = driver().start(box_);
-    if (started && box_.is_machine) machines::report_emulation(with_, *me, box_);
+    if (started && box_.is_machine) vms::report_emulation(with_, *me, box_);
     return started;
   }
   /// One that the DHCP server of a bridge has lent to somebody else is given back for the next.

@@ -13,7 +13,7 @@
 namespace muster::keeper {
 
 /// A pool that this server is to create, update or remove.
-struct wish {
+struct pool_request {
   std::string data_dir;
   std::string name;
   string_map config;                 ///< cluster-wide and member-specific keys, merged
@@ -30,14 +30,14 @@ struct wish {
   }
 };
 
-using any_number = std::function<std::uint64_t()>;
+using random_source = std::function<std::uint64_t()>;
 
 /// The configuration of a storage driver or a network type. Pure.
 struct driver {
   std::string_view name;  ///< as users write it
   std::vector<config_key> keys;
   /// Fills in the default values of a new pool or network.
-  std::function<void(const state_view&, string_map& config, const any_number&)> fill =
+  std::function<void(const state_view&, string_map& config, const random_source&)> fill =
       [](const auto&...) {};
   /// Checks dependencies between keys, where at least one of the keys has changed.
   /// @errors errc::bad_request

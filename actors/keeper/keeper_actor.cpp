@@ -93,8 +93,9 @@ private:
       if (key_of(row) == t.key) return t.what == step::make ? make(row) : report_made(row);
   }
 
-  wish wish_of(const object& row) const {
-    wish w{with_.data_dir, std::string(name_of(row)), config_on(row, self_), std::nullopt, false};
+  pool_request wish_of(const object& row) const {
+    pool_request w{with_.data_dir, std::string(name_of(row)), config_on(row, self_), std::nullopt,
+                   false};
     w.cluster = cluster_;
     w.server = view_.row<member>({}, {self_.value}).value_or(member{}).name;
     w.has_mark = state_.made->has_mark(key_of(row));

@@ -1,13 +1,13 @@
 muster_library(muster_tls
-  SOURCES tls/names.cpp tls/connecting.cpp tls/tls_identity.cpp tls/tls_stream.cpp tls/https_client.cpp tls/kept_streams.cpp tls/send_window.cpp
+  SOURCES tls/resolver.cpp tls/connecting.cpp tls/tls_identity.cpp tls/tls_stream.cpp tls/https_client.cpp tls/kept_streams.cpp tls/send_window.cpp
   LINKS muster_records muster_json muster_storage OpenSSL::SSL OpenSSL::Crypto)
 # It needs linux/tcp.h, which conflicts with the netinet/tcp.h of the other sources.
 set_source_files_properties(tls/send_window.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-muster_library(muster_websocket SOURCES websocket/websocket.cpp websocket/websocket_line.cpp
+muster_library(muster_websocket SOURCES websocket/websocket.cpp websocket/blocking_websocket.cpp
                LINKS muster_tls PkgConfig::SIMDJSON)
 
-muster_core(muster_link_core SOURCES session_core.cpp mesh_core.cpp dials/dials.cpp)
+muster_core(muster_link_core SOURCES session_core.cpp topology_core.cpp dials/dials.cpp)
 
 muster_library(muster_link
   SOURCES pump.cpp basp/basp_inject.cpp basp/basp_stream.cpp link_actor.cpp links.cpp probe.cpp caf_system.cpp

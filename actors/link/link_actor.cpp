@@ -143,7 +143,7 @@ void link_driver::on_tick(steady::time_point due) {
     }
     return tell_presence();
   }
-  if (stream_ && now - stream_since_ > retries_.patience()) {
+  if (stream_ && now - stream_since_ > retries_.handshake_timeout()) {
     close_stream();
     on_failed(true);
   }
@@ -186,7 +186,7 @@ void link_driver::tell_presence() {
 }
 
 /// None: it is told when there may be one, and ticks look again.
-std::optional<dial_places::time> link_driver::take_place() {
+std::optional<handshake_slots::time> link_driver::take_place() {
   if (with_.circle->comes_first(with_.remote.id)) return steady::now();
   const auto place = with_.places->take(steady::now());
   if (!place && !std::exchange(is_in_line_, true))
@@ -210,7 +210,7 @@ void link_driver::knock() {
   next_knock_ = now + knock_pause_ / 2 + std::chrono::milliseconds(random_number() % 1000);
   (void)in_background([with = with_.with, to = with_.remote, places = with_.places, place] {
     with->knock(to);
-    places->give_back(*place);
+    places->release(*place);
   });
 }
 
@@ -227,7 +227,7 @@ void link_driver::dial() {
   if (!place_) return;
   dialling_ = true;
   const auto reached_by = now + limits::dial_deadline;
-  const dial_patience patience{reached_by, now + retries_.patience(), with_.stop};
+  const dial_patience patience{reached_by, now + retries_.handshake_timeout(), with_.stop};
   auto self = caf::actor_cast<caf::actor>(self_);
   const bool begun = in_background([with = with_.with, to = with_.remote, self, patience] {
     stream_dialled how;
@@ -248,11 +248,11 @@ void link_driver::dial() {
 
 void link_driver::on_failed(bool was_reached) {
   retries_.failed(was_reached);
-  next_dial_ = steady::now() + retries_.pause(random_number());
+  next_dial_ = steady::now() + retries_.retry_delay(random_number());
 }
 
 void link_driver::give_place_back() {
-  if (place_) with_.places->give_back(*std::exchange(place_, std::nullopt));
+  if (place_) with_.places->release(*std::exchange(place_, std::nullopt));
 }
 
 void link_driver::on_dialled(const stream_dialled& m) {
@@ -267,7 +267,7 @@ void link_driver::on_dialled(const stream_dialled& m) {
   }
   if (session_ || stream_) return;
   auto on_close = adopt(stream);
-  basp_connect(self_, stream, retries_.patience(), std::move(on_close),
+  basp_connect(self_, stream, retries_.handshake_timeout(), std::move(on_close),
                [this, number = stream_number_](const caf::actor& remote) {
                  if (number != stream_number_ || !stream_) return;
                  if (!remote) {
@@ -385,7 +385,7 @@ void link_driver::close_session(const char* why, log_level level) {
 void link_driver::close_stream() {
   if (stream_) std::exchange(stream_, nullptr)->shutdown();
   give_place_back();
-  next_dial_ = steady::now() + retries_.pause(random_number());
+  next_dial_ = steady::now() + retries_.retry_delay(random_number());
 }
 
 void link_driver::on_closed(std::uint64_t number) {

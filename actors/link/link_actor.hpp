@@ -66,7 +66,7 @@ struct link_settings {
   link_circle* circle = nullptr;  ///< lives as long as somebody has `with`
   std::shared_ptr<const links_settings> with;
   std::shared_ptr<link_board> board;
-  std::shared_ptr<dial_places> places;
+  std::shared_ptr<handshake_slots> places;
   std::stop_token stop;
 };
 
@@ -124,7 +124,7 @@ private:
   void reach_out();
   void dial();
   void knock();
-  [[nodiscard]] std::optional<dial_places::time> take_place();
+  [[nodiscard]] std::optional<handshake_slots::time> take_place();
   void tell_presence();
   void set_patient(bool is_patient);
   void take(codec::link_body body);
@@ -172,7 +172,7 @@ private:
   std::chrono::steady_clock::time_point lost_ = std::chrono::steady_clock::time_point::min();
   int turn_percent_ = 0;  ///< of the time in which lost links are made again: then this one is
   std::chrono::steady_clock::time_point held_up_;  ///< until then, at least, was this process
-  std::optional<dial_places::time> place_;         ///< of the dial under way
+  std::optional<handshake_slots::time> place_;     ///< of the dial under way
   dial_retries retries_;
   std::string told_;
   const std::chrono::steady_clock::time_point created_ = std::chrono::steady_clock::now();

@@ -43,7 +43,7 @@ struct links::impl final : link_circle {
   mutable std::mutex lock;
   bool stopped = false;
   std::stop_source stop;
-  std::shared_ptr<dial_places> places = std::make_shared<dial_places>();
+  std::shared_ptr<handshake_slots> places = std::make_shared<handshake_slots>();
   struct one {
     peer who;
     caf::actor actor;
@@ -54,7 +54,7 @@ struct links::impl final : link_circle {
   };
   std::map<member_id, one> all;
   member_id self;
-  mesh plan;
+  topology plan;
   member_id last_leader;
   std::vector<member_id> linked;     ///< sorted
   std::vector<member_id> witnessed;  ///< the last that was told: it counts between two leaders
@@ -250,7 +250,7 @@ void links::impl::set_peers(const std::vector<peer>& peers) {
   if (linked != before) follow_sessions();
 }
 
-void links::set_mesh(const mesh& next) {
+void links::set_mesh(const topology& next) {
   const std::lock_guard guard(impl_->lock);
   if (impl_->plan == next) return;
   if (impl_->plan.is_large && !next.is_large)

@@ -1,6 +1,6 @@
 #pragma once
-#include "actors/link/mesh_core.hpp"
 #include "actors/link/session_core.hpp"
+#include "actors/link/topology_core.hpp"
 #include "schemas/codec/codec.hpp"
 
 #include <caf/fwd.hpp>
@@ -85,7 +85,7 @@ public:
   /// Links to members that are gone are closed, new ones opened.
   void set_peers(const std::vector<peer>& peers);
   /// Which of them a session is wanted with; until this is said, with all.
-  void set_mesh(const mesh& next);
+  void set_mesh(const topology& next);
   /// An authenticated stream of a member that dialled us. @errors errc::not_found: not a member.
   status accept(member_id from, std::shared_ptr<tls::stream> stream);
   /// A member asks to be dialled now.

@@ -131,7 +131,7 @@ status load_instance_rules(std::span<const instance_with_rules> all) {
     return loaded;
   for (const auto& one : all)
     for (const auto& rules : one.rules)
-      if (auto forgotten = instances::forget_misdirected_flows(rules); !forgotten) return forgotten;
+      if (auto forgotten = instances::delete_misdirected_flows(rules); !forgotten) return forgotten;
   return ok();
 }
 

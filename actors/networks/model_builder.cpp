@@ -1,6 +1,6 @@
 #include "actors/networks/model_builder.hpp"
 
-#include "actors/instances/devices/ends/host_end.hpp"
+#include "actors/instances/devices/host_side/host_interface.hpp"
 #include "actors/instances/instances_actor.hpp"
 #include "actors/networks/encryption/wireguard_text.hpp"
 #include "actors/networks/health/backend_checks.hpp"
@@ -8,8 +8,8 @@
 #include "actors/state/networks/acls.hpp"
 #include "actors/state/networks/leases.hpp"
 #include "actors/state/networks/network_users.hpp"
+#include "actors/state/restrictions/instance_references.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
-#include "actors/state/restrictions/ties.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
@@ -118,7 +118,7 @@ private:
       return;
     auto named = user;
     named.name = application->name;
-    const auto name = net::dns_name::parse(state::name_on(s_, model_.row, named));
+    const auto name = net::dns_name::parse(state::dns_name_on(s_, model_.row, named));
     for (const auto& address : port.addresses)
       if (name && address.is_v4()) model_.application_names.emplace_back(*name, address);
   }
@@ -127,7 +127,7 @@ private:
                        const std::string& lease) {
     network_port port;
     port.owner = user.owner;
-    port.name = net::dns_name::parse(state::name_on(s_, model_.row, user));
+    port.name = net::dns_name::parse(state::dns_name_on(s_, model_.row, user));
     const auto names =
         is_overlay_ ? std::set{nic.host_name} : instances::possible_host_names(user.uuid, nic);
     for (const auto& name : names)

@@ -10,7 +10,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/network_kinds.hpp"
-#include "schemas/network_places.hpp"
+#include "schemas/network_local_names.hpp"
 #include "schemas/spread.hpp"
 #include "schemas/tunnel_keys.hpp"
 
@@ -60,7 +60,7 @@ public:
       return {.has_run = true, .is_reported = true, .is_finished = is_done};
     }
     if (row->across.is_pending || row->across.version == 0) return nothing_to_do;
-    if (context_.built.has_namesake(*row)) return {.has_run = true, .is_blocked = true};
+    if (context_.built.has_name_conflict(*row)) return {.has_run = true, .is_blocked = true};
     const auto reconciler = reconciler_for(row->type);
     if (!request.is_confirmed && (!built || !reconciler || !(*reconciler)->exists(*row)))
       return nothing_to_do;
@@ -181,9 +181,9 @@ private:
       return false;
     has_new_records_ = false;
     const bool is_overlay = kind_of_network(row.type).is_cluster_wide;
-    router_ = is_overlay ? instances::router_of(access().data_dir, place_name(row)) : "";
+    router_ = is_overlay ? instances::router_of(access().data_dir, local_network_name(row)) : "";
     checks_ = checks_of(*me.view, row);
-    const auto offline = context_.health.left_out(router_, checks_);
+    const auto offline = context_.health.offline_backends(router_, checks_);
     auto model = build_model(*me.view, row, me.self, offline);
     if (const auto plugged = still_plugged(model); !plugged.empty())
       model = build_model(*me.view, row, me.self, offline, plugged);
@@ -306,7 +306,7 @@ std::optional<keeper::made> built_networks::find(const row_key& key) const {
   return at == files_.all().end() ? std::nullopt : std::optional(at->second);
 }
 
-bool built_networks::has_namesake(const network& row) const {
+bool built_networks::has_name_conflict(const network& row) const {
   const std::lock_guard guard(lock_);
   return std::any_of(files_.all().begin(), files_.all().end(), [&](const auto& other) {
     return other.first.id != row.head.id && other.first.project == row.head.project &&

@@ -16,7 +16,7 @@ public:
   [[nodiscard]] std::vector<row_key> keys() const;
   [[nodiscard]] std::optional<keeper::made> find(const row_key& key) const;
   /// Returns whether another network that was built here has the same name.
-  [[nodiscard]] bool has_namesake(const network& row) const;
+  [[nodiscard]] bool has_name_conflict(const network& row) const;
   status store(const keeper::made& built);
   void forget(const row_key& key);
 

@@ -54,7 +54,8 @@ public:
         actor_(actor),
         built_(with_.access.data_dir),
         encryption_(with_.access.data_dir),
-        health_(health_file(with_.access.data_dir), [actor] { send_to(actor, follow{}); }) {}
+        health_(health_file(with_.access.data_dir),
+                [actor] { send_to(actor, records_changed{}); }) {}
   job_scheduler(const job_scheduler&) = delete;
   job_scheduler& operator=(const job_scheduler&) = delete;
   ~job_scheduler() {
@@ -63,7 +64,7 @@ public:
 
   [[nodiscard]] bool is_confirmed() const { return is_confirmed_; }
 
-  void on_follow(const follow& message) {
+  void on_records_changed(const records_changed& message) {
     const bool has_new_keys = find_networks(message.scope.is_everything || message.done);
     if (message.done) is_confirmed_ = acts_as_member_;
     const auto waiter = message.done ? ++last_waiter_ : 0;
@@ -102,7 +103,7 @@ public:
       waiters_.extract(id).mapped()->set_value(is_reported);
     if (!queue_.contains(done.key)) jobs_.erase(done.key);
     if (done.key == quorum_key && result.is_finished && !std::exchange(is_confirmed_, true))
-      on_follow({});
+      on_records_changed({});
     if (done.key.where != table::network) return;
     if ((result.has_new_links || result.is_finished) && queue_.contains(host_key))
       queue_.request(host_key, {.is_periodic = true});
@@ -204,8 +205,8 @@ networks_handle::behavior_type networks_actor(
     if (!std::exchange(self->state.is_start_due, true))
       self->delayed_send(self, changes_collected_for, start_jobs{});
   };
-  return {[=](const follow& message) {
-            self->state.scheduler->on_follow(message);
+  return {[=](const records_changed& message) {
+            self->state.scheduler->on_records_changed(message);
             message.done ? self->state.scheduler->start_due() : start_soon();
           },
           [=](const firewall_changed&) {

@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/networks/drivers/network_driver.hpp"
-#include "actors/networks/follow_scope.hpp"
 #include "actors/networks/job.hpp"
+#include "actors/networks/reconcile_scope.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_actor.hpp>
@@ -21,8 +21,8 @@ struct networks_settings {
 
 /// The records have changed. A waiter must have read current records itself. It is answered when
 /// the jobs in the scope have run, with whether warnings name everything that is not in force.
-struct follow {
-  follow_scope scope{};
+struct records_changed {
+  reconcile_scope scope{};
   std::shared_ptr<std::promise<bool>> done{};
   bool reports_host = false;
 };
@@ -35,8 +35,9 @@ struct job_done {
   job_result result;
 };
 
-using networks_handle = caf::typed_actor<caf::reacts_to<follow>, caf::reacts_to<firewall_changed>,
-                                         caf::reacts_to<start_jobs>, caf::reacts_to<job_done>>;
+using networks_handle =
+    caf::typed_actor<caf::reacts_to<records_changed>, caf::reacts_to<firewall_changed>,
+                     caf::reacts_to<start_jobs>, caf::reacts_to<job_done>>;
 
 class job_scheduler;
 
@@ -52,7 +53,7 @@ networks_handle::behavior_type networks_actor(
 
 }  // namespace muster::networks
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::follow)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::records_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::firewall_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::start_jobs)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::networks::job_done)

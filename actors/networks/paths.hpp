@@ -4,7 +4,7 @@
 /// Where the files of networks are, below the data directory.
 namespace muster::networks {
 
-/// @param place the network's name on this member: see schemas/network_places.hpp
+/// @param place the network's name on this member: see schemas/network_local_names.hpp
 inline std::string network_directory(const std::string& data_dir, const std::string& place) {
   return data_dir + "/networks/" + place;
 }

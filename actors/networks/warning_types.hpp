@@ -7,11 +7,11 @@ namespace muster::networks {
 constexpr const char* rules_missing = "Network rules are not in force";
 /// Begins the message of `rules_missing` if the firewall rules themselves are not loaded.
 constexpr const char* load_failure = "Failed to load the firewall rules: ";
-constexpr const char* doors_missing = "Addresses of forwards are not answered";
+constexpr const char* listeners_missing = "Addresses of forwards are not answered";
 constexpr const char* traffic_dropped = "Network traffic is dropped by a firewall";
 constexpr const char* invalid_stored_value = "Network has an invalid stored value";
 /// A warning about another member that is online.
-constexpr const char* way_missing = "Networks do not reach a member";
+constexpr const char* route_missing = "Networks do not reach a member";
 /// A warning about this member.
 constexpr const char* routes_missing = "Routes to instances are missing";
 /// A warning about one zone, or about this member for all zones.

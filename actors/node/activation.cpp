@@ -7,7 +7,7 @@
 
 namespace muster::node {
 
-std::string why_to_run(const state_view& s, member_id self) {
+std::string reason_to_run(const state_view& s, member_id self) {
   constexpr const char* schedule = "snapshots.schedule";
   bool has_scheduled = false;
   for (const auto& i : s.referring<instance>(by_id(table::member, self))) {

@@ -7,6 +7,6 @@ namespace muster::node {
 
 /// Returns why a socket-activated server has to run although no client has connected; empty if it
 /// need not.
-std::string why_to_run(const state_view& s, member_id self);
+std::string reason_to_run(const state_view& s, member_id self);
 
 }  // namespace muster::node

@@ -47,7 +47,7 @@ result<join_token> decode_join_token(std::string_view pasted) {
     return fail(errc::bad_request, std::string("Invalid join token: ") + why);
   };
   if (pasted.size() > 64u << 10) return bad("it is longer than 64 KiB");
-  const auto text = texts::as_pasted(pasted);
+  const auto text = texts::normalize_pasted_text(pasted);
   auto json = unbase64(text);
   if (!json) return bad("it is not base64");
   simdjson::dom::parser parser;

@@ -3,7 +3,7 @@
 #include "actors/link/tls/tls_identity.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/log/raft_store.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
 
 #include <filesystem>
@@ -153,7 +153,7 @@ status adopt_accepted(const std::string& data_dir, const codec::join_accepted& a
     if (auto moved = move(at(data_dir, name), aside + "/" + name); !moved) return moved;
   if (auto stored = tls::store(data_dir, "cluster", {accepted.certificate, accepted.key}); !stored)
     return stored;
-  if (auto noted = storage::note_set_back(data_dir); !noted)
+  if (auto noted = storage::begin_new_lineage(data_dir); !noted)
     return noted;  // it may replace another
   storage::identity who{
       accepted.cluster_uuid, accepted.member, {}, accepted.epoch_counter, accepted.epoch_random};

@@ -28,7 +28,7 @@ status node::announce_to(const member& other) {
   ask.method = "POST";
   ask.target = "/internal/cluster/address";
   ask.body = address();
-  auto answer = identity_.ask_with_claim(**stream, other.id(), ask, {deadline, 4096, {}});
+  auto answer = identity_.request_with_claim(**stream, other.id(), ask, {deadline, 4096, {}});
   if (!answer) return answer.error();
   if (answer->status == 409) return fail(errc::conflict, answer->body);
   if (answer->status != 200) return fail(errc::unavailable, answer->body);

@@ -103,7 +103,7 @@ void runtime::spawn_actors(caf::actor_system& system) {
     caf::anon_send(roles_, raft::session_changed{peer, is_up});
   };
   links_ = std::make_unique<link::links>(system, std::move(link_settings));
-  mesh_ = std::make_unique<mesh_keeper>(with_.who.member, *links_);
+  mesh_ = std::make_unique<topology_reconciler>(with_.who.member, *links_);
 
   writer_ = system.spawn<caf::detached>(raft::log_writer, log_, with_.stop_member);
   spawn_roles(system);
@@ -282,7 +282,7 @@ void runtime::refresh_peers() {
   }
   for (auto& p : leaving())
     if (p.id != with_.who.member) peers.push_back(std::move(p));
-  mesh_keeper::records known;
+  topology_reconciler::records known;
   known.is_large = knows_self ? facts()->is_large() : peers.size() >= limits::small_cluster_max;
   for (const auto& p : peers) known.others.push_back(p.id);
   if (knows_self)

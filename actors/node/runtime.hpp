@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/link/links.hpp"
 #include "actors/node/member_files.hpp"
-#include "actors/node/mesh_keeper.hpp"
+#include "actors/node/topology_reconciler.hpp"
 #include "actors/raft/raft_actor.hpp"
 #include "actors/roles/role_balancer.hpp"
 #include "actors/state/applier.hpp"
@@ -183,7 +183,7 @@ private:
   mutable std::mutex raft_lock_;
   raft::raft_handle raft_;
   std::unique_ptr<link::links> links_;
-  std::unique_ptr<mesh_keeper> mesh_;
+  std::unique_ptr<topology_reconciler> mesh_;
   std::mutex peers_lock_;  ///< held while they are looked for
   std::shared_ptr<std::atomic<std::size_t>> reads_waiting_ =
       std::make_shared<std::atomic<std::size_t>>(0);

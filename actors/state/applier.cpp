@@ -110,7 +110,7 @@ void apply_group(applier_state& state, const std::vector<entry>& entries,
   transaction tx(*base, store->meta().index, store->meta().digest);
   auto g = apply_entries(tx, with, store->meta(), entries);
   store->write(tx.changes(), g.at);
-  with.mark->note({g.at.index, g.at.term});
+  with.mark->store({g.at.index, g.at.term});
   // A member that starts again must know whom to dial and whom to let in, also after a power cut.
   if (g.links_changed || touches(tx.changes(), table::certificate))
     if (auto flushed = store->flush(); !flushed) return with.stop(flushed.error());

@@ -10,14 +10,15 @@ namespace muster::state {
 struct flush_for {
   raft::raft_handle whom;  ///< is notified when the state is on disk
 };
-struct flush_if_calm {};
+struct flush_if_idle {};
 
 /// Flushes the state to disk while the applier continues: on request, and when the write rate is
 /// low and many writes are unflushed, since those take memory. Runs detached.
-caf::behavior flusher(caf::event_based_actor* self, const std::shared_ptr<state_holder>& holder,
+caf::behavior flusher(caf::event_based_actor* self,
+                      const std::shared_ptr<state_holder>& replica_member,
                       const std::string& data_dir, const raft::stop_member& stop);
 
 }  // namespace muster::state
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::state::flush_for)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::state::flush_if_calm)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::state::flush_if_idle)

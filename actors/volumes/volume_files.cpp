@@ -8,9 +8,9 @@
 #include "storage/disk/disk_room.hpp"
 #include "storage/identity.hpp"
 #include "storage/owners/pool_mark.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
 #include "storage/sizes/counted_folder.hpp"
-#include "storage/written_disk.hpp"
+#include "storage/write_error_watch.hpp"
 
 #include <cerrno>
 #include <cstring>
@@ -43,7 +43,7 @@ status begin(const place& where, const std::string& cluster) {
   const auto above = fs::path(directory).parent_path();
   std::error_code failed;
   fs::create_directories(above, failed);
-  const auto birth = storage::birth_of(where.data_dir, directory);  // or nobody removes it
+  const auto birth = storage::record_creation(where.data_dir, directory);  // or nobody removes it
   const auto counted =
       fs::exists(directory, failed) ? result<bool>(true) : storage::make_counted(directory);
   if (!counted) return counted.error();
@@ -123,7 +123,7 @@ status make_of_file(const place& where, const std::string& cluster, const std::s
   const auto pool = where.data_dir + "/storage-pools/" + where.pool;
   if (auto room = storage::check_room(pool, failed ? 0 : bytes); !room) return room;
   if (auto made = make(where, cluster); !made) return made;
-  const storage::written_disk disk(where.directory());
+  const storage::write_error_watch disk(where.directory());
   if (!fs::copy_file(file, disk_in(where), failed))
     return fail(errc::refused, "cannot create " + disk_in(where) + ": " + failed.message());
   fs::permissions(disk_in(where), fs::perms::owner_read | fs::perms::owner_write, failed);
@@ -204,7 +204,7 @@ status unpack(const std::string& file, const std::vector<std::string>& names, co
               const std::string& cluster) {
   const auto held = begin_all(to, cluster);
   if (!held) return held.error();
-  const storage::written_disk disk(to.front().directory());
+  const storage::write_error_watch disk(to.front().directory());
   for (std::size_t i = 0; i < to.size(); ++i) {
     const auto here = to[i].directory() + unfinished;
     if (::mkdir(here.c_str(), 0700) != 0)
@@ -245,7 +245,7 @@ status receive(const places& to, const std::string& cluster, const string_map& w
   const auto held = begin_all(to, cluster);
   if (!held) return held.error();
   const auto& last = to.back();
-  const storage::written_disk disk(last.directory());
+  const storage::write_error_watch disk(last.directory());
   if (::mkdir(last.files().c_str(), passage) != 0)
     return fail(errc::refused, "cannot create " + last.files() + ": " + std::strerror(errno));
   for (const auto& one : to) {
@@ -266,7 +266,7 @@ status copy_folder(const std::string& from, const std::string& to) {
 status adopt(const place& what, const std::string& cluster) {
   for (const char* mark : {instances::replaced_name, instances::lost_name})
     ::unlink((what.directory() + mark).c_str());
-  return note_owner(what, cluster, storage::birth_of(what.data_dir, what.directory()));
+  return note_owner(what, cluster, storage::record_creation(what.data_dir, what.directory()));
 }
 
 status check_there(const places& all) {
@@ -280,7 +280,7 @@ status keep_waiting(const places& all) {
   for (const auto& one : all) {
     const auto alone = volume_lock::take(one.directory());  // nobody throws it away meanwhile
     if (!alone) return alone.error();
-    if (auto noted = storage::note_arrival(one.data_dir, one.directory()); !noted) return noted;
+    if (auto noted = storage::record_arrival(one.data_dir, one.directory()); !noted) return noted;
   }
   return check_there(all);
 }
@@ -289,24 +289,24 @@ void own(const place& what) {
   const auto directory = what.directory();
   const auto who = instances::load_container_identity(directory);
   if (!who) return;
-  const auto was = storage::load_beginning(what.data_dir, directory);
-  storage::beginning wanted{storage::life_of(what.data_dir), who->birth};
+  const auto was = storage::load_provenance(what.data_dir, directory);
+  storage::provenance wanted{storage::lineage_id_of(what.data_dir), who->birth};
   if (was) wanted.moved_to = was->moved_to;
   if (was == wanted) return;
-  (void)storage::store_beginning(what.data_dir, directory, wanted).ok();  // else at the next start
+  (void)storage::store_provenance(what.data_dir, directory, wanted).ok();  // else at the next start
 }
 
 void note_move(const place& what, const std::string& uuid) {
-  auto was = storage::load_beginning(what.data_dir, what.directory());
+  auto was = storage::load_provenance(what.data_dir, what.directory());
   if (!was) return;  // then it stays anyway
   was->moved_to = uuid;
-  (void)storage::store_beginning(what.data_dir, what.directory(), *was).ok();
+  (void)storage::store_provenance(what.data_dir, what.directory(), *was).ok();
 }
 
 std::vector<moved> moved_away(const std::string& data_dir) {
   std::vector<moved> all;
   each_folder(data_dir, [&](const place& one) {
-    if (const auto was = storage::load_beginning(data_dir, one.directory());
+    if (const auto was = storage::load_provenance(data_dir, one.directory());
         was && !was->moved_to.empty())
       all.push_back({one, was->moved_to});
   });
@@ -315,7 +315,7 @@ std::vector<moved> moved_away(const std::string& data_dir) {
 
 status move_to_trash(const place& what) {
   auto moved = instances::move_to_pool_trash(what.data_dir, what.pool, what.directory());
-  if (moved) storage::forget_beginning(what.data_dir, what.directory());
+  if (moved) storage::remove_provenance(what.data_dir, what.directory());
   return moved;
 }
 
@@ -327,7 +327,7 @@ status throw_replaced(const place& what) {
 status remove_unrecorded(const place& what) {
   auto removed = instances::remove_at_once(
       what.data_dir, what.data_dir + "/storage-pools/" + what.pool + "/trash", what.directory());
-  if (removed) storage::forget_beginning(what.data_dir, what.directory());
+  if (removed) storage::remove_provenance(what.data_dir, what.directory());
   return removed;
 }
 
@@ -338,11 +338,12 @@ std::vector<place> left_over(const state_view& s, const std::string& data_dir) {
   each_folder(data_dir, [&](const place& one) {
     if (!known) known = named(s);
     if (known->contains(one.uuid)) return;
-    const auto was = storage::load_beginning(data_dir, one.directory());
+    const auto was = storage::load_provenance(data_dir, one.directory());
     if (!was || !was->moved_to.empty()) return;
     const auto who = instances::load_container_identity(one.directory());
     const bool is_own = who ? who->cluster == cluster_uuid : is_cut_short(one, who.error());
-    if (is_own && storage::is_born_here(data_dir, one.directory(), who ? who->birth : was->birth))
+    if (is_own &&
+        storage::is_created_here(data_dir, one.directory(), who ? who->birth : was->birth))
       all.push_back(one);
   });
   return all;

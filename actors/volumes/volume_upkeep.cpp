@@ -52,7 +52,7 @@ std::vector<volume_snapshot> expired_snapshots(const state_view& s, const volume
                                                const storage::settled_time& now) {
   auto all = s.all<volume_snapshot>(project_id{v.head.id.value});
   std::erase_if(all, [&](const volume_snapshot& one) {
-    return !now.is_over(one.head.created_ms, one.expires_ms);
+    return !now.has_expired(one.head.created_ms, one.expires_ms);
   });
   return all;
 }

@@ -16,7 +16,7 @@ struct caller {
   clock::time_point until = clock::time_point::max();
 
   /// Returns whether the client was admitted with less than all rights.
-  [[nodiscard]] bool is_bounded() const {
+  [[nodiscard]] bool is_restricted() const {
     return who.kind == principal_kind::restricted || who.kind == principal_kind::untrusted;
   }
   /// Returns the caller for steps that undo a failed request. They are committed even if the client
@@ -25,12 +25,14 @@ struct caller {
     return {{who.username, who.protocol, who.address, principal_kind::system}, trace, until};
   }
   /// Returns the deadline of a step that may take `most`, capped by the caller's deadline.
-  [[nodiscard]] clock::time_point end_of(clock::duration most) const {
+  [[nodiscard]] clock::time_point deadline_for(clock::duration most) const {
     return std::min(until, clock::now() + most);
   }
 };
 
 /// Returns the caller for work that the cluster starts by itself.
-inline caller the_cluster(std::string trace) { return {automatic_requestor(), std::move(trace)}; }
+inline caller internal_caller(std::string trace) {
+  return {automatic_requestor(), std::move(trace)};
+}
 
 }  // namespace muster::workflows

@@ -4,8 +4,8 @@
 #include "actors/instances/trees/shown_names.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/commands/lifecycle.hpp"
-#include "actors/workflows/migration/lines.hpp"
-#include "actors/workflows/replicas/replica_board.hpp"
+#include "actors/workflows/migration/connections.hpp"
+#include "actors/workflows/replicas/replica_tracker.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
 
@@ -15,15 +15,15 @@ namespace muster::workflows {
 
 context::context(services with)
     : with_(std::move(with)),
-      heard_([this] { return with_.server.online(); }),
-      meetings_(std::make_unique<meetings>()),
-      replicas_(std::make_unique<replica_board>()) {}
+      received_([this] { return with_.server.online(); }),
+      meetings_(std::make_unique<pending_connections_map>()),
+      replicas_(std::make_unique<replica_tracker>()) {}
 
 context::~context() = default;
 
 /// The deadline counts from now: an operation may write long after its request arrived.
 result<outcome> context::submit(const caller& by, command_body body) const {
-  return server().write(std::move(body), by.who, by.trace, by.end_of(limits::write_deadline));
+  return server().write(std::move(body), by.who, by.trace, by.deadline_for(limits::write_deadline));
 }
 
 status context::order(const caller& by, const row_key& of, instances::orders::any what) const {
@@ -31,7 +31,7 @@ status context::order(const caller& by, const row_key& of, instances::orders::an
       std::make_shared<instances::order>(instances::order{of, std::move(what), by.who, by.trace});
   auto answer = o->answer.get_future();
   caf::anon_send(with_.instances, instances::begin_order{o});
-  if (answer.wait_until(by.end_of(limits::order_time_max)) != std::future_status::ready)
+  if (answer.wait_until(by.deadline_for(limits::order_time_max)) != std::future_status::ready)
     return fail(errc::unknown_outcome,
                 "Timed out waiting for the operation on the instance, which is still running: "
                 "check the instance's state later");
@@ -47,7 +47,7 @@ node::operation context::new_operation(std::string description, std::string proj
   return o;
 }
 
-void context::show_files_of(const std::string& project, const std::string& url) const {
+void context::update_name_links(const std::string& project, const std::string& url) const {
   constexpr std::string_view before = "/1.0/instances/";
   if (!url.starts_with(before)) return;
   const auto name =
@@ -67,14 +67,14 @@ result<node::operation> context::begin(node::operation what,
             work = std::move(work)](node::operations::handle& h) {
       auto done = work(h);
       for (const auto& [kind, urls] : about)
-        for (const auto& url : urls) show_files_of(in, url);
+        for (const auto& url : urls) update_name_links(in, url);
       return done;
     };
   return server().ops().start(std::move(what), std::move(work), std::move(on_cancel));
 }
 
-node::operation operation_about(const context& ctx, const state_view& s, const instance& i,
-                                const char* description, const char* kind, std::string url) {
+node::operation instance_operation(const context& ctx, const state_view& s, const instance& i,
+                                   const char* description, const char* kind, std::string url) {
   auto o = ctx.new_operation(description, project_name(s, i.head.project));
   o.resources["instances"] = {state::path_of(s, i)};
   if (!url.empty()) o.resources[kind] = {std::move(url)};

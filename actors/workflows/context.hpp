@@ -1,23 +1,23 @@
 #pragma once
 #include "actors/images/fetcher.hpp"
 #include "actors/instances/instances_actor.hpp"
-#include "actors/networks/follow_scope.hpp"
+#include "actors/networks/reconcile_scope.hpp"
 #include "actors/node/node.hpp"
 #include "actors/scheduler/scheduler_actor.hpp"
 #include "actors/workflows/caller.hpp"
-#include "actors/workflows/peers/heard_while.hpp"
-#include "actors/workflows/row_bell.hpp"
+#include "actors/workflows/peers/liveness_watch.hpp"
+#include "actors/workflows/record_signal.hpp"
 
 namespace muster::workflows {
 
 struct placement_request;
-class meetings;
-class replica_board;
+class pending_connections_map;
+class replica_tracker;
 
 /// The dependencies of workflows. All of them outlive the workflows.
 struct services {
   node::node& server;
-  row_bell& rows;  ///< signals changes of pools, networks or their leftovers
+  record_signal& rows;  ///< signals changes of pools, networks or their leftovers
   instances::instances_handle instances;
   scheduler::scheduler_handle scheduler;
   images::fetcher& images;
@@ -29,7 +29,7 @@ struct services {
   /// the choice to the scheduler.
   std::function<result<member_id>(const state_view&, const placement_request&)> choose_by_script;
   /// Blocks until the local networks match the records or have warnings. Returns false on timeout.
-  std::function<bool(const networks::follow_scope&)> follow_networks;
+  std::function<bool(const networks::reconcile_scope&)> follow_networks;
 };
 
 /// The environment of workflows: functions that carry out the request of a client or of the leader,
@@ -45,8 +45,8 @@ public:
   [[nodiscard]] images::fetcher& images() const { return with_.images; }
   [[nodiscard]] instances::instance_driver& driver() const { return *with_.driver; }
   [[nodiscard]] const scheduler::scheduler_handle& scheduler() const { return with_.scheduler; }
-  [[nodiscard]] row_bell& rows() const { return with_.rows; }
-  [[nodiscard]] hearing& heard() const { return heard_; }
+  [[nodiscard]] record_signal& change_signal() const { return with_.rows; }
+  [[nodiscard]] liveness_watch& transfer_activity() const { return received_; }
   /// @param level info, warning or error
   void log(const std::string& level, const std::string& line) const { with_.log(level, line); }
   void when_files_dropped(std::function<void()> then) const {
@@ -70,13 +70,13 @@ public:
                                 std::function<void()> on_cancel = {}) const;
   /// Creates the links that let users find an object's files by name, or removes them if the object
   /// is deleted.
-  void show_files_of(const std::string& project, const std::string& url) const;
+  void update_name_links(const std::string& project, const std::string& url) const;
 
   /// Returns the operations that other servers may connect to.
-  [[nodiscard]] meetings& meeting_places() const { return *meetings_; }
+  [[nodiscard]] pending_connections_map& open_migrations() const { return *meetings_; }
 
   /// Returns the status of the replicas for which this member is the owner or a replica member.
-  [[nodiscard]] replica_board& replicas() const { return *replicas_; }
+  [[nodiscard]] replica_tracker& replicas() const { return *replicas_; }
 
   // --- other members
   // Returns the members that are reachable now.
@@ -94,17 +94,17 @@ public:
       clock::time_point deadline) const;
   /// Waits until every other online member has applied this member's writes, so that the next
   /// request may go to any member. Blocks; use it for rare changes only.
-  void seen_everywhere() const;
-  /// Like `seen_everywhere`, but also waits until network rules, forwards and routes are in effect
-  /// on all those members and this one. Blocks. Returns the names of the online members that have
-  /// not confirmed: see networks/in_force.hpp.
-  [[nodiscard]] std::vector<std::string> networks_follow(
-      const networks::follow_scope& scope = {}) const;
-  [[nodiscard]] bool follow_networks_here(const networks::follow_scope& scope = {}) const {
+  void wait_until_replicated() const;
+  /// Like `wait_until_replicated`, but also waits until network rules, forwards and routes are in
+  /// effect on all those members and this one. Blocks. Returns the names of the online members that
+  /// have not confirmed: see networks/applied_changes.hpp.
+  [[nodiscard]] std::vector<std::string> wait_for_networks(
+      const networks::reconcile_scope& scope = {}) const;
+  [[nodiscard]] bool reconcile_local_networks(const networks::reconcile_scope& scope = {}) const {
     return with_.follow_networks(scope);
   }
   /// Waits until no role change is in progress and every online member shows the result. Blocks.
-  void roles_rest() const;
+  void wait_for_stable_roles() const;
   /// On the leader: returns whether the roles settle within a second.
   [[nodiscard]] bool wait_for_roles(log_index index) const;
   /// On the leader: returns whether all online members apply the entry within a second.
@@ -119,15 +119,15 @@ private:
       const std::string& target) const;
 
   const services with_;
-  mutable hearing heard_;
-  std::unique_ptr<meetings> meetings_;
-  std::unique_ptr<replica_board> replicas_;
+  mutable liveness_watch received_;
+  std::unique_ptr<pending_connections_map> meetings_;
+  std::unique_ptr<replica_tracker> replicas_;
 };
 
 /// Builds an operation on an instance.
 /// @param url a further resource of the operation, of type `kind`
-node::operation operation_about(const context& ctx, const state_view& s, const instance& i,
-                                const char* description, const char* kind = "",
-                                std::string url = {});
+node::operation instance_operation(const context& ctx, const state_view& s, const instance& i,
+                                   const char* description, const char* kind = "",
+                                   std::string url = {});
 
 }  // namespace muster::workflows

@@ -7,13 +7,13 @@ namespace muster::workflows {
 
 periodic_handle::behavior_type periodic(periodic_handle::pointer self, periodic_settings with) {
   raft::stop_on_exception(self, with.name, with.stop);
-  self->send(self, look_again{});
-  return {[self, look = std::move(with.look)](look_again) {
-    self->delayed_send(self, look(), look_again{});
+  self->send(self, reconcile_tick{});
+  return {[self, look = std::move(with.reconcile)](reconcile_tick) {
+    self->delayed_send(self, look(), reconcile_tick{});
   }};
 }
 
-bool leads(const context& ctx) {
+bool is_leader_with_quorum(const context& ctx) {
   const auto running = ctx.server().now();
   return running && (*running)->board().raft.now == raft::role::leader && (*running)->has_leader();
 }

@@ -14,19 +14,19 @@ class context;
 struct periodic_settings {
   const char* name = "";
   /// Runs one reconciliation, and returns the delay until the next. May block.
-  std::function<std::chrono::milliseconds()> look;
+  std::function<std::chrono::milliseconds()> reconcile;
   raft::stop_member stop;
 };
 
-struct look_again {};
-using periodic_handle = caf::typed_actor<caf::reacts_to<look_again>>;
+struct reconcile_tick {};
+using periodic_handle = caf::typed_actor<caf::reacts_to<reconcile_tick>>;
 
 /// An actor that repeatedly reconciles the actual with the desired state. Detached.
 periodic_handle::behavior_type periodic(periodic_handle::pointer self, periodic_settings with);
 
 /// Returns whether this member leads and has a quorum.
-bool leads(const context& ctx);
+bool is_leader_with_quorum(const context& ctx);
 
 }  // namespace muster::workflows
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::look_again)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::reconcile_tick)

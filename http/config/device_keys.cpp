@@ -1,10 +1,10 @@
 #include "http/config/device_keys.hpp"
 
-#include "actors/instances/devices/ends/host_end.hpp"
+#include "actors/instances/devices/host_side/host_interface.hpp"
 #include "actors/instances/devices/proxy_address.hpp"
 #include "actors/instances/limits/rates.hpp"
 #include "actors/networks/drivers/network_keys.hpp"
-#include "actors/state/restrictions/ties.hpp"
+#include "actors/state/restrictions/instance_references.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -27,7 +27,7 @@ bool is_minor(std::string_view v) { return units::number(v, (1 << 20) - 1).has_v
 bool is_interface_name(std::string_view v) { return net::interface_name::parse(v).has_value(); }
 
 /// Normalizes a path: "/mnt" for "/mnt/", "//mnt" and "/mnt/.".
-std::string place_of(const std::string& path) {
+std::string normalized_path(const std::string& path) {
   std::string place;
   for (const auto& part : std::filesystem::path(path).relative_path().lexically_normal())
     if (part != "." && !part.empty()) place += "/" + part.string();
@@ -39,8 +39,8 @@ bool is_new_interface(std::string_view v) { return v != "lo" && is_interface_nam
 
 /// Refuses names of the form that the server generates: such interfaces count as the container's
 /// own without a mark.
-bool is_name_on_server(std::string_view v) {
-  return is_new_interface(v) && !instances::is_named_here(std::string(v));
+bool is_host_interface_name(std::string_view v) {
+  return is_new_interface(v) && !instances::is_generated_name(std::string(v));
 }
 
 bool is_bus(std::string_view v) {
@@ -81,7 +81,7 @@ bool is_nic_type(std::string_view v) {
   return v == "bridged" || v == "macvlan" || v == "physical" || v == "p2p" || v == "routed";
 }
 
-bool is_place_inside(std::string_view v) {
+bool is_container_path(std::string_view v) {
   return v.starts_with('/') && v.size() <= 4096 && v.find("/../") == std::string_view::npos &&
          !v.ends_with("/..");
 }
@@ -89,7 +89,8 @@ bool is_place_inside(std::string_view v) {
 /// Validates a mount point. The leading slash is optional: the path is relative to the instance's
 /// root.
 bool is_mount_point(std::string_view v) {
-  return !v.empty() && is_place_inside(v.starts_with('/') ? std::string(v) : "/" + std::string(v));
+  return !v.empty() &&
+         is_container_path(v.starts_with('/') ? std::string(v) : "/" + std::string(v));
 }
 
 bool is_propagation(std::string_view v) {
@@ -178,7 +179,7 @@ status check_device(const std::string& name, const string_map& device) {
   if (type == "disk" &&
       ((path + source).empty() || (value_in(device, "pool").empty() && !is_of_host && !is_made)))
     return bad("Root disk entry must have a \"pool\" and \"path\" set to \"/\"");
-  if (type == "disk" && place_of(path) == "/dev")
+  if (type == "disk" && normalized_path(path) == "/dev")
     return bad("a disk cannot be mounted at /dev, which holds the instance's own devices");
   if (type == "disk" && path != "/" && !is_memory && !value_in(device, "size").empty())
     return bad("Only the root disk may have a size quota");
@@ -201,7 +202,7 @@ constexpr config_key nic_table[] = {
     {"boot.priority", values::count, start, harmless, allowed,
      "Order in which virtual machines boot from networks, highest first"},
     {"host_name",
-     {"string", is_name_on_server},
+     {"string", is_host_interface_name},
      acts,
      harmless,
      guarded,
@@ -393,7 +394,7 @@ std::vector<config_key> node_keys() {
       {"minor", {"integer", is_minor}, acts, harmless, guarded, "Minor number"},
       {"mode", values::mode, acts, harmless, guarded, "Mode of the file", "0660"},
       {"path",
-       {"string", is_place_inside},
+       {"string", is_container_path},
        acts,
        harmless,
        guarded,
@@ -401,7 +402,7 @@ std::vector<config_key> node_keys() {
       {"required", values::flag, acts, harmless, guarded,
        "Whether the instance fails to start if the device is missing", "true"},
       {"source",
-       {"string", is_place_inside},
+       {"string", is_container_path},
        acts,
        harmless,
        guarded,
@@ -503,7 +504,7 @@ status check_fixed_address(const state_view& s, project_id of, const string_map&
 
 }  // namespace
 
-status check_places(const state_view& s, project_id of, const device_map& devices) {
+status check_pools_and_networks(const state_view& s, project_id of, const device_map& devices) {
   for (const auto& [name, device] : devices) {
     const auto missing = [&name = name](const char* what, const std::string& which) {
       return fail(errc::bad_request, "Invalid devices: Device validation failed for \"" + name +
@@ -536,8 +537,9 @@ status check_disk_paths(const device_map& devices) {
         return fail(errc::bad_request,
                     "Invalid devices: More than one NIC has the \"" + key + "\" \"" + value + "\"");
   for (const auto& [name, device] : devices)
-    if (const auto path = value_in(device, "path");
-        value_in(device, "type") == "disk" && !path.empty() && !taken.insert(place_of(path)).second)
+    if (const auto path = value_in(device, "path"); value_in(device, "type") == "disk" &&
+                                                    !path.empty() &&
+                                                    !taken.insert(normalized_path(path)).second)
       return fail(errc::bad_request,
                   "Invalid devices: More than one disk device uses the same path \"" + path + "\"");
   return ok();

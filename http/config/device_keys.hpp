@@ -15,7 +15,7 @@ status check_devices(const device_map& devices);
 /// Checks that the pools and networks that the devices name exist.
 /// @param of the project that has the devices
 /// @errors errc::bad_request
-status check_places(const state_view& s, project_id of, const device_map& devices);
+status check_pools_and_networks(const state_view& s, project_id of, const device_map& devices);
 /// Checks that disk paths and NIC names are unique. Also used on an instance's expanded devices.
 /// @errors errc::bad_request
 status check_disk_paths(const device_map& devices);

@@ -13,7 +13,7 @@
 #include "schemas/json/json_writer.hpp"
 #include "schemas/keys/instance_key_table.hpp"
 #include "schemas/net/network_config.hpp"
-#include "schemas/replica_wish.hpp"
+#include "schemas/replica_policy.hpp"
 
 #include <algorithm>
 

@@ -10,7 +10,7 @@
 #include "http/resources/files/file_sessions.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
 #include "http/resources/travel/incoming_parcels.hpp"
-#include "http/routing/acts.hpp"
+#include "http/routing/audited_actions.hpp"
 #include "http/routing/body_fields.hpp"
 #include "http/routing/operation_waits.hpp"
 #include "schemas/basic/limits.hpp"
@@ -45,7 +45,7 @@ api::~api() = default;
 
 void api::keep_house() {
   files_->end_idle();
-  caf::anon_send(with_.newer_images, workflows::look_at_images{});
+  caf::anon_send(with_.newer_images, workflows::check_images{});
 }
 
 /// Images, single files, and instances and volumes that come from another member or from a
@@ -147,7 +147,7 @@ void api::tell(const request& r, const char* action, std::string source, string_
 /// A member that passes it on tells of it itself.
 response api::dispatch_and_tell(request& r) {
   auto answer = router::dispatch(r);
-  const auto* const what = r.way && !is_of_member(r) ? act_of(*r.way->row) : nullptr;
+  const auto* const what = r.way && !is_of_member(r) ? audited_action_of(*r.way->row) : nullptr;
   if (!what) return answer;
   return when_answered(std::move(answer), [this, what, asked = r.keep()](const response& made) {
     if (made.status >= 300) return;
@@ -296,7 +296,8 @@ response api::forward(const request& r, const member& to, clock::duration within
   ask.headers = workflows::forwarded_headers({requestor_of(r), r.trace});
   for (const char* name : {"content-type", "if-match"})
     if (const auto value = r.header(name); !value.empty()) ask.headers[name] = value;
-  const workflows::heard_while there(work().heard(), to.id(), [&way] { way->give_up(); });
+  const workflows::liveness_guard there(work().transfer_activity(), to.id(),
+                                        [&way] { way->give_up(); });
   auto answer = way->ask(ask, {deadline, limits::answer_bytes_max, {}});
   if (!answer && !online().contains(to.id()))
     return r.method == "GET"
@@ -457,7 +458,7 @@ response api::change_everywhere(const request& r, const changer& how) {
       return error(kept_changing());
     }
     if (!done) return error(done.error());
-    work().seen_everywhere();
+    work().wait_until_replicated();
     return std::move(wanted.done);
   }
 }

@@ -130,7 +130,7 @@ public:
   }
   node::node& server() { return node_; }
   images::fetcher& images() { return work().images(); }
-  workflows::row_bell& rows() { return work().rows(); }
+  workflows::record_signal& rows() { return work().change_signal(); }
   listeners& addresses() { return with_.addresses; }
   status shut_down() { return with_.shut_down(); }
   /// Listeners of all members hear what somebody has done that no record tells.

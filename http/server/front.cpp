@@ -248,8 +248,8 @@ void front::impl::drop(const connection_ptr& c) {
     forget(c);
   }
   c->stream->shutdown();
-  if (c->socket) c->socket->ended();
-  if (c->upgraded) c->upgraded->ended();
+  if (c->socket) c->socket->on_closed();
+  if (c->upgraded) c->upgraded->on_closed();
 }
 
 void front::impl::stop() {

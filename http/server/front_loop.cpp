@@ -151,7 +151,7 @@ void front::impl::sweep() {
 void front::impl::sweep_one(const connection_ptr& c, clock::time_point now) {
   if (c->is_cut) return drop(c);
   if (c->socket) {
-    if (!c->socket->tend(now)) drop(c);
+    if (!c->socket->ping_if_idle(now)) drop(c);
     return;
   }
   if (!c->asked) return drop(c);
@@ -383,7 +383,7 @@ void front::impl::on_socket_event(const connection_ptr& c, std::uint32_t events)
     const auto got = c->stream->try_read(part, sizeof part, n);
     if (got == tls::io::closed) alive = false;
     if (got != tls::io::done) break;
-    alive = socket.take({part, n});
+    alive = socket.receive_bytes({part, n});
   }
   if (is_gone || !socket.write_more() || !alive) return drop(c);
   const std::uint32_t write = socket.wants_write() ? EPOLLOUT : 0U;

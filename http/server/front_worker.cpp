@@ -177,7 +177,7 @@ void front::impl::become_websocket(const connection_ptr& c, const upgrade_answer
     c->upgraded = socket;
   }
   answer.take_websocket(socket);
-  if (!c->in.empty() && !socket->take(std::exchange(c->in, {}))) return drop(c);
+  if (!c->in.empty() && !socket->receive_bytes(std::exchange(c->in, {}))) return drop(c);
   give(c, nullptr, nullptr);
 }
 

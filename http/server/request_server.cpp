@@ -2,8 +2,8 @@
 
 #include "actors/host/background.hpp"
 #include "http/message/envelope.hpp"
+#include "http/server/compression.hpp"
 #include "http/server/httplib_versions.hpp"
-#include "http/server/packing.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/basic/metrics.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -203,7 +203,7 @@ struct request_server::impl final : stream_server {
       auto first = handle(r, reader);
       const works_for its_request(r.trace);
       auto last = waited_for(std::move(first));
-      pack_for(r, last);
+      compress_for(r, last);
       to_httplib(std::move(last), out);
       if (!r.trace.empty()) out.set_header("X-Muster-Request", r.trace);
     } catch (const std::exception& e) {  // a library's; ours are results

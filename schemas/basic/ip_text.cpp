@@ -48,11 +48,11 @@ std::optional<span> parse(std::string_view text) {
   return s;
 }
 
-std::string without_bits(std::string_view text) {
+std::string without_prefix_length(std::string_view text) {
   return std::string(text.substr(0, text.find('/')));
 }
 
-bool holds(const span& all, const span& part) {
+bool contains(const span& all, const span& part) {
   return all.family == part.family && all.first <= part.first && part.last <= all.last;
 }
 
@@ -83,7 +83,7 @@ std::string range_of(const std::string& address_with_bits) {
 }
 
 std::string eui64(const std::string& prefix, std::string_view mac) {
-  auto s = parse_one(without_bits(prefix));
+  auto s = parse_one(without_prefix_length(prefix));
   constexpr std::size_t mac_size = 17;
   if (!s || s->family != 6 || mac.size() != mac_size) return {};
   std::array<std::uint8_t, 6> own{};

@@ -22,8 +22,8 @@ std::optional<span> parse(std::string_view text);
 /// Parses a single address.
 std::optional<span> parse_one(std::string_view text);
 /// Returns the address before the slash of "10.1.2.1/24".
-std::string without_bits(std::string_view text);
-bool holds(const span& all, const span& part);
+std::string without_prefix_length(std::string_view text);
+bool contains(const span& all, const span& part);
 bool overlap(const span& a, const span& b);
 /// Formats the first address of a span.
 std::string text_of(const span& all);

@@ -110,7 +110,7 @@ struct json_object::impl {
     if (!is_there || e.is_null()) return std::nullopt;
     return e;
   }
-  void blame(std::string_view field, const char* type) const {
+  void record_type_error(std::string_view field, const char* type) const {
     if (wrong->empty()) *wrong = "field \"" + std::string(field) + "\" must be " + type;
   }
 };
@@ -140,7 +140,7 @@ std::optional<std::string> json_object::maybe_text(std::string_view field) const
   if (!e) return std::nullopt;
   std::string_view value;
   if (e->get(value) != simdjson::SUCCESS) {
-    impl_->blame(field, "a string");
+    impl_->record_type_error(field, "a string");
     return std::nullopt;
   }
   return std::string(value);
@@ -149,14 +149,14 @@ std::optional<std::string> json_object::maybe_text(std::string_view field) const
 bool json_object::flag(std::string_view field, bool otherwise) const {
   const auto e = impl_->at(field);
   bool value = otherwise;
-  if (e && e->get(value) != simdjson::SUCCESS) impl_->blame(field, "true or false");
+  if (e && e->get(value) != simdjson::SUCCESS) impl_->record_type_error(field, "true or false");
   return value;
 }
 
 std::int64_t json_object::number(std::string_view field, std::int64_t otherwise) const {
   const auto e = impl_->at(field);
   std::int64_t value = otherwise;
-  if (e && e->get(value) != simdjson::SUCCESS) impl_->blame(field, "a whole number");
+  if (e && e->get(value) != simdjson::SUCCESS) impl_->record_type_error(field, "a whole number");
   return value;
 }
 
@@ -187,7 +187,7 @@ std::optional<string_map> json_object::map(std::string_view field) const {
   const auto e = impl_->at(field);
   if (!e) return std::nullopt;
   auto map = strings_of(*e);
-  if (!map) impl_->blame(field, "an object of strings");
+  if (!map) impl_->record_type_error(field, "an object of strings");
   return map;
 }
 
@@ -205,7 +205,7 @@ std::optional<device_map> json_object::devices(std::string_view field) const {
       if (device) all[std::string(name)] = *std::move(device);
     }
   if (good) return all;
-  impl_->blame(field, "an object of devices");
+  impl_->record_type_error(field, "an object of devices");
   return std::nullopt;
 }
 
@@ -222,7 +222,7 @@ std::optional<std::vector<std::string>> json_object::list(std::string_view field
       all.emplace_back(text);
     }
   if (good) return all;
-  impl_->blame(field, "a list of strings");
+  impl_->record_type_error(field, "a list of strings");
   return std::nullopt;
 }
 
@@ -239,7 +239,7 @@ std::optional<std::vector<json_object>> json_object::objects(std::string_view fi
       all.push_back(json_object(std::move(part)));
     }
   if (good) return all;
-  impl_->blame(field, "a list of objects");
+  impl_->record_type_error(field, "a list of objects");
   return std::nullopt;
 }
 
@@ -248,7 +248,7 @@ json_object json_object::object(std::string_view field) const {
   const auto e = impl_->at(field);
   part->is_empty = !e;
   if (e && e->get(part->object) != simdjson::SUCCESS) {
-    impl_->blame(field, "an object");
+    impl_->record_type_error(field, "an object");
     part->is_empty = true;
   }
   return json_object(std::move(part));

@@ -68,7 +68,7 @@ bool is_evacuation(std::string_view v) {
       v, {"auto", "migrate", "live-migrate", "stop", "stateful-stop", "force-stop"});
 }
 
-bool is_together(std::string_view v) { return values::is_one_of(v, {"spread", "compact"}); }
+bool is_placement_policy(std::string_view v) { return values::is_one_of(v, {"spread", "compact"}); }
 bool is_place(std::string_view v) { return values::is_one_of(v, {"member", "domain"}); }
 bool is_rigor(std::string_view v) { return values::is_one_of(v, {"strict", "permissive"}); }
 
@@ -82,13 +82,13 @@ bool is_strategy(std::string_view v) {
 bool is_command(std::string_view v) {
   return !split_command(v).value_or(std::vector<std::string>{}).empty();
 }
-bool is_folder_inside(std::string_view v) { return v.starts_with('/'); }
-bool is_id_inside(std::string_view v) { return units::number(v, UINT32_MAX - 1).has_value(); }
+bool is_container_directory(std::string_view v) { return v.starts_with('/'); }
+bool is_container_id(std::string_view v) { return units::number(v, UINT32_MAX - 1).has_value(); }
 bool is_ipv4_address(std::string_view v) {
   const auto address = ip_text::parse_one(v);
   return address && address->family == 4;
 }
-bool is_address_with_bits(std::string_view v) {
+bool is_address_with_prefix_length(std::string_view v) {
   const auto slash = v.find('/');
   return slash != std::string_view::npos && is_ipv4_address(v.substr(0, slash)) &&
          units::number(v.substr(slash + 1), 32);
@@ -301,13 +301,13 @@ constexpr config_key instance_table[] = {
      "Whether NVIDIA's driver and all GPUs are passed into the container, by nvidia-container-cli",
      "false"},
     {"oci.address",
-     {"string", is_address_with_bits},
+     {"string", is_address_with_prefix_length},
      start,
      harmless,
      allowed,
      "Address of an application container on an unmanaged network: 192.0.2.7/24"},
     {"oci.cwd",
-     {"string", is_folder_inside},
+     {"string", is_container_directory},
      start,
      harmless,
      allowed,
@@ -346,7 +346,7 @@ constexpr config_key instance_table[] = {
      allowed,
      "Gateway of oci.address"},
     {"oci.gid",
-     {"integer", is_id_inside},
+     {"integer", is_container_id},
      start,
      harmless,
      allowed,
@@ -373,7 +373,7 @@ constexpr config_key instance_table[] = {
      "Check that a replica must pass to get requests, in the form of oci.healthcheck. A failure "
      "restarts nothing"},
     {"oci.uid",
-     {"integer", is_id_inside},
+     {"integer", is_container_id},
      start,
      harmless,
      allowed,
@@ -436,7 +436,7 @@ constexpr config_key instance_table[] = {
      "What the group is spread over, or kept on: member, or domain (failure domain)",
      "member"},
     {"user.placement.policy",
-     {"string", is_together},
+     {"string", is_placement_policy},
      acts,
      harmless,
      allowed,

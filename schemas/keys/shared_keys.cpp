@@ -1,7 +1,7 @@
 #include "schemas/keys/shared_keys.hpp"
 
 #include "schemas/basic/units.hpp"
-#include "schemas/replica_wish.hpp"
+#include "schemas/replica_policy.hpp"
 
 namespace muster {
 

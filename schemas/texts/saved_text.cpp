@@ -62,15 +62,15 @@ void replace_all(std::string& in, std::string_view what, std::string_view by) {
 
 }  // namespace
 
-std::string as_saved(std::string_view bytes) {
+std::string normalize_saved_text(std::string_view bytes) {
   auto text = as_utf8(bytes);
   replace_all(text, "\r\n", "\n");
   replace_all(text, "\xC2\xA0", " ");
   return text;
 }
 
-std::string as_pasted(std::string_view bytes) {
-  auto text = as_saved(bytes);
+std::string normalize_pasted_text(std::string_view bytes) {
+  auto text = normalize_saved_text(bytes);
   std::erase_if(text, [](char c) {
     return std::string_view(" \t\r\n\"'`").find(c) != std::string_view::npos;
   });

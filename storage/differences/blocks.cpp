@@ -23,7 +23,7 @@ bool is_all_zeros(std::string_view block) {
 }
 
 /// Returns the offset of the next data. On ext4 this also waits for a write in progress.
-std::uint64_t next_content(int fd, std::uint64_t from, std::uint64_t size) {
+std::uint64_t next_data_offset(int fd, std::uint64_t from, std::uint64_t size) {
   const auto at = ::lseek(fd, static_cast<off_t>(from), SEEK_DATA);
   if (at >= 0) return static_cast<std::uint64_t>(at);
   return errno == ENXIO ? size : from;
@@ -31,7 +31,7 @@ std::uint64_t next_content(int fd, std::uint64_t from, std::uint64_t size) {
 
 }  // namespace
 
-bool compare_blocks(int fd, listed_file& listed, std::uint64_t seed, const block_listener& tell) {
+bool compare_blocks(int fd, listed_file& listed, std::uint64_t seed, const block_listener& report) {
   const auto size = listed.facts.size;
   if (listed.blocks.empty()) listed.block_bytes = block_bytes_for(size);
   const auto each = listed.block_bytes;
@@ -41,14 +41,14 @@ bool compare_blocks(int fd, listed_file& listed, std::uint64_t seed, const block
   auto was = before.begin();
   const auto zeros_up_to = [&](std::uint64_t end) {
     for (; was != before.end() && was->number * each < end; ++was)
-      tell.differs(was->number * each, std::min(each, size - was->number * each), {});
+      report.differs(was->number * each, std::min(each, size - was->number * each), {});
   };
   std::string piece(std::min(read_bytes, (size + each - 1) / each * each), '\0');
-  for (std::uint64_t at = 0; at < size && (at = next_content(fd, at, size)) < size;) {
+  for (std::uint64_t at = 0; at < size && (at = next_data_offset(fd, at, size)) < size;) {
     at -= at % each;
     const auto end = std::min(size, at + piece.size());
     const auto got = read_at(fd, at, piece.data(), end - at);
-    if (!got || !tell.goes_on()) return false;
+    if (!got || !report.keep_going()) return false;
     // The last block is padded with the zeros that it would have if the file grew.
     std::memset(piece.data() + *got, 0, piece.size() - *got);
     for (std::string_view rest = piece; at < end; at += each, rest.remove_prefix(each)) {
@@ -59,7 +59,7 @@ bool compare_blocks(int fd, listed_file& listed, std::uint64_t seed, const block
       const bool was_there = was != before.end() && was->number == at / each;
       if (was_there && *was++ == listed.blocks.back()) continue;
       const auto content = block.substr(0, size - at);
-      tell.differs(at, content.size(), content);
+      report.differs(at, content.size(), content);
     }
   }
   zeros_up_to(size);

@@ -24,13 +24,13 @@ constexpr int passes_max = 4;
 constexpr std::uint64_t shared_bytes_min = 256U << 10;
 constexpr std::size_t shared_files_max = 400;  ///< each needs a descriptor
 
-int open_scratch(const std::string& folder) {
-  return ::open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+int open_scratch(const std::string& directory) {
+  return ::open(directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 }
 
-bool shares_blocks(const std::string& folder) {
-  const descriptor one(open_scratch(folder));
-  const descriptor other(open_scratch(folder));
+bool shares_blocks(const std::string& directory) {
+  const descriptor one(open_scratch(directory));
+  const descriptor other(open_scratch(directory));
   return ::ioctl(one.fd, FICLONE, other.fd) == 0;
 }
 
@@ -39,7 +39,8 @@ failure too_busy(const std::string& what) {
                                  ": move it to a storage pool of type btrfs");
 }
 
-result<bool> scan_all(const std::vector<tree_place>& trees, tree_list& list, const scan_wish& how) {
+result<bool> scan_all(const std::vector<scan_root>& trees, tree_list& list,
+                      const scan_options& how) {
   bool has_read = false;
   for (const auto& tree : trees) {
     const auto read = scan_tree(tree, list.trees[tree.name], how);
@@ -51,31 +52,31 @@ result<bool> scan_all(const std::vector<tree_place>& trees, tree_list& list, con
 
 /// The steps found while the trees are paused, buffered in an unnamed file. Where the file system
 /// supports reflinks, large files are only cloned during the pause.
-class held_pass {
+class buffered_pass {
 public:
-  explicit held_pass(std::string scratch)
+  explicit buffered_pass(std::string scratch)
       : scratch_(std::move(scratch)), kept_(open_scratch(scratch_)), steps_(sink_of(kept_.fd)) {}
 
-  status find(const std::vector<tree_place>& trees, tree_list& list, bool shares) {
+  status find(const std::vector<scan_root>& trees, tree_list& list, bool shares) {
     const auto end = steady_clock::now() + held_time_max;
-    scan_wish how{&steps_, list.seed};
+    scan_options how{&steps_, list.seed};
     how.is_hurried = true;
-    how.goes_on = [&]() -> status {
+    how.keep_going = [&]() -> status {
       if (!steps_.is_good()) return fail(errc::unavailable, "cannot write to " + scratch_);
       return steady_clock::now() < end ? ok() : too_busy("its changes were not read within 3 s");
     };
     if (shares) how.put_off = [this](int fd, listed_file& listed) { return share(fd, listed); };
     if (const auto read = scan_all(trees, list, how); !read) return read.error();
     steps_.flush();
-    return how.goes_on();
+    return how.keep_going();
   }
 
-  status tell(const scan_wish& how) {
+  status write_steps(const scan_options& how) {
     for (const auto& one : shared_) {
-      if (auto told = tell_up_to(one.at, *how.to); !told) return told;
-      if (auto told = scan_blocks(one.copy.fd, *one.listed, how); !told) return told;
+      if (auto reported = write_up_to(one.at, *how.to); !reported) return reported;
+      if (auto reported = scan_blocks(one.copy.fd, *one.listed, how); !reported) return reported;
     }
-    return tell_up_to(kept_bytes(), *how.to);
+    return write_up_to(kept_bytes(), *how.to);
   }
 
 private:
@@ -103,13 +104,13 @@ private:
     return true;
   }
 
-  status tell_up_to(std::uint64_t end, frame_writer& to) {
+  status write_up_to(std::uint64_t end, frame_writer& to) {
     constexpr std::uint64_t piece_bytes = 256U << 10;
-    for (std::string piece; told_ < end; told_ += piece.size()) {
-      piece.resize(std::min(piece_bytes, end - told_));
-      if (read_at(kept_.fd, told_, piece.data(), piece.size()) != piece.size())
+    for (std::string piece; reported_ < end; reported_ += piece.size()) {
+      piece.resize(std::min(piece_bytes, end - reported_));
+      if (read_at(kept_.fd, reported_, piece.data(), piece.size()) != piece.size())
         return fail(errc::refused, "cannot read the temporary data in " + scratch_);
-      to.pass_on(piece);
+      to.append_encoded(piece);
     }
     return ok();
   }
@@ -118,12 +119,12 @@ private:
   const descriptor kept_;
   frame_writer steps_;
   std::deque<shared_file> shared_;
-  std::uint64_t told_ = 0;
+  std::uint64_t reported_ = 0;
 };
 
 /// Repeats scans while each greatly reduces the remaining work. Returns what remains.
-result<unread> catch_up(const std::vector<tree_place>& trees, tree_list& list,
-                        const scan_wish& how) {
+result<unread> catch_up(const std::vector<scan_root>& trees, tree_list& list,
+                        const scan_options& how) {
   std::optional<unread> before;
   for (int pass = 1;; ++pass) {
     unread left;
@@ -136,49 +137,49 @@ result<unread> catch_up(const std::vector<tree_place>& trees, tree_list& list,
   }
 }
 
-status end_at_one_moment(const std::vector<tree_place>& trees, tree_list& list,
-                         const scan_wish& how, const pause_wish& pause) {
+status finish_while_paused(const std::vector<scan_root>& trees, tree_list& list,
+                           const scan_options& how, const pause_options& pause) {
   const auto left = catch_up(trees, list, how);
   if (!left) return left.error();
   if (left->files == 0) return ok();  // nothing had changed when the last scan ended
   const bool shares = shares_blocks(pause.scratch);
   if (!shares && left->bytes > held_bytes_max)
     return too_busy("files of more than 2 GiB keep changing");
-  held_pass last(pause.scratch);
+  buffered_pass last(pause.scratch);
   const auto found = pause.hold([&] { return last.find(trees, list, shares); });
-  return found ? last.tell(how) : found;
+  return found ? last.write_steps(how) : found;
 }
 
 }  // namespace
 
-result<bool> write_difference(const std::vector<tree_place>& trees, tree_list& list,
-                              frame_writer& to, const std::optional<pause_wish>& pause) {
+result<bool> write_difference(const std::vector<scan_root>& trees, tree_list& list,
+                              frame_writer& to, const std::optional<pause_options>& pause) {
   const auto gone = std::erase_if(list.trees, [&](const auto& listed) {
     return std::none_of(trees.begin(), trees.end(),
-                        [&](const tree_place& one) { return one.name == listed.first; });
+                        [&](const scan_root& one) { return one.name == listed.first; });
   });
   auto next_sign = steady_clock::now() + sign_of_life_every;
-  const scan_wish how{&to, list.seed, [&]() -> status {
-                        if (const auto now = steady_clock::now(); now > next_sign) {
-                          say(to, step::nothing).flush();
-                          next_sign = now + sign_of_life_every;
-                        }
-                        return to.is_good()
-                                   ? ok()
-                                   : fail(errc::unavailable,
-                                          "Failed to send the files: the output stream was closed");
-                      }};
+  const scan_options how{
+      &to, list.seed, [&]() -> status {
+        if (const auto now = steady_clock::now(); now > next_sign) {
+          write_step(to, step::nothing).flush();
+          next_sign = now + sign_of_life_every;
+        }
+        return to.is_good() ? ok()
+                            : fail(errc::unavailable,
+                                   "Failed to send the files: the output stream was closed");
+      }};
   const auto read = scan_all(trees, list, how);
   if (!read) return read;
   if (*read && pause)
-    if (auto ended = end_at_one_moment(trees, list, how, *pause); !ended) return ended.error();
+    if (auto ended = finish_while_paused(trees, list, how, *pause); !ended) return ended.error();
   to.flush();
   return *read || gone != 0;
 }
 
-result<tree_list> list_trees(const std::vector<tree_place>& trees) {
+result<tree_list> list_trees(const std::vector<scan_root>& trees) {
   auto list = new_list();
-  scan_wish how{nullptr, list.seed};
+  scan_options how{nullptr, list.seed};
   how.is_hurried = true;
   const auto read = scan_all(trees, list, how);
   return read ? result<tree_list>(std::move(list)) : read.error();

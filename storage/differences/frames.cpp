@@ -71,7 +71,7 @@ void frame_writer::flush() {
   if (!frame_.empty()) send();
 }
 
-void frame_writer::pass_on(std::string_view frames) {
+void frame_writer::append_encoded(std::string_view frames) {
   flush();
   is_good_ = is_good_ && to_(frames);
 }

@@ -22,7 +22,7 @@ public:
   /// Sends the buffered data as a frame.
   void flush();
   /// Appends frames that another writer has encoded.
-  void pass_on(std::string_view frames);
+  void append_encoded(std::string_view frames);
   /// Writes the end frame. Returns false if the sink did not accept everything.
   [[nodiscard]] bool end();
   [[nodiscard]] bool is_good() const { return is_good_; }

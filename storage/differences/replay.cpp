@@ -12,9 +12,9 @@ namespace muster::storage {
 
 namespace {
 
-constexpr int as_folder = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+constexpr int as_directory = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
 
-bool is_one_name(std::string_view name) {
+bool is_single_component(std::string_view name) {
   return !name.empty() && name != "." && name != ".." &&
          name.find_first_of(std::string_view("/\0", 2)) == std::string_view::npos;
 }
@@ -22,29 +22,29 @@ bool is_one_name(std::string_view name) {
 /// Applies the steps. On failure its functions return false and set errno; EBADMSG: invalid steps.
 class replay {
 public:
-  replay(frame_reader& steps, const replay_wish& how) : steps_(steps), how_(how) {}
+  replay(frame_reader& steps, const replay_options& how) : steps_(steps), how_(how) {}
 
   status run() {
-    constexpr std::uint64_t look_each_bytes = 32U << 20;
+    constexpr std::uint64_t check_every_bytes = 32U << 20;
     constexpr std::uint64_t bytes_a_step = 512;
     while (steps_.has_more()) {
       const auto what = static_cast<step>(steps_.number());
       if (what == step::tree && way_.empty()) {
         if (auto begun = begin_tree(); !begun) return begun;
-      } else if (what != step::nothing && !take(what)) {
+      } else if (what != step::nothing && !apply_step(what)) {
         return failed();
       }
       written_ += bytes_a_step;
-      if (written_ < look_each_bytes) continue;
+      if (written_ < check_every_bytes) continue;
       written_ = 0;
-      if (auto may = how_.goes_on(); !may) return may;
+      if (auto may = how_.keep_going(); !may) return may;
     }
     errno = EBADMSG;
     return steps_.is_good() && way_.empty() ? ok() : failed();
   }
 
 private:
-  static bool nonsense() {
+  static bool reject_invalid() {
     errno = EBADMSG;
     return false;
   }
@@ -58,67 +58,69 @@ private:
                 "cannot write the file " + name_ + ": " + std::strerror(why));
   }
 
-  [[nodiscard]] int here() const { return way_.back().fd; }
+  [[nodiscard]] int current_directory() const { return way_.back().fd; }
 
   status begin_tree() {
-    const auto folder = how_.folder_of(std::string(steps_.text()));
-    if (!folder) return folder.error();
-    name_ = *folder;
+    const auto directory = how_.directory_for(std::string(steps_.text()));
+    if (!directory) return directory.error();
+    name_ = *directory;
     if (::mkdir(name_.c_str(), S_IRWXU) != 0 && errno != EEXIST) return failed();
-    return way_.emplace_back(::open(name_.c_str(), as_folder)).fd >= 0 ? ok() : failed();
+    return way_.emplace_back(::open(name_.c_str(), as_directory)).fd >= 0 ? ok() : failed();
   }
 
-  bool take(step what) {
-    if (way_.empty() || way_.size() > folder_depth_max + 1) return nonsense();
+  bool apply_step(step what) {
+    if (way_.empty() || way_.size() > directory_depth_max + 1) return reject_invalid();
     if (what == step::bytes) return gather_bytes();
     if (!write_gathered()) return false;
     if (what == step::zeros) return write_zeros();
     if (what == step::done) return leave();
     name_ = steps_.text();
-    if (!is_one_name(name_)) return nonsense();
+    if (!is_single_component(name_)) return reject_invalid();
     switch (what) {
-      case step::folder:
+      case step::directory:
         return enter_folder();
       case step::file:
         return enter_file(false);
       case step::new_file:
         return enter_file(true);
       case step::other:
-        return make_other();
+        return make_special_file();
       case step::alias:
-        return make_alias();
+        return make_hard_link();
       case step::gone:
-        return remove_below(here(), name_);
+        return remove_below(current_directory(), name_);
       default:
-        return nonsense();
+        return reject_invalid();
     }
   }
 
-  [[nodiscard]] std::optional<struct stat> what_is_there() const {
+  [[nodiscard]] std::optional<struct stat> stat_current() const {
     struct stat about{};
-    if (::fstatat(here(), name_.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0) return about;
+    if (::fstatat(current_directory(), name_.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0)
+      return about;
     return errno == ENOENT ? std::optional(about) : std::nullopt;
   }
 
   bool enter_folder() {
-    const auto there = what_is_there();
-    if (!there || (!S_ISDIR(there->st_mode) && (!remove_below(here(), name_) ||
-                                                ::mkdirat(here(), name_.c_str(), S_IRWXU) != 0)))
+    const auto there = stat_current();
+    if (!there ||
+        (!S_ISDIR(there->st_mode) && (!remove_below(current_directory(), name_) ||
+                                      ::mkdirat(current_directory(), name_.c_str(), S_IRWXU) != 0)))
       return false;
-    return way_.emplace_back(::openat(here(), name_.c_str(), as_folder)).fd >= 0;
+    return way_.emplace_back(::openat(current_directory(), name_.c_str(), as_directory)).fd >= 0;
   }
 
   bool enter_file(bool is_new) {
     const auto size = static_cast<off_t>(steps_.number());
-    const auto there = what_is_there();
+    const auto there = stat_current();
     if (!there || !steps_.is_good()) return false;
     const bool is_it = S_ISREG(there->st_mode) && there->st_nlink == 1;
     errno = ESTALE;  // the tree was modified from outside
     if (!is_new && !is_it && !how_.is_again) return false;
-    if ((is_new || !is_it) && !remove_below(here(), name_)) return false;
-    way_.emplace_back(::openat(here(), name_.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC,
-                               S_IRUSR | S_IWUSR));
-    return here() >= 0 && ::ftruncate(here(), size) == 0;
+    if ((is_new || !is_it) && !remove_below(current_directory(), name_)) return false;
+    way_.emplace_back(::openat(current_directory(), name_.c_str(),
+                               O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, S_IRUSR | S_IWUSR));
+    return current_directory() >= 0 && ::ftruncate(current_directory(), size) == 0;
   }
 
   /// Merges adjacent blocks into one write.
@@ -136,8 +138,9 @@ private:
   bool write_gathered() {
     if (gathered_.empty()) return true;
     written_ += gathered_.size();
-    const bool is_written = ::lseek(here(), static_cast<off_t>(gathered_at_), SEEK_SET) >= 0 &&
-                            write_all(here(), gathered_);
+    const bool is_written =
+        ::lseek(current_directory(), static_cast<off_t>(gathered_at_), SEEK_SET) >= 0 &&
+        write_all(current_directory(), gathered_);
     gathered_.clear();
     return is_written;
   }
@@ -146,52 +149,54 @@ private:
     constexpr std::uint64_t zeros_max = 1U << 20;
     gathered_at_ = steps_.number();
     const auto size = steps_.number();
-    if (size > zeros_max) return nonsense();
-    if (::fallocate(here(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+    if (size > zeros_max) return reject_invalid();
+    if (::fallocate(current_directory(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                     static_cast<off_t>(gathered_at_), static_cast<off_t>(size)) != 0)
       gathered_.assign(size, '\0');
     return true;
   }
 
   bool leave() {
-    const auto facts = read_facts(steps_);
-    if (!steps_.is_good() || !give_facts(here(), facts)) return false;
+    const auto facts = read_metadata(steps_);
+    if (!steps_.is_good() || !apply_metadata(current_directory(), facts)) return false;
     way_.pop_back();
     return true;
   }
 
-  bool make_other() {
-    const auto facts = read_facts(steps_);
-    if (!steps_.is_good() || !remove_below(here(), name_)) return false;
-    const int made = S_ISLNK(facts.mode)
-                         ? ::symlinkat(facts.target.c_str(), here(), name_.c_str())
-                         : ::mknodat(here(), name_.c_str(), facts.mode & S_IFMT, facts.size);
+  bool make_special_file() {
+    const auto facts = read_metadata(steps_);
+    if (!steps_.is_good() || !remove_below(current_directory(), name_)) return false;
+    const int made =
+        S_ISLNK(facts.mode)
+            ? ::symlinkat(facts.target.c_str(), current_directory(), name_.c_str())
+            : ::mknodat(current_directory(), name_.c_str(), facts.mode & S_IFMT, facts.size);
     if (made != 0) return false;
-    const descriptor it(::openat(here(), name_.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
-    return it.fd >= 0 && give_facts(it.fd, facts);
+    const descriptor it(
+        ::openat(current_directory(), name_.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+    return it.fd >= 0 && apply_metadata(it.fd, facts);
   }
 
-  [[nodiscard]] bool link_from(int folder, std::string_view path) const {
+  [[nodiscard]] bool link_from(int directory, std::string_view path) const {
     const auto slash = path.find('/');
     const std::string first(path.substr(0, slash));
-    if (!is_one_name(first)) return nonsense();
+    if (!is_single_component(first)) return reject_invalid();
     if (slash == std::string_view::npos)
-      return ::linkat(folder, first.c_str(), here(), name_.c_str(), 0) == 0;
-    const descriptor next(::openat(folder, first.c_str(), as_folder));
+      return ::linkat(directory, first.c_str(), current_directory(), name_.c_str(), 0) == 0;
+    const descriptor next(::openat(directory, first.c_str(), as_directory));
     return next.fd >= 0 && link_from(next.fd, path.substr(slash + 1));
   }
 
   /// Creates a hard link. In a repeated replay, a later step may have removed the link's target;
   /// another step then defines this name.
-  bool make_alias() {
-    if (!remove_below(here(), name_)) return false;
+  bool make_hard_link() {
+    if (!remove_below(current_directory(), name_)) return false;
     return link_from(way_.front().fd, steps_.text()) ||
            (how_.is_again &&
             (errno == ENOENT || errno == ENOTDIR || errno == ELOOP || errno == EPERM));
   }
 
   frame_reader& steps_;
-  const replay_wish& how_;
+  const replay_options& how_;
   std::deque<descriptor> way_;  ///< open path from the tree's root to the current file
   std::string name_;            ///< the name in the last step
   std::string gathered_;
@@ -201,18 +206,18 @@ private:
 
 }  // namespace
 
-bool remove_below(int folder, const std::string& name) {
-  if (::unlinkat(folder, name.c_str(), 0) == 0 || errno == ENOENT) return true;
+bool remove_below(int directory, const std::string& name) {
+  if (::unlinkat(directory, name.c_str(), 0) == 0 || errno == ENOENT) return true;
   if (errno != EISDIR) return false;
-  const descriptor it(::openat(folder, name.c_str(), as_folder));
+  const descriptor it(::openat(directory, name.c_str(), as_directory));
   const auto names = it.fd < 0 ? std::nullopt : names_in_folder(it.fd);
   if (!names) return false;
   for (const auto& one : *names)
     if (!remove_below(it.fd, one)) return false;
-  return ::unlinkat(folder, name.c_str(), AT_REMOVEDIR) == 0;
+  return ::unlinkat(directory, name.c_str(), AT_REMOVEDIR) == 0;
 }
 
-status replay_difference(frame_reader& steps, const replay_wish& how) {
+status replay_difference(frame_reader& steps, const replay_options& how) {
   return replay(steps, how).run();
 }
 

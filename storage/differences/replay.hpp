@@ -4,12 +4,12 @@
 
 namespace muster::storage {
 
-struct replay_wish {
+struct replay_options {
   /// Returns the directory of a tree, and creates it if necessary.
   /// @errors if the tree is not expected
-  std::function<result<std::string>(const std::string& name)> folder_of;
+  std::function<result<std::string>(const std::string& name)> directory_for;
   /// Called every few megabytes. A failure aborts the replay.
-  std::function<status()> goes_on;
+  std::function<status()> keep_going;
   /// Whether an earlier replay of the same steps may already have applied some of them.
   bool is_again = false;
 };
@@ -17,9 +17,9 @@ struct replay_wish {
 /// Applies all steps to the trees. Follows no symbolic links, and does not sync to disk.
 /// @errors errc::corrupt: the steps are incomplete; errc::unavailable: the disk accepts no more
 /// data; errc::refused
-status replay_difference(frame_reader& steps, const replay_wish& how);
+status replay_difference(frame_reader& steps, const replay_options& how);
 
 /// Removes `name` recursively. A missing name is no error. Returns false and sets errno on failure.
-bool remove_below(int folder, const std::string& name);
+bool remove_below(int directory, const std::string& name);
 
 }  // namespace muster::storage

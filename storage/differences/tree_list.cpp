@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view list_format = "muster tree list 1";
 using listed_files = std::map<std::string, listed_file>;
 
-std::uint64_t by_chance() {
+std::uint64_t random_number() {
   std::random_device source;
   return std::uint64_t{source()} << 32 | source();
 }
@@ -26,7 +26,7 @@ std::string this_boot() {
 void write_listed(frame_writer& to, const listed_files& all) {
   to.number(all.size());
   for (const auto& [name, one] : all) {
-    write_facts(to.text(name), one.facts);
+    write_metadata(to.text(name), one.facts);
     to.number(one.stamp.inode).number(one.stamp.changed_ns).text(one.first_name);
     to.number(one.is_final ? 1 : 0).number(one.block_bytes).number(one.blocks.size());
     std::uint64_t last = 0;
@@ -39,10 +39,10 @@ void write_listed(frame_writer& to, const listed_files& all) {
 }
 
 bool read_listed(frame_reader& from, listed_files& all, bool with_stamps, std::size_t depth) {
-  if (depth > folder_depth_max + 2) return false;
+  if (depth > directory_depth_max + 2) return false;
   for (auto left = from.number(); left != 0 && from.is_good(); --left) {
     auto& one = all.try_emplace(all.end(), std::string(from.text()))->second;
-    one.facts = read_facts(from);
+    one.facts = read_metadata(from);
     const file_stamp stamp{from.number(), from.number()};
     if (with_stamps) one.stamp = stamp;
     one.first_name = from.text();
@@ -60,14 +60,16 @@ bool read_listed(frame_reader& from, listed_files& all, bool with_stamps, std::s
 
 }  // namespace
 
-std::string new_mark() { return std::to_string(by_chance()); }
+std::string new_mark() { return std::to_string(random_number()); }
 
-tree_list new_list() { return {new_mark(), "", by_chance(), {}}; }
+tree_list new_list() { return {new_mark(), "", random_number(), {}}; }
 
-bool write_list(const byte_sink& to, const tree_list& list, list_for whom) {
+bool write_list(const byte_sink& to, const tree_list& list, list_audience whom) {
   frame_writer out(to);
   out.text(list_format).text(list.mark).flush();
-  out.text(list.about).number(list.seed).text(whom == list_for::this_server ? this_boot() : "");
+  out.text(list.about)
+      .number(list.seed)
+      .text(whom == list_audience::this_server ? this_boot() : "");
   write_listed(out, list.trees);
   return out.end();
 }

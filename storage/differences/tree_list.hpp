@@ -1,13 +1,13 @@
 #pragma once
 #include "schemas/basic/result.hpp"
-#include "storage/differences/file_facts.hpp"
+#include "storage/differences/file_metadata.hpp"
 
 /// A list of the contents of directory trees, a few thousandths of their size. A sender that has
 /// the receiver's list sends only the differences.
 namespace muster::storage {
 
 /// The deepest nesting of directories. Each level holds a descriptor while it is processed.
-inline constexpr std::size_t folder_depth_max = 400;
+inline constexpr std::size_t directory_depth_max = 400;
 
 /// Identifies a version of a file. A file whose stamp is unchanged need not be read again.
 struct file_stamp {
@@ -23,7 +23,7 @@ struct listed_block {
 };
 
 struct listed_file {
-  file_facts facts{};
+  file_metadata facts{};
   file_stamp stamp{};
   /// For a hard-linked file: the path of its first name. Only that entry has metadata and blocks.
   std::string first_name{};
@@ -44,8 +44,8 @@ struct tree_list {
 tree_list new_list();
 std::string new_mark();
 
-enum class list_for : unsigned char { this_server, another };
-bool write_list(const byte_sink& to, const tree_list& list, list_for whom);
+enum class list_audience : unsigned char { this_server, another };
+bool write_list(const byte_sink& to, const tree_list& list, list_audience whom);
 /// Reads a list. Its stamps are valid only until the host reboots, because a power failure may lose
 /// content but keep timestamps.
 /// @errors errc::not_found, errc::corrupt

@@ -24,7 +24,7 @@ file_stamp stamp_of(const struct stat& about) {
 
 /// Returns the file's stamp, or an empty one if the file changed too recently: two changes within a
 /// tick of the file system's clock have the same timestamp.
-file_stamp lasting_stamp(const struct stat& about) {
+file_stamp stable_stamp(const struct stat& about) {
   const std::int64_t tick_ns = about.st_ctim.tv_nsec == 0 ? 1'100'000'000 : 20'000'000;
   timespec now{};
   ::clock_gettime(CLOCK_REALTIME, &now);
@@ -39,15 +39,15 @@ bool times_show_all(int fd) {
 }
 
 /// Whiteouts do not count: overlayfs links them to each other only to save inodes.
-bool has_other_names(const struct stat& about) {
+bool has_hard_links(const struct stat& about) {
   const bool is_whiteout = S_ISCHR(about.st_mode) && about.st_rdev == 0;
   return !S_ISDIR(about.st_mode) && !is_whiteout && about.st_nlink > 1;
 }
 
 /// Returns the names in a directory, taken from the list unless the directory has changed.
-std::optional<std::vector<std::string>> names_now(int folder, const struct stat& about,
-                                                  const listed_file& listed) {
-  if (listed.stamp != stamp_of(about)) return names_in_folder(folder);
+std::optional<std::vector<std::string>> current_names(int directory, const struct stat& about,
+                                                      const listed_file& listed) {
+  if (listed.stamp != stamp_of(about)) return names_in_folder(directory);
   std::vector<std::string> all;
   all.reserve(listed.within.size());
   for (const auto& [name, one] : listed.within) all.push_back(name);
@@ -56,29 +56,31 @@ std::optional<std::vector<std::string>> names_now(int folder, const struct stat&
 
 /// Writes the steps for a file's changed blocks.
 /// @param writer returns the destination of a step; null: the step is discarded
-status tell_blocks(int fd, listed_file& listed, const scan_wish& how,
-                   const std::function<frame_writer*()>& writer) {
-  status goes_on = ok();
+status write_changed_blocks(int fd, listed_file& listed, const scan_options& how,
+                            const std::function<frame_writer*()>& writer) {
+  status keep_going = ok();
   const auto differs = [&](std::uint64_t at, std::uint64_t size, std::string_view content) {
     auto* to = writer();
-    if (to && content.empty()) say(*to, step::zeros).number(at).number(size);
-    if (to && !content.empty()) say(*to, step::bytes).number(at).text(content);
+    if (to && content.empty()) write_step(*to, step::zeros).number(at).number(size);
+    if (to && !content.empty()) write_step(*to, step::bytes).number(at).text(content);
   };
   if (compare_blocks(fd, listed, how.seed,
-                     {differs, [&] { return (goes_on = how.goes_on()).ok(); }}))
+                     {differs, [&] { return (keep_going = how.keep_going()).ok(); }}))
     return ok();
-  return goes_on ? fail(errc::refused, std::string("cannot read a file: ") + std::strerror(errno))
-                 : goes_on;
+  return keep_going
+             ? fail(errc::refused, std::string("cannot read a file: ") + std::strerror(errno))
+             : keep_going;
 }
 
 class tree_scan {
 public:
-  tree_scan(const tree_place& tree, const scan_wish& how) : tree_(tree), how_(how) {}
+  tree_scan(const scan_root& tree, const scan_options& how) : tree_(tree), how_(how) {}
 
   result<bool> run(listed_file& listed) {
-    const descriptor root(::open(tree_.folder.c_str(), only_its_place | O_DIRECTORY));
+    const descriptor root(::open(tree_.directory.c_str(), only_its_place | O_DIRECTORY));
     struct stat about{};
-    if (::fstat(root.fd, &about) != 0) return fail(errc::changed, tree_.folder + " does not exist");
+    if (::fstat(root.fd, &about) != 0)
+      return fail(errc::changed, tree_.directory + " does not exist");
     way_.push_back({step::tree, tree_.name});
     const auto done = scan_folder(root.fd, about, listed);
     return done ? result<bool>(has_read_) : done.error();
@@ -91,7 +93,7 @@ private:
     step as;
     std::string name;
     std::optional<std::uint64_t> size{};
-    bool is_told = false;
+    bool is_reported = false;
   };
   struct first_name {
     std::string path;
@@ -99,17 +101,17 @@ private:
   };
 
   frame_writer* writer() {
-    if (!how_.to || way_.back().is_told) return how_.to;
+    if (!how_.to || way_.back().is_reported) return how_.to;
     for (auto& one : way_) {
-      if (std::exchange(one.is_told, true)) continue;
-      say(*how_.to, one.as).text(one.name);
+      if (std::exchange(one.is_reported, true)) continue;
+      write_step(*how_.to, one.as).text(one.name);
       if (one.size) how_.to->number(*one.size);
     }
     return how_.to;
   }
 
   void leave(const listed_file& listed) {
-    if (way_.back().is_told) write_facts(say(*how_.to, step::done), listed.facts);
+    if (way_.back().is_reported) write_metadata(write_step(*how_.to, step::done), listed.facts);
     way_.pop_back();
   }
 
@@ -124,22 +126,22 @@ private:
     return fail(errc::refused, "cannot read /" + path_of(name) + ": " + why);
   }
 
-  void forget(listed_file& folder, const std::string& name) {
-    if (auto* to = writer()) say(*to, step::gone).text(name);
-    folder.within.erase(name);
+  void forget(listed_file& directory, const std::string& name) {
+    if (auto* to = writer()) write_step(*to, step::gone).text(name);
+    directory.within.erase(name);
     has_read_ = true;
   }
 
   status scan_folder(int fd, const struct stat& about, listed_file& listed) {
-    if (way_.size() > folder_depth_max)
+    if (way_.size() > directory_depth_max)
       return fail(errc::refused, "directories below /" + way_[1].name + " are nested more than " +
-                                     std::to_string(folder_depth_max) + " levels deep");
-    const auto stamp = lasting_stamp(about);
-    const auto names = names_now(fd, about, listed);
+                                     std::to_string(directory_depth_max) + " levels deep");
+    const auto stamp = stable_stamp(about);
+    const auto names = current_names(fd, about, listed);
     if (!names) return unreadable("");
     if (listed.stamp != stamp_of(about)) {
       has_read_ = true;
-      const auto facts = facts_of(fd, about);
+      const auto facts = metadata_of(fd, about);
       if (!facts) return unreadable("");
       if (std::exchange(listed.facts, *facts) != *facts) writer();
       listed.stamp = stamp;
@@ -154,36 +156,36 @@ private:
     return ok();
   }
 
-  status scan_name(int above, const std::string& name, listed_file& folder) {
-    if (auto may = how_.goes_on(); !may) return may;
-    auto& listed = folder.within[name];
+  status scan_name(int above, const std::string& name, listed_file& directory) {
+    if (auto may = how_.keep_going(); !may) return may;
+    auto& listed = directory.within[name];
     struct stat about{};
     if (::fstatat(above, name.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 &&
-        listed.stamp == stamp_of(about) && !S_ISDIR(about.st_mode) && !has_other_names(about))
+        listed.stamp == stamp_of(about) && !S_ISDIR(about.st_mode) && !has_hard_links(about))
       return ok();
     const descriptor it(::openat(above, name.c_str(), only_its_place));
     if (it.fd < 0 && errno == ENOENT) {
-      forget(folder, name);
+      forget(directory, name);
       return ok();
     }
     if (it.fd < 0 || ::fstat(it.fd, &about) != 0) return unreadable(name);
-    if (has_other_names(about)) return scan_linked(it.fd, about, name, listed);
+    if (has_hard_links(about)) return scan_linked(it.fd, about, name, listed);
     if ((listed.facts.mode & S_IFMT) != (about.st_mode & S_IFMT) || !listed.first_name.empty())
       listed = {};
     if (S_ISREG(about.st_mode)) return scan_file(it.fd, about, name, listed, true);
     if (!S_ISDIR(about.st_mode)) return scan_other(it.fd, about, name, listed);
-    way_.push_back({step::folder, name});
+    way_.push_back({step::directory, name});
     return scan_folder(it.fd, about, listed);
   }
 
   status scan_other(int fd, const struct stat& about, const std::string& name,
                     listed_file& listed) {
     has_read_ = true;
-    listed.stamp = lasting_stamp(about);
-    const auto facts = facts_of(fd, about);
+    listed.stamp = stable_stamp(about);
+    const auto facts = metadata_of(fd, about);
     if (!facts) return unreadable(name);
     if (std::exchange(listed.facts, *facts) != *facts)
-      if (auto* to = writer()) write_facts(say(*to, step::other).text(name), *facts);
+      if (auto* to = writer()) write_metadata(write_step(*to, step::other).text(name), *facts);
     return ok();
   }
 
@@ -194,10 +196,10 @@ private:
     constexpr unsigned write_back =
         SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
     has_read_ = true;
-    listed.stamp = lasting_stamp(about);
+    listed.stamp = stable_stamp(about);
     const int flags = O_RDONLY | O_NOATIME | O_CLOEXEC | (how_.is_hurried ? O_NONBLOCK : 0);
     const descriptor file(::open(path_of_descriptor(place).c_str(), flags));
-    const auto facts = file.fd < 0 ? std::nullopt : facts_of(file.fd, about);
+    const auto facts = file.fd < 0 ? std::nullopt : metadata_of(file.fd, about);
     if (!facts) return unreadable(name);
     if (how_.is_hurried || listed.stamp.inode == 0 || !times_show_all(file.fd) ||
         ::sync_file_range(file.fd, 0, 0, write_back) != 0)
@@ -205,10 +207,10 @@ private:
     way_.push_back({listed.facts.mode == 0 ? step::new_file : step::file, name, facts->size});
     const bool may_wait = tells && how_.put_off;
     if ((std::exchange(listed.facts, *facts) != *facts && tells) || may_wait) writer();
-    auto done =
-        may_wait && how_.put_off(file.fd, listed)
-            ? ok()
-            : tell_blocks(file.fd, listed, how_, [&] { return tells ? writer() : nullptr; });
+    auto done = may_wait && how_.put_off(file.fd, listed)
+                    ? ok()
+                    : write_changed_blocks(file.fd, listed, how_,
+                                           [&] { return tells ? writer() : nullptr; });
     leave(listed);
     return done;
   }
@@ -224,13 +226,14 @@ private:
     if (was_so && listed.stamp == stamp_of(about)) return ok();
     has_read_ = true;
     if (!is_first) {
-      listed = {{}, lasting_stamp(about), first.path};
-      if (auto* to = was_so ? nullptr : writer()) say(*to, step::alias).text(name).text(first.path);
+      listed = {{}, stable_stamp(about), first.path};
+      if (auto* to = was_so ? nullptr : writer())
+        write_step(*to, step::alias).text(name).text(first.path);
       return ok();
     }
     const bool is_file = S_ISREG(about.st_mode);
-    if (was_so && !is_file && facts_of(fd, about) == listed.facts) {
-      listed.stamp = lasting_stamp(about);
+    if (was_so && !is_file && metadata_of(fd, about) == listed.facts) {
+      listed.stamp = stable_stamp(about);
       return ok();
     }
     if (was_so && is_file) {
@@ -243,8 +246,8 @@ private:
     return is_file ? scan_file(fd, about, name, listed, true) : scan_other(fd, about, name, listed);
   }
 
-  const tree_place& tree_;
-  const scan_wish& how_;
+  const scan_root& tree_;
+  const scan_options& how_;
   std::vector<opened> way_;
   std::map<std::pair<dev_t, ino_t>, first_name> linked_;
   bool has_read_ = false;
@@ -262,29 +265,31 @@ void count_below(int above, const std::string& name, const listed_file& listed, 
     ++all.files;
     all.bytes += static_cast<std::uint64_t>(about.st_blocks) * sector;
   }
-  if (!S_ISDIR(about.st_mode) || depth > folder_depth_max) return;
-  const descriptor folder(::openat(above, name.c_str(), only_its_place | O_DIRECTORY));
-  for (const auto& one : names_now(folder.fd, about, listed).value_or(std::vector<std::string>{})) {
+  if (!S_ISDIR(about.st_mode) || depth > directory_depth_max) return;
+  const descriptor directory(::openat(above, name.c_str(), only_its_place | O_DIRECTORY));
+  for (const auto& one :
+       current_names(directory.fd, about, listed).value_or(std::vector<std::string>{})) {
     const auto at = listed.within.find(one);
-    count_below(folder.fd, one, at == listed.within.end() ? unknown : at->second, depth + 1, all);
+    count_below(directory.fd, one, at == listed.within.end() ? unknown : at->second, depth + 1,
+                all);
   }
 }
 
 }  // namespace
 
-result<bool> scan_tree(const tree_place& tree, listed_file& listed, const scan_wish& how) {
+result<bool> scan_tree(const scan_root& tree, listed_file& listed, const scan_options& how) {
   if (listed.is_final) return false;
   auto done = tree_scan(tree, how).run(listed);
   if (done && tree.is_final) listed = {.is_final = true};
   return done;
 }
 
-status scan_blocks(int fd, listed_file& listed, const scan_wish& how) {
-  return tell_blocks(fd, listed, how, [&] { return how.to; });
+status scan_blocks(int fd, listed_file& listed, const scan_options& how) {
+  return write_changed_blocks(fd, listed, how, [&] { return how.to; });
 }
 
-void count_unread(const tree_place& tree, const listed_file& listed, unread& all) {
-  if (!listed.is_final) count_below(AT_FDCWD, tree.folder, listed, 0, all);
+void count_unread(const scan_root& tree, const listed_file& listed, unread& all) {
+  if (!listed.is_final) count_below(AT_FDCWD, tree.directory, listed, 0, all);
 }
 
 }  // namespace muster::storage

@@ -5,17 +5,17 @@
 /// read, and digests select the blocks to report.
 namespace muster::storage {
 
-struct tree_place {
+struct scan_root {
   std::string name;  ///< the tree's name in the list
-  std::string folder;
+  std::string directory;
   bool is_final = false;  ///< the tree is immutable
 };
 
-struct scan_wish {
+struct scan_options {
   frame_writer* to = nullptr;  ///< receives the steps; null: only the list is updated
   std::uint64_t seed = 0;
   /// Called frequently. A failure aborts the scan.
-  std::function<status()> goes_on = [] { return ok(); };
+  std::function<status()> keep_going = [] { return ok(); };
   /// Whether the scan must be quick. Dirty pages are then not written back first, and the next scan
   /// reads the same files again.
   bool is_hurried = false;
@@ -25,15 +25,15 @@ struct scan_wish {
 
 /// Updates `listed`, and returns whether anything had to be read.
 /// @errors errc::refused; the list is then invalid
-result<bool> scan_tree(const tree_place& tree, listed_file& listed, const scan_wish& how);
+result<bool> scan_tree(const scan_root& tree, listed_file& listed, const scan_options& how);
 /// Scans the blocks of a file that `put_off` has deferred.
-status scan_blocks(int fd, listed_file& listed, const scan_wish& how);
+status scan_blocks(int fd, listed_file& listed, const scan_options& how);
 
 /// An estimate of what a scan would read now, based on names and timestamps.
 struct unread {
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;
 };
-void count_unread(const tree_place& tree, const listed_file& listed, unread& all);
+void count_unread(const scan_root& tree, const listed_file& listed, unread& all);
 
 }  // namespace muster::storage

@@ -20,11 +20,11 @@ constexpr std::size_t mark_bytes_max = 16u << 10;
 /// Returns the attribute's name. Root uses the trusted namespace, which other users cannot access.
 const char* attribute() { return ::geteuid() == 0 ? "trusted.muster.pool" : "user.muster.pool"; }
 
-std::optional<std::string> content_of(const std::string& folder) {
+std::optional<std::string> content_of(const std::string& directory) {
   std::string text(mark_bytes_max, '\0');
-  const auto size = ::getxattr(folder.c_str(), attribute(), text.data(), text.size());
+  const auto size = ::getxattr(directory.c_str(), attribute(), text.data(), text.size());
   if (size >= 0) return text.substr(0, static_cast<std::size_t>(size));
-  auto file = read_file(folder + "/" + pool_mark_name, mark_bytes_max);
+  auto file = read_file(directory + "/" + pool_mark_name, mark_bytes_max);
   return file ? std::optional(*std::move(file)) : std::nullopt;
 }
 
@@ -44,8 +44,8 @@ result<std::string> number_of(const std::string& data_dir) {
   return first_line(*fresh);
 }
 
-std::optional<pool_mark> load_pool_mark(const std::string& folder) {
-  const auto content = content_of(folder);
+std::optional<pool_mark> load_pool_mark(const std::string& directory) {
+  const auto content = content_of(directory);
   if (!content) return std::nullopt;
   std::map<std::string, std::string> fields;
   std::istringstream lines(*content);
@@ -56,27 +56,27 @@ std::optional<pool_mark> load_pool_mark(const std::string& folder) {
   return pool_mark{fields["number"], fields["data directory"], fields["cluster"], fields["server"]};
 }
 
-bool is_given_away(const std::string& folder) {
+bool is_released(const std::string& directory) {
   std::error_code failed;
-  return fs::is_regular_file(folder + "/" + pool_mark_name, failed) &&
-         fs::file_size(folder + "/" + pool_mark_name, failed) == 0;
+  return fs::is_regular_file(directory + "/" + pool_mark_name, failed) &&
+         fs::file_size(directory + "/" + pool_mark_name, failed) == 0;
 }
 
-status store_pool_mark(const std::string& folder, const pool_mark& whose) {
+status store_pool_mark(const std::string& directory, const pool_mark& whose) {
   const auto text = "number: " + whose.number + "\ndata directory: " + whose.data_dir +
                     "\ncluster: " + whose.cluster + "\nserver: " + whose.server + "\n";
-  if (::setxattr(folder.c_str(), attribute(), text.data(), text.size(), 0) != 0)
-    return write_file_durably(folder + "/" + pool_mark_name, text);
-  if (auto synced = sync_directory(folder); !synced) return synced;
+  if (::setxattr(directory.c_str(), attribute(), text.data(), text.size(), 0) != 0)
+    return write_file_durably(directory + "/" + pool_mark_name, text);
+  if (auto synced = sync_directory(directory); !synced) return synced;
   std::error_code failed;
-  fs::remove(folder + "/" + pool_mark_name, failed);
+  fs::remove(directory + "/" + pool_mark_name, failed);
   return ok();
 }
 
-void remove_pool_mark(const std::string& folder) {
+void remove_pool_mark(const std::string& directory) {
   std::error_code failed;
-  fs::remove(folder + "/" + pool_mark_name, failed);
-  ::removexattr(folder.c_str(), attribute());
+  fs::remove(directory + "/" + pool_mark_name, failed);
+  ::removexattr(directory.c_str(), attribute());
 }
 
 bool is_used_elsewhere(const pool_mark& mark, const std::string& data_dir) {

@@ -25,10 +25,10 @@ struct pool_mark {
 /// the server joins another cluster.
 result<std::string> number_of(const std::string& data_dir);
 
-std::optional<pool_mark> load_pool_mark(const std::string& folder);
-bool is_given_away(const std::string& folder);
-status store_pool_mark(const std::string& folder, const pool_mark& whose);
-void remove_pool_mark(const std::string& folder);
+std::optional<pool_mark> load_pool_mark(const std::string& directory);
+bool is_released(const std::string& directory);
+status store_pool_mark(const std::string& directory, const pool_mark& whose);
+void remove_pool_mark(const std::string& directory);
 /// Returns whether the mark names another data directory that exists on this host.
 bool is_used_elsewhere(const pool_mark& mark, const std::string& data_dir);
 

@@ -11,7 +11,7 @@
 
 namespace muster::storage {
 
-bool settled_time::is_over(std::uint64_t made_ms, std::uint64_t end_ms) const {
+bool settled_time::has_expired(std::uint64_t made_ms, std::uint64_t end_ms) const {
   if (end_ms == 0) return false;
   for (const auto& one : jumps)
     if (made_ms >= one.from_ms && made_ms <= one.to_ms) end_ms += one.by_ms;
@@ -48,14 +48,14 @@ constexpr const char* clock_file = "/clock";
 constexpr const char* jumps_file = "/clock-jumps";
 constexpr std::size_t jumps_kept_max = 16;
 
-struct kept_clock {
+struct stored_clock {
   settled_clock clock;
   std::uint64_t kept_at = 0;
   std::vector<clock_jump> earlier{};
   std::size_t jumps_kept = 0;  ///< number of this run's jumps that are stored
 };
 
-std::vector<clock_jump> all_jumps(const kept_clock& of) {
+std::vector<clock_jump> all_jumps(const stored_clock& of) {
   auto all = of.earlier;
   all.insert(all.end(), of.clock.jumps().begin(), of.clock.jumps().end());
   if (all.size() > jumps_kept_max) all.erase(all.begin(), all.end() - jumps_kept_max);
@@ -70,7 +70,7 @@ std::vector<clock_jump> load_jumps(const std::string& data_dir) {
   return all;
 }
 
-void keep_jumps(const std::string& data_dir, kept_clock& of) {
+void store_jumps(const std::string& data_dir, stored_clock& of) {
   std::string text;
   for (const auto& one : all_jumps(of))
     text += std::to_string(one.from_ms) + " " + std::to_string(one.to_ms) + " " +
@@ -79,7 +79,7 @@ void keep_jumps(const std::string& data_dir, kept_clock& of) {
 }
 
 /// Loads the stored clock. Earlier versions stored none; the server's last start time is used then.
-kept_clock load_clock(const std::string& data_dir) {
+stored_clock load_clock(const std::string& data_dir) {
   const auto text = read_file(data_dir + clock_file, 64);
   const auto known = text ? units::number(*text) : std::nullopt;
   struct stat started{};
@@ -92,14 +92,14 @@ kept_clock load_clock(const std::string& data_dir) {
 
 settled_time settled_now(const std::string& data_dir) {
   static std::mutex lock;
-  static std::map<std::string, kept_clock> all;
+  static std::map<std::string, stored_clock> all;
   const std::lock_guard guard(lock);
   auto at = all.find(data_dir);
   if (at == all.end()) at = all.emplace(data_dir, load_clock(data_dir)).first;
   auto& kept = at->second;
   const auto steady = steady_ms();
   const auto now = kept.clock.read(wall_ms(), steady);
-  if (kept.jumps_kept != kept.clock.jumps().size()) keep_jumps(data_dir, kept);
+  if (kept.jumps_kept != kept.clock.jumps().size()) store_jumps(data_dir, kept);
   const bool is_due = kept.kept_at == 0 || steady - kept.kept_at >= kept_every_ms;
   if (is_due && write_file_durably(data_dir + clock_file, std::to_string(now)))
     kept.kept_at = steady;

@@ -22,7 +22,7 @@ struct settled_time {
       : ms(now_ms), jumps(std::move(all)) {}
   /// Returns whether an object has expired.
   /// @param end_ms 0: it never expires
-  [[nodiscard]] bool is_over(std::uint64_t made_ms, std::uint64_t end_ms) const;
+  [[nodiscard]] bool has_expired(std::uint64_t made_ms, std::uint64_t end_ms) const;
 };
 
 /// The clock that decides when expired objects may be deleted. It follows the wall clock only after

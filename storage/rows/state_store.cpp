@@ -3,8 +3,8 @@
 #include "schemas/codec/codec.hpp"
 #include "storage/disk/quiet_log.hpp"
 #include "storage/rows/fresh_rows.hpp"
-#include "storage/rows/kept_scans.hpp"
 #include "storage/rows/keys.hpp"
+#include "storage/rows/scan_cache.hpp"
 
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
@@ -103,7 +103,7 @@ public:
 private:
   /// Shows what `item_at` makes of each key behind the prefix. False: `show` has had enough.
   template <class Item, class Read, class Show>
-  bool scan(const std::string& prefix, kept_scans<Item>& kept, Read item_at, Show show) const {
+  bool scan(const std::string& prefix, scan_cache<Item>& kept, Read item_at, Show show) const {
     if (const auto known = kept.find(prefix))
       return std::all_of(known->begin(), known->end(), show);
     std::vector<Item> whole;
@@ -116,7 +116,7 @@ private:
       if (bytes <= kept.bytes_of_one_max) whole.push_back(std::move(item));
     }
     MUSTER_ENSURE(at->status().ok(), "the state store cannot be read");
-    kept.keep(prefix, std::move(whole), bytes);
+    kept.insert(prefix, std::move(whole), bytes);
     return true;
   }
   bool read(const std::string& key, rocksdb::PinnableSlice& into) const {
@@ -128,8 +128,8 @@ private:
   std::shared_ptr<rocksdb::DB> db_;
   const rocksdb::Snapshot* snapshot_;
   rocksdb::ReadOptions options_;
-  mutable kept_scans<std::pair<row_key, object>> rows_;
-  mutable kept_scans<row_key> referrers_;
+  mutable scan_cache<std::pair<row_key, object>> rows_;
+  mutable scan_cache<row_key> referrers_;
 };
 
 constexpr std::size_t kept_max = 4096;  ///< rows and names that were asked for
@@ -215,7 +215,7 @@ public:
 
 private:
   template <class Key, class Value>
-  std::optional<Value> in_memory(past_values<Key, Value> fresh_rows::*part, const Key& key) const {
+  std::optional<Value> in_memory(past_values<Key, Value> fresh_rows::* part, const Key& key) const {
     const std::lock_guard guard(content_->lock);
     const fresh_rows* const from_the_top[] = {layers_.fresh.get(), layers_.leaving.get()};
     for (const auto* layer : from_the_top)
@@ -224,7 +224,7 @@ private:
     return std::nullopt;
   }
   template <class Key, class Value>
-  void keep(past_values<Key, Value> fresh_rows::*part, const Key& key, const Value& value) const {
+  void keep(past_values<Key, Value> fresh_rows::* part, const Key& key, const Value& value) const {
     const std::lock_guard guard(content_->lock);
     if (layers_.fresh != content_->layers.fresh || layers_.fresh->kept >= kept_max) return;
     ((*layers_.fresh).*part).keep(key, value);

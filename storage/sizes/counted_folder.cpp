@@ -2,7 +2,7 @@
 
 #include "storage/disk/descriptor.hpp"
 #include "storage/sizes/counts.hpp"
-#include "storage/written_disk.hpp"
+#include "storage/write_error_watch.hpp"
 
 #include <algorithm>
 #include <fcntl.h>
@@ -77,7 +77,7 @@ std::uint64_t held_least(const std::optional<counted_bytes>& now, std::uint64_t 
 }  // namespace
 
 std::uint64_t bytes_needed(const std::string& folder) {
-  (void)written_disk(folder).sync().ok();  // it is counted once it is there
+  (void)write_error_watch(folder).sync().ok();  // it is counted once it is there
   if (const auto now = bytes_in(folder)) return now->used + spare_bytes;
   constexpr std::uint64_t block = 512;
   std::uint64_t blocks = 0;

@@ -44,9 +44,9 @@ struct heard_hub {
   }
   ~heard_hub() { actors.end(hubs.hubs[0]); }
 
-  std::shared_ptr<kept> come(std::uint64_t id, listener_wish wish, std::uint64_t after) {
+  std::shared_ptr<kept> come(std::uint64_t id, listener_wish request, std::uint64_t after) {
     auto to = std::make_shared<kept>();
-    hubs.come({id, to, std::move(wish), after});
+    hubs.come({id, to, std::move(request), after});
     actors.run();
     return to;
   }

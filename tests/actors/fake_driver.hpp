@@ -28,7 +28,7 @@ public:
   status fit(const container&) override { return ok(); }
   [[nodiscard]] bool fits(const container&) const override { return true; }
   status tidy(const container&) override { return ok(); }
-  status publish(const container&, const publish_wish&) override { return ok(); }
+  status publish(const container&, const publish_request&) override { return ok(); }
   status keep(const container& c, const std::string&, const std::string&,
               const std::string&) override {
     return note("keep", c.id);
@@ -38,11 +38,11 @@ public:
   status gather(const container&, const container&, const std::vector<std::string>&) override {
     return ok();
   }
-  status unpack_backup(const container&, const backup_wish&) override { return ok(); }
-  status hand_out(const container&, const backup_wish&) override { return ok(); }
-  status receive(const container&, const backup_wish&) override { return ok(); }
+  status unpack_backup(const container&, const backup_request&) override { return ok(); }
+  status hand_out(const container&, const backup_request&) override { return ok(); }
+  status receive(const container&, const backup_request&) override { return ok(); }
   status drop(const container&, const std::vector<std::string>&) override { return ok(); }
-  status back_up(const container&, const backup_wish&) override { return ok(); }
+  status back_up(const container&, const backup_request&) override { return ok(); }
   status send(const container&, const std::vector<std::pair<std::string, std::string>>&,
               const std::function<status(std::string_view)>&) override {
     return ok();
@@ -67,7 +67,7 @@ public:
     return fail(errc::refused, "there are none");
   }
   std::shared_ptr<void> shut_files(object_id) override { return {}; }
-  result<pid_t> exec(const container&, const exec_wish&, const child_io&) const override {
+  result<pid_t> exec(const container&, const exec_spec&, const child_io&) const override {
     return fail(errc::refused, "there is nothing to run");
   }
   void kill(object_id id) const override { killed.insert(id); }

@@ -30,8 +30,8 @@ struct healed_cluster {
   healed_cluster() {
     healer_settings with;
     with.listen = [this] {
-      silence now{leads, 5000, {}};
-      for (const auto& [id, at] : last_heard) now.heard.push_back({id, at, lease_ms});
+      member_silence now{leads, 5000, {}};
+      for (const auto& [id, at] : last_heard) now.received.push_back({id, at, lease_ms});
       return now;
     };
     with.is_healable = [this](member_id id) { return with_instances.contains(id); };
@@ -50,11 +50,11 @@ struct healed_cluster {
   void hear(const std::set<member_id>& all) {
     for (const auto id : all) last_heard[id] = ms_of(actors.now());
   }
-  /// Advances the time while the members in `heard` stay in contact.
-  void pass(std::chrono::milliseconds time, const std::set<member_id>& heard) {
+  /// Advances the time while the members in `received` stay in contact.
+  void pass(std::chrono::milliseconds time, const std::set<member_id>& received) {
     for (; time.count() > 0; time -= 200ms) {
       actors.pass(200ms);
-      hear(heard);
+      hear(received);
     }
   }
   void ends(status how) {

@@ -69,17 +69,17 @@ BOOST_AUTO_TEST_CASE(due_image_refresh_starts_once_in_each_period) {
   r.add("unused", true, false);
   r.add("newer", false, true);
   r.add("kept", false, false);
-  r.actors.tell(r.refresher, look_at_images{});
+  r.actors.tell(r.refresher, check_images{});
   BOOST_REQUIRE(r.begun.size() == 1U);
   BOOST_REQUIRE(r.begun[0].size() == 1U);
   BOOST_TEST(r.begun[0][0].fingerprint == "newer");
   BOOST_CHECK(r.removed == std::vector<std::string>{"unused"});
   r.images[0].fingerprint = "unused, too";
-  r.actors.tell(r.refresher, look_at_images{});
+  r.actors.tell(r.refresher, check_images{});
   BOOST_TEST(r.begun.size() == 1U);    // the first update is still running
   BOOST_TEST(r.removed.size() == 2U);  // the running update does not block removals
   r.ends();
-  r.actors.tell(r.refresher, look_at_images{});
+  r.actors.tell(r.refresher, check_images{});
   BOOST_TEST(r.begun.size() == 1U);  // the next update is not due yet
 }
 
@@ -108,7 +108,7 @@ BOOST_AUTO_TEST_CASE(only_the_leader_refreshes_images) {
   r.add("newer", false, true);
   int answers = 0;
   const auto one = r.actors.spawn(asking, r.refresher, &answers);
-  r.actors.tell(r.refresher, look_at_images{});
+  r.actors.tell(r.refresher, check_images{});
   BOOST_TEST(r.begun.empty());
   BOOST_TEST(answers == 1);
   r.actors.end(one);

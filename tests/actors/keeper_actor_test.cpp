@@ -34,10 +34,10 @@ struct kept_server {
   bool is_member = true;
   bool takes_writes = true;
   int ready = 0;
-  std::map<std::string, std::string> told;  ///< why each pool is unusable
+  std::map<std::string, std::string> reported;  ///< why each pool is unusable
 
   kept_server() {
-    std::filesystem::create_directories(folder_);
+    std::filesystem::create_directories(directory_);
     bootstrap b;
     b.uuid = "u";
     b.first.name = "n1";
@@ -48,14 +48,14 @@ struct kept_server {
   }
   ~kept_server() {
     stop();
-    std::filesystem::remove_all(folder_);
+    std::filesystem::remove_all(directory_);
   }
   kept_server(const kept_server&) = delete;
   kept_server& operator=(const kept_server&) = delete;
 
   void start() {
     keeper_settings with;
-    with.data_dir = folder_;
+    with.data_dir = directory_;
     with.acting = [this]() -> std::optional<acting_member> {
       if (!is_member) return std::nullopt;
       return acting_member{{1}, "u", std::make_unique<storage::map_view>(state)};
@@ -67,7 +67,7 @@ struct kept_server {
     };
     with.told_ready = [this] { ++ready; };
     with.told_pool = [this](const std::string& pool, const status& in_place, bool) {
-      told[pool] = in_place ? "" : in_place.error().detail;
+      reported[pool] = in_place ? "" : in_place.error().detail;
     };
     with.log = [](const std::string&) {};
     with.pools = {fake_pool(pools)};
@@ -120,7 +120,7 @@ struct kept_server {
   }
 
 private:
-  const std::string folder_ =
+  const std::string directory_ =
       std::filesystem::temp_directory_path() / ("keeper_actor_test." + std::to_string(::getpid()));
   std::uint64_t index_ = 0;
   by_hand config_;
@@ -160,7 +160,7 @@ BOOST_AUTO_TEST_CASE(new_pool_is_created_once_and_reported) {
   BOOST_CHECK(part.state == part_state::created);
   BOOST_CHECK((part.config == string_map{{"size", "5"}, {"source", "/there"}}));
   BOOST_TEST(!owes(s.state, {1}));
-  BOOST_TEST(s.told.at("p") == "");
+  BOOST_TEST(s.reported.at("p") == "");
   BOOST_TEST(s.ready == 1);
 }
 
@@ -187,7 +187,7 @@ BOOST_AUTO_TEST_CASE(failed_pool_is_reported_and_retried_at_every_third_poll) {
   BOOST_CHECK(s.part_of<storage_pool>("p").state == part_state::errored);
   BOOST_TEST(s.warnings() == texts{"Storage pool unavailable: no disk"},
              boost::test_tools::per_element());
-  BOOST_TEST(s.told.at("p") == "no disk");
+  BOOST_TEST(s.reported.at("p") == "no disk");
   s.pass(seconds(8));
   BOOST_TEST(s.pools.made.size() == 1U);
   s.pools.cannot = "";

@@ -41,9 +41,9 @@ struct scheduled {
   }
   ~scheduled() { actors.end(chooser); }
 
-  result<placement> choose(const std::string& name, placement_wish wish = {}) {
+  result<placement> choose(const std::string& name, placement_wish request = {}) {
     auto order = std::make_shared<placement_order>();
-    order->what = std::move(wish);
+    order->what = std::move(request);
     order->what.project = a_profile(w, "x").head.project;
     order->what.name = name;
     auto answer = order->answer.get_future();

@@ -6,7 +6,7 @@
 namespace muster::keeper {
 
 struct fake {
-  std::vector<wish> made;            ///< the request of each call
+  std::vector<pool_request> made;    ///< the request of each call
   std::vector<std::string> removed;  ///< the names of removed pools
   string_map chosen;                 ///< the keys that the driver fills in
   std::string cannot;                ///< the error of each call; empty for success
@@ -17,12 +17,12 @@ inline pool_driver fake_pool(fake& f) {
   pool_driver d;
   d.name = "fake";
   d.keys = {{"size", values::size, effect::acts, secrecy::harmless, tenant_access::denied, "Size"}};
-  d.make = [&f](const wish& w) -> result<string_map> {
+  d.make = [&f](const pool_request& w) -> result<string_map> {
     f.made.push_back(w);
     if (!f.cannot.empty()) return fail(errc::refused, f.cannot);
     return f.chosen;
   };
-  d.remove = [&f](const wish& w) {
+  d.remove = [&f](const pool_request& w) {
     f.removed.push_back(w.name);
     return f.cannot.empty() ? ok() : status(fail(errc::refused, f.cannot));
   };

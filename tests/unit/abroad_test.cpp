@@ -1,4 +1,4 @@
-#include "actors/workflows/migration/wire.hpp"
+#include "actors/workflows/migration/protocol.hpp"
 
 #include <boost/test/unit_test.hpp>
 

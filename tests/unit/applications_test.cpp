@@ -1,7 +1,7 @@
 #include "schemas/applications.hpp"
 
 #include "actors/instances/instances_core.hpp"
-#include "actors/workflows/applications/renewal_core.hpp"
+#include "actors/workflows/applications/rollout_core.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -23,7 +23,7 @@ std::size_t serving(const std::vector<application_replica>& all) {
 /// Applies rollout steps until none is left. @param is_good whether new replicas become healthy
 void renew(std::size_t wanted, std::vector<application_replica>& all, bool is_good) {
   for (std::uint64_t n = 0; n < 100; ++n) {
-    const auto step = next_renewal_step(wanted, all);
+    const auto step = next_rollout_step(wanted, all);
     if (!step.adds && !step.retires) return;
     const auto before = serving(all);
     if (step.adds)
@@ -84,9 +84,9 @@ BOOST_AUTO_TEST_CASE(rollout_never_retires_a_needed_replica) {
 BOOST_AUTO_TEST_CASE(replicas_are_spread_again_when_a_member_is_back) {
   std::vector<application_replica> all{
       {{1}, {1}, true, true}, {{2}, {2}, true, true}, {{3}, {3}, true}, {{4}, {1}, true, true}};
-  BOOST_CHECK(next_renewal_step(3, all) == renewal_step{});
+  BOOST_CHECK(next_rollout_step(3, all) == rollout_step{});
   all[2].serves = true;
-  BOOST_CHECK(next_renewal_step(3, all).retires == object_id{4});
+  BOOST_CHECK(next_rollout_step(3, all).retires == object_id{4});
 }
 
 BOOST_AUTO_TEST_CASE(several_replicas_of_a_member_that_is_back_are_waited_for_but_not_for_ever) {
@@ -94,35 +94,35 @@ BOOST_AUTO_TEST_CASE(several_replicas_of_a_member_that_is_back_are_waited_for_bu
   for (std::uint64_t n = 0; n < 6; ++n) all.push_back({{n + 1}, {n % 2 + 1}, true, true});
   all.push_back({{7}, {3}, true});
   all.push_back({{8}, {3}, true});
-  BOOST_CHECK(next_renewal_step(6, all) == renewal_step{});
+  BOOST_CHECK(next_rollout_step(6, all) == rollout_step{});
   all[6].is_overdue = true;
-  BOOST_CHECK(next_renewal_step(6, all).retires == object_id{7});
+  BOOST_CHECK(next_rollout_step(6, all).retires == object_id{7});
 }
 
 BOOST_AUTO_TEST_CASE(failed_rollout_fills_up_from_the_last_good_version) {
-  const renewal_policy failed{.has_last_good = true, .has_failed = true};
+  const rollout_policy failed{.has_last_good = true, .has_failed = true};
   const auto good = [](std::uint64_t n, bool serves) {
     return application_replica{.id = {n}, .on = {n}, .serves = serves, .is_last_good = true};
   };
   std::vector<application_replica> all{good(1, true), good(2, true), {{4}, {1}, true}};
-  BOOST_TEST(next_renewal_step(3, all, failed).adds_last_good);
+  BOOST_TEST(next_rollout_step(3, all, failed).adds_last_good);
   all.push_back(good(3, false));  // the new replica is still starting
-  BOOST_CHECK(next_renewal_step(3, all, failed) == renewal_step{});
+  BOOST_CHECK(next_rollout_step(3, all, failed) == rollout_step{});
   all.push_back({{5}, {3}, true});  // a second replica of the failed version is back
-  const auto retired = next_renewal_step(3, all, failed).retires;
+  const auto retired = next_rollout_step(3, all, failed).retires;
   BOOST_CHECK(retired == object_id{4} || retired == object_id{5});
-  BOOST_CHECK(next_renewal_step(3, all).retires == retired);  // also without a last good version
+  BOOST_CHECK(next_rollout_step(3, all).retires == retired);  // also without a last good version
 }
 
 BOOST_AUTO_TEST_CASE(stop_first_never_has_more_replicas_than_wanted_and_rolls_back) {
   for (const bool is_good : {true, false}) {
-    renewal_policy policy{.stops_first = true, .is_tied = true, .has_last_good = true};
+    rollout_policy policy{.stops_first = true, .is_tied = true, .has_last_good = true};
     std::vector<application_replica> all;
     for (std::uint64_t n = 1; n <= 3; ++n)
       all.push_back({.id = {n}, .on = {n}, .serves = true, .is_last_good = true});
     std::uint64_t id = 3;
-    for (auto step = next_renewal_step(3, all, policy); step != renewal_step{};
-         step = next_renewal_step(3, all, policy)) {
+    for (auto step = next_rollout_step(3, all, policy); step != rollout_step{};
+         step = next_rollout_step(3, all, policy)) {
       const bool serves = is_good || step.adds_last_good;
       if (step.adds)
         all.push_back({.id = {++id},
@@ -141,12 +141,12 @@ BOOST_AUTO_TEST_CASE(stop_first_never_has_more_replicas_than_wanted_and_rolls_ba
 }
 
 BOOST_AUTO_TEST_CASE(replica_with_data_is_not_replaced_while_away_or_stopped) {
-  const renewal_policy tied{.stops_first = true, .is_tied = true};
+  const rollout_policy tied{.stops_first = true, .is_tied = true};
   application_replica only{.id = {1}, .on = {1}, .is_current = true, .is_away = true};
-  BOOST_CHECK(next_renewal_step(1, {only}, tied) == renewal_step{});
-  BOOST_TEST(next_renewal_step(1, {only}).adds);
+  BOOST_CHECK(next_rollout_step(1, {only}, tied) == rollout_step{});
+  BOOST_TEST(next_rollout_step(1, {only}).adds);
   only.is_away = false;
   only.is_displaced = true;
-  BOOST_CHECK(next_renewal_step(1, {only}, tied) == renewal_step{});
-  BOOST_TEST(next_renewal_step(1, {only}).adds);
+  BOOST_CHECK(next_rollout_step(1, {only}, tied) == rollout_step{});
+  BOOST_TEST(next_rollout_step(1, {only}).adds);
 }

@@ -5,7 +5,7 @@
 #include "actors/instances/ids/id_ranges.hpp"
 #include "actors/instances/ids/shared_ids.hpp"
 #include "actors/instances/limits/cgroups.hpp"
-#include "actors/instances/limits/cpu_choice.hpp"
+#include "actors/instances/limits/cpu_assignment.hpp"
 #include "actors/instances/limits/lxc_lines.hpp"
 #include "actors/instances/limits/rates.hpp"
 #include "actors/instances/running.hpp"
@@ -34,10 +34,10 @@ BOOST_AUTO_TEST_CASE(cpu_use_is_read_from_either_version_of_cgroups) {
 
 BOOST_AUTO_TEST_CASE(groups_are_looked_for_where_those_of_process_1_are) {
   using bases = std::set<std::string>;
-  BOOST_TEST((group_bases("0::/init.scope\n") == bases{""}));
-  BOOST_TEST((group_bases("3:cpu,cpuacct:/\n1:name=systemd:/docker/1f\n0::/\n") ==
+  BOOST_TEST((cgroup_bases("0::/init.scope\n") == bases{""}));
+  BOOST_TEST((cgroup_bases("3:cpu,cpuacct:/\n1:name=systemd:/docker/1f\n0::/\n") ==
               bases{"", "docker/1f"}));
-  BOOST_TEST((group_bases("") == bases{""}));
+  BOOST_TEST((cgroup_bases("") == bases{""}));
 }
 
 /// What is written to a file of either version; empty: nothing, so that it is as without a limit.
@@ -141,8 +141,8 @@ BOOST_AUTO_TEST_CASE(limits_as_the_kernel_takes_them) {
 BOOST_AUTO_TEST_CASE(processors_that_a_container_gets) {
   processors server{{0, 1, 2, 3, 8}, {{0, {0, 1, 2}}, {1, {3, 7, 8}}}, {{0, 2}, {1, 1}, {3, 1}}};
   const auto chosen = [&](const char* cpus, const char* nodes, const char* now = "") {
-    return cpu_text(
-        choose_cpus({{"limits.cpu", cpus}, {"limits.cpu.nodes", nodes}}, server, cpus_in(now)));
+    return cpu_text(choose_cpus({{"limits.cpu", cpus}, {"limits.cpu.nodes", nodes}}, server,
+                                parse_cpu_list(now)));
   };
   BOOST_TEST(chosen("", "") == "0-3,8");
   BOOST_TEST(chosen("2-11", "") == "2-3,8");  // those that are there
@@ -158,7 +158,8 @@ BOOST_AUTO_TEST_CASE(processors_that_a_container_gets) {
   BOOST_TEST(chosen("", "5") == "0-3,8");
   BOOST_TEST(chosen("", "balanced") == "3,8");
   BOOST_TEST(chosen("", "balanced", "0-2") == "0-2");  // chosen once
-  for (const char* text : {"3", "0-1", "0,2-4,9"}) BOOST_TEST(cpu_text(cpus_in(text)) == text);
+  for (const char* text : {"3", "0-1", "0,2-4,9"})
+    BOOST_TEST(cpu_text(parse_cpu_list(text)) == text);
 }
 
 BOOST_AUTO_TEST_CASE(sysctls_are_set_by_who_may) {

@@ -80,7 +80,7 @@ struct two_trees {
       meanwhile();
       return work();
     };
-    BOOST_REQUIRE(write_difference({{"tree", from}}, list, out, pause_wish{hold, above}).ok());
+    BOOST_REQUIRE(write_difference({{"tree", from}}, list, out, pause_options{hold, above}).ok());
     BOOST_REQUIRE(out.end());
     return bytes;
   }
@@ -105,17 +105,17 @@ struct two_trees {
 
   /// Makes a random change, which often fails. It uses few names, so that a name often changes its
   /// file type.
-  void change(std::mt19937& chance) const {
+  void change(std::mt19937& random) const {
     const auto any = [&] {
       auto path = from;
-      do path /= std::string(1, static_cast<char>('a' + chance() % 3));
-      while (fs::is_directory(fs::symlink_status(path)) && chance() % 4 != 0);
+      do path /= std::string(1, static_cast<char>('a' + random() % 3));
+      while (fs::is_directory(fs::symlink_status(path)) && random() % 4 != 0);
       return path;
     };
     const auto path = any();
-    const auto n = static_cast<unsigned>(chance() % 20'000);
+    const auto n = static_cast<unsigned>(random() % 20'000);
     std::error_code failed;
-    switch (chance() % 14) {
+    switch (random() % 14) {
       case 0:
         fs::remove_all(path, failed);
         break;
@@ -151,7 +151,7 @@ struct two_trees {
         fs::create_hard_link(any(), path, failed);
         break;
       default:
-        write_at(path, n, std::string(chance() % 9000, static_cast<char>(chance() % 3)));
+        write_at(path, n, std::string(random() % 9000, static_cast<char>(random() % 3)));
     }
   }
 
@@ -165,18 +165,18 @@ struct two_trees {
 }  // namespace
 
 BOOST_FIXTURE_TEST_CASE(random_changes_reach_the_mirror_even_if_replayed_twice, two_trees) {
-  std::mt19937 chance(1);
+  std::mt19937 random(1);
   const auto some = [&] {
-    for (auto left = chance() % 12; left != 0; --left) change(chance);
+    for (auto left = random() % 12; left != 0; --left) change(random);
   };
-  for (int round = 0; round < 1000; ++round) {
+  for (int sync = 0; sync < 1000; ++sync) {
     some();
-    if (round % 20 == 0) let_a_tick_pass();
-    if (round % 50 == 49) list = *list_trees({{"tree", to}});
+    if (sync % 20 == 0) let_a_tick_pass();
+    if (sync % 50 == 49) list = *list_trees({{"tree", to}});
     const auto bytes = difference(some);
     for (const bool is_again : {false, true}) {
       const auto done = replay(bytes, is_again);
-      BOOST_REQUIRE_MESSAGE(done.ok(), round << ": " << (done ? "" : done.error().detail));
+      BOOST_REQUIRE_MESSAGE(done.ok(), sync << ": " << (done ? "" : done.error().detail));
       BOOST_REQUIRE_EQUAL(picture_of(from), picture_of(to));
     }
   }
@@ -240,9 +240,9 @@ BOOST_AUTO_TEST_CASE(changes_to_mapped_files_on_tmpfs_are_detected) {
 
 // NOLINTBEGIN(misc-const-correctness): clang-tidy 16 takes variables for constant that change here
 BOOST_FIXTURE_TEST_CASE(replay_does_not_follow_a_symlink_out_of_its_directory, two_trees) {
-  for (const auto& folder : {above / "outside", from / "d"}) {
-    fs::create_directory(folder);
-    for (const char* name : {"x", "y"}) write_at(folder / name, 0, "mine");
+  for (const auto& directory : {above / "outside", from / "d"}) {
+    fs::create_directory(directory);
+    for (const char* name : {"x", "y"}) write_at(directory / name, 0, "mine");
   }
   bring();
   const auto outside = picture_of(above / "outside");
@@ -255,7 +255,7 @@ BOOST_FIXTURE_TEST_CASE(replay_does_not_follow_a_symlink_out_of_its_directory, t
   for (const char* name : {"../outside", ".."}) {
     std::string forged;
     frame_writer out([&](std::string_view some) { return !forged.append(some).empty(); });
-    BOOST_TEST(say(say(out, step::tree).text("tree"), step::gone).text(name).end());
+    BOOST_TEST(write_step(write_step(out, step::tree).text("tree"), step::gone).text(name).end());
     BOOST_TEST(!replay(forged).ok());
   }
   BOOST_TEST(picture_of(above / "outside") == outside);

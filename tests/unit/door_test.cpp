@@ -1,10 +1,10 @@
 #include "actors/link/pump.hpp"
 #include "actors/link/tls/tls_identity.hpp"
+#include "actors/link/websocket/websocket.hpp"
 #include "actors/node/operations.hpp"
 #include "actors/node/trust.hpp"
 #include "http/message/filter.hpp"
 #include "http/message/head.hpp"
-#include "actors/link/websocket/websocket.hpp"
 #include "http/server/quick_request.hpp"
 #include "http/server/worker_pool.hpp"
 #include "storage/rows/map_view.hpp"
@@ -112,16 +112,17 @@ BOOST_AUTO_TEST_CASE(a_quiet_websocket_is_asked_and_a_goodbye_has_an_end) {
   BOOST_REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) == 0);
   websocket w(std::make_shared<tls::stream>(ends[0], nullptr), [] {});
   const auto now = http::clock::now();
-  BOOST_TEST(w.tend(now));
+  BOOST_TEST(w.ping_if_idle(now));
   char heard[64];
   BOOST_TEST(::recv(ends[1], heard, sizeof heard, 0) == -1);
-  BOOST_TEST(w.tend(now + limits::websocket_ping_period + std::chrono::seconds(1)));
+  BOOST_TEST(w.ping_if_idle(now + limits::websocket_ping_period + std::chrono::seconds(1)));
   const auto n = ::recv(ends[1], heard, sizeof heard, 0);
   BOOST_REQUIRE(n > 0);
   BOOST_TEST(std::string(heard, static_cast<std::size_t>(n)) == "\x89\x09keepalive");
   w.close();
-  BOOST_TEST(w.tend(http::clock::now()));
-  BOOST_TEST(!w.tend(http::clock::now() + limits::websocket_goodbye_max + std::chrono::seconds(1)));
+  BOOST_TEST(w.ping_if_idle(http::clock::now()));
+  BOOST_TEST(!w.ping_if_idle(http::clock::now() + limits::websocket_goodbye_max +
+                             std::chrono::seconds(1)));
   ::close(ends[1]);
 }
 

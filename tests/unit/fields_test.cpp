@@ -26,11 +26,15 @@ struct filler {
   void fill(std::string& to, std::string_view name) { to = name; }
   void fill(bool& to, std::string_view) { to = true; }
   template <class T>
-  requires std::is_integral_v<T>
-  void fill(T& to, std::string_view name) { to = static_cast<T>(number(name)); }
+    requires std::is_integral_v<T>
+  void fill(T& to, std::string_view name) {
+    to = static_cast<T>(number(name));
+  }
   template <class T>
-  requires std::is_enum_v<T>
-  void fill(T& to, std::string_view) { to = T::last; }
+    requires std::is_enum_v<T>
+  void fill(T& to, std::string_view) {
+    to = T::last;
+  }
   void fill(table& to, std::string_view) { to = table::volume_snapshot; }  // formerly the last
   void fill(member_state& to, std::string_view) { to = member_state::restoring; }  // likewise
   template <class Tag>
@@ -198,9 +202,9 @@ BOOST_AUTO_TEST_CASE(every_message_survives_encoding_and_decoding) {
   const codec::join_request asked{
       "name", "address", "x86_64", "secret", {{table::network, "n", "k", "v"}}};
   BOOST_CHECK(*codec::decode_join_request(codec::encode(asked).bytes()) == asked);
-  const codec::join_accepted told{
+  const codec::join_accepted reported{
       {1}, "cluster", 2, 3, "certificate", "key", {{{4}, "name", "address", "print"}, {}}};
-  BOOST_CHECK(*codec::decode_join_accepted(codec::encode(told).bytes()) == told);
+  BOOST_CHECK(*codec::decode_join_accepted(codec::encode(reported).bytes()) == reported);
 }
 
 /// Each line of golden/fields.txt holds a kind, its digests in the first and third format (0:

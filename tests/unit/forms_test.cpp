@@ -25,8 +25,8 @@ taken read(const std::string& type, const std::string& body, std::size_t size) {
                                    return ok();
                                  }});
   for (std::size_t at = 0; at < body.size() && t.how; at += size)
-    t.how = reader.take(std::string_view(body).substr(at, size));
-  if (t.how) t.how = reader.end();
+    t.how = reader.write(std::string_view(body).substr(at, size));
+  if (t.how) t.how = reader.finish();
   return t;
 }
 

@@ -9,12 +9,12 @@ BOOST_AUTO_TEST_CASE(image_origin_is_untrusted_if_a_restricted_project_may_have_
   image i;
   i.head.project = {w.state.by_name<project>({}, "default")->head.id.value};
   i.origin.server = "https://images";
-  BOOST_TEST(!workflows::is_of_bounded(w.state, i));
+  BOOST_TEST(!workflows::has_restricted_source(w.state, i));
   project p;
   p.name = "dev";
   p.config = {{"restricted", "true"}, {"features.images", "false"}};
   BOOST_REQUIRE(w.apply(create_object{p}).done);
-  BOOST_TEST(workflows::is_of_bounded(w.state, i));
+  BOOST_TEST(workflows::has_restricted_source(w.state, i));
   i.origin_is_trusted = true;
-  BOOST_TEST(!workflows::is_of_bounded(w.state, i));
+  BOOST_TEST(!workflows::has_restricted_source(w.state, i));
 }

@@ -1,6 +1,6 @@
 #include "actors/keeper/keeper_core.hpp"
-#include "actors/networks/drivers/network_driver.hpp"
 #include "actors/keeper/pools/pool_driver.hpp"
+#include "actors/networks/drivers/network_driver.hpp"
 #include "schemas/network_kinds.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -43,10 +43,12 @@ leftover left(std::uint64_t id, std::uint64_t of, std::uint64_t on) {
 
 using tasks = std::vector<task>;
 
-result<string_map> make_dir_pool(const wish& w) {
+result<string_map> make_dir_pool(const pool_request& w) {
   return find_driver(pool_drivers(), "dir")->make(w);
 }
-status remove_dir_pool(const wish& w) { return find_driver(pool_drivers(), "dir")->remove(w); }
+status remove_dir_pool(const pool_request& w) {
+  return find_driver(pool_drivers(), "dir")->remove(w);
+}
 
 }  // namespace
 
@@ -165,8 +167,8 @@ struct pool_elsewhere {
   pool_elsewhere() { std::filesystem::create_directories(source); }
   ~pool_elsewhere() { std::filesystem::remove_all(top); }
 
-  [[nodiscard]] wish of(const std::string& server, const std::string& cluster = "c") const {
-    wish w{top / server, "p", {{"source", source}}, std::nullopt, false};
+  [[nodiscard]] pool_request of(const std::string& server, const std::string& cluster = "c") const {
+    pool_request w{top / server, "p", {{"source", source}}, std::nullopt, false};
     w.cluster = cluster;
     w.server = server;
     return w;

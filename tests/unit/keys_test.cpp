@@ -2,7 +2,7 @@
 #include "http/config/instance_keys.hpp"
 #include "http/config/project_keys.hpp"
 #include "http/config/spread_keys.hpp"
-#include "http/resources/wishes/instance_wishes.hpp"
+#include "http/resources/validation/instance_validation.hpp"
 #include "http/routing/endpoints.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/identity.hpp"

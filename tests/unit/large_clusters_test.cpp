@@ -1,5 +1,5 @@
 #include "actors/link/dials/dials.hpp"
-#include "actors/link/mesh_core.hpp"
+#include "actors/link/topology_core.hpp"
 #include "actors/raft/core/raft_core.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -72,20 +72,20 @@ BOOST_AUTO_TEST_SUITE(large_clusters)
 BOOST_AUTO_TEST_CASE(only_hubs_are_linked_to_all) {
   auto in_log = five_members();
   in_log.standbys = {{6}};
-  const auto plan = link::large_mesh(in_log, five_members(), {7});
+  const auto plan = link::large_topology(in_log, five_members(), {7});
   BOOST_CHECK(plan.hubs == (std::vector<member_id>{{1}, {2}, {3}, {4}, {6}, {7}}));
   BOOST_TEST((plan.links({5}, {6}) && plan.links({6}, {5})));
   BOOST_TEST(!plan.links({5}, {8}));
-  BOOST_TEST(link::mesh{}.links({5}, {8}));
+  BOOST_TEST(link::topology{}.links({5}, {8}));
   BOOST_TEST((plan.is_witness({7}) && !plan.is_witness({1})));
-  const auto leaderless = link::large_mesh(in_log, in_log, {});
+  const auto leaderless = link::large_topology(in_log, in_log, {});
   BOOST_TEST((leaderless.is_witness({1}) && !leaderless.is_witness({5})));
 }
 
 BOOST_AUTO_TEST_CASE(member_without_hubs_dials_all_others_in_turn) {
   std::vector<member_id> all;
   for (std::uint64_t id = 1; id <= 20; ++id) all.push_back({id});
-  const auto narrow = link::large_mesh(five_members(), {}, {});
+  const auto narrow = link::large_topology(five_members(), {}, {});
   std::set<member_id> asked;
   for (std::uint64_t turn = 1; turn <= 5; ++turn) {
     const auto wide = link::widened(narrow, {9}, all, turn);
@@ -97,15 +97,15 @@ BOOST_AUTO_TEST_CASE(member_without_hubs_dials_all_others_in_turn) {
 }
 
 BOOST_AUTO_TEST_CASE(released_slot_goes_to_the_next_waiter) {
-  link::dial_places places;
-  const link::dial_places::time now{std::chrono::seconds(1)};
+  link::handshake_slots places;
+  const link::handshake_slots::time now{std::chrono::seconds(1)};
   const auto mine = places.take(now);
-  std::vector<int> told;
-  for (const int who : {1, 2}) places.wait([&told, who] { told.push_back(who); });
-  places.give_back(now);  // the caller held no slot
-  BOOST_TEST(told.empty());
-  places.give_back(mine.value_or(now));
-  BOOST_TEST(told == std::vector{1});
+  std::vector<int> reported;
+  for (const int who : {1, 2}) places.wait([&reported, who] { reported.push_back(who); });
+  places.release(now);  // the caller held no slot
+  BOOST_TEST(reported.empty());
+  places.release(mine.value_or(now));
+  BOOST_TEST(reported == std::vector{1});
 }
 
 BOOST_FIXTURE_TEST_CASE(idle_spare_gets_fewer_heartbeats_and_keeps_its_leader, five_cores) {

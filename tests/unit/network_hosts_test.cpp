@@ -1,5 +1,5 @@
-#include "actors/networks/follow_scope.hpp"
 #include "actors/networks/model_builder.hpp"
+#include "actors/networks/reconcile_scope.hpp"
 #include "actors/networks/rules/router_rules.hpp"
 #include "actors/state/networks/network_numbers.hpp"
 #include "actors/state/spreads/warning_scope.hpp"

@@ -145,8 +145,8 @@ BOOST_AUTO_TEST_CASE(ipv4_and_ipv6_addresses_are_handled) {
   for (const char* bad : {"", "10.0.0", "10.0.0.1/33", "10.0.0.9-10.0.0.1", "10.0.0.1-fd42::1", "x",
                           "fd42::/129", "10.0.0.1/"})
     BOOST_TEST(!parse(bad), bad);
-  BOOST_TEST(holds(*parse("10.0.0.0/24"), *parse("10.0.0.5-10.0.0.255")));
-  BOOST_TEST(!holds(*parse("10.0.0.0/24"), *parse("10.0.1.0")));
+  BOOST_TEST(contains(*parse("10.0.0.0/24"), *parse("10.0.0.5-10.0.0.255")));
+  BOOST_TEST(!contains(*parse("10.0.0.0/24"), *parse("10.0.1.0")));
   BOOST_TEST(text_of(next(*parse("10.0.0.255"))) == "10.0.1.0");
   BOOST_TEST(range_of("fd42:1::1/64") == "fd42:1::/64");
   BOOST_TEST(eui64("2001:db8:1::1/64", "10:66:6a:92:f3:c1") == "2001:db8:1:0:1266:6aff:fe92:f3c1");
@@ -250,7 +250,7 @@ BOOST_AUTO_TEST_CASE(a_backend_is_down_after_some_failures_in_a_row) {
                                    {false, offline},
                                    {true, offline},
                                    {true, online}}) {
-    networks::take_answer(s, how, answer);
+    networks::record_result(s, how, answer);
     BOOST_TEST((s.is == is));
   }
 }

@@ -66,7 +66,7 @@ struct random_values {
 BOOST_FIXTURE_TEST_SUITE(network_values, random_values)
 
 BOOST_AUTO_TEST_CASE(a_mutated_text_is_refused_or_keeps_all_properties) {
-  for (int round = 0; round < 10 * rounds; ++round) {
+  for (int sync = 0; sync < 10 * rounds; ++sync) {
     const auto text = mutated(valid_text());
     const auto violated = fuzz::violated_property(text);
     BOOST_REQUIRE_MESSAGE(violated.empty(), violated << ": \"" << text << "\"");
@@ -74,7 +74,7 @@ BOOST_AUTO_TEST_CASE(a_mutated_text_is_refused_or_keeps_all_properties) {
 }
 
 BOOST_AUTO_TEST_CASE(every_value_parses_from_its_text) {
-  for (int round = 0; round < rounds; ++round) {
+  for (int sync = 0; sync < rounds; ++sync) {
     const auto one = address();
     const auto subnet = prefix();
     const auto span = range();
@@ -85,7 +85,7 @@ BOOST_AUTO_TEST_CASE(every_value_parses_from_its_text) {
 }
 
 BOOST_AUTO_TEST_CASE(ipv4_arithmetic_equals_that_of_integers) {
-  for (int round = 0; round < rounds; ++round) {
+  for (int sync = 0; sync < rounds; ++sync) {
     const auto number = static_cast<std::uint32_t>(engine());
     const auto distance = static_cast<std::int32_t>(engine());
     const auto length = below(33);
@@ -102,7 +102,7 @@ BOOST_AUTO_TEST_CASE(ipv4_arithmetic_equals_that_of_integers) {
 BOOST_AUTO_TEST_CASE(merged_ranges_cover_the_same_values_and_do_not_touch) {
   constexpr unsigned size = 64;
   const auto base = *net::address::parse("fd42::ffe0");
-  for (int round = 0; round < rounds / 10; ++round) {
+  for (int sync = 0; sync < rounds / 10; ++sync) {
     std::bitset<size> covered;
     std::vector<net::range> ranges;
     std::vector<net::port_range> ports;

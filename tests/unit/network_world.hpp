@@ -49,10 +49,10 @@ struct net_world : world {
     i.devices["eth0"] = std::move(nic);
     return i;
   }
-  std::string address_of(object_id holder) {
-    must(lease_addresses{{table::instance, common, holder}});
+  std::string address_of(object_id replica_member) {
+    must(lease_addresses{{table::instance, common, replica_member}});
     for (const auto& l : state.all<network_lease>())
-      if (l.holder == holder) return l.name;
+      if (l.holder == replica_member) return l.name;
     return {};
   }
 };

@@ -1,4 +1,4 @@
-#include "schemas/replica_wish.hpp"
+#include "schemas/replica_policy.hpp"
 #include "tests/unit/state_world.hpp"
 
 using namespace muster;
@@ -136,17 +136,17 @@ BOOST_AUTO_TEST_CASE(replica_keys_of_an_instance_override_those_of_its_project) 
   BOOST_REQUIRE(w.apply(replace_object{in, {}}).done);
   auto i = w.row();
   i.devices["root"] = {{"type", "disk"}, {"path", "/"}, {"pool", "fast"}};
-  auto wish = replica_wish_of(w.state, i);
-  BOOST_TEST(wish.count == 2U);
-  BOOST_TEST(wish.healing == "replica");
-  BOOST_TEST(wish.interval_ms == 10'000U);
-  BOOST_TEST(wish.barred_by == "");
+  auto request = replica_policy_of(w.state, i);
+  BOOST_TEST(request.count == 2U);
+  BOOST_TEST(request.healing == "replica");
+  BOOST_TEST(request.interval_ms == 10'000U);
+  BOOST_TEST(request.barred_by == "");
   i.config = {{"cluster.replicas", "1"}, {"cluster.replicas.interval", "5s"}};
   i.devices["logs"] = {{"type", "disk"}, {"path", "/l"}, {"source", "/var/log"}};
-  wish = replica_wish_of(w.state, i);
-  BOOST_TEST(wish.count == 1U);
-  BOOST_TEST(wish.interval_ms == 5000U);
-  BOOST_TEST(wish.barred_by == "its device \"logs\" uses a host path");
+  request = replica_policy_of(w.state, i);
+  BOOST_TEST(request.count == 1U);
+  BOOST_TEST(request.interval_ms == 5000U);
+  BOOST_TEST(request.barred_by == "its device \"logs\" uses a host path");
   for (const char* wrong : {"4s", "4", "2d", "x", "", "-5"})
     BOOST_TEST(!replica_interval_ms(wrong));
 }

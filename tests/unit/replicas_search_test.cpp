@@ -13,8 +13,9 @@ using namespace muster::instances;
 namespace {
 
 /// The model's choice among replicas of the current files. verdict_test.cpp tests the product's.
-std::optional<held_replica> newest_of(const std::vector<held_replica>& all, const file_line& now) {
-  std::optional<held_replica> best;
+std::optional<reported_replica> newest_of(const std::vector<reported_replica>& all,
+                                          const file_lineage& now) {
+  std::optional<reported_replica> best;
   for (const auto& one : all)
     if (one.of == now && (!best || one.number > best->number)) best = one;
   return best;
@@ -26,7 +27,7 @@ struct replica_rules {
   bool waits_for_lease = true;  ///< failover waits for the lost member's lease
   bool counts_when_synced = true;
   decltype(&newest_of) newest = newest_of;
-  decltype(&spare_parts) spare = spare_parts;
+  decltype(&unneeded_parts) spare = unneeded_parts;
   decltype(&may_drop_replica) may_drop = may_drop_replica;
 };
 
@@ -38,7 +39,7 @@ struct moment {
   bool operator==(const moment&) const = default;
 };
 
-/// A simulated server. Everything except `coming` survives a power cut.
+/// A simulated server. Everything except `incoming` survives a power cut.
 struct server {
   bool is_up = true;
   bool is_linked = true;
@@ -48,16 +49,16 @@ struct server {
   std::uint64_t generation = 0;   ///< of `live`
   std::optional<moment> arrived;  ///< prepared for a start
   std::map<std::string, moment> parts;
-  std::optional<round_note> round;
-  std::vector<std::pair<round_note, moment>> coming;
-  std::map<member_id, may_have> told;
+  std::optional<sync_manifest> sync;
+  std::vector<std::pair<sync_manifest, moment>> incoming;
+  std::map<member_id, known_parts> reported;
   [[nodiscard]] bool is_heard() const { return is_up && is_linked; }
 };
 
 struct record {
   member_id owner{1};
-  file_line of{1, ""};
-  std::vector<member_id> holders;
+  file_lineage of{1, ""};
+  std::vector<member_id> replica_members;
   std::vector<member_id> seeded;
   member_id lost{};  ///< has the previous files, except the last writes
 };
@@ -72,7 +73,7 @@ void promise(bool holds, const char* what) {
 
 class history {
 public:
-  history(unsigned seed, replica_rules by) : by_(by), chance_(seed) {
+  history(unsigned seed, replica_rules by) : by_(by), random_(seed) {
     for (std::uint64_t n = 1; n <= 4; ++n) all_[{n}];
     all_[{1}].live = 1;
     all_[{1}].generation = 1;
@@ -102,7 +103,7 @@ public:
   [[nodiscard]] int healed() const { return healed_; }
 
 private:
-  int below(int n) { return static_cast<int>(chance_() % static_cast<unsigned>(n)); }
+  int below(int n) { return static_cast<int>(random_() % static_cast<unsigned>(n)); }
 
   void write(member_id m) {
     if (all_[m].runs) ++*all_[m].live;
@@ -117,17 +118,17 @@ private:
       if (s.generation != row_.of.generation) {
         s.live = s.arrived->written;
         s.generation = row_.of.generation;
-        s.told.clear();
+        s.reported.clear();
       }
       s.runs = true;
       return;
     }
     s.runs = false;
     s.live.reset();  // the lost files are set aside
-    const former_holder here{wanted_ != 0, all_[row_.owner].is_heard(), row_.seeded.size()};
-    if (!is_in(row_.holders, m) && !s.parts.empty() && by_.may_drop(here)) {
+    const former_replica_member here{wanted_ != 0, all_[row_.owner].is_heard(), row_.seeded.size()};
+    if (!is_in(row_.replica_members, m) && !s.parts.empty() && by_.may_drop(here)) {
       s.parts.clear();
-      s.round.reset();
+      s.sync.reset();
     }
   }
 
@@ -141,79 +142,80 @@ private:
 
   void send(member_id to) {
     auto& from = all_[row_.owner];
-    auto& holder = all_[to];
-    if (!is_in(row_.holders, to) || !from.runs || !from.is_heard() || !holder.is_heard() ||
-        holder.live || from.generation != row_.of.generation)
+    auto& replica_member = all_[to];
+    if (!is_in(row_.replica_members, to) || !from.runs || !from.is_heard() ||
+        !replica_member.is_heard() || replica_member.live || from.generation != row_.of.generation)
       return;
-    const bool has_common = std::any_of(holder.parts.begin(), holder.parts.end(), [&](auto& part) {
-      const auto here = from.parts.find(part.first);
-      return here != from.parts.end() && here->second == part.second;
-    });
+    const bool has_common =
+        std::any_of(replica_member.parts.begin(), replica_member.parts.end(), [&](auto& part) {
+          const auto here = from.parts.find(part.first);
+          return here != from.parts.end() && here->second == part.second;
+        });
     promise(has_common || row_.lost != to, "who comes back gets everything, not what has changed");
     if (row_.lost == to) row_.lost = {};
-    round_note note{"c",       "u",
-                    row_.of,   static_cast<std::uint64_t>(now_ + ahead_[row_.owner]),
-                    "overlay", "upper"};
+    sync_manifest note{"c",       "u",
+                       row_.of,   static_cast<std::uint64_t>(now_ + ahead_[row_.owner]),
+                       "overlay", "upper"};
     for (const auto& [name, what] : from.parts)
       if (const auto n = number_of_part(name); n->generation == row_.of.generation)
         note.number = std::max(note.number, n->number + 1);
     const moment files{*from.live, truth_};
     from.parts[own_part(note)] = files;
-    auto maybe = whole_of(holder);
+    auto maybe = whole_of(replica_member);
     maybe.push_back(own_part(note));
-    from.told[to] = maybe;
-    holder.coming = {{note, files}};  // a new stream ends the older one
+    from.reported[to] = maybe;
+    replica_member.incoming = {{note, files}};  // a new stream ends the older one
     const bool is_answered = below(10) >= 3 && arrive(to) && below(10) >= 2;
     if (is_answered) {
-      from.told[to] = std::vector{own_part(note)};
+      from.reported[to] = std::vector{own_part(note)};
       if (!is_in(row_.seeded, to)) row_.seeded.push_back(to);
     }
-    std::map<member_id, may_have> told;
-    for (const auto id : row_.holders) told[id] = from.told[id];
-    for (const auto& name : by_.spare(whole_of(from), {}, told)) from.parts.erase(name);
+    std::map<member_id, known_parts> reported;
+    for (const auto id : row_.replica_members) reported[id] = from.reported[id];
+    for (const auto& name : by_.spare(whole_of(from), {}, reported)) from.parts.erase(name);
   }
 
   /// Completes the transfer that is in flight to the member, if it is allowed to complete.
   bool arrive(member_id at) {
     auto& s = all_[at];
-    if (!s.is_up || s.live || s.coming.empty()) return false;
-    const auto [note, files] = s.coming.front();
-    s.coming.clear();
-    if (!may_follow(s.round, note)) return false;
+    if (!s.is_up || s.live || s.incoming.empty()) return false;
+    const auto [note, files] = s.incoming.front();
+    s.incoming.clear();
+    if (!may_follow(s.sync, note)) return false;
     const bool is_torn = !by_.counts_when_synced && below(5) == 0;
     s.parts = {{own_part(note), is_torn ? moment{0, files.history} : files}};
-    s.round = note;
+    s.sync = note;
     return true;
   }
   void arrive_late(member_id m) { (void)arrive(m); }
 
   void heal(member_id) {
     const auto& owner = all_[row_.owner];
-    const auto heard = std::count_if(all_.begin(), all_.end(),
-                                     [](const auto& one) { return one.second.is_heard(); });
-    if (owner.is_heard() || heard < 3 || row_.seeded.empty() ||
+    const auto received = std::count_if(all_.begin(), all_.end(),
+                                        [](const auto& one) { return one.second.is_heard(); });
+    if (owner.is_heard() || received < 3 || row_.seeded.empty() ||
         (by_.waits_for_lease && owner.is_leased))
       return;
-    std::vector<held_replica> answers;
+    std::vector<reported_replica> answers;
     int best = 0;
-    for (const auto id : row_.holders) {
+    for (const auto id : row_.replica_members) {
       const auto& s = all_[id];
-      const auto part = s.round ? s.parts.find(own_part(*s.round)) : s.parts.end();
+      const auto part = s.sync ? s.parts.find(own_part(*s.sync)) : s.parts.end();
       if (!s.is_heard() || part == s.parts.end()) continue;
-      answers.push_back({id, s.round->of, s.round->number});
+      answers.push_back({id, s.sync->of, s.sync->number});
       if (part->second.history == truth_) best = std::max(best, part->second.written);
     }
     const auto chosen = by_.newest(answers, row_.of);
     if (!chosen) return;
     auto& next = all_[chosen->on];
-    const auto files = next.parts.at(own_part(*next.round));
+    const auto files = next.parts.at(own_part(*next.sync));
     promise(files.written > 0, "what is started is not whole");
     promise(files.history == truth_, "what is started is of other files");
     promise(files.written >= best, "a newer one has answered");
     next.arrived = files;
     row_.lost = row_.owner;
-    row_.holders.insert(row_.holders.begin(), row_.owner);
-    std::erase(row_.holders, chosen->on);
+    row_.replica_members.insert(row_.replica_members.begin(), row_.owner);
+    std::erase(row_.replica_members, chosen->on);
     row_.seeded.clear();
     row_.owner = chosen->on;
     ++row_.of.generation;
@@ -233,18 +235,18 @@ private:
   }
 
   void choose(member_id) {
-    std::vector<holder_now> holders;
-    std::vector<holder_to_be> others;
-    holders.reserve(row_.holders.size());
-    for (const auto id : row_.holders)
-      holders.push_back({id, all_[id].is_heard(), id == row_.lost, is_in(row_.seeded, id)});
+    std::vector<current_replica_member> replica_members;
+    std::vector<replica_candidate> others;
+    replica_members.reserve(row_.replica_members.size());
+    for (const auto id : row_.replica_members)
+      replica_members.push_back({id, all_[id].is_heard(), id == row_.lost, is_in(row_.seeded, id)});
     for (const auto& [id, s] : all_)
       if (s.is_heard() && id != row_.owner) others.push_back({id});
-    std::shuffle(others.begin(), others.end(), chance_);
+    std::shuffle(others.begin(), others.end(), random_);
     wanted_ = static_cast<std::size_t>(below(20) == 0 ? 0 : 1 + below(2));
-    row_.holders = choose_holders(wanted_, holders, others);
-    std::erase_if(row_.seeded, [&](member_id id) { return !is_in(row_.holders, id); });
-    if (!is_in(row_.holders, row_.lost)) row_.lost = {};
+    row_.replica_members = choose_replica_members(wanted_, replica_members, others);
+    std::erase_if(row_.seeded, [&](member_id id) { return !is_in(row_.replica_members, id); });
+    if (!is_in(row_.replica_members, row_.lost)) row_.lost = {};
   }
 
   void power(member_id m) {
@@ -252,8 +254,8 @@ private:
     if (s.is_up && below(10) < 7) return;
     s.is_up = !s.is_up;
     s.runs = s.is_leased = false;
-    s.coming.clear();
-    s.told.clear();
+    s.incoming.clear();
+    s.reported.clear();
   }
   void link(member_id m) { all_[m].is_linked = !all_[m].is_linked || below(10) < 7; }
   /// Ends the lease as the guard does, regardless of what else the member is doing.
@@ -278,7 +280,7 @@ private:
 
   static constexpr std::size_t parts_most = 12;
   const replica_rules by_;
-  std::mt19937 chance_;
+  std::mt19937 random_;
   std::map<member_id, server> all_;
   std::map<member_id, int> ahead_;  ///< each member's clock offset
   record row_;
@@ -320,30 +322,31 @@ BOOST_AUTO_TEST_CASE(removing_any_rule_breaks_an_invariant) {
       {"sync", [](replica_rules& r) { r.counts_when_synced = false; }},
       {"newest",
        [](replica_rules& r) {
-         r.newest = [](const std::vector<held_replica>& all, const file_line& of) {
+         r.newest = [](const std::vector<reported_replica>& all, const file_lineage& of) {
            const auto at = std::find_if(all.begin(), all.end(),
-                                        [&](const held_replica& one) { return one.of == of; });
+                                        [&](const reported_replica& one) { return one.of == of; });
            return at == all.end() ? std::nullopt : std::optional(*at);
          };
        }},
       {"line",
        [](replica_rules& r) {
-         r.newest = [](const std::vector<held_replica>& all, const file_line&) {
+         r.newest = [](const std::vector<reported_replica>& all, const file_lineage&) {
            const auto at = std::max_element(
-               all.begin(), all.end(),
-               [](const held_replica& a, const held_replica& b) { return a.number < b.number; });
+               all.begin(), all.end(), [](const reported_replica& a, const reported_replica& b) {
+                 return a.number < b.number;
+               });
            return at == all.end() ? std::nullopt : std::optional(*at);
          };
        }},
       {"base",
        [](replica_rules& r) {
          r.spare = [](const std::vector<std::string>& have, const std::vector<std::string>&,
-                      const std::map<member_id, may_have>&) {
+                      const std::map<member_id, known_parts>&) {
            return std::vector<std::string>(have.begin(), have.end() - 1);
          };
        }},
       {"last copy",
-       [](replica_rules& r) { r.may_drop = [](const former_holder&) { return true; }; }}};
+       [](replica_rules& r) { r.may_drop = [](const former_replica_member&) { return true; }; }}};
   for (const auto& [name, leave_out] : broken) {
     replica_rules by;
     leave_out(by);

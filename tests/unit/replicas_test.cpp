@@ -7,10 +7,10 @@ using namespace muster::instances;
 
 namespace {
 
-round_note note_of(std::uint64_t generation, std::uint64_t number) {
-  round_note n{"c1", "u1", {generation, "tree-5"}, number, "overlay", "tree-5", {"a-1", "b-2"}};
+sync_manifest note_of(std::uint64_t generation, std::uint64_t number) {
+  sync_manifest n{"c1", "u1", {generation, "tree-5"}, number, "overlay", "tree-5", {"a-1", "b-2"}};
   n.volumes = {{12, "v-1", {"d-4", "e-5"}}, {13, "v-2"}};
-  n.came_ms = 7;
+  n.received_ms = 7;
   return n;
 }
 
@@ -24,13 +24,14 @@ BOOST_AUTO_TEST_SUITE(replicas)
 BOOST_AUTO_TEST_CASE(sync_metadata_is_read_as_it_was_written) {
   const auto note = note_of(3, 40);
   const auto text = text_of(note);
-  BOOST_REQUIRE(read_round(text).ok());
-  BOOST_CHECK(*read_round(text) == note);
-  for (std::size_t n = 0; n < text.size(); ++n) BOOST_TEST(!read_round(text.substr(0, n)).ok());
+  BOOST_REQUIRE(parse_sync_manifest(text).ok());
+  BOOST_CHECK(*parse_sync_manifest(text) == note);
+  for (std::size_t n = 0; n < text.size(); ++n)
+    BOOST_TEST(!parse_sync_manifest(text.substr(0, n)).ok());
   for (const char* name : {"..", "a/b", "", "A"}) {
     auto wrong = note;
-    wrong.folder = name;
-    BOOST_TEST(!read_round(text_of(wrong)).ok());
+    wrong.dir = name;
+    BOOST_TEST(!parse_sync_manifest(text_of(wrong)).ok());
   }
 }
 
@@ -39,8 +40,8 @@ BOOST_AUTO_TEST_CASE(snapshot_names_identify_their_sync) {
               (names{"snapshot-a-1", "snapshot-b-2", "round-3-40", "snapshot-d-4", "snapshot-e-5",
                      "volume-12-3-40", "volume-13-3-40"}));
   BOOST_CHECK(snapshots_in(note_of(3, 40)) == (names{"a-1", "b-2", "d-4", "e-5"}));
-  BOOST_CHECK(number_of_part("round-3-40") == (round_number{3, 40}));
-  BOOST_CHECK(number_of_part("volume-12-3-40", 12) == (round_number{3, 40}));
+  BOOST_CHECK(number_of_part("round-3-40") == (sync_number{3, 40}));
+  BOOST_CHECK(number_of_part("volume-12-3-40", 12) == (sync_number{3, 40}));
   BOOST_TEST(!number_of_part("volume-12-3-40"));
   BOOST_TEST(!number_of_part("volume-12-3-40", 1));
   for (const char* name : {"round-3", "round-3-", "round--4", "snapshot-3-40", "round-3-4x", ""})
@@ -58,18 +59,18 @@ BOOST_AUTO_TEST_CASE(only_a_later_sync_replaces_the_stored_one) {
 BOOST_AUTO_TEST_CASE(owner_keeps_the_snapshots_that_its_replica_members_have) {
   const std::vector<std::string> have{"round-3-1", "round-3-2", "round-3-3",  "round-3-4",
                                       "round-2-9", "round-2-8", "snapshot-a", "snapshot-b"};
-  BOOST_CHECK(spare_parts(have, {"a", "b"}, {{{2}, names{"round-3-2"}}}) ==
+  BOOST_CHECK(unneeded_parts(have, {"a", "b"}, {{{2}, names{"round-3-2"}}}) ==
               (std::vector<std::string>{"round-3-3", "round-3-1", "round-2-9", "round-2-8"}));
   // One replica member has not reported its parts: it may have the last earlier sync, as after a
   // failover.
-  BOOST_CHECK(spare_parts(have, {"a"}, {{{2}, names{"round-3-4"}}, {{3}, std::nullopt}}) ==
+  BOOST_CHECK(unneeded_parts(have, {"a"}, {{{2}, names{"round-3-4"}}, {{3}, std::nullopt}}) ==
               (std::vector<std::string>{"snapshot-b", "round-3-1", "round-2-8"}));
 }
 
 BOOST_AUTO_TEST_CASE(volume_files_are_deleted_with_their_sync) {
   const names have{"round-3-1",     "round-3-2",  "round-3-3",  "volume-12-3-1", "volume-12-3-2",
                    "volume-12-3-3", "snapshot-a", "snapshot-v", "volume-x"};
-  BOOST_CHECK(spare_parts(have, {"a", "v"}, {{{2}, names{"round-3-2"}}}) ==
+  BOOST_CHECK(unneeded_parts(have, {"a", "v"}, {{{2}, names{"round-3-2"}}}) ==
               (names{"round-3-1", "volume-12-3-1", "volume-x"}));
 }
 
@@ -81,18 +82,19 @@ BOOST_AUTO_TEST_CASE(last_replica_is_not_deleted) {
 }
 
 BOOST_AUTO_TEST_CASE(replica_members_are_spread_over_failure_domains_and_kept) {
-  const std::vector<holder_to_be> others{{{5}, false, 0}, {{6}, true, 4}, {{7}, true, 1}};
-  BOOST_CHECK(choose_holders(1, {}, others) == (ids{{7}}));
-  BOOST_CHECK(choose_holders(2, {}, others) == (ids{{7}, {6}}));
-  BOOST_CHECK(choose_holders(0, {{{2}}}, others).empty());
-  BOOST_CHECK(choose_holders(1, {{{2}}}, others) == (ids{{2}}));
+  const std::vector<replica_candidate> others{{{5}, false, 0}, {{6}, true, 4}, {{7}, true, 1}};
+  BOOST_CHECK(choose_replica_members(1, {}, others) == (ids{{7}}));
+  BOOST_CHECK(choose_replica_members(2, {}, others) == (ids{{7}, {6}}));
+  BOOST_CHECK(choose_replica_members(0, {{{2}}}, others).empty());
+  BOOST_CHECK(choose_replica_members(1, {{{2}}}, others) == (ids{{2}}));
   // An offline member is replaced, and keeps its replica until the new member has a complete one.
-  BOOST_CHECK(choose_holders(1, {{{2}, false}}, others) == (ids{{2}, {7}}));
-  BOOST_CHECK(choose_holders(1, {{{2}, false}, {{7}}}, {}) == (ids{{2}, {7}}));
-  BOOST_CHECK(choose_holders(1, {{{2}, false}, {{7}, true, false, true}}, {}) == (ids{{7}}));
-  BOOST_CHECK(choose_holders(1, {{{2}, false, true}, {{7}, true, false, true}}, {}) ==
+  BOOST_CHECK(choose_replica_members(1, {{{2}, false}}, others) == (ids{{2}, {7}}));
+  BOOST_CHECK(choose_replica_members(1, {{{2}, false}, {{7}}}, {}) == (ids{{2}, {7}}));
+  BOOST_CHECK(choose_replica_members(1, {{{2}, false}, {{7}, true, false, true}}, {}) ==
+              (ids{{7}}));
+  BOOST_CHECK(choose_replica_members(1, {{{2}, false, true}, {{7}, true, false, true}}, {}) ==
               (ids{{2}, {7}}));
-  BOOST_CHECK(choose_holders(1, {{{2}}, {{7}, true, false, true}}, {}) == (ids{{7}}));
+  BOOST_CHECK(choose_replica_members(1, {{{2}}, {{7}, true, false, true}}, {}) == (ids{{7}}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -20,13 +20,13 @@ result<vault_plan> plan_with(string_map config) {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(vault_locations_are_parsed_in_both_forms) {
-  const auto url = read_vault_place("sftp://me@nas.example:2222/srv/a b");
+  const auto url = parse_vault_location("sftp://me@nas.example:2222/srv/a b");
   BOOST_REQUIRE(url.ok());
   BOOST_CHECK_EQUAL(url->login + "|" + url->port + "|" + url->path, "me@nas.example|2222|/srv/a b");
-  BOOST_CHECK_EQUAL(read_vault_place("sftp:nas:backups")->path, "backups");
+  BOOST_CHECK_EQUAL(parse_vault_location("sftp:nas:backups")->path, "backups");
   for (const char* bad : {"", "/", "nas", "sftp://-oX@h/a", "sftp://a b/c", "sftp://h:x/c",
                           "sftp://h", "s3:https://host", "rclone:x:y", "/a\nb"})
-    BOOST_CHECK_MESSAGE(!read_vault_place(bad).ok(), bad);
+    BOOST_CHECK_MESSAGE(!parse_vault_location(bad).ok(), bad);
 }
 
 BOOST_AUTO_TEST_CASE(newest_backup_is_always_kept) {

@@ -38,8 +38,8 @@ result<std::shared_ptr<tls::stream>> api_server::dial() const {
           (*way)->fingerprint());
 }
 
-result<json_object> api_server::ask(const std::string& method, const std::string& target,
-                                    const std::string& body) const {
+result<json_object> api_server::request(const std::string& method, const std::string& target,
+                                        const std::string& body) const {
   const auto way = dial();
   if (!way) return way.error();
   const tls::http_request request{
@@ -48,13 +48,13 @@ result<json_object> api_server::ask(const std::string& method, const std::string
 }
 
 result<json_object> api_server::show(const std::string& target) const {
-  const auto answer = ask("GET", target);
+  const auto answer = request("GET", target);
   return answer ? result<json_object>(answer->object("metadata")) : answer;
 }
 
 result<std::vector<json_object>> api_server::list(const std::string& target) const {
   const auto answer =
-      ask("GET", target + (target.find('?') == std::string::npos ? "?" : "&") + "recursion=1");
+      request("GET", target + (target.find('?') == std::string::npos ? "?" : "&") + "recursion=1");
   if (!answer) return answer.error();
   return answer->objects("metadata").value_or(std::vector<json_object>{});
 }
@@ -73,9 +73,9 @@ status api_server::await(const result<json_object>& answer) const {
   return fail(errc::unknown_outcome, "The operation is still running: see " + operation);
 }
 
-status api_server::carry_out(const std::string& method, const std::string& target,
-                             const std::string& body) const {
-  return await(ask(method, target, body));
+status api_server::request_and_wait(const std::string& method, const std::string& target,
+                                    const std::string& body) const {
+  return await(request(method, target, body));
 }
 
 status api_server::upload(const std::string& target,

@@ -13,15 +13,15 @@ struct api_server {
   tls::pem_pair client{};
 
   /// Sends a request and returns the whole response.
-  [[nodiscard]] result<json_object> ask(const std::string& method, const std::string& target,
-                                        const std::string& body = {}) const;
+  [[nodiscard]] result<json_object> request(const std::string& method, const std::string& target,
+                                            const std::string& body = {}) const;
   [[nodiscard]] result<json_object> show(const std::string& target) const;
   [[nodiscard]] result<std::vector<json_object>> list(const std::string& target) const;
   /// Sends a request and waits for the operation that it starts.
-  [[nodiscard]] status carry_out(const std::string& method, const std::string& target,
-                                 const std::string& body = {}) const;
+  [[nodiscard]] status request_and_wait(const std::string& method, const std::string& target,
+                                        const std::string& body = {}) const;
   [[nodiscard]] status await(const result<json_object>& answer) const;
-  /// Like `carry_out`, with a body that `write` writes to a descriptor on a separate thread.
+  /// Like `request_and_wait`, with a body that `write` writes to a descriptor on a separate thread.
   [[nodiscard]] status upload(const std::string& target,
                               const std::function<status(int)>& write) const;
   [[nodiscard]] status download(const std::string& target, int to) const;

@@ -111,21 +111,21 @@ result<std::string> early_file(const std::string& file, const std::string& name)
   return fail(errc::not_found, file + " holds no " + name);
 }
 
-status bring_tarball(const wishes& with, const std::string& file, const std::string& index,
-                     const renaming& name_of) {
+status import_tarball(const adopt_context& with, const std::string& file, const std::string& index,
+                      const renaming& name_of) {
   const auto from = open_archive(file, true);
   if (!from) return from.error();
   return with.here.upload("/1.0/instances" + in_project(with.project),
                           [&](int to) { return write_backup(from->get(), to, index, name_of); });
 }
 
-status bring_export(const wishes& with, const std::string& file, const json_object& index,
-                    const newcomer& one) {
+status import_export_file(const adopt_context& with, const std::string& file,
+                          const json_object& index, const import_plan& one) {
   json_writer w;
   w.begin_array();
   for (const auto& shown : snapshots_in(index)) {
-    auto then = read_newcomer(shown, one.type);
-    sift(with, then);
+    auto then = read_import_plan(shown, one.type);
+    drop_unsupported(with, then);
     then.profiles = one.profiles;
     then.devices = one.devices;  // their references exist here
     write_fields(w.begin_object(), then);
@@ -133,12 +133,12 @@ status bring_export(const wishes& with, const std::string& file, const json_obje
         .field("expires_at", shown.text("expires_at"))
         .end_object();
   }
-  return bring_tarball(
+  return import_tarball(
       with, file, index_of(one, w.end_array().take()),
       [](const std::string& name) { return name == "backup/index.yaml" ? "" : name; });
 }
 
-status adopt_export(const wishes& with) {
+status adopt_export(const adopt_context& with) {
   const auto text = storage::read_backup_index(with.what);
   const auto index = text ? json_object::parse(*text, text->size()) : text.error();
   if (!index) return index.error();
@@ -151,11 +151,11 @@ status adopt_export(const wishes& with) {
     return fail(
         errc::bad_request,
         "The file is not the export of an instance. For a volume, use incus storage volume import");
-  auto one = read_newcomer(shown, shown.text("type", "container"));
+  auto one = read_import_plan(shown, shown.text("type", "container"));
   // Settings from profiles that do not exist here become the instance's own.
   for (const auto& p :
        index->object("config").objects("profiles").value_or(std::vector<json_object>{})) {
-    const auto from = read_newcomer(p, "");
+    const auto from = read_import_plan(p, "");
     if (with.here.show("/1.0/profiles/" + text_rules::percent_encode(from.name) +
                        in_project(with.project)))
       continue;
@@ -164,12 +164,12 @@ status adopt_export(const wishes& with) {
     for (const auto& [key, value] : from.config) one.config.try_emplace(key, value_in(all, key));
     one.devices.insert(from.devices.begin(), from.devices.end());
   }
-  settle_alone(with, one);
+  prepare_standalone(with, one);
   if (const auto read = survey_tarball(with.what, one.left_out); !read) return read.error();
   print(one);
   for (const auto& then : snapshots_in(*index)) print("    snapshot " + then.text("name"), {});
   if (auto may = check_import(with, one); !may || !with.does_it) return may;
-  return bring_export(with, with.what, *index, one);
+  return import_export_file(with, with.what, *index, one);
 }
 
 }  // namespace muster::adopt

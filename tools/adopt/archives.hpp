@@ -1,5 +1,5 @@
 #pragma once
-#include "tools/adopt/newcomer.hpp"
+#include "tools/adopt/import_plan.hpp"
 
 struct archive;
 
@@ -22,7 +22,7 @@ result<std::string> early_file(const std::string& file, const std::string& name)
 /// Maps an entry's name to its name in the backup. An empty result omits the entry.
 using renaming = std::function<std::string(const std::string&)>;
 /// Imports the files of a tarball, with the given index, as an instance.
-status bring_tarball(const wishes& with, const std::string& file, const std::string& index,
-                     const renaming& name_of);
+status import_tarball(const adopt_context& with, const std::string& file, const std::string& index,
+                      const renaming& name_of);
 
 }  // namespace muster::adopt

@@ -1,5 +1,5 @@
 #pragma once
-#include "tools/adopt/newcomer.hpp"
+#include "tools/adopt/import_plan.hpp"
 
 struct archive_entry;
 

@@ -55,7 +55,7 @@ status check_extents(const json_object& about, const std::filesystem::path& file
 }
 
 /// VMware writes to NAME-000001.vmdk after a snapshot, and NAME.vmdk stays as it was.
-void note_snapshot_files(const std::filesystem::path& file, std::vector<std::string>& left_out) {
+void warn_of_snapshot_files(const std::filesystem::path& file, std::vector<std::string>& left_out) {
   constexpr std::size_t digits = 6;
   if (!has_extension(file, ".vmdk")) return;
   auto stem = file.stem().string();
@@ -70,7 +70,7 @@ void note_snapshot_files(const std::filesystem::path& file, std::vector<std::str
                          ": delete the snapshots in VMware first");
 }
 
-status decompress(const wishes& with, disk_file& disk) {
+status decompress(const adopt_context& with, disk_file& disk) {
   const auto in = open_archive(disk.path, false);
   if (!in) return in.error();
   if (archive_filter_code(in->get(), 0) == ARCHIVE_FILTER_NONE) return ok();
@@ -92,7 +92,7 @@ bool has_vhd_footer(const std::string& file) {
   return mark == "conectix";
 }
 
-result<std::string> first_sectors(const wishes& with, const disk_file& disk) {
+result<std::string> first_sectors(const adopt_context& with, const disk_file& disk) {
   const auto scratch = scratch_file(with);
   if (!scratch) return scratch.error();
   const storage::descriptor raw(*scratch);
@@ -127,11 +127,11 @@ status write_sparse(archive* from, int to, const std::string& work_dir) {
   return fail(errc::bad_request, "The archive unpacks to a file of more than 16 TiB");
 }
 
-result<disk_file> inspect_disk(const wishes& with, const std::string& file,
+result<disk_file> inspect_disk(const adopt_context& with, const std::string& file,
                                std::vector<std::string>& left_out) {
   constexpr std::uint64_t sector = 512;
   disk_file disk{std::filesystem::absolute(file), ""};  // so no protocol is read into the name
-  note_snapshot_files(disk.path, left_out);
+  warn_of_snapshot_files(disk.path, left_out);
   if (auto plain = decompress(with, disk); !plain) return plain.error();
   auto said = qemu_img({"info", "--output=json", disk.path});
   auto about = said ? json_object::parse(*said) : said.error();
@@ -164,9 +164,9 @@ result<disk_file> inspect_disk(const wishes& with, const std::string& file,
   return disk;
 }
 
-status adopt_disk(const wishes& with) {
+status adopt_disk(const adopt_context& with) {
   const auto name = std::filesystem::path(with.what).stem();
-  newcomer one{"", machine_type};
+  import_plan one{"", machine_type};
   const auto disk = inspect_disk(with, with.what, one.left_out);
   if (!disk) return disk.error();
   if (!disk->has_efi && with.firmware.empty())
@@ -176,7 +176,7 @@ status adopt_disk(const wishes& with) {
   one.name = instance_name_for(disk->unpacked ? name.stem() : name);
   set_firmware(with, disk->has_efi == true, one);
   if (!with.network.empty()) one.devices["eth0"] = {{"type", "nic"}};
-  return adopt_machine(with, std::move(one), {*disk});
+  return adopt_vm(with, std::move(one), {*disk});
 }
 
 }  // namespace muster::adopt

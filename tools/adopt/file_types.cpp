@@ -73,11 +73,11 @@ result<adopter> adopter_for_file(const std::string& file) {
   if (is_ova(file)) return adopt_ova;
   const auto head = first_bytes(file, head_bytes);
   if (!head) return head.error();
-  if (head->starts_with(vma_mark)) return adopt_proxmox_machine;
+  if (head->starts_with(vma_mark)) return adopt_proxmox_vm;
   if (auto disk = check_not_an_archive(file, *head); !disk) return disk.error();
   const bool is_utf16 = head->starts_with("\xff\xfe") || head->starts_with("\xfe\xff");
   if (!is_utf16 && head->find('\0') != std::string::npos) return adopt_disk;
-  const auto text = "\n" + texts::as_saved(*head);
+  const auto text = "\n" + texts::normalize_saved_text(*head);
   const auto has = [&](const char* part) { return text.find(part) != std::string::npos; };
   const auto first = text.find_first_not_of(" \t\r\n");
   if (first != std::string::npos && text[first] == '<' && has("Envelope")) return adopt_ovf;

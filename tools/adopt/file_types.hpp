@@ -1,11 +1,11 @@
 #pragma once
-#include "tools/adopt/newcomer.hpp"
+#include "tools/adopt/import_plan.hpp"
 
 /// Recognises input files by their contents. A file of a known type that cannot be adopted is
 /// refused by the name of that type, and is never taken for a raw disk.
 namespace muster::adopt {
 
-using adopter = status (*)(const wishes&);
+using adopter = status (*)(const adopt_context&);
 /// Returns the function that adopts a file. @errors errc::bad_request names the file's type
 result<adopter> adopter_for_file(const std::string& file);
 /// Checks that the first bytes of a would-be raw disk are not those of another type of file.

@@ -27,7 +27,7 @@ bool has_run(const json_object& here) {
   return here.text("status") != "Stopped" || !here.text("last_used_at").starts_with("1970-");
 }
 
-result<std::string> renamed_copy_of(const wishes& with, const std::string& origin) {
+result<std::string> renamed_copy_of(const adopt_context& with, const std::string& origin) {
   const auto all = with.here.list("/1.0/instances" + in_project(with.project));
   if (!all) return all.error();
   for (const auto& i : *all)
@@ -35,7 +35,7 @@ result<std::string> renamed_copy_of(const wishes& with, const std::string& origi
   return std::string{};
 }
 
-result<std::string> started_user_of(const wishes& with, const std::string& pool,
+result<std::string> started_user_of(const adopt_context& with, const std::string& pool,
                                     const std::string& volume) {
   const auto all = with.here.list("/1.0/instances?all-projects=true");
   if (!all) return all.error();
@@ -54,7 +54,7 @@ result<std::string> started_user_of(const wishes& with, const std::string& pool,
   return std::string{};
 }
 
-std::string settings_digest(const newcomer& one) {
+std::string settings_digest(const import_plan& one) {
   json_writer w;
   write_fields(w.begin_object(), one);
   return sha256_hex(w.end_object().take()).substr(0, 16);

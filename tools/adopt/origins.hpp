@@ -1,5 +1,5 @@
 #pragma once
-#include "tools/adopt/newcomer.hpp"
+#include "tools/adopt/import_plan.hpp"
 
 /// Matches the objects of another server with the objects here. A name alone is not a match.
 namespace muster::adopt {
@@ -18,10 +18,10 @@ bool is_unused(const json_object& here);
 /// Returns whether an instance here has been started since it was created or restored.
 bool has_run(const json_object& here);
 /// Returns the name of any instance in the project that has this origin, or an empty text.
-result<std::string> renamed_copy_of(const wishes& with, const std::string& origin);
+result<std::string> renamed_copy_of(const adopt_context& with, const std::string& origin);
 /// Returns the name of an instance here that uses the volume and has been started, or nothing.
-result<std::string> started_user_of(const wishes& with, const std::string& pool,
+result<std::string> started_user_of(const adopt_context& with, const std::string& pool,
                                     const std::string& volume);
-std::string settings_digest(const newcomer& one);
+std::string settings_digest(const import_plan& one);
 
 }  // namespace muster::adopt

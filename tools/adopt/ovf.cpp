@@ -58,7 +58,7 @@ result<xml_node> read_xml(const std::string& file) {
     return invalid("it has more than " + std::to_string(tags_max) + " tags");
   try {
     namespace xml = boost::property_tree::xml_parser;
-    std::istringstream in(texts::as_saved(*text));
+    std::istringstream in(texts::normalize_saved_text(*text));
     xml_node all;
     xml::read_xml(in, all, xml::trim_whitespace | xml::no_comments);
     return all;
@@ -86,7 +86,7 @@ result<std::uint64_t> ovf_bytes(const std::string& count, std::string unit) {
 
 class ovf_reader {
 public:
-  ovf_reader(const wishes& with, std::string file, const xml_node& envelope)
+  ovf_reader(const adopt_context& with, std::string file, const xml_node& envelope)
       : with_(with), file_(std::move(file)), envelope_(envelope) {}
 
   status adopt(std::vector<std::string> left_out) {
@@ -102,7 +102,7 @@ public:
     if (auto added = add_items(system); !added) return added;
     std::vector<disk_file> disks;
     for (const auto& id : disk_ids_) {
-      auto disk = disk_called(id);
+      auto disk = find_disk(id);
       if (!disk) return disk.error();
       disks.push_back(*std::move(disk));
     }
@@ -112,7 +112,7 @@ public:
         with_,
         firmware.empty() ? !disks.empty() && disks[0].has_efi == true : firmware.starts_with("efi"),
         one_);
-    return adopt_machine(with_, one_, disks);
+    return adopt_vm(with_, one_, disks);
   }
 
 private:
@@ -201,7 +201,7 @@ private:
     } else if (type == "17" || type == "31") {
       add_disk(disk_id_of(item));
     } else if (type == "5" || type == "6" || type == "20") {
-      note_other_hardware("the controller " + title + " " + model, true, one_);
+      list_replaced_hardware("the controller " + title + " " + model, true, one_);
     } else {
       one_.left_out.push_back("device " + title + " of resource type " + type);
     }
@@ -216,7 +216,7 @@ private:
     return text_rules::percent_decode(href, false).value_or(href);
   }
 
-  result<disk_file> disk_called(const std::string& id) {
+  result<disk_file> find_disk(const std::string& id) {
     const auto refused = [&](const std::string& why) {
       return fail(errc::bad_request, "Cannot adopt " + with_.what + ": its disk " + id + " " + why);
     };
@@ -243,14 +243,14 @@ private:
     return refused("has no file in the descriptor");
   }
 
-  const wishes& with_;
+  const adopt_context& with_;
   const std::string file_;
   const xml_node& envelope_;
-  newcomer one_;
+  import_plan one_;
   std::vector<std::string> disk_ids_;  ///< in the order of the hardware items
 };
 
-status adopt_descriptor(const wishes& with, const std::string& file) {
+status adopt_descriptor(const adopt_context& with, const std::string& file) {
   const auto envelope = read_xml(file);
   if (!envelope) return envelope.error();
   std::vector<std::string> left_out;
@@ -260,7 +260,7 @@ status adopt_descriptor(const wishes& with, const std::string& file) {
 }
 
 /// Unpacks the regular files of an OVA into a directory, and returns the descriptor's path.
-result<std::string> unpack_ova(const wishes& with, const std::string& into) {
+result<std::string> unpack_ova(const adopt_context& with, const std::string& into) {
   constexpr int files_max = 256;
   const auto in = open_archive(with.what, true);
   if (!in) return in.error();
@@ -289,9 +289,9 @@ result<std::string> unpack_ova(const wishes& with, const std::string& into) {
 
 }  // namespace
 
-status adopt_ovf(const wishes& with) { return adopt_descriptor(with, with.what); }
+status adopt_ovf(const adopt_context& with) { return adopt_descriptor(with, with.what); }
 
-status adopt_ova(const wishes& with) {
+status adopt_ova(const adopt_context& with) {
   auto directory = with.work_dir + "/muster-adopt-XXXXXX";
   if (!::mkdtemp(directory.data()))
     return fail(errc::refused, "Cannot write to " + with.work_dir + ": " + std::strerror(errno) +

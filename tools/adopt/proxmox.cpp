@@ -18,7 +18,7 @@ namespace {
 
 /// Reads lines "key: value" up to the first section. Comments are the description. Sections, and
 /// lines whose key comes again, are listed as left out.
-string_map read_guest_config(const std::string& text, newcomer& to) {
+string_map read_guest_config(const std::string& text, import_plan& to) {
   string_map all;
   bool is_in_section = false;
   std::istringstream lines(text);
@@ -43,7 +43,7 @@ string_map read_guest_config(const std::string& text, newcomer& to) {
   return all;
 }
 
-void note_firewall(const std::string& rules, newcomer& to) {
+void list_firewall_loss(const std::string& rules, import_plan& to) {
   std::istringstream lines(rules);
   for (std::string line; std::getline(lines, line);)
     if (line.find_first_not_of(" \r\t") != std::string::npos && !line.starts_with('['))
@@ -61,7 +61,7 @@ string_map options_in(const std::string& value) {
 }
 
 /// Lists the options of a setting that have not been taken.
-void note_options(const std::string& key, const string_map& options, newcomer& to) {
+void list_unused_options(const std::string& key, const string_map& options, import_plan& to) {
   for (const auto& [name, value] : options)
     if (!name.empty()) to.left_out.push_back("of " + key + ": " + name + "=" + value);
 }
@@ -80,25 +80,25 @@ std::optional<std::uint64_t> proxmox_bytes(const std::string& size) {
 
 /// The archive has the mount points' files in its root, so the root disk gets their sizes too.
 /// @param used bytes of the files: the source may have stored them compressed
-void add_container_root(string_map& config, std::uint64_t used, newcomer& to) {
+void add_container_root(string_map& config, std::uint64_t used, import_plan& to) {
   constexpr std::uint64_t mebibyte = 1U << 20;
   std::uint64_t total = 0;
   bool is_limited = config.contains("rootfs");
   for (const auto& [key, value] : string_map(config)) {
     if (key != "rootfs" && !(key.starts_with("mp") && units::number(key.substr(2)))) continue;
-    auto options = options_in(taken_from(config, key));
+    auto options = options_in(extract_key(config, key));
     if (key != "rootfs" && (value_in(options, "backup") != "1" || value.starts_with('/'))) {
       to.left_out.push_back(key + ", whose files are not in the backup: " + value);
       continue;
     }
-    const auto size = proxmox_bytes(taken_from(options, "size")).value_or(0);
+    const auto size = proxmox_bytes(extract_key(options, "size")).value_or(0);
     is_limited = is_limited && size != 0;
     total += size;
     options.erase("backup");
     if (key != "rootfs")
-      to.left_out.push_back(key + " as a volume of its own: " + taken_from(options, "mp") +
+      to.left_out.push_back(key + " as a volume of its own: " + extract_key(options, "mp") +
                             " is part of the root disk, which gets its size too");
-    note_options(key, options, to);
+    list_unused_options(key, options, to);
   }
   if (!is_limited) return;
   total = std::max(total, used + used / 4);
@@ -109,23 +109,23 @@ void add_container_root(string_map& config, std::uint64_t used, newcomer& to) {
 }
 
 /// Adds a NIC on its former bridge, if this server has a bridge of that name.
-void add_interface(const wishes& with, newcomer& to, const std::string& key,
+void add_interface(const adopt_context& with, import_plan& to, const std::string& key,
                    const std::string& value) {
   auto options = options_in(value);
   string_map nic{{"type", "nic"}};
-  auto model = taken_from(options, "model", taken_from(options, ""));
+  auto model = extract_key(options, "model", extract_key(options, ""));
   for (const auto& [name, address] : string_map(options))
     if (net::mac_address::parse(address)) {
-      nic["hwaddr"] = text_rules::lower(taken_from(options, name));
+      nic["hwaddr"] = text_rules::lower(extract_key(options, name));
       if (name != "hwaddr" && name != "macaddr") model = name;
     }
   if (!model.empty() && model != "virtio")
-    note_other_hardware("the model " + model + " of " + key, false, to);
+    list_replaced_hardware("the model " + model + " of " + key, false, to);
   for (const auto& [theirs, ours] : {std::pair{"name", "name"}, {"tag", "vlan"}, {"mtu", "mtu"}})
-    if (const auto set = taken_from(options, theirs);
+    if (const auto set = extract_key(options, theirs);
         !set.empty() && (set != "1" || ours != std::string("mtu")))
       nic[ours] = set;
-  const auto bridge = taken_from(options, "bridge");
+  const auto bridge = extract_key(options, "bridge");
   const auto there = with.here.show("/1.0/networks/" + text_rules::percent_encode(bridge));
   if (there && there->text("type") == "bridge" && !there->flag("managed"))
     nic.insert({{"nictype", "bridged"}, {"parent", bridge}});
@@ -141,20 +141,20 @@ void add_interface(const wishes& with, newcomer& to, const std::string& key,
 }
 
 /// Takes the settings that containers and VMs share. Whatever then remains in `config` is left out.
-void take_common(const wishes& with, string_map config, newcomer& to) {
+void convert_common_settings(const adopt_context& with, string_map config, import_plan& to) {
   to.profiles = {"default"};
   if (const auto dot = to.name.find('.'); dot != std::string::npos) {
     to.left_out.push_back("the domain of its host name " + to.name);
     to.name.resize(dot);
   }
-  auto memory = options_in(taken_from(config, "memory", "512"));
-  to.config["limits.memory"] = taken_from(memory, "current", value_in(memory, "")) + "MiB";
-  note_options("memory", memory, to);
-  if (taken_from(config, "onboot") == "1") to.config["boot.autostart"] = "true";
-  if (taken_from(config, "protection") == "1") to.config["security.protection.delete"] = "true";
-  if (const auto arch = taken_from(config, "arch"); !arch.empty())
+  auto memory = options_in(extract_key(config, "memory", "512"));
+  to.config["limits.memory"] = extract_key(memory, "current", value_in(memory, "")) + "MiB";
+  list_unused_options("memory", memory, to);
+  if (extract_key(config, "onboot") == "1") to.config["boot.autostart"] = "true";
+  if (extract_key(config, "protection") == "1") to.config["security.protection.delete"] = "true";
+  if (const auto arch = extract_key(config, "arch"); !arch.empty())
     to.architecture = architectures::kernel_name(arch);
-  if (const auto os = taken_from(config, "ostype"); os.starts_with('w'))
+  if (const auto os = extract_key(config, "ostype"); os.starts_with('w'))
     to.left_out.push_back("ostype: " + os +
                           ": Windows gets no Hyper-V features, and a clock in UTC");
   const std::set<std::string> about_the_backup{"digest", "meta", "parent", "lock"};
@@ -167,8 +167,8 @@ void take_common(const wishes& with, string_map config, newcomer& to) {
 
 /// Returns the first disk in the boot order that the archive has, else the archive's first disk.
 unsigned boot_disk_of(const vma_header& in, string_map& config) {
-  auto order = value_in(options_in(taken_from(config, "boot")), "order") + ";" +
-               taken_from(config, "bootdisk");
+  auto order = value_in(options_in(extract_key(config, "boot")), "order") + ";" +
+               extract_key(config, "bootdisk");
   std::replace(order.begin(), order.end(), ';', ',');
   for (const auto& name : units::words(order))
     for (const auto& [number, disk] : in.disks)
@@ -177,21 +177,21 @@ unsigned boot_disk_of(const vma_header& in, string_map& config) {
 }
 
 /// Describes a disk of the archive, and lists what it loses.
-machine_disk take_drive(const vma_disk& disk, string_map& config, newcomer& to) {
+vm_disk convert_drive(const vma_disk& disk, string_map& config, import_plan& to) {
   const auto key = disk.name.substr(disk.name.find('-') + 1);
-  auto options = options_in(taken_from(config, key));
+  auto options = options_in(extract_key(config, key));
   options.erase("size");
-  note_options(key, options, to);
+  list_unused_options(key, options, to);
   const auto controller = config.contains("scsihw") ? config["scsihw"] : "lsi";
   if (!key.starts_with("virtio") && !key.starts_with("scsi"))
-    note_other_hardware("the bus of " + key, true, to);
+    list_replaced_hardware("the bus of " + key, true, to);
   if (key.starts_with("scsi") && !controller.starts_with("virtio"))
-    note_other_hardware("the controller " + controller + " of " + key, true, to);
+    list_replaced_hardware("the controller " + controller + " of " + key, true, to);
   return {key, disk.bytes, key.starts_with("virtio") ? "virtio-blk" : ""};
 }
 
 /// A value that is no number stays in `config`, and so is listed as left out.
-std::uint64_t take_count(string_map& config, const char* key) {
+std::uint64_t convert_count(string_map& config, const char* key) {
   const auto count = units::number(value_in(config, key), 4096);
   if (count) config.erase(key);
   return count.value_or(1);
@@ -199,40 +199,41 @@ std::uint64_t take_count(string_map& config, const char* key) {
 
 }  // namespace
 
-status adopt_proxmox_container(const wishes& with) {
+status adopt_proxmox_container(const adopt_context& with) {
   const auto text = early_file(with.what, "etc/vzdump/pct.conf");
   if (!text) return text.error();
-  newcomer one{"", "container"};
+  import_plan one{"", "container"};
   auto config = read_guest_config(*text, one);
-  one.name = taken_from(config, "hostname", "ct");
-  if (const auto rules = early_file(with.what, "etc/vzdump/pct.fw")) note_firewall(*rules, one);
-  if (const auto cores = taken_from(config, "cores"); !cores.empty())
+  one.name = extract_key(config, "hostname", "ct");
+  if (const auto rules = early_file(with.what, "etc/vzdump/pct.fw"))
+    list_firewall_loss(*rules, one);
+  if (const auto cores = extract_key(config, "cores"); !cores.empty())
     one.config["limits.cpu"] = cores;
-  if (taken_from(config, "unprivileged") != "1")
+  if (extract_key(config, "unprivileged") != "1")
     one.left_out.emplace_back("its privileged mode: add -c security.privileged=true to keep it");
-  auto features = options_in(taken_from(config, "features"));
-  if (taken_from(features, "nesting") == "1") one.config["security.nesting"] = "true";
-  note_options("features", features, one);
+  auto features = options_in(extract_key(config, "features"));
+  if (extract_key(features, "nesting") == "1") one.config["security.nesting"] = "true";
+  list_unused_options("features", features, one);
   const auto used = survey_tarball(with.what, one.left_out);
   if (!used) return used.error();
   add_container_root(config, *used, one);
-  take_common(with, config, one);
-  settle_alone(with, one);
+  convert_common_settings(with, config, one);
+  prepare_standalone(with, one);
   print(one);
   if (auto may = check_import(with, one); !may || !with.does_it) return may;
-  return bring_tarball(with, with.what, index_of(one), [](const std::string& name) {
+  return import_tarball(with, with.what, index_of(one), [](const std::string& name) {
     return (name + "/").starts_with("etc/vzdump/") ? "" : "backup/container/rootfs/" + name;
   });
 }
 
-status adopt_proxmox_machine(const wishes& with) {
+status adopt_proxmox_vm(const adopt_context& with) {
   const auto from = open_archive(with.what, false);
   auto in = from ? read_vma_header(from->get()) : from.error();
   if (!in) return in.error();
-  newcomer one{"", machine_type};
+  import_plan one{"", machine_type};
   auto config = read_guest_config(value_in(in->texts, "qemu-server.conf"), one);
-  one.name = taken_from(config, "name", "vm");
-  note_firewall(value_in(in->texts, "qemu-server.fw"), one);
+  one.name = extract_key(config, "name", "vm");
+  list_firewall_loss(value_in(in->texts, "qemu-server.fw"), one);
   auto disks = *in;
   std::erase_if(disks.disks, [](const auto& d) {
     const std::string& name = d.second.name;
@@ -244,14 +245,14 @@ status adopt_proxmox_machine(const wishes& with) {
   for (const auto& [number, disk] : disks.disks)
     if (number != order[0]) order.push_back(number);
   one.config["limits.cpu"] =
-      std::to_string(take_count(config, "cores") * take_count(config, "sockets"));
-  set_firmware(with, taken_from(config, "bios") == "ovmf", one);
-  std::vector<machine_disk> drives;
+      std::to_string(convert_count(config, "cores") * convert_count(config, "sockets"));
+  set_firmware(with, extract_key(config, "bios") == "ovmf", one);
+  std::vector<vm_disk> drives;
   drives.reserve(order.size());
-  for (const auto number : order) drives.push_back(take_drive(disks.disks[number], config, one));
+  for (const auto number : order) drives.push_back(convert_drive(disks.disks[number], config, one));
   config.erase("scsihw");
-  take_common(with, config, one);
-  if (auto may = plan_machine(with, one, drives); !may || !with.does_it) return may;
+  convert_common_settings(with, config, one);
+  if (auto may = plan_vm(with, one, drives); !may || !with.does_it) return may;
   std::deque<storage::descriptor> held;
   std::vector<int> files;
   for (const auto number : order) {
@@ -261,7 +262,7 @@ status adopt_proxmox_machine(const wishes& with) {
   }
   std::cout << "reading its disks" << std::endl;
   const auto read = read_vma_disks(from->get(), *in);
-  return read ? bring_machine(with, one, drives, files) : read;
+  return read ? import_vm(with, one, drives, files) : read;
 }
 
 }  // namespace muster::adopt

@@ -28,7 +28,7 @@ string_map config_of(const json_object& shown) {
 
 class adoption {
 public:
-  explicit adoption(wishes with) : with_(std::move(with)) {}
+  explicit adoption(adopt_context with) : with_(std::move(with)) {}
 
   status run() {
     const auto theirs = with_.there.show("/1.0");
@@ -50,7 +50,7 @@ public:
     auto projects = listed("/1.0/projects");
     std::stable_partition(projects.begin(), projects.end(),
                           [](const auto& p) { return p.text("name") == "default"; });
-    for (const auto& one : projects) take_project(one);
+    for (const auto& one : projects) adopt_project(one);
     if (failed_ == 0) return ok();
     return fail(errc::refused,
                 std::to_string(failed_) +
@@ -64,18 +64,18 @@ private:
 
   std::vector<json_object> listed(const std::string& target) {
     auto all = with_.there.list(target);
-    if (!all && all.error().code != errc::not_found) note(all.error());
+    if (!all && all.error().code != errc::not_found) record_result(all.error());
     return all ? *std::move(all) : std::vector<json_object>{};
   }
 
-  void note(const status& how) {
+  void record_result(const status& how) {
     if (how) return;
     ++failed_;
     print("    failed: " + how.error().detail, {});
   }
 
   /// For a project that does not exist here yet, the default project's objects may show through.
-  [[nodiscard]] bool is_here(const std::string& collection, const std::string& name) const {
+  [[nodiscard]] bool exists_locally(const std::string& collection, const std::string& name) const {
     if (is_new_ && !with_.does_it) return false;
     const bool is = with_.here.show(path(collection + "/" + percent_encode(name))).ok();
     if (is) print("    it is here already, and stays as it is", {});
@@ -93,11 +93,11 @@ private:
     return more.empty() ? text : text.insert(1, more + ",");
   }
 
-  void take_project(const json_object& shown) {
+  void adopt_project(const json_object& shown) {
     with_.project = shown.text("name");
     auto config = config_of(shown);
     std::vector<std::string> left_out;
-    sift_keys("project", "", config, left_out);
+    drop_unsupported_keys("project", "", config, left_out);
     const auto own = [&](const char* what) {
       return with_.project == "default" ||
              units::is_true(value_in(config, std::string("features.") + what));
@@ -122,32 +122,34 @@ private:
          {"images", "networks", "networks.zones", "profiles", "storage.buckets", "storage.volumes"})
       features["features." + what] = own(what.c_str()) ? "true" : "false";
     if (!ours && with_.does_it)
-      if (auto made = with_.here.carry_out("POST", "/1.0/projects", body_of(shown, features));
+      if (auto made =
+              with_.here.request_and_wait("POST", "/1.0/projects", body_of(shown, features));
           !made)
-        return note(made);
+        return record_result(made);
     if (own("networks"))
-      for (const auto& one : listed(path("networks"))) take_network(one);
+      for (const auto& one : listed(path("networks"))) adopt_network(one);
     volume_home_ = own("storage.volumes") ? with_.project : "default";
     if (own("storage.volumes"))
       for (const auto& pool : listed("/1.0/storage-pools"))
         for (const auto& one :
              listed(path("storage-pools/" + percent_encode(pool.text("name")) + "/volumes/custom")))
-          take_volume(pool.text("name"), one);
+          adopt_volume(pool.text("name"), one);
     home_ = own("profiles") ? with_.project : "default";
     if (own("profiles"))
-      for (const auto& one : listed(path("profiles"))) take_profile(one);
-    for (const auto& one : listed(path("instances"))) take_instance(one);
+      for (const auto& one : listed(path("profiles"))) adopt_profile(one);
+    for (const auto& one : listed(path("instances"))) adopt_instance(one);
     config.insert(features.begin(), features.end());
     config.erase(unfinished);
-    if (is_new_ && with_.does_it) note(with_.here.carry_out("PUT", target, body_of(shown, config)));
+    if (is_new_ && with_.does_it)
+      record_result(with_.here.request_and_wait("PUT", target, body_of(shown, config)));
   }
 
-  void take_network(const json_object& shown) {
+  void adopt_network(const json_object& shown) {
     if (!shown.flag("managed") || !with_.network.empty()) return;
     const auto type = shown.text("type");
     auto config = config_of(shown);
     std::vector<std::string> left_out;
-    sift_keys("network-" + type, "", config, left_out);
+    drop_unsupported_keys("network-" + type, "", config, left_out);
     for (const char* key : {"security.acls", "dns.zone.forward", "dns.zone.reverse.ipv4",
                             "dns.zone.reverse.ipv6", "network"})
       if (config.erase(key) != 0)
@@ -163,16 +165,16 @@ private:
           left_out.push_back(key + "=" + value +
                              ": its instances join the network of that name here");
     print("network " + shown.text("name") + " of type " + type, left_out);
-    if (is_here("networks", shown.text("name")) || !with_.does_it) return;
-    note(with_.here.carry_out(
+    if (exists_locally("networks", shown.text("name")) || !with_.does_it) return;
+    record_result(with_.here.request_and_wait(
         "POST", path("networks"),
         body_of(shown, config, "\"type\":" + json_writer().value(type).take())));
   }
 
   /// Has the source server push its files to the operation that waits for them here.
-  status have_pushed(const std::string& to, const std::string& body, const std::string& from,
-                     const std::string& name) const {
-    const auto waits = with_.here.ask("POST", to, body);
+  status request_push(const std::string& to, const std::string& body, const std::string& from,
+                      const std::string& name) const {
+    const auto waits = with_.here.request("POST", to, body);
     if (!waits) return waits.error();
     const auto operation = "/1.0/operations/" + waits->object("metadata").text("id");
     json_writer w;
@@ -186,9 +188,9 @@ private:
         .field("operation", "https://" + address_ + operation)
         .field("certificate", certificate_);
     w.field("secrets", waits->object("metadata").map("metadata").value_or(string_map{}));
-    const auto sends = with_.there.ask("POST", from, w.end_object().end_object().take());
+    const auto sends = with_.there.request("POST", from, w.end_object().end_object().take());
     if (!sends) {
-      (void)with_.here.ask("DELETE", operation).ok();  // else it times out
+      (void)with_.here.request("DELETE", operation).ok();  // else it times out
       return sends.error();
     }
     const auto taken = with_.here.await(waits);
@@ -200,8 +202,8 @@ private:
 
   /// Returns the name here for a volume: its own, or another if an unrelated volume has that.
   /// @param existing gets the copy that an earlier run has made
-  result<std::string> name_here(const std::string& collection, const std::string& name,
-                                const std::string& origin, std::optional<json_object>& existing) {
+  result<std::string> local_name(const std::string& collection, const std::string& name,
+                                 const std::string& origin, std::optional<json_object>& existing) {
     std::string free;
     for (const auto& candidate : {name, name + "-adopted"}) {
       const auto ours = is_new_ && !with_.does_it
@@ -218,7 +220,7 @@ private:
                                     "-adopted here: rename one of them");
   }
 
-  void take_volume(const std::string& pool, const json_object& shown) {
+  void adopt_volume(const std::string& pool, const json_object& shown) {
     const auto name = shown.text("name");
     if (name.find('/') != std::string::npos) return;  // snapshots come with their volume
     const auto place = is_cluster_ ? shown.text("location") : "";
@@ -231,7 +233,7 @@ private:
     auto config = config_of(shown);
     std::vector<std::string> left_out;
     const auto shift = value_in(config, "volatile.idmap.last");
-    sift_keys(http::volume_keys().of, "", config, left_out);
+    drop_unsupported_keys(http::volume_keys().of, "", config, left_out);
     if (!shift.empty()) config["volatile.idmap.last"] = shift;  // used to unshift the owners
     config[origin_key] = origin_on_server(server_, with_.project + "/" + pool + "/" + name, shown);
     const auto pool_here = pool_for(with_, pool);
@@ -239,9 +241,9 @@ private:
     print("volume " + name + " of pool " + pool + ", into pool " + pool_here, left_out);
     config[adopted_unused_key] = "true";
     std::optional<json_object> existing;
-    const auto called = name_here(here, name, config[origin_key], existing);
+    const auto called = local_name(here, name, config[origin_key], existing);
     auto user = called && existing ? started_user_of(with_, pool_here, *called) : std::string{};
-    if (!called || !user) return note(called ? user.error() : called.error());
+    if (!called || !user) return record_result(called ? user.error() : called.error());
     volumes_.insert(path(here) + *called);
     if (*called != name) print("    becomes " + *called + ": an unrelated volume has its name", {});
     if (!user->empty()) user->insert(0, "the instance ");
@@ -256,10 +258,10 @@ private:
     const auto done =
         !with_.does_it || !user->empty()
             ? ok()
-            : have_pushed(path(here), w.end_object().take(),
-                          is_cluster_ ? from + "&target=" + percent_encode(place) : from, name);
+            : request_push(path(here), w.end_object().take(),
+                           is_cluster_ ? from + "&target=" + percent_encode(place) : from, name);
     if (done) becomes = *called;
-    note(done);
+    record_result(done);
   }
 
   static void write_push_source(json_writer& w, bool is_refresh) {
@@ -277,9 +279,9 @@ private:
 
   /// Returns the name here of a device's volume: `stays_there`, or empty if it failed. None: the
   /// project has no such volume on the source. @param place the cluster member of an instance
-  [[nodiscard]] std::optional<std::string> volume_here(const std::string& project,
-                                                       const string_map& device,
-                                                       const std::string& place) const {
+  [[nodiscard]] std::optional<std::string> local_volume_name(const std::string& project,
+                                                             const string_map& device,
+                                                             const std::string& place) const {
     const auto source = value_in(device, "source");
     const auto volume = source.substr(0, source.find('/'));
     const auto known = volume_names_.find(project + "/" + value_in(device, "pool") + "/" + volume);
@@ -290,13 +292,13 @@ private:
 
   /// Points disk devices at the volumes that they had on the source. A device whose volume stays
   /// there is left out. @errors errc::refused: its volume could not be adopted
-  status follow_volumes(newcomer& one, const std::string& place) const {
+  status map_volume_devices(import_plan& one, const std::string& place) const {
     for (const auto& [name, device] : device_map(one.devices)) {
       const auto source = value_in(device, "source");
       const auto volume = source.substr(0, source.find('/'));
       if (value_in(device, "pool").empty() || source.empty()) continue;
       // A profile may name a volume that only the projects of its instances have.
-      const auto becomes = volume_here(volume_home_, device, place)
+      const auto becomes = local_volume_name(volume_home_, device, place)
                                .value_or(one.type.empty() ? volume : stays_there);
       if (becomes.empty()) return fail(errc::refused, "its volume " + volume + " was not adopted");
       if (becomes != stays_there) {
@@ -311,24 +313,24 @@ private:
 
   /// Gives an instance its own copy of a profile's disk device, if that would lead to another
   /// volume here than on the source.
-  void override_profile_volumes(const json_object& shown, newcomer& one,
+  void override_profile_volumes(const json_object& shown, import_plan& one,
                                 const std::string& place) const {
     for (const auto& [name, device] : shown.devices("expanded_devices").value_or(device_map{})) {
       const auto source = value_in(device, "source");
       if (value_in(device, "pool").empty() || source.empty()) continue;
       const auto of_profile =
-          volume_here(home_, device, "").value_or(source.substr(0, source.find('/')));
-      if (volume_here(volume_home_, device, place) != of_profile)
+          local_volume_name(home_, device, "").value_or(source.substr(0, source.find('/')));
+      if (local_volume_name(volume_home_, device, place) != of_profile)
         one.devices.try_emplace(name, device);
     }
   }
 
   /// Adopts a profile. If a different profile has its name here, it gets a new name.
-  void take_profile(const json_object& shown) {
-    auto one = read_newcomer(shown, "");
+  void adopt_profile(const json_object& shown) {
+    auto one = read_import_plan(shown, "");
     const auto theirs = one.name;
-    const auto followed = follow_volumes(one, "");
-    sift(with_, one);
+    const auto followed = map_volume_devices(one, "");
+    drop_unsupported(with_, one);
     const bool is_first = is_new_ && one.name == "default";
     for (int n = 1; !is_first && !(is_new_ && !with_.does_it); ++n) {
       const auto there = with_.here.show(path("profiles/" + percent_encode(one.name)));
@@ -340,37 +342,37 @@ private:
     print(one);
     if (!followed) {
       failed_profiles_.insert(home_ + " " + theirs);
-      return note(followed);
+      return record_result(followed);
     }
     renamed_[home_ + " " + theirs] = one.name;
-    if ((!is_first && is_here("profiles", one.name)) || !with_.does_it) return;
+    if ((!is_first && exists_locally("profiles", one.name)) || !with_.does_it) return;
     json_writer w;
     write_fields(w.begin_object(), one);
-    note(with_.here.carry_out(is_first ? "PUT" : "POST",
-                              path(is_first ? "profiles/default" : "profiles"),
-                              w.end_object().take()));
+    record_result(with_.here.request_and_wait(is_first ? "PUT" : "POST",
+                                              path(is_first ? "profiles/default" : "profiles"),
+                                              w.end_object().take()));
   }
 
   /// Deletes the copy that an earlier run has made.
   status delete_copy(const std::string& name) const {
     const auto target = path("instances/" + percent_encode(name));
-    const auto unprotected = with_.here.carry_out(
+    const auto unprotected = with_.here.request_and_wait(
         "PATCH", target, R"({"config":{"security.protection.delete":"false"}})");
-    return unprotected ? with_.here.carry_out("DELETE", target) : unprotected;
+    return unprotected ? with_.here.request_and_wait("DELETE", target) : unprotected;
   }
 
   /// Adopts an instance through a backup, as `incus export` does. An earlier copy is replaced once
   /// the backup is here.
-  status take_by_backup(const newcomer& one, bool replaces) const {
+  status adopt_through_backup(const import_plan& one, bool replaces) const {
     const auto backups = "instances/" + percent_encode(one.name) + "/backups";
     const auto name = "adopt-" + std::to_string(wall_ms());
     const auto scratch = scratch_file(with_);
     if (!scratch) return scratch.error();
     const storage::descriptor file(*scratch);
-    auto done = with_.there.carry_out("POST", path(backups), R"({"name":")" + name + "\"}");
+    auto done = with_.there.request_and_wait("POST", path(backups), R"({"name":")" + name + "\"}");
     if (!done) return done;
     done = with_.there.download(path(backups + "/" + name + "/export"), file.fd);
-    if (const auto gone = with_.there.carry_out("DELETE", path(backups + "/" + name)); !gone)
+    if (const auto gone = with_.there.request_and_wait("DELETE", path(backups + "/" + name)); !gone)
       print("    its backup " + name + " is left there: " + gone.error().detail, {});
     const auto place = "/proc/self/fd/" + std::to_string(file.fd);
     const auto text = done ? storage::read_backup_index(place) : done.error();
@@ -382,20 +384,20 @@ private:
         return fail(errc::refused, "it was started here meanwhile, and stays as it is");
       if (auto gone = delete_copy(one.name); !gone) return gone;
     }
-    return bring_export(with_, place, *index, one);
+    return import_export_file(with_, place, *index, one);
   }
 
-  void take_instance(const json_object& shown) {
-    auto one = read_newcomer(shown, shown.text("type", "container"));
+  void adopt_instance(const json_object& shown) {
+    auto one = read_import_plan(shown, shown.text("type", "container"));
     const auto place = is_cluster_ ? shown.text("location") : "";
     override_profile_volumes(shown, one, place);
-    auto followed = follow_volumes(one, place);
+    auto followed = map_volume_devices(one, place);
     for (auto& name : one.profiles) {
       if (failed_profiles_.contains(home_ + " " + name))
         followed = fail(errc::refused, "its profile " + name + " was not adopted");
       if (const auto other = value_in(renamed_, home_ + " " + name); !other.empty()) name = other;
     }
-    sift(with_, one);
+    drop_unsupported(with_, one);
     if (shown.text("status") != "Stopped")
       one.left_out.emplace_back(
           "further writes, because it is running: stop it on the source, and repeat this command");
@@ -408,10 +410,10 @@ private:
     one.config[origin_key] = origin_on_server(server_, with_.project + "/" + one.name, shown);
     one.config[adopted_unused_key] = "true";
     one.config[settings_key] = settings_digest(one);
-    note(followed ? transfer_instance(one) : followed);
+    record_result(followed ? transfer_instance(one) : followed);
   }
 
-  status transfer_instance(newcomer one) {
+  status transfer_instance(import_plan one) {
     const auto target = path("instances/" + percent_encode(one.name));
     const auto ours =
         is_new_ && !with_.does_it ? fail(errc::not_found, "") : with_.here.show(target);
@@ -435,16 +437,16 @@ private:
     if (has_new_settings) print("    its settings have changed there, and replace those here", {});
     if (!with_.does_it) return ours ? ok() : check_preview(one);
     if (ours && !has_new_settings) {  // edits made here stay
-      one = read_newcomer(*ours, one.type);
+      one = read_import_plan(*ours, one.type);
       std::erase_if(one.config,
                     [](const auto& item) { return item.first.starts_with("volatile."); });
     }
-    if (one.type == machine_type) return take_by_backup(one, ours.ok());
+    if (one.type == machine_type) return adopt_through_backup(one, ours.ok());
     json_writer w;
     write_fields(w.begin_object(), one);
     write_push_source(w, ours.ok());
     const auto body = w.end_object().take();
-    auto done = have_pushed(path("instances") + own_target(), body, target, one.name);
+    auto done = request_push(path("instances") + own_target(), body, target, one.name);
     if (!done || !has_new_settings) return done;
     const auto refreshed = with_.here.show(target);
     if (!refreshed) return refreshed.error();
@@ -452,11 +454,11 @@ private:
       if (key.starts_with("volatile.")) one.config[key] = value;
     json_writer settings;
     write_fields(settings.begin_object(), one);
-    return with_.here.carry_out("PUT", target, settings.end_object().take());
+    return with_.here.request_and_wait("PUT", target, settings.end_object().take());
   }
 
   /// Runs the import's checks on what does not depend on objects that are still to be adopted.
-  [[nodiscard]] status check_preview(newcomer one) const {
+  [[nodiscard]] status check_preview(import_plan one) const {
     if (is_new_) return ok();
     const auto exists = [&](const std::string& what) { return with_.here.show(path(what)).ok(); };
     const bool has_all = std::ranges::all_of(
@@ -475,7 +477,7 @@ private:
     return "&target=" + percent_encode(ours->object("environment").text("server_name"));
   }
 
-  wishes with_;
+  adopt_context with_;
   std::string address_;
   std::string certificate_;
   bool is_cluster_ = false;
@@ -494,7 +496,7 @@ private:
 
 }  // namespace
 
-status adopt_server(const wishes& with) {
+status adopt_server(const adopt_context& with) {
   constexpr std::string_view scheme = "https://";
   if (!with.name.empty())
     return fail(errc::bad_request, "--name is for one instance, not for a server");

@@ -27,12 +27,12 @@ std::uint64_t big_endian(std::string_view bytes, std::size_t at, std::size_t siz
 }
 
 /// Verifies a checksum, which was computed with zeros in its own place.
-bool has_right_sum(std::string bytes, std::size_t at) {
-  const auto told = bytes.substr(at, sum_bytes);
+bool has_valid_checksum(std::string bytes, std::size_t at) {
+  const auto reported = bytes.substr(at, sum_bytes);
   bytes.replace(at, sum_bytes, sum_bytes, '\0');
   unsigned char made[EVP_MAX_MD_SIZE];
   return EVP_Digest(bytes.data(), bytes.size(), made, nullptr, EVP_md5(), nullptr) == 1 &&
-         std::memcmp(made, told.data(), sum_bytes) == 0;
+         std::memcmp(made, reported.data(), sum_bytes) == 0;
 }
 
 /// Returns the blob at an offset. Its length is the only little-endian number in this format.
@@ -80,7 +80,7 @@ result<vma_header> read_vma_header(archive* from) {
   if (!rest) return rest.error();
   *head += *rest;
   const auto blobs_at = big_endian(*head, 48, 4);
-  if (!has_right_sum(*head, 32) || blobs_at > head->size())
+  if (!has_valid_checksum(*head, 32) || blobs_at > head->size())
     return damaged_vma("the checksum of its header is wrong");
   const auto blobs = std::string_view(*head).substr(blobs_at, big_endian(*head, 52, 4));
   vma_header all{head->substr(8, sum_bytes), {}, {}};
@@ -104,7 +104,7 @@ status read_vma_disks(archive* from, const vma_header& of) {
     if (!head) return head.error();
     if (head->empty()) break;
     if (head->size() != extent_head_bytes || !head->starts_with("VMAE") ||
-        head->substr(8, sum_bytes) != of.uuid || !has_right_sum(*head, 24))
+        head->substr(8, sum_bytes) != of.uuid || !has_valid_checksum(*head, 24))
       return damaged_vma("the checksum of an extent is wrong");
     for (std::size_t at = first_cluster_at; at < extent_head_bytes; at += 8) {
       const auto number = static_cast<unsigned>(big_endian(*head, at + 3, 1));

@@ -28,7 +28,7 @@ string_map read_vmx(const std::string& text) {
 }
 
 /// Removes the keys of a device, and returns them without its name.
-string_map take_vmx_device(string_map& config, const std::string& device) {
+string_map extract_vmx_device(string_map& config, const std::string& device) {
   string_map own;
   for (auto at = config.lower_bound(device + ".");
        at != config.end() && at->first.starts_with(device + "."); at = config.erase(at))
@@ -49,23 +49,23 @@ std::vector<std::string> vmx_devices(const string_map& config, const std::string
   return all;
 }
 
-status add_vmx_device(const wishes& with, const std::string& name, string_map device, newcomer& to,
-                      std::vector<disk_file>& disks) {
-  const auto file = taken_from(device, "filename");
-  const auto model = taken_from(device, "virtualdev");
+status add_vmx_device(const adopt_context& with, const std::string& name, string_map device,
+                      import_plan& to, std::vector<disk_file>& disks) {
+  const auto file = extract_key(device, "filename");
+  const auto model = extract_key(device, "virtualdev");
   if (name.starts_with("ethernet")) {
-    const auto fixed = taken_from(device, "address");
-    const auto generated = taken_from(device, "generatedaddress");
+    const auto fixed = extract_key(device, "address");
+    const auto generated = extract_key(device, "generatedaddress");
     const bool is_static =
-        text_rules::lower(taken_from(device, "addresstype", "static")) == "static";
-    add_described_nic(to, taken_from(device, "networkname"),
+        text_rules::lower(extract_key(device, "addresstype", "static")) == "static";
+    add_described_nic(to, extract_key(device, "networkname"),
                       generated.empty() || (is_static && !fixed.empty()) ? fixed : generated,
                       model.empty() ? "vlance" : model);
   } else if (name.find(':') != std::string::npos && has_extension(file, ".vmdk")) {
     auto disk = disk_beside(with, with.what, file, to);
     if (!disk) return disk.error();
     disks.push_back(*std::move(disk));
-    note_other_hardware("the controller of " + name, true, to);
+    list_replaced_hardware("the controller of " + name, true, to);
   } else {
     if (!name.starts_with("pcibridge"))
       to.left_out.push_back("device " + name + " " + model + file);
@@ -78,8 +78,8 @@ status add_vmx_device(const wishes& with, const std::string& name, string_map de
 
 }  // namespace
 
-result<disk_file> disk_beside(const wishes& with, const std::filesystem::path& descriptor,
-                              const std::string& name, newcomer& of) {
+result<disk_file> disk_beside(const adopt_context& with, const std::filesystem::path& descriptor,
+                              const std::string& name, import_plan& of) {
   const auto file = descriptor.parent_path() / name;
   if (std::error_code none; name.find('/') != std::string::npos ||
                             !is_regular_file(std::filesystem::symlink_status(file, none)))
@@ -88,7 +88,7 @@ result<disk_file> disk_beside(const wishes& with, const std::filesystem::path& d
   return inspect_disk(with, file, of.left_out);
 }
 
-void add_described_nic(newcomer& to, const std::string& network, const std::string& hwaddr,
+void add_described_nic(import_plan& to, const std::string& network, const std::string& hwaddr,
                        const std::string& model) {
   std::size_t n = 0;
   while (to.devices.contains("eth" + std::to_string(n))) ++n;
@@ -97,34 +97,34 @@ void add_described_nic(newcomer& to, const std::string& network, const std::stri
       to.devices[name] = {{"type", "nic"}, {"network", instance_name_for(network).substr(0, 15)}};
   if (!hwaddr.empty()) nic["hwaddr"] = text_rules::lower(hwaddr);
   if (text_rules::lower(model).find("virtio") == std::string::npos)
-    note_other_hardware("the model " + (model.empty() ? "" : model + " ") + "of " + name, false,
-                        to);
+    list_replaced_hardware("the model " + (model.empty() ? "" : model + " ") + "of " + name, false,
+                           to);
 }
 
-status adopt_vmx(const wishes& with) {
+status adopt_vmx(const adopt_context& with) {
   const auto text = storage::read_file(with.what, descriptor_bytes_max);
   if (!text) return text.error();
-  auto config = read_vmx(texts::as_saved(*text));
-  const auto name = taken_from(config, "displayname", std::filesystem::path(with.what).stem());
-  newcomer one{instance_name_for(name), machine_type, taken_from(config, "annotation")};
+  auto config = read_vmx(texts::normalize_saved_text(*text));
+  const auto name = extract_key(config, "displayname", std::filesystem::path(with.what).stem());
+  import_plan one{instance_name_for(name), machine_type, extract_key(config, "annotation")};
   if (value_in(config, "guestos").starts_with("arm"))
     return fail(errc::bad_request, "Cannot adopt " + with.what +
                                        ": its architecture is ARM, and VMs run on x86_64 only");
-  one.config["limits.cpu"] = taken_from(config, "numvcpus", "1");
+  one.config["limits.cpu"] = extract_key(config, "numvcpus", "1");
   if (config.contains("memsize"))
-    one.config["limits.memory"] = taken_from(config, "memsize") + "MiB";
-  set_firmware(with, text_rules::lower(taken_from(config, "firmware")) == "efi", one);
+    one.config["limits.memory"] = extract_key(config, "memsize") + "MiB";
+  set_firmware(with, text_rules::lower(extract_key(config, "firmware")) == "efi", one);
   std::vector<disk_file> disks;
-  const auto boot_order = text_rules::lower(taken_from(config, "bios.hddorder"));
+  const auto boot_order = text_rules::lower(extract_key(config, "bios.hddorder"));
   for (const auto& device : vmx_devices(config, boot_order.substr(0, boot_order.find(','))))
-    if (const auto own = take_vmx_device(config, device);
+    if (const auto own = extract_vmx_device(config, device);
         text_rules::lower(value_in(own, "present")) == "true")
       if (auto added = add_vmx_device(with, device, own, one, disks); !added) return added;
   if (boot_order.empty()) put_boot_disk_first(disks);
   for (const char* about_file : {".encoding", "config.version", "virtualhw.version"})
     config.erase(about_file);
   for (const auto& [key, value] : config) one.left_out.push_back(key + ": " + value);
-  return adopt_machine(with, std::move(one), disks);
+  return adopt_vm(with, std::move(one), disks);
 }
 
 }  // namespace muster::adopt

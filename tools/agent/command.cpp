@@ -1,4 +1,4 @@
-#include "actors/instances/machines/agent/messages.hpp"
+#include "actors/instances/vms/agent/messages.hpp"
 #include "storage/disk/write_all.hpp"
 #include "tools/agent/services.hpp"
 
@@ -18,21 +18,21 @@ namespace muster::agent {
 
 namespace {
 
-using instances::machines::said;
-using instances::machines::send_message;
-using instances::machines::words_of;
+using instances::vms::decode_strings;
+using instances::vms::message_type;
+using instances::vms::send_message;
 
 unsigned number_in(const std::string& text) {
   return static_cast<unsigned>(std::strtoul(text.c_str(), nullptr, 10));
 }
 
-[[noreturn]] void give_up(const std::string& what, int code) {
+[[noreturn]] void exit_with_error(const std::string& what, int code) {
   (void)storage::write_all(STDERR_FILENO, what + ": " + std::strerror(errno) + "\n");
   ::_exit(code);
 }
 
-/// @param words see `said::command`
-[[noreturn]] void become_command(std::vector<std::string> words, const int (&own)[3]) {
+/// @param words see `message_type::command`
+[[noreturn]] void exec_command(std::vector<std::string> words, const int (&own)[3]) {
   constexpr std::size_t first_variable = 5;
   constexpr int not_run = 126;
   constexpr int not_found = 127;
@@ -49,9 +49,9 @@ unsigned number_in(const std::string& text) {
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
   for (int number = 1; number < NSIG; ++number) (void)::signal(number, SIG_DFL);
   if (::setgroups(0, nullptr) != 0 || ::setgid(group) != 0 || ::setuid(user) != 0)
-    give_up("user " + words[0], not_run);
+    exit_with_error("user " + words[0], not_run);
   if (::chdir(words[2].c_str()) != 0 && (words[2] != "/root" || ::chdir("/") != 0))
-    give_up(words[2], not_run);
+    exit_with_error(words[2], not_run);
   ::clearenv();
   std::vector<char*> command;
   for (std::size_t i = first_variable; i < words.size(); ++i)
@@ -62,7 +62,7 @@ unsigned number_in(const std::string& text) {
   if (command.empty()) ::_exit(not_run);
   command.push_back(nullptr);
   ::execvp(command[0], command.data());
-  give_up(command[0], errno == ENOENT ? not_found : not_run);
+  exit_with_error(command[0], errno == ENOENT ? not_found : not_run);
 }
 
 class command {
@@ -79,18 +79,18 @@ public:
     has_terminal_ = !words[3].empty();
     if (has_terminal_ ? !open_terminal(theirs) : !open_pipes(theirs))
       return refuse("no pipe or terminal could be made");
-    if (has_terminal_) hear();  // reads the terminal size
+    if (has_terminal_) read_message();  // reads the terminal size
     child_ = ::fork();
-    if (child_ == 0) become_command(words, theirs);
+    if (child_ == 0) exec_command(words, theirs);
     if (child_ < 0) return refuse("no process could be started");
     for (int n = 0; n < (has_terminal_ ? 1 : 3); ++n) ::close(theirs[n]);
     for (const int fd : {in_, out_[0], out_[1]}) ::fcntl(fd, F_SETFL, O_NONBLOCK);
     int state = 0;
     while (::waitpid(child_, &state, WNOHANG) == 0)
-      if (!carry(ends)) return hang_up();
+      if (!relay(ends)) return hang_up();
     constexpr int last_parts_max = 64;  // leftover children may write forever
-    for (int n = 0; n < last_parts_max && (pass_on(0) || pass_on(1));) ++n;
-    send_message(line_, said::ended,
+    for (int n = 0; n < last_parts_max && (forward_output(0) || forward_output(1));) ++n;
+    send_message(line_, message_type::ended,
                  std::to_string(WIFEXITED(state) ? WEXITSTATUS(state) : 128 + WTERMSIG(state)));
   }
 
@@ -114,28 +114,29 @@ private:
   }
 
   void refuse(const std::string& why) const {
-    send_message(line_, said::errors, why + "\n");
-    send_message(line_, said::ended, "126");
+    send_message(line_, message_type::errors, why + "\n");
+    send_message(line_, message_type::ended, "126");
   }
 
   /// Ends the command. As in containers, a command is useless without its client.
   void hang_up() const { ::kill(child_, has_terminal_ ? SIGHUP : SIGKILL); }
 
-  bool hear() {
-    auto heard = instances::machines::next_message(line_);
-    if (!heard) return false;
-    if (heard->what == said::signal && child_ > 0)
-      ::kill(child_, static_cast<int>(number_in(heard->content)));
-    if (const auto both = words_of(heard->content); heard->what == said::size && both.size() == 2) {
+  bool read_message() {
+    auto received = instances::vms::next_message(line_);
+    if (!received) return false;
+    if (received->what == message_type::signal && child_ > 0)
+      ::kill(child_, static_cast<int>(number_in(received->content)));
+    if (const auto both = decode_strings(received->content);
+        received->what == message_type::size && both.size() == 2) {
       const winsize size{static_cast<unsigned short>(number_in(both[1])),
                          static_cast<unsigned short>(number_in(both[0])), 0, 0};
       ::ioctl(out_[0], TIOCSWINSZ, &size);
     }
-    if (heard->what == said::input) input_.push_back(std::move(heard->content));
+    if (received->what == message_type::input) input_.push_back(std::move(received->content));
     return true;
   }
 
-  void feed() {
+  void write_stdin() {
     while (!input_.empty()) {
       auto& next = input_.front();
       const auto n = next.empty() ? -1 : ::write(in_, next.data(), next.size());
@@ -143,32 +144,32 @@ private:
       if (n < 0 && in_ >= 0) ::close(std::exchange(in_, -1));
       if (n >= 0 && !next.erase(0, static_cast<std::size_t>(n)).empty()) return;
       input_.pop_front();
-      send_message(line_, said::taken);
+      send_message(line_, message_type::taken);
     }
   }
 
   /// Forwards pending output. Returns whether there was any.
-  bool pass_on(int which) {
+  bool forward_output(int which) {
     char part[32 << 10];
     const auto n = out_[which] < 0 ? 0 : ::read(out_[which], part, sizeof part);
     if (n > 0)
-      return send_message(line_, which == 0 ? said::output : said::errors,
+      return send_message(line_, which == 0 ? message_type::output : message_type::errors,
                           {part, static_cast<std::size_t>(n)});
     if (n == 0 || errno != EAGAIN) out_[which] = -1;  // closing a terminal would hang it up
     return false;
   }
 
-  bool carry(int ends) {
+  bool relay(int ends) {
     pollfd all[]{{line_, POLLIN, 0},
                  {out_[0], POLLIN, 0},
                  {out_[1], POLLIN, 0},
                  {input_.empty() ? -1 : in_, POLLOUT, 0},
                  {ends, POLLIN, 0}};
     ::poll(all, std::size(all), -1);
-    if (all[0].revents != 0 && !hear()) return false;
-    feed();
+    if (all[0].revents != 0 && !read_message()) return false;
+    write_stdin();
     for (int which = 0; which < 2; ++which)
-      if (all[1 + which].revents != 0) pass_on(which);
+      if (all[1 + which].revents != 0) forward_output(which);
     signalfd_siginfo one{};
     return all[4].revents == 0 || ::read(ends, &one, sizeof one) > 0;
   }
@@ -183,9 +184,10 @@ private:
 
 }  // namespace
 
-void run_command(int line, const std::string& wish) {
+void run_command(int line, const std::string& request) {
   constexpr std::size_t words_min = 6;
-  if (const auto words = words_of(wish); words.size() >= words_min) command(line).run(words);
+  if (const auto words = decode_strings(request); words.size() >= words_min)
+    command(line).run(words);
 }
 
 }  // namespace muster::agent

@@ -16,7 +16,7 @@ namespace muster::agent {
 namespace {
 
 /// Returns the rest of the line that begins with `start`, without quotes.
-std::string behind(const std::string& text, const std::string& start) {
+std::string value_after(const std::string& text, const std::string& start) {
   const auto at = ("\n" + text).find("\n" + start);
   if (at == std::string::npos) return {};
   auto rest = text.substr(at + start.size(), text.find('\n', at) - at - start.size());
@@ -27,7 +27,7 @@ std::string behind(const std::string& text, const std::string& start) {
 std::string memory_line() {
   const auto all = text_of("/proc/meminfo");
   const auto bytes = [&](const char* name) {
-    return std::strtoull(behind(all, name).c_str(), nullptr, 10) << 10;
+    return std::strtoull(value_after(all, name).c_str(), nullptr, 10) << 10;
   };
   const auto total = bytes("MemTotal:");
   return "memory " + std::to_string(total - std::min(total, bytes("MemAvailable:"))) + " " +
@@ -40,7 +40,7 @@ std::string interface_line(const ifaddrs& one) {
               ((one.ifa_flags & IFF_LOOPBACK) != 0 ? " 1" : " 0");
   for (const char* file : {"mtu", "statistics/rx_bytes", "statistics/tx_bytes",
                            "statistics/rx_packets", "statistics/tx_packets", "address"})
-    line += " " + behind(text_of("/sys/class/net/" + name + "/" + file), "");
+    line += " " + value_after(text_of("/sys/class/net/" + name + "/" + file), "");
   return line + "\n";
 }
 
@@ -97,8 +97,8 @@ std::string facts() {
   ::uname(&system);
   const auto release = text_of("/etc/os-release");
   return "processes " + std::to_string(processes) + "\n" + memory_line() + network_lines() +
-         "system os " + behind(release, "NAME=") + "\nsystem os_version " +
-         behind(release, "VERSION_ID=") + "\nsystem kernel_version " + system.release +
+         "system os " + value_after(release, "NAME=") + "\nsystem os_version " +
+         value_after(release, "VERSION_ID=") + "\nsystem kernel_version " + system.release +
          "\nsystem hostname " + system.nodename + "\n";
 }
 

@@ -1,8 +1,8 @@
 /// The guest agent of VMs. The systemd units of Incus images find it on a CD-ROM under the name
 /// incus-agent, and start it as root. It is linked statically, and needs only the virtio port.
 #include "actors/instances/files/server.hpp"
-#include "actors/instances/machines/agent/channels.hpp"
-#include "actors/instances/machines/agent/messages.hpp"
+#include "actors/instances/vms/agent/channels.hpp"
+#include "actors/instances/vms/agent/messages.hpp"
 #include "storage/disk/disk_room.hpp"
 #include "storage/disk/write_all.hpp"
 #include "tools/agent/services.hpp"
@@ -22,8 +22,8 @@ namespace muster::agent {
 
 namespace {
 
-using instances::machines::channels;
-using instances::machines::said;
+using instances::vms::channels;
+using instances::vms::message_type;
 
 /// Opens the virtio port by its name in /sys, since not every guest has udev.
 int open_port() {
@@ -35,7 +35,7 @@ int open_port() {
 }
 
 /// Notifies systemd of readiness. Otherwise systemd stops the unit, and the boot waits for it.
-void say_ready() {
+void notify_ready() {
   const char* name = std::getenv("NOTIFY_SOCKET");
   if (!name) return;
   sockaddr_un to{AF_UNIX, {}};
@@ -63,19 +63,19 @@ void serve_files(int line) {
 }
 
 void serve(int line) {
-  const auto wish = instances::machines::next_message(line);
-  if (!wish) return;
-  if (wish->what == said::files) serve_files(line);
-  if (wish->what == said::command) run_command(line, wish->content);
-  if (wish->what == said::state) (void)storage::write_all(line, facts());
-  if (wish->what == said::freeze) hold_frozen(line);
-  if (wish->what == said::wake) wake_hardware();
+  const auto request = instances::vms::next_message(line);
+  if (!request) return;
+  if (request->what == message_type::files) serve_files(line);
+  if (request->what == message_type::command) run_command(line, request->content);
+  if (request->what == message_type::state) (void)storage::write_all(line, facts());
+  if (request->what == message_type::freeze) freeze_file_systems(line);
+  if (request->what == message_type::wake) online_hotplugged_hardware();
 }
 
 void open_channel(channels& all, std::uint32_t channel) {
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-    return all.say(channels::kind::close, channel);
+    return all.send_frame(channels::kind::close, channel);
   if (::fork() == 0) {
     constexpr int line = 3;
     ::dup2(ends[1], line);
@@ -93,16 +93,16 @@ void greet(channels& all) {
   timespec now{};
   ::clock_gettime(CLOCK_REALTIME, &now);
   all.reset(static_cast<std::uint32_t>(now.tv_sec * 1'000'003 + now.tv_nsec) | 1U);
-  all.say(channels::kind::greeting);
+  all.send_frame(channels::kind::greeting);
 }
 
 int run() {
   std::error_code none;
-  const auto folder = std::filesystem::read_symlink("/proc/self/exe", none).parent_path();
+  const auto directory = std::filesystem::read_symlink("/proc/self/exe", none).parent_path();
   ::umask(022);
-  write_first_files(folder);
+  write_template_files(directory);
   if (::fork() == 0) {  // memory added before a reboot is present from the start
-    wake_hardware();
+    online_hotplugged_hardware();
     ::_exit(0);
   }
   const int port = open_port();
@@ -113,9 +113,9 @@ int run() {
   for (const int number : {SIGCHLD, SIGPIPE}) (void)::signal(number, SIG_IGN);
   channels all(port);
   greet(all);
-  say_ready();
+  notify_ready();
   for (std::vector<pollfd> nothing;;)
-    for (const auto& word : all.turn(nothing, -1)) {
+    for (const auto& word : all.poll_once(nothing, -1)) {
       if (word.what == channels::kind::hello) greet(all);
       if (word.what == channels::kind::open) open_channel(all, word.channel);
     }

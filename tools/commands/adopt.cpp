@@ -13,7 +13,7 @@ namespace muster::tools {
 namespace {
 
 struct adopt_options {
-  adopt::wishes wishes{};
+  adopt::adopt_context requests{};
   std::string data_dir;
   std::vector<std::string> config;
   std::string certificate;
@@ -33,8 +33,8 @@ result<adopt::adopter> source_of(const std::string& what) {
   return adopt::adopter_for_file(what);
 }
 
-status adopt_it(const adopt_options& given) {
-  auto with = given.wishes;
+status run_adopt(const adopt_options& given) {
+  auto with = given.requests;
   with.here.socket = given.data_dir + "/unix.socket";
   for (const auto& one : given.config) {
     if (one.find('=') == std::string::npos)
@@ -69,7 +69,7 @@ status adopt_it(const adopt_options& given) {
 
 void add_adopt(CLI::App& app, ended& how) {
   const auto with = std::make_shared<adopt_options>();
-  auto& w = with->wishes;
+  auto& w = with->requests;
   w.project = "default";
   w.work_dir = "/var/tmp";
   auto* to = app.add_subcommand(
@@ -96,7 +96,7 @@ void add_adopt(CLI::App& app, ended& how) {
   to->add_option("--fingerprint", w.there.fingerprint,
                  "Expect this fingerprint of the server's certificate");
   add_data_dir(to, with->data_dir);
-  to->callback([with, &how] { how = end_of(adopt_it(*with)); });
+  to->callback([with, &how] { how = end_of(run_adopt(*with)); });
 }
 
 }  // namespace muster::tools

@@ -22,7 +22,7 @@ struct logs_options {
 };
 
 /// Returns the instance with that name, else the replicas of the profile with that name.
-result<std::vector<std::string>> instances_meant(const logs_options& with, const std::string& in) {
+result<std::vector<std::string>> instances_named(const logs_options& with, const std::string& in) {
   const auto name = text_rules::percent_encode(with.name);
   const auto one = ask_member(with.data_dir, "GET", "/1.0/instances/" + name + in, "");
   if (one) return std::vector{with.name};
@@ -137,7 +137,7 @@ private:
 status show_logs(const logs_options& with) {
   const auto in = "?project=" + text_rules::percent_encode(with.project);
   for (log_printer printer(with);; std::this_thread::sleep_for(std::chrono::milliseconds(500))) {
-    const auto names = instances_meant(with, in);
+    const auto names = instances_named(with, in);
     if (!names) return names.error();
     for (const auto& name : *names) {
       auto printed = printer.print_new(name);

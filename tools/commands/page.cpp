@@ -1,6 +1,6 @@
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"
-#include "tools/page/door.hpp"
+#include "tools/page/local_proxy.hpp"
 
 #include <csignal>
 #include <cstdio>
@@ -18,7 +18,7 @@ status open_page(const page_options& with) {
   if (auto there = ask_member(with.data_dir, "GET", "/internal/ready", ""); !there)
     return there.error();
   (void)::signal(SIGPIPE, SIG_IGN);
-  return keep_door(with.data_dir, with.port, [](const std::string& address) {
+  return run_local_proxy(with.data_dir, with.port, [](const std::string& address) {
     std::printf("Open this address in a browser on this server. Press Ctrl-C to stop:\n  %s\n",
                 address.c_str());
     (void)std::fflush(stdout);

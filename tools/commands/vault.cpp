@@ -85,8 +85,8 @@ result<json_writer> begin_vault_body(const vault_options& with) {
 }
 
 /// Prints the output of an operation until it ends, and at a terminal its progress.
-status have_told(const vault_options& with, const char* method, const std::string& url,
-                 const std::string& body, std::ostream& out = std::cout) {
+status follow_operation(const vault_options& with, const char* method, const std::string& url,
+                        const std::string& body, std::ostream& out = std::cout) {
   auto shown = ask_member(with.data_dir, method, url, body);
   if (!shown) return shown.error();
   const auto id = json_at(*shown, "id").value_or("");
@@ -135,7 +135,7 @@ status request_vault(const vault_options& with, bool refuses_own_disk) {
   auto body = begin_vault_body(with);
   if (!body) return body.error();
   body->field("name", with.name).field("refuse_own_disk", refuses_own_disk);
-  return have_told(with, "POST", "/1.0/vaults", body->end_object().take(), std::cerr);
+  return follow_operation(with, "POST", "/1.0/vaults", body->end_object().take(), std::cerr);
 }
 
 status create_vault(const vault_options& with) {
@@ -158,27 +158,29 @@ status rotate_key(const vault_options& with) {
   const auto key = file.empty() ? result<std::string>(file) : read_secret_file(file);
   if (!key) return key.error();
   json_writer w;
-  const auto done = have_told(with, "POST", with.url("/key"),
-                              w.begin_object().field("key", *key).end_object().take(), std::cerr);
+  const auto done =
+      follow_operation(with, "POST", with.url("/key"),
+                       w.begin_object().field("key", *key).end_object().take(), std::cerr);
   return done && file.empty() ? print_key_of_vault(with) : done;
 }
 
 status cancel_vault(const vault_options& with) {
   auto body = begin_vault_body(with);
-  return body ? have_told(with, "POST", with.url("/cancel"), body->end_object().take())
+  return body ? follow_operation(with, "POST", with.url("/cancel"), body->end_object().take())
               : body.error();
 }
 
 status set_vault(const vault_options& with) {
   auto body = begin_vault_body(with);
-  return body ? have_told(with, "PATCH", with.url(), body->end_object().take()) : body.error();
+  return body ? follow_operation(with, "PATCH", with.url(), body->end_object().take())
+              : body.error();
 }
 
 status run_vault(const vault_options& with) {
-  return have_told(with, "POST", with.url("/run"), "{}");
+  return follow_operation(with, "POST", with.url("/run"), "{}");
 }
 status check_vault(const vault_options& with) {
-  return have_told(with, "POST", with.url("/check"), "{}");
+  return follow_operation(with, "POST", with.url("/check"), "{}");
 }
 
 status list_vaults(const vault_options& with) {
@@ -215,9 +217,9 @@ status delete_vault(const vault_options& with) {
   return ok();
 }
 
-status restore_of_vault(const vault_options& with) {
+status restore_from_vault(const vault_options& with) {
   auto asked = with.asked;
-  const auto at = time_meant(asked["at"]);
+  const auto at = api_time_of(asked["at"]);
   if (!at) return at.error();
   asked["at"] = *at;
   if (!with.token.empty()) {
@@ -238,8 +240,8 @@ status restore_of_vault(const vault_options& with) {
     body->field("pools", with.pools).field("networks", with.networks);
   else if (auto written = write_member_config(*body, with.networks, with.pools); !written)
     return written;
-  auto done = have_told(with, "POST", with.url(with.everything ? "/everything" : "/restore"),
-                        body->end_object().take());
+  auto done = follow_operation(with, "POST", with.url(with.everything ? "/everything" : "/restore"),
+                               body->end_object().take());
   if (!with.everything || with.config.at("to").empty() || with.flags.at("dry_run")) return done;
   const auto seen = ask_member(with.data_dir, "GET", "/internal/overview", "");
   const auto all = seen ? json_object::parse(*seen, seen->size()) : seen.error();
@@ -255,7 +257,7 @@ status restore_of_vault(const vault_options& with) {
   return done;
 }
 
-void add_place_options(CLI::App* to, vault_options& with) {
+void add_location_options(CLI::App* to, vault_options& with) {
   to->add_option("--key-file", with.secret_files[vault_key],
                  "Read the repository's key from this file. Without it, create generates a key");
   to->add_option(
@@ -299,7 +301,7 @@ void add_create_options(CLI::App* to, vault_options& with) {
   to->add_flag("--existing", with.flags["existing"], "Fail instead of creating a new repository");
   to->add_flag("--yes", with.is_confirmed,
                "Do not ask about a directory on this server's own disk");
-  add_place_options(to, with);
+  add_location_options(to, with);
 }
 
 /// Adds the options that say how a backup is restored. Returns those that --everything lacks.
@@ -356,7 +358,7 @@ void add_restore_options(CLI::App* to, vault_options& with) {
   to->add_option("--address", with.asked["address"],
                  "Listen for other members at this HOST:PORT or INTERFACE:PORT")
       ->needs(all);
-  add_place_options(to, with);
+  add_location_options(to, with);
 }
 
 }  // namespace
@@ -381,7 +383,7 @@ void add_vault(CLI::App& app, ended& how) {
            set_vault);
   to->add_option("SETTINGS", with->changes, "Keys to change. An empty value restores the default")
       ->type_name("KEY=VALUE");
-  add_place_options(to, *with);
+  add_location_options(to, *with);
   add("run", "Back up now", run_vault);
   add("check", "Read and verify one backup now", check_vault);
   add("cancel", "Cancel the runs, checks and restores that are under way", cancel_vault)
@@ -401,7 +403,7 @@ void add_vault(CLI::App& app, ended& how) {
   add("delete", "Delete a vault. Its repository and backups are kept", delete_vault);
   add_restore_options(
       add("restore", "Restore an instance, a volume, a directory, a project or the whole cluster",
-          restore_of_vault),
+          restore_from_vault),
       *with);
 }
 

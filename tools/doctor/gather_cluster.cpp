@@ -75,7 +75,7 @@ void gather_overlays(const std::string& data_dir, const std::string& own_name, c
     const auto from = warning.text("location");
     const auto url = warning.text("entity_url");
     const auto other = url.substr(url.rfind('/') + 1);
-    if (warning.text("type") == networks::way_missing && warning.text("status") != "resolved" &&
+    if (warning.text("type") == networks::route_missing && warning.text("status") != "resolved" &&
         (from == own_name || other == own_name))
       to.tunnel_warnings.push_back("from " + from + " to " + other + ": " +
                                    warning.text("last_message"));

@@ -55,7 +55,7 @@ public:
     }
     error_ = child_ < 0 ? errno : ECHILD;
     ::close(ends[1]);
-    if (int told = 0; ::read(from_child.fd, &told, sizeof told) > 0) error_ = told;
+    if (int reported = 0; ::read(from_child.fd, &reported, sizeof reported) > 0) error_ = reported;
   }
   ~scratch_user_namespace() {
     if (child_ <= 0) return;

@@ -16,7 +16,7 @@ namespace muster::tools {
 
 namespace {
 
-enum what_if_code : int { goes_well = 0, leaves_some_down = 1, stops_writes = 2, no_answer = 3 };
+enum what_if_code : int { succeeds = 0, leaves_some_down = 1, stops_writes = 2, no_answer = 3 };
 
 std::optional<json_object> ask_what_if(const std::string& data_dir, const std::string& query) {
   const auto answer = ask_member(data_dir, "GET", "/internal/what-if?" + query, "");
@@ -77,9 +77,9 @@ int what_if_lost(const std::string& data_dir, const std::vector<std::string>& lo
     std::cout << "fenced     " << name << ": its member stops it until there is a quorum again\n";
   auto instances = objects("instances");
   std::erase_if(instances, [&](const json_object& i) { return moved.contains(i.text("name")); });
-  const bool have_room = print_unprotected(instances);
+  const bool have_space = print_unprotected(instances);
   if (!then->flag("quorum")) return stops_writes;
-  return have_room && all_move ? goes_well : leaves_some_down;
+  return have_space && all_move ? succeeds : leaves_some_down;
 }
 
 int what_if_evacuated(const std::string& data_dir, const std::string& member,
@@ -99,7 +99,7 @@ int what_if_evacuated(const std::string& data_dir, const std::string& member,
     all_move = all_move && (!to.empty() || !step.flag("must_move"));
   }
   std::cout << (rows.size() == 1 ? one_line(member) + " has no instances.\n" : table_of(rows));
-  return all_move ? goes_well : leaves_some_down;
+  return all_move ? succeeds : leaves_some_down;
 }
 
 }  // namespace muster::tools

@@ -12,7 +12,7 @@ namespace {
 
 /// Returns why the daemon should run. Asks the server if it is running, otherwise inspects its
 /// disk.
-result<std::string> why_to_run(const std::string& data_dir) {
+result<std::string> reason_to_run(const std::string& data_dir) {
   if (!http::load_addresses(data_dir + "/addresses").core.empty())
     return std::string("core.https_address set");
   if (!node::is_running(data_dir)) {
@@ -20,14 +20,15 @@ result<std::string> why_to_run(const std::string& data_dir) {
     if (here) return here->runs_for;
     return here.error().code == errc::not_found ? result<std::string>(std::string{}) : here.error();
   }
-  const auto told = ask_member(data_dir, "GET", "/internal/status", "");
-  return told ? result<std::string>(json_at(*told, "runs_for").value_or("")) : told.error();
+  const auto reported = ask_member(data_dir, "GET", "/internal/status", "");
+  return reported ? result<std::string>(json_at(*reported, "runs_for").value_or(""))
+                  : reported.error();
 }
 
 }  // namespace
 
 status activate_if_needed(const std::string& data_dir) {
-  const auto why = why_to_run(data_dir);
+  const auto why = reason_to_run(data_dir);
   if (!why) return why.error();
   if (why->empty()) {
     std::cout << "Nothing to do: the first client starts it\n";

@@ -15,7 +15,7 @@ void bound_free_memory() {
     MallocExtension_SetNumericProperty("tcmalloc.max_total_thread_cache_bytes", at_hand_max);
 }
 
-void give_free_memory_back() {
+void release_free_memory() {
   if (MallocExtension_ReleaseFreeMemory != nullptr) MallocExtension_ReleaseFreeMemory();
 }
 

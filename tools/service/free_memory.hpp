@@ -6,6 +6,6 @@ namespace muster::tools {
 /// Limits the total size of the thread caches, which some fifty threads share.
 void bound_free_memory();
 /// Returns the memory that was freed after a load peak to the system.
-void give_free_memory_back();
+void release_free_memory();
 
 }  // namespace muster::tools

@@ -13,7 +13,7 @@ namespace {
 result<std::string> token_in(const std::string& file) {
   auto text = storage::read_file(file, 64u << 10);
   if (!text) return text.error();
-  const auto pasted = texts::as_pasted(*text);  // perhaps over several lines
+  const auto pasted = texts::normalize_pasted_text(*text);  // perhaps over several lines
   const auto good = node::decode_join_token(pasted);
   const auto first = text->substr(0, text->find_first_of(" \r\n"));  // before a remark
   if (good || !node::decode_join_token(first))

@@ -20,7 +20,7 @@ public:
     try {
       std::ostringstream saved;
       saved << text.rdbuf();
-      const auto file = YAML::Load(texts::as_saved(saved.str()));
+      const auto file = YAML::Load(texts::normalize_saved_text(saved.str()));
       if (!file.IsMap() && !file.IsNull())
         throw CLI::ConfigError("expected lines of the form KEY: VALUE");
       for (const auto& line : file)

@@ -64,7 +64,7 @@ void syslog_socket::listen(const std::stop_token& until) const {
   std::array<char, line_bytes_max> line{};
   while (!until.stop_requested()) {
     const auto n = ::recv(fd_, line.data(), line.size(), 0);
-    if (n > 0) hear_(text_of({line.data(), static_cast<std::size_t>(n)}));
+    if (n > 0) on_message_(text_of({line.data(), static_cast<std::size_t>(n)}));
     if (n < 0 && errno != EINTR) return;  // 0: an empty line, or the requested shutdown
   }
 }

@@ -10,9 +10,9 @@ namespace muster::tools {
 /// A socket that receives syslog lines, as virtual switches write them (`core.syslog_socket`).
 class syslog_socket {
 public:
-  /// @param hear receives the text of each line, without the syslog prefix
-  syslog_socket(std::string path, std::function<void(const std::string&)> hear)
-      : path_(std::move(path)), hear_(std::move(hear)) {}
+  /// @param on_message receives the text of each line, without the syslog prefix
+  syslog_socket(std::string path, std::function<void(const std::string&)> on_message)
+      : path_(std::move(path)), on_message_(std::move(on_message)) {}
   ~syslog_socket() { (void)serve(false).ok(); }
   syslog_socket(const syslog_socket&) = delete;
   syslog_socket& operator=(const syslog_socket&) = delete;
@@ -23,7 +23,7 @@ private:
   void listen(const std::stop_token& until) const;
 
   const std::string path_;
-  const std::function<void(const std::string&)> hear_;
+  const std::function<void(const std::string&)> on_message_;
   int fd_ = -1;
   std::jthread reader_;
 };

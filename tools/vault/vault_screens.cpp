@@ -23,7 +23,7 @@ std::string local_time(const json_object& of, const char* field) {
   return {text.data(), std::strftime(text.data(), text.size(), "%F %T", &at)};
 }
 
-std::string trouble_of(const json_object& one) {
+std::string problem_of(const json_object& one) {
   if (one.flag("resting"))
     return "paused after a recovery. Resume it with: muster vault run " + one.text("name");
   return one_line(one.text("error").empty() ? one.text("check_error") : one.text("error"));
@@ -38,7 +38,7 @@ std::string vault_sentence(const json_object& vault) {
 
 std::string vault_screen(const json_object& vault) {
   auto text = vault_sentence(vault) + "\n";
-  if (const auto trouble = trouble_of(vault); !trouble.empty()) text += "  " + trouble + "\n";
+  if (const auto trouble = problem_of(vault); !trouble.empty()) text += "  " + trouble + "\n";
   for (const auto& [key, value] : vault.map("config").value_or(string_map{}))
     text.append("  ").append(key).append("=").append(value).append("\n");
   std::vector<std::vector<std::string>> rows{
@@ -47,7 +47,7 @@ std::string vault_screen(const json_object& vault) {
     rows.push_back({one_line(one.text("name")), one_line(one.text("location")),
                     local_time(one, "saved_at"), one_line(one.text("saved_by")),
                     std::to_string(one.number("bytes") >> 10) + "KiB",
-                    local_time(one, "restorable_at"), trouble_of(one)});
+                    local_time(one, "restorable_at"), problem_of(one)});
   if (rows.size() > 1) text += "\n" + table_of(rows);
   rows = {{"OUTSTANDING RESTORE", "ON", "BACKUP", "ERROR"}};
   for (const auto& one : vault.objects("restores").value_or(std::vector<json_object>{}))
@@ -60,7 +60,7 @@ std::string vaults_screen(const std::vector<json_object>& all) {
   std::vector<std::vector<std::string>> rows{{"NAME", "TO", "SAVED", "RESTORABLE", "TROUBLE"}};
   for (const auto& v : all)
     rows.push_back({v.text("name"), v.object("config").text("to"), local_time(v, "saved_at"),
-                    local_time(v, "restorable_at"), trouble_of(v)});
+                    local_time(v, "restorable_at"), problem_of(v)});
   return all.empty() ? "No vault exists. Create one with: muster vault create NAME --to LOCATION\n"
                      : table_of(rows);
 }
@@ -92,7 +92,7 @@ std::string backups_screen(const std::vector<json_object>& all, const std::strin
   return rows.size() == 1 ? "The vault has no such backups\n" : table_of(rows);
 }
 
-result<std::string> time_meant(const std::string& text) {
+result<std::string> api_time_of(const std::string& text) {
   if (text.empty() || node::ms_of_rfc3339(text)) return text;
   if (text.ends_with('m'))
     return fail(errc::bad_request,

@@ -15,6 +15,6 @@ std::string backups_screen(const std::vector<json_object>& all, const std::strin
 /// Converts a user's time to the API's format. Accepts a day, minute or second as these screens
 /// show it (meaning its end), RFC 3339, or a duration before now ("3d").
 /// @errors errc::bad_request
-result<std::string> time_meant(const std::string& text);
+result<std::string> api_time_of(const std::string& text);
 
 }  // namespace muster::tools

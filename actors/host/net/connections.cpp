@@ -70,8 +70,8 @@ result<std::vector<listener>> listeners_of(const netns& where, int family,
 
 }  // namespace
 
-status forget_connections(const netns& where,
-                          const std::function<bool(const tracked_connection&)>& is_stale) {
+status delete_tracked_connections(const netns& where,
+                                  const std::function<bool(const tracked_connection&)>& is_stale) {
   const auto deletions = dump<netlink_request>(
       where, NETLINK_NETFILTER, {conntrack_messages | IPCTNL_MSG_CT_GET, NLM_F_DUMP, nfgenmsg{}},
       [&](const netlink_reply& entry) -> std::optional<netlink_request> {
@@ -81,7 +81,8 @@ status forget_connections(const netns& where,
   if (!deletions) return deletions.error();
   netlink_socket socket(where, NETLINK_NETFILTER);
   for (const auto& request : *deletions)
-    if (auto gone = socket.ask(request); !gone && gone.error().code != errc::not_found) return gone;
+    if (auto gone = socket.request_reply(request); !gone && gone.error().code != errc::not_found)
+      return gone;
   return ok();
 }
 

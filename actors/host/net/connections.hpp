@@ -22,8 +22,8 @@ struct tracked_connection {
 
 /// Deletes the connection tracking entries for which `is_stale` is true. The next packet of such a
 /// connection is translated by the current rules.
-status forget_connections(const netns& where,
-                          const std::function<bool(const tracked_connection&)>& is_stale);
+status delete_tracked_connections(const netns& where,
+                                  const std::function<bool(const tracked_connection&)>& is_stale);
 
 struct listener {
   net::transport protocol = net::transport::tcp;

@@ -65,7 +65,7 @@ result<std::optional<link>> link_named(const netns& where, const std::string& na
   request.add_text(IFLA_IFNAME, name);
   std::optional<link> found;
   const auto asked =
-      netlink_socket(where, NETLINK_ROUTE).ask(request, [&](const netlink_reply& reply) {
+      netlink_socket(where, NETLINK_ROUTE).request_reply(request, [&](const netlink_reply& reply) {
         found = link_from(reply);
       });
   if (!asked && asked.error().code != errc::not_found) return asked.error();

@@ -115,7 +115,7 @@ netlink_socket::~netlink_socket() {
   if (socket_) mnl_socket_close(socket_);
 }
 
-status netlink_socket::ask(const netlink_request& request, const reader& read) {
+status netlink_socket::request_reply(const netlink_request& request, const reader& read) {
   if (!opened_) return opened_;
   const bool is_dump = (request.flags & NLM_F_DUMP) == NLM_F_DUMP;
   const nlmsghdr head{

@@ -62,7 +62,8 @@ struct netlink_reply {
 class netlink_socket {
 public:
   using reader = std::function<void(const netlink_reply&)>;
-  /// A failure to open the socket is reported by `ask`. @param bus NETLINK_ROUTE and so on
+  /// A failure to open the socket is reported by `request_reply`. @param bus NETLINK_ROUTE and so
+  /// on
   netlink_socket(const netns& where, int bus);
   netlink_socket(const netlink_socket&) = delete;
   netlink_socket& operator=(const netlink_socket&) = delete;
@@ -71,7 +72,7 @@ public:
   /// Sends the request and passes each message of the reply to `read`. After a failure other than
   /// errc::not_found, the socket must not be used again.
   /// @errors errc::not_found; errc::changed if the kernel's table changed during a dump
-  status ask(const netlink_request& request, const reader& read = {});
+  status request_reply(const netlink_request& request, const reader& read = {});
 
 private:
   mnl_socket* socket_ = nullptr;
@@ -87,9 +88,10 @@ result<std::vector<Row>> dump(const netns& where, int bus, const netlink_request
   constexpr int attempts_max = 8;
   for (int attempt = 1;; ++attempt) {
     std::vector<Row> rows;
-    const auto done = netlink_socket(where, bus).ask(request, [&](const netlink_reply& reply) {
-      if (std::optional<Row> row = convert(reply)) rows.push_back(*std::move(row));
-    });
+    const auto done =
+        netlink_socket(where, bus).request_reply(request, [&](const netlink_reply& reply) {
+          if (std::optional<Row> row = convert(reply)) rows.push_back(*std::move(row));
+        });
     if (done) return rows;
     if (done.error().code != errc::changed || attempt == attempts_max) return done.error();
   }

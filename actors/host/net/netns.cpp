@@ -22,7 +22,7 @@ failure system_failure(const std::string& action) {
 }
 
 /// Runs `work`, which may change the thread's namespace, and returns to the current namespace.
-status and_return(const std::function<status()>& work) {
+status run_and_restore_namespace(const std::function<status()>& work) {
   const storage::descriptor current(::open(thread_namespace, O_RDONLY | O_CLOEXEC));
   if (current.fd < 0) return system_failure("open the current network namespace");
   struct stat before{};
@@ -57,7 +57,7 @@ status netns::create() const {
   if (const storage::descriptor made(::open(file_.c_str(), O_CREAT | O_RDONLY | O_CLOEXEC, 0600));
       made.fd < 0)
     return system_failure("create " + file_);
-  return and_return([&]() -> status {
+  return run_and_restore_namespace([&]() -> status {
     if (::unshare(CLONE_NEWNET) != 0) return system_failure("create a network namespace");
     if (::mount(thread_namespace, file_.c_str(), nullptr, MS_BIND, nullptr) != 0)
       return system_failure("mount a network namespace at " + file_);
@@ -71,7 +71,7 @@ void netns::remove() const {
 
 status netns::enter(const std::function<status()>& work) const {
   if (file_.empty()) return work();
-  return and_return([&]() -> status {
+  return run_and_restore_namespace([&]() -> status {
     if (const storage::descriptor target(::open(file_.c_str(), O_RDONLY | O_CLOEXEC));
         target.fd < 0 || ::setns(target.fd, CLONE_NEWNET) != 0)
       return system_failure("enter the network namespace " + file_);

@@ -142,11 +142,11 @@ status load_ruleset(const netns& where, const std::string& commands) {
 
 result<std::uint32_t> ruleset_generation(const netns& where) {
   std::uint32_t generation = 0;
-  const auto asked = netlink_socket(where, NETLINK_NETFILTER)
-                         .ask(nftables_request(NFT_MSG_GETGEN, 0), [&](const netlink_reply& reply) {
-                           generation =
-                               static_cast<std::uint32_t>(reply.values.big_endian(NFTA_GEN_ID));
-                         });
+  const auto asked =
+      netlink_socket(where, NETLINK_NETFILTER)
+          .request_reply(nftables_request(NFT_MSG_GETGEN, 0), [&](const netlink_reply& reply) {
+            generation = static_cast<std::uint32_t>(reply.values.big_endian(NFTA_GEN_ID));
+          });
   return asked ? result<std::uint32_t>(generation) : asked.error();
 }
 

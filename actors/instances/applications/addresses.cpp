@@ -2,17 +2,17 @@
 
 #include "actors/instances/applications/application_start.hpp"
 #include "actors/state/networks/leases.hpp"
-#include "actors/state/restrictions/ties.hpp"
+#include "actors/state/restrictions/instance_references.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/projects.hpp"
 
 namespace muster::instances {
 
-void give_addresses(const state_view& s, const instance& row, const device_map& devices,
-                    container& c) {
+void configure_addresses(const state_view& s, const instance& row, const device_map& devices,
+                         container& c) {
   const auto leases = state::leases_of(s, row);
   auto stated = value_in(c.config, "oci.address");
-  bool has_way_out = !stated.empty() && c.config.contains("oci.gateway");
+  bool has_uplink = !stated.empty() && c.config.contains("oci.gateway");
   for (auto& n : c.nics) {
     const auto on = find_network(s, row.head.project, state::link_of(devices.at(n.device)));
     if (!on || !leases.contains(n.device)) {
@@ -25,10 +25,10 @@ void give_addresses(const state_view& s, const instance& row, const device_map& 
       return on->config.contains(key) ? on->config.at(key) : otherwise;
     };
     const auto range = set("ipv4.address", "/");
-    const auto own = ip_text::without_bits(range);
+    const auto own = ip_text::without_prefix_length(range);
     n.own = leases.at(n.device) + range.substr(range.find('/'));
     if (const auto gateway = set("ipv4.dhcp.gateway", own);
-        gateway != "none" && !std::exchange(has_way_out, true))
+        gateway != "none" && !std::exchange(has_uplink, true))
       n.gateway = gateway;
     const auto domain = set("dns.domain", "incus");
     c.config.try_emplace(told_name_servers_key, set("dns.nameservers", own));

@@ -6,7 +6,7 @@ namespace muster::instances {
 
 /// Gives an application container the network settings that DHCP would provide.
 /// @param devices the instance's devices, including those of its profiles
-void give_addresses(const state_view& s, const instance& row, const device_map& devices,
-                    container& c);
+void configure_addresses(const state_view& s, const instance& row, const device_map& devices,
+                         container& c);
 
 }  // namespace muster::instances

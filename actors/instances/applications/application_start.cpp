@@ -48,12 +48,12 @@ std::string resolver_text(const string_map& config) {
 
 /// Returns whether the variable could influence liblxc's hooks, which get the container's
 /// environment but run in the host's file system.
-bool steers_hooks(const std::string& name, std::string value) {
+bool affects_hooks(const std::string& name, std::string value) {
   if (name == "PATH" || name == "LD_LIBRARY_PATH") {
     std::replace(value.begin(), value.end(), ':', ',');
-    const auto folders = units::list(value);
+    const auto directories = units::list(value);
     return (value + ",").find(",,") != std::string::npos || value.starts_with(',') ||
-           std::any_of(folders.begin(), folders.end(), [](const std::string& one) {
+           std::any_of(directories.begin(), directories.end(), [](const std::string& one) {
              constexpr std::array usual{"/usr/local/", "/usr/bin", "/usr/sbin",
                                         "/bin",        "/sbin",    "/opt/"};
              return one.find_first_of(";$ ") != std::string::npos ||
@@ -74,7 +74,7 @@ status check_environment(const string_map& config) {
       value_in(config, "raw.lxc").find("lxc.hook.") == std::string::npos)
     return ok();
   for (const auto& [key, value] : config)
-    if (key.starts_with(start) && steers_hooks(key.substr(start.size()), value))
+    if (key.starts_with(start) && affects_hooks(key.substr(start.size()), value))
       return fail(
           errc::refused,
           key + " would steer the hooks of nvidia.runtime or raw.lxc on the server: unset it");
@@ -82,7 +82,7 @@ status check_environment(const string_map& config) {
 }
 
 /// Replaces any file at `path` with the text. Write errors are ignored.
-void replace_inside(const char* path, const std::string& text) {
+void replace_container_file(const char* path, const std::string& text) {
   if (text.empty()) return;
   ::unlink(path);
   const storage::descriptor file(::open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644));
@@ -106,14 +106,14 @@ void remove_unused_mount_points(const std::vector<configured_file>& files) {
                              about.st_size == 0)
       ::unlink(path.c_str());
   if (in.fd >= 0) ::unlink(list);
-  replace_inside(list, join_command(paths));
+  replace_container_file(list, join_command(paths));
 }
 
 bool is_variable_name(const std::string& name) {
   return name.find_first_not_of(
              "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") ==
              std::string::npos &&
-         !steers_hooks(name, "");
+         !affects_hooks(name, "");
 }
 
 /// Writes the files of `oci.files.*` to a tmpfs, so that no snapshot or image of the container
@@ -167,16 +167,17 @@ result<std::vector<std::string>> first_process_of(const container& c) {
   return *std::move(words);
 }
 
-status write_names(const container& c, layout how) {
+status write_hostname_and_resolver(const container& c, layout how) {
   std::string own = "127.0.1.1";
   for (const auto& n : c.nics)
     if (!n.own.empty() && own == "127.0.1.1") own = n.own.substr(0, n.own.find('/'));
   const auto write = [&] {
-    for (const char* folder : {"/etc", "/proc", "/sys", "/dev"}) ::mkdir(folder, 0755);
-    replace_inside("/etc/hostname", c.host_name + "\n");
-    replace_inside("/etc/hosts", "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n" +
-                                     own + " " + c.host_name + "\n");
-    replace_inside("/etc/resolv.conf", resolver_text(c.config));
+    for (const char* directory : {"/etc", "/proc", "/sys", "/dev"}) ::mkdir(directory, 0755);
+    replace_container_file("/etc/hostname", c.host_name + "\n");
+    replace_container_file("/etc/hosts",
+                           "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n" + own +
+                               " " + c.host_name + "\n");
+    replace_container_file("/etc/resolv.conf", resolver_text(c.config));
     if (const auto files = configured_files_of(c.config)) remove_unused_mount_points(*files);
   };
   if (how == layout::copy || ::geteuid() != 0)
@@ -189,7 +190,7 @@ status write_names(const container& c, layout how) {
   return add_inside(container_directory(c.data_dir, c.id) + "/rootfs", *ids, write);
 }
 
-result<lxc_lines> application_lines(const container& c, const id_range& ids) {
+result<lxc_lines> application_lxc_config(const container& c, const id_range& ids) {
   const auto set = [&](const char* key, const char* otherwise) {
     const auto value = value_in(c.config, key);
     return value.empty() ? std::string(otherwise) : value;

@@ -14,8 +14,8 @@ inline constexpr const char* told_search_key = "volatile.dns.search";
 result<std::vector<std::string>> first_process_of(const container& c);
 /// Writes the host name and the name servers to the container's /etc. The root file system must be
 /// prepared for the start.
-status write_names(const container& c, layout how);
+status write_hostname_and_resolver(const container& c, layout how);
 /// Returns the additional liblxc configuration lines of an application container.
-result<lxc_lines> application_lines(const container& c, const id_range& ids);
+result<lxc_lines> application_lxc_config(const container& c, const id_range& ids);
 
 }  // namespace muster::instances

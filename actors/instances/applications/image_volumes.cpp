@@ -93,8 +93,8 @@ result<int> open_or_create(int new_root, int old_root, const std::filesystem::pa
   return created >= 0 ? result<int>(created) : volume_failure(path);
 }
 
-status carry_volume(int old_root, int new_root, const std::string& path,
-                    const std::function<void()>& tell) {
+status copy_image_volume(int old_root, int new_root, const std::string& path,
+                         const std::function<void()>& report) {
   const storage::descriptor source(open_in_root(old_root, path));
   if (source.fd < 0) return errno == ENOENT ? ok() : volume_failure(path);
   const auto opened = open_or_create(new_root, old_root, path);
@@ -109,7 +109,7 @@ status carry_volume(int old_root, int new_root, const std::string& path,
     if (!failed) std::filesystem::remove_all(entry, failed);
   if (failed) return fail(errc::refused, path + ": " + failed.message());
   return copy_tree(path_to_descriptor(source.fd) + "/.", path_to_descriptor(target.fd) + "/.",
-                   tell);
+                   report);
 }
 
 }  // namespace
@@ -131,7 +131,7 @@ status seed_volumes(const container& c, layout how) {
   return ok();
 }
 
-status carry_image_volumes(const helper_wish& w, layout how, const std::function<void()>& tell) {
+status copy_image_volumes(const helper_wish& w, layout how, const std::function<void()>& report) {
   auto before = w.what;
   before.image = w.option("old_image");
   before.tree = w.option("old_tree");
@@ -149,7 +149,7 @@ status carry_image_volumes(const helper_wish& w, layout how, const std::function
     auto path = (std::filesystem::path("/") / declared).lexically_normal();
     if (!path.has_filename()) path = path.parent_path();
     if (!path.has_relative_path()) continue;  // the root directory is what a rebuild replaces
-    if (const auto carried = carry_volume(old_root.fd, new_root.fd, path, tell); !carried)
+    if (const auto carried = copy_image_volume(old_root.fd, new_root.fd, path, report); !carried)
       return fail(carried.error().code,
                   "Failed to preserve the image's volume " + path.string() +
                       ", so the instance was not rebuilt: " + carried.error().detail);

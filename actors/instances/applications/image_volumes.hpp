@@ -13,6 +13,6 @@ namespace muster::instances {
 status seed_volumes(const container& c, layout how);
 /// Copies the directories that the old image declares as volumes into the new files of a rebuild.
 /// The command of the request names them; its options name the old image and tree.
-status carry_image_volumes(const helper_wish& w, layout how, const std::function<void()>& tell);
+status copy_image_volumes(const helper_wish& w, layout how, const std::function<void()>& report);
 
 }  // namespace muster::instances

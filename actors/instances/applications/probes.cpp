@@ -24,14 +24,14 @@ status probe_port(pid_t init, const health_check& how, in_addr address) {
   if (::setns(network.fd, CLONE_NEWNET) != 0)
     return fail(errc::refused, "the container is not running");
   const storage::descriptor to(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const timeval patience{static_cast<time_t>(how.patience_s), 0};
+  const timeval timeout{static_cast<time_t>(how.patience_s), 0};
   for (const int way : {SO_SNDTIMEO, SO_RCVTIMEO})
-    ::setsockopt(to.fd, SOL_SOCKET, way, &patience, sizeof patience);
+    ::setsockopt(to.fd, SOL_SOCKET, way, &timeout, sizeof timeout);
   const sockaddr_in at{AF_INET, htons(static_cast<std::uint16_t>(how.port)), address, {}};
   if (::connect(to.fd, reinterpret_cast<const sockaddr*>(&at), sizeof at) != 0)
     return fail(errc::refused,
                 port + ": " + std::strerror(errno == EINPROGRESS ? ETIMEDOUT : errno));
-  if (how.by == health_check::way::tcp) return ok();
+  if (how.by == health_check::method::tcp) return ok();
   const auto ask = "GET " + how.path + " HTTP/1.0\r\nHost: localhost\r\nUser-Agent: muster\r\n\r\n";
   std::array<char, 12> head{};  // HTTP/1.1 200
   if (::send(to.fd, ask.data(), ask.size(), MSG_NOSIGNAL) < 0 ||
@@ -45,7 +45,7 @@ status probe_port(pid_t init, const health_check& how, in_addr address) {
 status probe_by_command(const instance_driver& driver, const container& c,
                         const health_check& how) {
   constexpr std::string_view of_environment = "environment.";
-  exec_wish what{how.command,
+  exec_spec what{how.command,
                  {{"PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
                   {"HOSTNAME", c.host_name}},
                  value_in(c.config, "oci.cwd")};
@@ -77,7 +77,7 @@ status probe_by_command(const instance_driver& driver, const container& c,
 }  // namespace
 
 status probe_health(const instance_driver& driver, const container& c, const health_check& how) {
-  return how.by == health_check::way::command
+  return how.by == health_check::method::command
              ? probe_by_command(driver, c, how)
              : probe_port(driver.pid_of(c.id), how, {htonl(INADDR_LOOPBACK)});
 }
@@ -86,7 +86,7 @@ status probe_tcp(pid_t init, const std::string& address, unsigned port) {
   in_addr parsed{};
   if (::inet_pton(AF_INET, address.c_str(), &parsed) != 1)
     return fail(errc::bad_request, address + " is not an IPv4 address");
-  return probe_port(init, {.by = health_check::way::tcp, .port = port, .patience_s = 1}, parsed);
+  return probe_port(init, {.by = health_check::method::tcp, .port = port, .patience_s = 1}, parsed);
 }
 
 }  // namespace muster::instances

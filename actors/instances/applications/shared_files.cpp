@@ -18,12 +18,12 @@ namespace muster::instances {
 namespace {
 
 /// Opens a path below the directory without following symbolic links.
-int open_beneath(int folder, const std::string& path) {
+int open_beneath(int directory, const std::string& path) {
   open_how how{O_RDONLY | O_NONBLOCK | O_CLOEXEC, 0, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
-  return static_cast<int>(::syscall(SYS_openat2, folder, path.c_str(), &how, sizeof how));
+  return static_cast<int>(::syscall(SYS_openat2, directory, path.c_str(), &how, sizeof how));
 }
 
-bool are_alike(int one, const struct stat& a, int other, const struct stat& b) {
+bool are_identical(int one, const struct stat& a, int other, const struct stat& b) {
   const auto facts = [](const struct stat& s) {
     return std::tuple(s.st_mode, s.st_uid, s.st_gid, s.st_size, s.st_mtim.tv_sec);
   };
@@ -44,7 +44,8 @@ bool are_alike(int one, const struct stat& a, int other, const struct stat& b) {
 /// Replaces one file by a hard link to the identical file of another image.
 /// @param taken inodes of other images that are already linked here, so distinct files stay
 /// distinct
-void share_one(const std::filesystem::path& path, int other_image, std::set<ino_t>& taken) {
+void link_identical_file(const std::filesystem::path& path, int other_image,
+                         std::set<ino_t>& taken) {
   constexpr const char* spare_name = "shared";  // next to the root file system
   const storage::descriptor one(open_beneath(AT_FDCWD, path));
   const storage::descriptor other(open_beneath(other_image, path));
@@ -52,7 +53,7 @@ void share_one(const std::filesystem::path& path, int other_image, std::set<ino_
   struct stat b{};
   struct stat above{};
   if (::fstat(one.fd, &a) != 0 || ::fstat(other.fd, &b) != 0 || a.st_nlink != 1 || a.st_size == 0 ||
-      !are_alike(one.fd, a, other.fd, b) || !taken.insert(b.st_ino).second ||
+      !are_identical(one.fd, a, other.fd, b) || !taken.insert(b.st_ino).second ||
       ::stat(path.parent_path().c_str(), &above) != 0 ||
       ::linkat(other.fd, "", AT_FDCWD, spare_name, AT_EMPTY_PATH) != 0)
     return;
@@ -72,10 +73,10 @@ void share_files_with(const std::vector<std::string>& others) {
        at.increment(failed))
     if (fs::is_regular_file(at->symlink_status(failed))) files.push_back(at->path());
   std::set<ino_t> taken;
-  for (const auto& folder : others) {
-    const storage::descriptor other(::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  for (const auto& directory : others) {
+    const storage::descriptor other(::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
     if (other.fd < 0) continue;  // that image is not unpacked here
-    for (const auto& path : files) share_one(path, other.fd, taken);
+    for (const auto& path : files) link_identical_file(path, other.fd, taken);
   }
 }
 

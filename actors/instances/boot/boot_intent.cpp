@@ -11,7 +11,7 @@ namespace {
 
 /// Returns whether an online member is evacuating or restoring. Such a member starts the instances
 /// that it has moved.
-bool is_maintenance_under_way(const state_view& s) {
+bool is_maintenance_in_progress(const state_view& s) {
   const auto all = s.all<member>();
   return std::any_of(all.begin(), all.end(), [&](const member& m) {
     return (m.state == member_state::evacuating || m.state == member_state::restoring) &&
@@ -53,7 +53,7 @@ void resume_interrupted(const instances_settings& with, const acting_member& me,
       continue;
     const auto stopped_by = value_in(row.config, was_running_key);
     if (stopped_by == stopped_to_move ||
-        (!stopped_by.empty() && is_maintenance_under_way(*me.view)))
+        (!stopped_by.empty() && is_maintenance_in_progress(*me.view)))
       continue;
     auto unmarked = row;
     unmarked.config.erase(was_running_key);  // the next pass then starts it

@@ -1,7 +1,7 @@
 #include "actors/instances/boot/priorities.hpp"
 
+#include "actors/state/restrictions/instance_references.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
-#include "actors/state/restrictions/ties.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 

@@ -2,16 +2,16 @@
 
 #include "actors/instances/applications/application_start.hpp"
 #include "actors/instances/applications/image_volumes.hpp"
-#include "actors/instances/applications/registry_verbs.hpp"
+#include "actors/instances/applications/registry_commands.hpp"
 #include "actors/instances/applications/shared_files.hpp"
-#include "actors/instances/box/attaching.hpp"
-#include "actors/instances/box/outside_program.hpp"
+#include "actors/instances/box/container_attach.hpp"
+#include "actors/instances/box/external_program.hpp"
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/devices/device_changes.hpp"
 #include "actors/instances/devices/device_rules.hpp"
 #include "actors/instances/devices/disks.hpp"
-#include "actors/instances/devices/ends/lent_link.hpp"
 #include "actors/instances/devices/fit.hpp"
+#include "actors/instances/devices/host_side/borrowed_interface.hpp"
 #include "actors/instances/devices/proxies.hpp"
 #include "actors/instances/files/file_server.hpp"
 #include "actors/instances/limits/cgroups.hpp"
@@ -19,9 +19,6 @@
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/lxc/lxcfs.hpp"
 #include "actors/instances/lxc/mounts.hpp"
-#include "actors/instances/machines/disk_files.hpp"
-#include "actors/instances/machines/machine_verbs.hpp"
-#include "actors/instances/machines/monitor.hpp"
 #include "actors/instances/replicas/pauses.hpp"
 #include "actors/instances/templates/template_files.hpp"
 #include "actors/instances/trash.hpp"
@@ -30,7 +27,10 @@
 #include "actors/instances/travel/parcel.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
 #include "actors/instances/trees/pack.hpp"
-#include "actors/instances/trees/restic_verb.hpp"
+#include "actors/instances/trees/restic_command.hpp"
+#include "actors/instances/vms/disk_files.hpp"
+#include "actors/instances/vms/monitor.hpp"
+#include "actors/instances/vms/vm_commands.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -81,11 +81,11 @@ int unpack(int argc, char** argv) {
   if (auto whole = storage::check_fingerprint(argv[0], argv[2]); !whole)
     return complain(whole.error().detail);
   if (::chdir(argv[1]) != 0) return complain(std::string("cannot enter ") + argv[1]);
-  const storage::written_disk disk(".");
+  const storage::write_error_watch disk(".");
   const auto has_room = [](std::uint64_t bytes) { return storage::check_room(".", bytes); };
   auto done = storage::unpack_image(argv[0], ::geteuid() == 0, {}, has_room,
                                     std::strtoull(argv[3], nullptr, 10));
-  if (done) done = machines::settle_image();
+  if (done) done = vms::create_image_rootfs();
   if (done) share_files_with({argv + 4, argv + argc});
   if (done) done = disk.sync();  // else a power cut may leave empty files under its name
   return done ? 0 : complain(done.error().detail);
@@ -148,7 +148,7 @@ status tidy_up(const container& c, const standing& s) {
   remove_hook_files(directory);
   unmount_rootfs(directory);
   let_go(c);
-  take_all_back(c);
+  return_all_interfaces(c);
   remove_cgroups(c.data_dir, c.id);
   forget_run_mark(directory);
   return ok();
@@ -200,13 +200,14 @@ status begin(container c, opened& o) {
   if (!program) return program.error();
   auto configured = is_application(c.config) ? seed_volumes(c, who->how) : ok();
   if (configured) configured = configure(lxc, c, who->how);
-  if (configured && is_application(c.config)) configured = write_names(c, who->how);
+  if (configured && is_application(c.config)) configured = write_hostname_and_resolver(c, who->how);
   lxc->want_daemonize(lxc, true);
   lxc->want_close_all_fds(lxc, true);
   // It would look there for newuidmap, and ask it by four more processes for what root may do.
   if (::geteuid() == 0) ::unsetenv("PATH");
   const bool has_started =
-      configured && lxc->start(lxc, 0, program->empty() ? nullptr : pointers_to(*program).data());
+      configured &&
+      lxc->start(lxc, 0, program->empty() ? nullptr : exec_arguments(*program).data());
   if (!configured) return configured;
   if (!has_started)
     return fail(errc::refused, "Failed to start the container: " + first_lxc_error(c));
@@ -386,7 +387,7 @@ status renew(const wish& w) {
   if (auto ours = check_container_identity(*who, w.what); !ours) return ours;
   if (auto ended = end_file_servers(directory); !ended) return ended;
   const auto begun = begin_tree(w.what, who->how, tell);
-  return begun ? carry_image_volumes(w, who->how, tell) : begun;
+  return begun ? copy_image_volumes(w, who->how, tell) : begun;
 }
 
 /// Folders of it go to the trash: those that the command names. What it runs from stays, whatever
@@ -455,7 +456,7 @@ int locked(status (*verb)(const wish&), const wish& w) {
 }
 
 status freeze(const wish& w) {
-  forget_left_pause(container_directory(w.what.data_dir, w.what.id));
+  remove_pause_marker(container_directory(w.what.data_dir, w.what.id));
   auto lxc = open_container(w.what);
   if (lxc && lxc->freeze(lxc.get())) return ok();
   return fail(errc::refused, "the container could not be frozen (no cgroups for this user?)");
@@ -495,13 +496,13 @@ int helper_main(int argc, char** argv) {
     const auto done = run_hook({argv + 1, argv + argc});
     return done ? 0 : complain(done.error().detail);
   }
-  if (verb == machines::monitor_word) return machines::be_monitor({argv + 1, argv + argc});
+  if (verb == vms::monitor_word) return vms::run_monitor({argv + 1, argv + argc});
   if (const auto done = run_folder_verb(verb, {argv + 1, argv + argc}, tell))
     return *done ? 0 : complain(done->error().detail);
   auto read = read_wish(argc - 1, argv + 1);
   if (!read) return complain(read.error().detail);
   auto& w = *read;
-  if (const auto code = machines::run_verb(verb, w, locked)) return *code;
+  if (const auto code = vms::run_vm_command(verb, w, locked)) return *code;
   const std::map<std::string, status (*)(const wish&)> verbs{{"start", start},
                                                              {"stop", stop},
                                                              {"tidy", tidy},
@@ -538,7 +539,7 @@ int helper_main(int argc, char** argv) {
     return 0;
   }
   if (verb == "exec") return run_in_container(w);
-  if (verb == "console") return be_console(w);
+  if (verb == "console") return attach_console(w);
   if (verb == "files" || verb == "folder") {
     const auto begun = verb == "files" ? serve_files(w) : serve_folder(w.option("folder"));
     return begun ? 0 : complain(begun.error().detail);

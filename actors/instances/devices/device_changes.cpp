@@ -1,6 +1,6 @@
 #include "actors/instances/devices/device_changes.hpp"
 
-#include "actors/instances/devices/ends/host_end.hpp"
+#include "actors/instances/devices/host_side/host_interface.hpp"
 #include "schemas/basic/units.hpp"
 
 #include <algorithm>
@@ -56,7 +56,7 @@ void name_nics(std::vector<nic>& wanted, const std::vector<nic>& there) {
   for (auto& n : wanted) {
     const auto* old = find_device(there, n.device);
     if (old && n.name.empty() && has_usual_name(*old)) n.name = old->name;
-    if (old && is_named_here(n.host_name) && is_named_here(old->host_name))
+    if (old && is_generated_name(n.host_name) && is_generated_name(old->host_name))
       n.host_name = old->host_name;
   }
   const auto is_taken = [&](const std::string& name) {

@@ -1,8 +1,8 @@
 #include "actors/instances/devices/device_rules.hpp"
 
 #include "actors/host/net/connections.hpp"
-#include "actors/instances/devices/ends/host_end.hpp"
-#include "actors/instances/devices/ends/interfaces.hpp"
+#include "actors/instances/devices/host_side/host_interface.hpp"
+#include "actors/instances/devices/host_side/interfaces.hpp"
 #include "actors/instances/devices/nic_filter.hpp"
 #include "actors/instances/devices/proxy_address.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -71,13 +71,13 @@ result<translation> parse_translation(const std::string& listen, const std::stri
 }
 
 /// A UDP flow keeps its first translation for as long as packets come, whatever the rules say.
-status forget_flows(const device_rules& rules, bool keeps_correct_flows) {
+status delete_flows(const device_rules& rules, bool keeps_correct_flows) {
   const auto space = rules.subject.find(' ');
   if (rules.of != rules_kind::forward || space == std::string::npos) return ok();
   const auto t = parse_translation(rules.subject.substr(0, space), rules.subject.substr(space + 1));
   if (!t) return t.error();
   if (t->protocol != net::transport::udp) return ok();
-  return host_net::forget_connections({}, [&](const host_net::tracked_connection& flow) {
+  return host_net::delete_tracked_connections({}, [&](const host_net::tracked_connection& flow) {
     const auto port = t->ports.find(flow.destination.port);
     return flow.protocol == t->protocol && flow.destination.address == t->listen &&
            port != t->ports.end() &&
@@ -104,7 +104,7 @@ status enable_hairpin(const container& c) {
   if (!sees_bridges || *sees_bridges != "1") return ok();
   for (const auto& n : c.nics) {
     if (n.type != "veth" || n.link.empty()) continue;
-    const auto first = first_name(c.uuid, n);
+    const auto first = initial_name(c.uuid, n);
     const auto& port = interface_index({}, first) != 0 ? first : n.host_name;
     if (interface_index({}, port) == 0) continue;
     if (auto set = set_interface({}, port, {"type", "bridge_slave", "hairpin", "on"}); !set)
@@ -163,7 +163,7 @@ status stored_rules::apply(const device_rules& rules) const {
   if (auto stored = store(rules); !stored) return stored;
   auto loaded = host_net::load_ruleset(
       {}, (is_renamed ? rules_deletion(directory_, *before) : "") + rules.commands);
-  if (loaded) return forget_misdirected_flows(rules);
+  if (loaded) return delete_misdirected_flows(rules);
   if (!before) ::unlink(rules_file(directory_, rules.of, rules.device).c_str());
   const auto restored = before ? store(*before) : ok();
   return restored ? loaded : restored;
@@ -175,7 +175,7 @@ status stored_rules::remove(rules_kind of, const std::string& device) const {
   if (auto deleted = host_net::load_ruleset({}, rules_deletion(directory_, *rules)); !deleted)
     return deleted;
   ::unlink(rules_file(directory_, of, device).c_str());
-  return forget_flows(*rules, false);
+  return delete_flows(*rules, false);
 }
 
 host_net::table_name table_of(const std::string& directory, const device_rules& rules) {
@@ -183,12 +183,12 @@ host_net::table_name table_of(const std::string& directory, const device_rules& 
   return {"ip", "muster_" + sha256_hex(directory + "/" + rules.device).substr(0, 12)};
 }
 
-status forget_misdirected_flows(const device_rules& rules) { return forget_flows(rules, true); }
+status delete_misdirected_flows(const device_rules& rules) { return delete_flows(rules, true); }
 
 result<device_rules> filter_of(const container& c, const nic& n, const std::string& former_name) {
   std::vector<net::interface_name> interfaces;
   // When a container reboots itself, liblxc creates the interface under its first name again.
-  const auto first = c.is_machine ? std::string{} : first_name(c.uuid, n);
+  const auto first = c.is_machine ? std::string{} : initial_name(c.uuid, n);
   for (const auto& text : {n.host_name, first, former_name}) {
     if (text.empty()) continue;
     const auto name = net::interface_name::parse(text);
@@ -229,9 +229,9 @@ status apply_filter(const container& c, const nic& n, const std::string& former_
 }
 
 status apply_forward(const container& c, const proxy& p) {
-  return in_turn({[&] { return enable_hairpin(c); },
-                  [&] { return host_net::set_sysctl({}, "ipv4/ip_forward", "1"); },
-                  [&] { return apply_rules(c, forward_of(c, p)); }});
+  return run_steps({[&] { return enable_hairpin(c); },
+                    [&] { return host_net::set_sysctl({}, "ipv4/ip_forward", "1"); },
+                    [&] { return apply_rules(c, forward_of(c, p)); }});
 }
 
 bool has_forward(const container& c, const std::string& device) {

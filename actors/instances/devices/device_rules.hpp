@@ -49,7 +49,7 @@ result<device_rules> filter_of(const container& c, const nic& n,
 result<device_rules> forward_of(const container& c, const proxy& p);
 host_net::table_name table_of(const std::string& directory, const device_rules& rules);
 /// Deletes tracked UDP flows to a proxy's listen address that do not lead to its target.
-status forget_misdirected_flows(const device_rules& rules);
+status delete_misdirected_flows(const device_rules& rules);
 
 /// Loads the NIC's filter, or removes it if the NIC has none.
 status apply_filter(const container& c, const nic& n, const std::string& former_name = {});

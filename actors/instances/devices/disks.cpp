@@ -374,7 +374,7 @@ void take_right(const container& c, const disk& gone) {
     if (!d.node.empty()) wanted.insert(rule_of(d));
   // Only the older version of cgroups tells, also of a device that has gone from the server.
   std::set<std::string> had{rule_of(gone)};
-  std::istringstream list(container_groups(c.data_dir, c.id).text("devices.list"));
+  std::istringstream list(container_cgroups(c.data_dir, c.id).text("devices.list"));
   for (std::string line; std::getline(list, line);)
     if (!line.starts_with('a')) had.insert(line);  // else raw.lxc gives it all
   const auto lxc = open_container(c);

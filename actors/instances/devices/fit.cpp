@@ -2,7 +2,7 @@
 
 #include "actors/instances/devices/device_changes.hpp"
 #include "actors/instances/devices/disks.hpp"
-#include "actors/instances/devices/ends/lent_link.hpp"
+#include "actors/instances/devices/host_side/borrowed_interface.hpp"
 #include "actors/instances/devices/nics.hpp"
 #include "actors/instances/devices/proxies.hpp"
 #include "storage/identity.hpp"
@@ -73,7 +73,7 @@ void note_start(const container& c, pid_t init) {
   auto has = c;
   for (auto& n : has.nics) {
     n = as_begun(c, n);
-    if (n.type == "phys") note_inside(c, n, init);
+    if (n.type == "phys") record_container_ifindex(c, n, init);
   }
   note(c, has, start_name, init);
   for (std::size_t i = 0; i < c.nics.size(); ++i)  // what cannot be is tried again soon, and told

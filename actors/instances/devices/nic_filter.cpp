@@ -19,7 +19,7 @@ constexpr filter_chain chains_of_filter[]{{"in.", "input", true, false},
 std::string sent(const std::string& rule) { return "iifname \"%\" " + rule + "\n"; }
 std::string received(const std::string& rule) { return "oifname \"%\" " + rule + "\n"; }
 
-std::string one_or_set(const std::vector<net::prefix>& all) {
+std::string prefix_or_set(const std::vector<net::prefix>& all) {
   std::string text;
   for (const auto& one : all) text += (text.empty() ? "" : ", ") + one.addresses().text();
   return all.size() == 1 ? text : "{ " + text + " }";
@@ -44,9 +44,9 @@ std::string target_outside(const net::prefix& allowed) {
 
 std::string v4_source_rules(const std::vector<net::prefix>& all) {
   if (all.empty()) return sent("ether type arp drop") + sent("ether type ip drop");
-  return sent("arp saddr ip != " + one_or_set(all) + " drop") +
+  return sent("arp saddr ip != " + prefix_or_set(all) + " drop") +
          sent("ip saddr 0.0.0.0 ip daddr 255.255.255.255 udp dport 67 accept") +
-         sent("ip saddr != " + one_or_set(all) + " drop");
+         sent("ip saddr != " + prefix_or_set(all) + " drop");
 }
 
 std::string v6_source_rules(const std::vector<net::prefix>& all) {
@@ -56,7 +56,7 @@ std::string v6_source_rules(const std::vector<net::prefix>& all) {
   return sent("ip6 saddr fe80::/10 ip6 daddr ff02::1:2 udp dport 547 accept") +
          sent("ip6 saddr { ::, fe80::/10 } icmpv6 type { 133, 135, 143 } accept") +
          sent("icmpv6 type 134 drop") + sent("icmpv6 type 136" + foreign_target + " drop") +
-         sent("ip6 saddr != " + one_or_set(all) + " drop");
+         sent("ip6 saddr != " + prefix_or_set(all) + " drop");
 }
 
 /// On a bridge that filters VLANs, a frame carries its port's tag, which "ether type" would see.
@@ -72,10 +72,11 @@ std::string destination_rules(const nic_filter& filter) {
     v4.push_back(*net::prefix::parse(group));
   if (filter.broadcast) v4.push_back(net::prefix::of(*filter.broadcast));
   v6.push_back(*net::prefix::parse("ff00::/8"));
-  return received("ip daddr != " + one_or_set(v4) + " drop") +
+  return received("ip daddr != " + prefix_or_set(v4) + " drop") +
          received("ip6 daddr fe80::/10 icmpv6 type { 134, 135, 136 } accept") +
          received("ip6 daddr fe80::/10 udp sport 547 udp dport 546 accept") +
-         received("ip6 daddr != " + one_or_set(v6) + " drop") + received(other_ether_types(filter));
+         received("ip6 daddr != " + prefix_or_set(v6) + " drop") +
+         received(other_ether_types(filter));
 }
 
 std::string chain_rules(const filter_chain& chain, std::string_view rules,

@@ -2,8 +2,8 @@
 
 #include "actors/host/net/qdiscs.hpp"
 #include "actors/instances/devices/device_rules.hpp"
-#include "actors/instances/devices/ends/host_end.hpp"
-#include "actors/instances/devices/ends/lent_link.hpp"
+#include "actors/instances/devices/host_side/borrowed_interface.hpp"
+#include "actors/instances/devices/host_side/host_interface.hpp"
 #include "actors/instances/devices/routed_nics.hpp"
 #include "actors/instances/devices/vlans.hpp"
 #include "actors/instances/lxc/hooks.hpp"
@@ -18,22 +18,22 @@ namespace muster::instances {
 namespace {
 
 /// One of the server is as it was there, others as the link that they are on.
-link_sizes usual_sizes(const container& c, const nic& n) {
-  if (n.type == "phys") return sizes_before(c, n);
-  const auto above = sizes_of(n.link);
+interface_settings usual_sizes(const container& c, const nic& n) {
+  if (n.type == "phys") return original_settings(c, n);
+  const auto above = read_interface_settings(n.link);
   return {{}, above ? above->mtu : "1500", "1000"};
 }
 
 status make_veth(const container& c, const nic& n, pid_t init) {
   const auto mtu = n.mtu.empty() ? usual_sizes(c, n).mtu : n.mtu;
-  return in_turn(
+  return run_steps(
       {[&] { return check_name_is_free(c.uuid, n); },
        [&] {
          return host_net::run(
              {}, {"ip", "link", "add", "dev", n.host_name, "mtu", mtu, "type", "veth", "peer",
                   "name", n.name, "mtu", mtu, "address", n.hwaddr, "netns", std::to_string(init)});
        },
-       [&] { return mark_end(c.uuid, n); },
+       [&] { return mark_host_interface(c.uuid, n); },
        [&] { return n.link.empty() ? ok() : set_interface({}, n.host_name, {"master", n.link}); },
        [&] { return join_vlan(n); }, [&] { return set_interface({}, n.host_name, {"up"}); }});
 }
@@ -63,16 +63,18 @@ status give_address(const nic& n, pid_t init) {
 
 status make(const container& c, const nic& n, pid_t init) {
   if (is_routed_nic(n))
-    return in_turn(
+    return run_steps(
         {[&] { return create_routed_nic(c, n, init); }, [&] { return update_hooked_nic(c, n); }});
   if (n.type == "veth") return make_veth(c, n, init);
   if (n.type == "macvlan") return make_macvlan(n, init);
-  take_left_back(c, n);
-  lend(c, n);
-  return in_turn(
+  return_interface_after_reboot(c, n);
+  record_borrowed_interface(c, n);
+  return run_steps(
       {[&] { return set_interface({}, n.link, {"down"}); },
        [&] { return set_interface({}, n.link, {"name", n.name, "netns", std::to_string(init)}); },
-       [&] { return note_inside(c, n, init), hold_network(c, n, init), ok(); }});
+       [&] {
+         return record_container_ifindex(c, n, init), pin_network_namespace(c, n, init), ok();
+       }});
 }
 
 }  // namespace
@@ -125,12 +127,12 @@ result<lxc_lines> nic_lines(const container& c) {
     add("flags", "up");
     add("mtu", n.mtu);
     if (n.type == "macvlan") add("macvlan.mode", "bridge");
-    if (n.type == "veth") add("veth.pair", first_name(c.uuid, n));
+    if (n.type == "veth") add("veth.pair", initial_name(c.uuid, n));
     add("hwaddr", n.hwaddr);
     if (const auto own = net::prefix::parse(n.own))  // liblxc 5.0 miscounts the broadcast address
       add("ipv4.address", own->text() + " " + own->addresses().last.text());
     add("ipv4.gateway", n.gateway);
-    lend(c, n);
+    record_borrowed_interface(c, n);
     ++i;
   }
   return all;
@@ -139,27 +141,28 @@ result<lxc_lines> nic_lines(const container& c) {
 status plug(const container& c, const nic& n, pid_t init) {
   const bool is_usual = (n.mtu + n.queue + n.ingress + n.egress + n.filter).empty() &&
                         (n.type != "phys" || n.hwaddr.empty());
-  return in_turn({[&] { return prepare_vlan(n); },
-                  [&] { return n.type == "veth" ? apply_filter(c, n) : ok(); },
-                  [&] { return make(c, n, init); },
-                  [&] { return is_usual ? ok() : tune(c, n, n, init); },
-                  [&] { return set_interface(netns::of_process(init), n.name, {"up"}); },
-                  [&] { return is_routed_nic(n) ? ok() : give_address(n, init); }});
+  return run_steps({[&] { return prepare_vlan(n); },
+                    [&] { return n.type == "veth" ? apply_filter(c, n) : ok(); },
+                    [&] { return make(c, n, init); },
+                    [&] { return is_usual ? ok() : tune(c, n, n, init); },
+                    [&] { return set_interface(netns::of_process(init), n.name, {"up"}); },
+                    [&] { return is_routed_nic(n) ? ok() : give_address(n, init); }});
 }
 
 status unplug(const container& c, const nic& n, pid_t init) {
   if (is_routed_nic(n))
-    return in_turn({[&] { return disable_hooked_nic(c, n); },
-                    [&] { return remove_proxy_entries(proxy_entries_of(n)); },
-                    [&] { return delete_interface(host_side_of(c, n), n.host_name); }});
+    return run_steps({[&] { return disable_hooked_nic(c, n); },
+                      [&] { return remove_proxy_entries(proxy_entries_of(n)); },
+                      [&] { return delete_interface(host_side_of(c, n), n.host_name); }});
   if (n.type == "veth") {  // one that has gone is nobody else's
-    if (auto gone = is_own_end(c.uuid, n) ? delete_interface({}, n.host_name) : ok(); !gone)
+    if (auto gone = owns_host_interface(c.uuid, n) ? delete_interface({}, n.host_name) : ok();
+        !gone)
       return gone;
     return remove_device_rules(container_directory(c.data_dir, c.id), device_rules::kind::filter,
                                n.device);
   }
   if (n.type == "macvlan") return delete_interface(netns::of_process(init), n.name);
-  return take_back(c, n, init);
+  return return_interface_to_host(c, n, init);
 }
 
 void cut_off(const container& c, const nic& n) {
@@ -169,18 +172,18 @@ void cut_off(const container& c, const nic& n) {
   if (interface_index(where, n.host_name) == 0) return;
   if (is_routed_nic(n))
     (void)set_interface(where, n.host_name, {"down"}).ok();  // quicker than to go
-  else if (n.type == "veth" && is_surely_own_end(c.uuid, n))
+  else if (n.type == "veth" && provably_owns_host_interface(c.uuid, n))
     (void)unplug(c, n, 0).ok();  // liblxc takes only those that it has made
 }
 
 nic as_begun(const container& c, nic n) {
-  if (n.type == "veth") n.host_name = first_name(c.uuid, n);
+  if (n.type == "veth") n.host_name = initial_name(c.uuid, n);
   n.queue = n.ingress = n.egress = {};  // filters are there from the beginning
   return n;
 }
 
 status tune(const container& c, const nic& was, const nic& n, pid_t init) {
-  if (n.type == "veth" && !is_own_end(c.uuid, was))
+  if (n.type == "veth" && !owns_host_interface(c.uuid, was))
     return fail(errc::refused,
                 "the NIC's host-side interface no longer exists: restart the instance");
   const bool is_renamed = was.host_name != n.host_name;
@@ -188,7 +191,7 @@ status tune(const container& c, const nic& was, const nic& n, pid_t init) {
       (is_renamed || was.filter != n.filter || was.filter_label != n.filter_label))
     if (auto held = apply_filter(c, n, was.host_name); !held) return held;
   if (is_renamed) {
-    if (auto named = name_end(c.uuid, was, n); !named) return named;
+    if (auto named = rename_host_interface(c.uuid, was, n); !named) return named;
     if (auto held = apply_filter(c, n); !held) return held;
   }
   auto wanted = usual_sizes(c, n);
@@ -197,12 +200,13 @@ status tune(const container& c, const nic& was, const nic& n, pid_t init) {
   if (!n.mtu.empty()) wanted.mtu = n.mtu;
   if (!n.queue.empty()) wanted.queue = n.queue;
   if (n.type == "phys" && !n.hwaddr.empty()) wanted.hwaddr = n.hwaddr;
-  if (auto set = resize_interface(netns::of_process(init), n.name, wanted); !set) return set;
+  if (auto set = apply_interface_settings(netns::of_process(init), n.name, wanted); !set)
+    return set;
   if (n.type == wire_type)
     if (auto updated = update_overlay_nic(c, was, n, init); !updated) return updated;
   if (is_routed_nic(n)) return hold_to_rates(c, n);
   if (n.type != "veth") return ok();
-  if (auto set = resize_interface({}, n.host_name, wanted); !set) return set;
+  if (auto set = apply_interface_settings({}, n.host_name, wanted); !set) return set;
   return hold_to_rates(c, n);
 }
 

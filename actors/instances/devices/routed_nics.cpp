@@ -1,8 +1,8 @@
 #include "actors/instances/devices/routed_nics.hpp"
 
 #include "actors/host/net/routes.hpp"
-#include "actors/instances/devices/ends/interfaces.hpp"
-#include "actors/instances/devices/ends/lent_link.hpp"
+#include "actors/instances/devices/host_side/borrowed_interface.hpp"
+#include "actors/instances/devices/host_side/interfaces.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/net/names.hpp"
@@ -42,7 +42,7 @@ struct routed_nic {
 
 std::string mtu_of_routed(const nic& n) {
   if (!n.mtu.empty()) return n.mtu;
-  const auto parent = n.type == routed_type ? sizes_of(n.link) : std::nullopt;
+  const auto parent = n.type == routed_type ? read_interface_settings(n.link) : std::nullopt;
   return parent ? parent->mtu : "1500";
 }
 

@@ -1,6 +1,6 @@
 #include "actors/instances/devices/vlans.hpp"
 
-#include "actors/instances/devices/ends/interfaces.hpp"
+#include "actors/instances/devices/host_side/interfaces.hpp"
 #include "schemas/net/ports.hpp"
 #include "storage/disk/sha256.hpp"
 
@@ -14,7 +14,7 @@ std::string vlan_parent(const nic& n) { return n.vlan.substr(0, n.vlan.rfind('.'
 std::string vlan_number(const nic& n) { return n.vlan.substr(n.vlan.rfind('.') + 1); }
 
 /// Enables VLAN filtering. A foreign bridge is not changed: tagged packets would stop passing it.
-status have_bridge_filter(const std::string& name) {
+status enable_vlan_filtering(const std::string& name) {
   const auto bridge = read_interface({}, name);
   if (!bridge) return bridge.error();
   if (bridge->filters_vlans) return ok();
@@ -32,7 +32,7 @@ status keep_host_out_of_vlan(const nic& n) {
   return set_interface({}, n.link, {"addrgenmode", "none"});
 }
 
-status have_vlan_link(const nic& n) {
+status ensure_vlan_link(const nic& n) {
   auto made = host_net::run({}, {"ip", "link", "add", "link", vlan_parent(n), "name", n.link,
                                  "type", "vlan", "id", vlan_number(n)});
   if (made) {
@@ -47,7 +47,7 @@ status have_vlan_link(const nic& n) {
 
 }  // namespace
 
-void put_into_vlan(nic& n, const std::string& text) {
+void assign_vlan(nic& n, const std::string& text) {
   if (text.empty() || n.link.empty() || n.type == wire_type) return;
   constexpr unsigned vlan_max = 4094;  // 0 stands for an invalid value, and is refused at the start
   const auto number =
@@ -61,7 +61,7 @@ void put_into_vlan(nic& n, const std::string& text) {
 status prepare_vlan(const nic& n) {
   if (n.vlan.empty()) return ok();
   if (vlan_number(n) == "0") return fail(errc::bad_request, "Invalid \"vlan\": use 1 to 4094");
-  const auto there = n.type == "veth" ? have_bridge_filter(n.link) : have_vlan_link(n);
+  const auto there = n.type == "veth" ? enable_vlan_filtering(n.link) : ensure_vlan_link(n);
   if (there) return ok();
   return fail(errc::refused, "cannot create VLAN " + vlan_number(n) + " on " + vlan_parent(n) +
                                  " (the kernel module 8021q is required): " + there.error().detail);

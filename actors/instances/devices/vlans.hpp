@@ -7,7 +7,7 @@
 namespace muster::instances {
 
 /// Assigns the NIC to the VLAN whose id is `text`; empty means no VLAN. Pure.
-void put_into_vlan(nic& n, const std::string& text);
+void assign_vlan(nic& n, const std::string& text);
 /// Prepares the host for the NIC's VLAN.
 /// @errors errc::refused
 status prepare_vlan(const nic& n);

@@ -1,6 +1,6 @@
 #include "actors/instances/files/image_texts.hpp"
 
-#include "actors/instances/machines/disk_files.hpp"
+#include "actors/instances/vms/disk_files.hpp"
 #include "schemas/basic/limits.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/images/parts/modest_yaml.hpp"
@@ -17,7 +17,7 @@ namespace muster::instances {
 namespace {
 
 std::string image_of(const container& c) {
-  if (c.is_machine) return machines::files_of(c);
+  if (c.is_machine) return vms::files_of(c);
   return unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image);
 }
 
@@ -26,7 +26,7 @@ std::optional<std::string> text_in(const std::string& path) {
   constexpr std::size_t bytes_max = 1u << 20;
   const storage::descriptor file(
       ::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-  struct stat about {};
+  struct stat about{};
   if (file.fd < 0 || ::fstat(file.fd, &about) != 0 || !S_ISREG(about.st_mode)) return std::nullopt;
   std::string text(std::min(bytes_max, static_cast<std::size_t>(about.st_size)), '\0');
   text.resize(storage::read_at(file.fd, 0, text.data(), text.size()).value_or(0));

@@ -1,6 +1,6 @@
 #include "actors/instances/limits/cgroups.hpp"
 
-#include "actors/instances/limits/cpu_choice.hpp"
+#include "actors/instances/limits/cpu_assignment.hpp"
 #include "actors/instances/limits/rates.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -31,14 +31,14 @@ using namespace std::chrono_literals;
 constexpr const char* root = "/sys/fs/cgroup";
 /// A cgroup is busy for a moment after its last process has exited.
 constexpr auto removed_within = 2s;
-constexpr auto look_every = 10ms;
+constexpr auto poll_interval = 10ms;
 
 /// Returns the tree's path in each hierarchy that has it. liblxc creates cgroups below those of PID
 /// 1, which are not the root cgroups if the host is itself a container, as in Docker.
-std::vector<fs::path> places_of(const std::string& tree) {
+std::vector<fs::path> cgroup_paths_of(const std::string& tree) {
   static const auto bases = [] {
     const auto groups_of_init = storage::read_file("/proc/1/cgroup");
-    return group_bases(groups_of_init ? *groups_of_init : std::string{});
+    return cgroup_bases(groups_of_init ? *groups_of_init : std::string{});
   }();
   static const auto hierarchies = [] {
     std::error_code ignored;
@@ -57,7 +57,7 @@ std::vector<fs::path> places_of(const std::string& tree) {
 }
 
 /// Moves this process out of the monitor's cgroup, where a failed start leaves it.
-void leave(const fs::path& place, const std::string& tree) {
+void leave_monitor_cgroup(const fs::path& place, const std::string& tree) {
   std::ifstream in(place / "monitor/cgroup.procs");
   for (pid_t pid = 0; in >> pid;)
     if (pid == ::getpid()) {
@@ -86,26 +86,26 @@ std::string first_word_in(const fs::path& file) {
 }
 
 /// Returns the cpusets of this member's running containers.
-std::map<object_id, cpu_list> cpus_now(const std::string& data_dir) {
+std::map<object_id, cpu_list> current_cpusets(const std::string& data_dir) {
   constexpr const char* file = "cpuset.cpus";
   std::map<object_id, cpu_list> all;
   std::error_code ignored;
-  for (const auto& place : places_of(fs::path(cgroup_tree(data_dir, {})).parent_path()))
+  for (const auto& place : cgroup_paths_of(fs::path(cgroup_tree(data_dir, {})).parent_path()))
     if (fs::exists(place / file, ignored))
       for (const auto& entry : fs::directory_iterator(place, ignored))
         if (const auto id = container_of_name(entry.path().filename()))
-          all[id] = cpus_in(first_word_in(entry.path() / "container" / file));
+          all[id] = parse_cpu_list(first_word_in(entry.path() / "container" / file));
   return all;
 }
 
-processors processors_here() {
+processors host_processors() {
   processors here;
-  here.online = cpus_in(first_word_in("/sys/devices/system/cpu/online"));
+  here.online = parse_cpu_list(first_word_in("/sys/devices/system/cpu/online"));
   std::error_code ignored;
   for (const auto& entry : fs::directory_iterator("/sys/devices/system/node", ignored)) {
     const auto name = entry.path().filename().string();
     const auto number = name.starts_with("node") ? units::number(name.substr(4)) : std::nullopt;
-    if (number) here.nodes[*number] = cpus_in(first_word_in(entry.path() / "cpulist"));
+    if (number) here.nodes[*number] = parse_cpu_list(first_word_in(entry.path() / "cpulist"));
   }
   return here;
 }
@@ -123,22 +123,23 @@ bool has_cpusets() {
          (controllers && controllers->find("cpuset") != std::string::npos);
 }
 
-group_limit held_to(const cpu_list& cpus, const processors& server) {
+group_limit cpuset_limit(const cpu_list& cpus, const processors& server) {
   const auto text = cpu_text(cpus);
   return {{"cpuset.cpus", text}, {"cpuset.cpus", text}, cpus != server.online, has_cpusets()};
 }
 
 group_limit cpu_limit(const container& c) {
-  auto server = processors_here();
-  auto held = takes_any_cpus(c.config) ? cpus_now(c.data_dir) : std::map<object_id, cpu_list>{};
+  auto server = host_processors();
+  auto held =
+      has_automatic_cpus(c.config) ? current_cpusets(c.data_dir) : std::map<object_id, cpu_list>{};
   const auto now = std::exchange(held[c.id], {});
   for (const auto& [id, cpus] : held) count(server, cpus, 1);
-  return held_to(choose_cpus(c.config, server, now), server);
+  return cpuset_limit(choose_cpus(c.config, server, now), server);
 }
 
 /// Returns the disk that holds a path, such as "254:0"; empty if its file system has no block
 /// device.
-std::string disk_below(const std::string& path) {
+std::string block_device_of(const std::string& path) {
   struct stat about{};
   if (::stat(path.c_str(), &about) != 0 || major(about.st_dev) == 0) return {};
   const auto device =
@@ -156,32 +157,33 @@ std::vector<group_limit> all_limits(const container& c) {
   auto all = limits_of(c.config, memory_total_bytes(), first_word_in("/proc/sys/vm/swappiness"));
   if (const auto cpus = cpu_limit(c); !cpus.v1.value.empty()) all.push_back(cpus);
   std::set<std::string> bound;  // the first limit for a disk applies to everything on it
-  for (const bool is_said : {true, false})
+  for (const bool is_specified : {true, false})
     for (const auto& b : c.bounds)
-      if (const auto disk = disk_below(b.path);
-          (b.read + b.write).empty() != is_said && !disk.empty() && bound.insert(disk).second)
+      if (const auto disk = block_device_of(b.path);
+          (b.read + b.write).empty() != is_specified && !disk.empty() && bound.insert(disk).second)
         for (auto& limit : disk_limits(disk, b.read, b.write)) all.push_back(std::move(limit));
   return all;
 }
 
 void spread_over_cpus(const std::string& data_dir, const std::map<object_id, string_map>& all) {
-  if (std::none_of(all.begin(), all.end(), [](const auto& c) { return takes_any_cpus(c.second); }))
+  if (std::none_of(all.begin(), all.end(),
+                   [](const auto& c) { return has_automatic_cpus(c.second); }))
     return;
-  auto server = processors_here();
-  auto held = cpus_now(data_dir);
+  auto server = host_processors();
+  auto held = current_cpusets(data_dir);
   for (const auto& [id, cpus] : held) count(server, cpus, 1);
   for (const auto& [id, config] : all) {
     const auto at = held.find(id);
-    if (at == held.end() || !takes_any_cpus(config)) continue;
+    if (at == held.end() || !has_automatic_cpus(config)) continue;
     auto& now = at->second;
     count(server, now, -1);
     const auto next = choose_cpus(config, server, now);
-    if (next != now && hold_to(data_dir, id, {held_to(next, server)})) now = next;
+    if (next != now && hold_to(data_dir, id, {cpuset_limit(next, server)})) now = next;
     count(server, now, 1);
   }
 }
 
-std::set<std::string> group_bases(const std::string& groups_of_init) {
+std::set<std::string> cgroup_bases(const std::string& groups_of_init) {
   constexpr std::string_view own_of_init = "/init.scope";
   std::set<std::string> all{""};
   std::istringstream lines(groups_of_init);
@@ -203,16 +205,16 @@ std::string cgroup_tree(const std::string& data_dir, object_id id) {
   return "muster/" + name + "/" + container_name(id);
 }
 
-container_groups::container_groups(const std::string& data_dir, object_id id)
-    : places_(places_of(cgroup_tree(data_dir, id))) {}
+container_cgroups::container_cgroups(const std::string& data_dir, object_id id)
+    : places_(cgroup_paths_of(cgroup_tree(data_dir, id))) {}
 
-std::string container_groups::text(const std::string& file) const {
+std::string container_cgroups::text(const std::string& file) const {
   for (const auto& place : places_)
     if (auto text = storage::read_file((place / "container" / file).string())) return *text;
   return {};
 }
 
-std::uint64_t container_groups::number(std::initializer_list<const char*> files) const {
+std::uint64_t container_cgroups::number(std::initializer_list<const char*> files) const {
   for (const char* file : files)
     if (const auto all = text(file); !all.empty()) {
       std::uint64_t value = 0;
@@ -222,14 +224,14 @@ std::uint64_t container_groups::number(std::initializer_list<const char*> files)
   return 0;
 }
 
-bool container_groups::is_frozen() const {
+bool container_cgroups::is_frozen() const {
   const auto state = text("freezer.state");  // may be FREEZING if the freezing process was killed
   return state.starts_with("FR") || text("cgroup.freeze").starts_with("1");
 }
 
 status hold_to(const std::string& data_dir, object_id id, const std::vector<group_limit>& limits) {
   std::string refused;
-  for (const auto& place : places_of(cgroup_tree(data_dir, id)))
+  for (const auto& place : cgroup_paths_of(cgroup_tree(data_dir, id)))
     for (const auto& limit : limits)
       for (const auto& [name, value] : {limit.v1, limit.v2}) {
         if (name.empty()) continue;
@@ -248,15 +250,15 @@ status hold_to(const std::string& data_dir, object_id id, const std::vector<grou
 void remove_cgroups(const std::string& data_dir, object_id id) {
   const auto end = std::chrono::steady_clock::now() + removed_within;
   const auto tree = cgroup_tree(data_dir, id);
-  for (const auto& place : places_of(tree)) {
-    leave(place, tree);
+  for (const auto& place : cgroup_paths_of(tree)) {
+    leave_monitor_cgroup(place, tree);
     while (!remove_tree(place) && std::chrono::steady_clock::now() < end)
-      std::this_thread::sleep_for(look_every);
+      std::this_thread::sleep_for(poll_interval);
   }
 }
 
 void thaw(const std::string& data_dir, object_id id) {
-  for (const auto& place : places_of(cgroup_tree(data_dir, id))) {
+  for (const auto& place : cgroup_paths_of(cgroup_tree(data_dir, id))) {
     std::ofstream(place / "container/freezer.state") << "THAWED" << std::flush;
     std::ofstream(place / "container/cgroup.freeze") << "0" << std::flush;
   }
@@ -278,7 +280,7 @@ constexpr freezer freezers[]{{"freezer.state", "FROZEN", "freezer.state", "FROZE
 std::optional<std::pair<fs::path, freezer>> find_freezer(const std::string& tree) {
   std::error_code ignored;
   for (const auto& way : freezers)
-    for (const auto& place : places_of(tree))
+    for (const auto& place : cgroup_paths_of(tree))
       if (fs::exists(place / "container" / way.order_file, ignored))
         return std::pair(place / "container", way);
   return std::nullopt;
@@ -286,14 +288,14 @@ std::optional<std::pair<fs::path, freezer>> find_freezer(const std::string& tree
 
 }  // namespace
 
-result<standstill> standstill::begin(const std::string& data_dir, object_id id) {
+result<freeze_guard> freeze_guard::begin(const std::string& data_dir, object_id id) {
   constexpr auto frozen_within = 2s;
   constexpr auto ask_every = 1ms;
   const auto found = find_freezer(cgroup_tree(data_dir, id));
   if (!found)
     return fail(errc::refused, "the container cannot be paused: it has no freezer cgroup");
   const auto& [group, way] = *found;
-  standstill still(data_dir, id);
+  freeze_guard still(data_dir, id);
   std::ofstream(group / way.order_file) << way.order << std::flush;
   const auto end = std::chrono::steady_clock::now() + frozen_within;
   while (std::chrono::steady_clock::now() < end) {

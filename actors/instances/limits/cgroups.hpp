@@ -14,13 +14,13 @@ namespace muster::instances {
 
 /// Returns the possible base paths of cgroup trees, given the content of /proc/1/cgroup: "" for the
 /// root, or "a/b".
-std::set<std::string> group_bases(const std::string& groups_of_init);
+std::set<std::string> cgroup_bases(const std::string& groups_of_init);
 /// Returns a container's cgroup path, relative to the root of each hierarchy.
 std::string cgroup_tree(const std::string& data_dir, object_id id);
 /// The cgroups of one container, looked up once.
-class container_groups {
+class container_cgroups {
 public:
-  container_groups(const std::string& data_dir, object_id id);
+  container_cgroups(const std::string& data_dir, object_id id);
   /// Reads a file from the first hierarchy that has it. Returns an empty string if none does.
   [[nodiscard]] std::string text(const std::string& file) const;
   /// Reads a number from the first of `files` that exists. cgroup v1 and v2 use different names.
@@ -49,20 +49,20 @@ void spread_over_cpus(const std::string& data_dir, const std::map<object_id, str
 /// Unfreezes a container. Frozen processes do not exit even when they are killed.
 void thaw(const std::string& data_dir, object_id id);
 /// Keeps all processes of a container frozen while the object exists.
-class standstill {
+class freeze_guard {
 public:
   /// Freezes the container.
   /// @errors errc::timed_out: some processes did not freeze in time, and all were resumed
-  static result<standstill> begin(const std::string& data_dir, object_id id);
-  standstill(standstill&& other) noexcept
+  static result<freeze_guard> begin(const std::string& data_dir, object_id id);
+  freeze_guard(freeze_guard&& other) noexcept
       : data_dir_(std::exchange(other.data_dir_, {})), id_(other.id_) {}
-  standstill& operator=(standstill&&) = delete;
-  ~standstill() {
+  freeze_guard& operator=(freeze_guard&&) = delete;
+  ~freeze_guard() {
     if (!data_dir_.empty()) thaw(data_dir_, id_);
   }
 
 private:
-  standstill(std::string data_dir, object_id id) : data_dir_(std::move(data_dir)), id_(id) {}
+  freeze_guard(std::string data_dir, object_id id) : data_dir_(std::move(data_dir)), id_(id) {}
   std::string data_dir_;
   object_id id_;
 };

@@ -24,7 +24,7 @@ status check_soft_limit(const std::string& data_dir, object_id id, const string_
   constexpr std::uint64_t unbounded = 1ULL << 62;
   if (value_in(config, "limits.memory.enforce") != "soft" ||
       value_in(config, "limits.memory").empty() ||
-      container_groups(data_dir, id).number({"memory.soft_limit_in_bytes"}) < unbounded)
+      container_cgroups(data_dir, id).number({"memory.soft_limit_in_bytes"}) < unbounded)
     return ok();
   return fail(errc::refused,
               "this kernel has no soft limits with cgroup v1: unset limits.memory.enforce, or "

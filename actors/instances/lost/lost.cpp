@@ -2,7 +2,7 @@
 
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/parcel.hpp"
-#include "actors/state/restrictions/notes.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/codec/codec.hpp"
@@ -10,7 +10,7 @@
 #include "schemas/intent.hpp"
 #include "storage/identity.hpp"
 #include "storage/owners/pool_mark.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
 
 #include <algorithm>
 #include <array>
@@ -136,7 +136,7 @@ void set_apart(instance& i) {
   for (auto& [name, device] : i.devices)
     for (const char* key : {"hwaddr", "ipv4.address", "ipv6.address"}) device.erase(key);
   std::erase_if(i.config, [](const auto& item) {
-    return state::note_in(item.first) == state::note::of_itself;
+    return state::volatile_scope_of(item.first) == state::volatile_scope::of_itself;
   });
 }
 
@@ -222,7 +222,7 @@ std::vector<lost_one> find_lost(const state_view& s, const std::string& data_dir
       const auto who = load_container_identity(entry.path());
       if (entry.is_symlink(none) || !who || who->cluster.empty()) continue;
       const auto name = entry.path().filename().string();
-      const bool is_own = storage::is_born_here(data_dir, entry.path(), who->birth);
+      const bool is_own = storage::is_created_here(data_dir, entry.path(), who->birth);
       if (what == table::volume ? volumes.contains(name)
                                 : has_record(s, container_of_name(name), *who, is_own))
         continue;
@@ -349,7 +349,7 @@ void note_old_folders(const std::string& data_dir) {
       if (const auto who = load_container_identity(entry.path()); who && who->birth.empty())
         old.push_back(entry.path());
   }
-  storage::note_old_beginnings(data_dir, old);
+  storage::record_legacy_provenance(data_dir, old);
 }
 
 bool is_below_a_container(const std::string& data_dir, const std::string& image) {
@@ -413,7 +413,7 @@ status own(const container& it) {
   const auto folder = container_directory(it.data_dir, it.id);
   auto who = load_container_identity(folder);
   if (!who) return who.error();
-  who->birth = storage::birth_of(it.data_dir, folder);
+  who->birth = storage::record_creation(it.data_dir, folder);
   return store_container_identity(folder, *who);
 }
 

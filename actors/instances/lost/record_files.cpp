@@ -15,8 +15,8 @@ void write_record_of(const acting_member& me, const instance& row, const std::st
 }
 
 void write_record_after(const instances_settings& with, const order& what) {
-  if (!orders::is_one_of<orders::create, orders::start, orders::fit, orders::snapshot,
-                         orders::restore, orders::back_up, orders::drop_kept, orders::remake>(
+  if (!orders::is_one_of<orders::create, orders::start, orders::apply_devices, orders::snapshot,
+                         orders::restore, orders::back_up, orders::delete_files, orders::remake>(
           what.what))
     return;
   const auto me = with.acting();

@@ -1,7 +1,7 @@
 #include "actors/instances/lxc/container_watch.hpp"
 
 #include "actors/instances/limits/cgroups.hpp"
-#include "actors/instances/machines/machine_files.hpp"
+#include "actors/instances/vms/vm_files.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/identity.hpp"
@@ -60,7 +60,7 @@ struct container_watch::running {
   storage::descriptor init;
   storage::descriptor monitor;
   bool has_handles;  ///< else there are too many, or one has ended
-  container_groups groups;
+  container_cgroups groups;
   bool is_frozen;
 
   running(run_mark of, const std::string& data_dir, object_id id)
@@ -69,7 +69,7 @@ struct container_watch::running {
         monitor(static_cast<int>(::syscall(SYS_pidfd_open, run.monitor.pid, 0))),
         has_handles(init.fd >= 0 && monitor.fd >= 0 && life_of(run) == life::running),
         groups(data_dir, id),
-        is_frozen(groups.is_frozen() || machines::is_halted(container_directory(data_dir, id))) {}
+        is_frozen(groups.is_frozen() || vms::is_halted(container_directory(data_dir, id))) {}
   [[nodiscard]] bool go_on() const {
     if (!has_handles) return life_of(run) == life::running;
     pollfd both[]{{init.fd, POLLIN, 0}, {monitor.fd, POLLIN, 0}};
@@ -79,7 +79,7 @@ struct container_watch::running {
 
 struct container_watch::known {
   std::optional<container_identity> who;
-  struct stat folder {};
+  struct stat folder{};
   std::shared_ptr<const running> runs;
   bool is_restarting = false;  ///< from inside: between two inits
   bool has_remains = false;
@@ -87,7 +87,7 @@ struct container_watch::known {
   bool can_stay = false;  ///< until its folder or its processes change
 
   [[nodiscard]] bool is_as_it_was(const std::string& directory) const {
-    struct stat now {};
+    struct stat now{};
     return ::stat(directory.c_str(), &now) == 0 && now.st_ino == folder.st_ino &&
            now.st_dev == folder.st_dev && ns_of(now.st_mtim) == ns_of(folder.st_mtim) &&
            (!runs || runs->go_on());

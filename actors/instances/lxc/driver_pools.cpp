@@ -5,7 +5,7 @@
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/owners/pool_mark.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
 
 #include <filesystem>
 #include <fstream>
@@ -147,7 +147,7 @@ std::vector<std::string> lxc_driver::unpacked() const {
   for (const auto& pool : pools_here())
     for (const auto& name : names_in(data_dir_ + "/storage-pools/" + pool + "/images"))
       if (storage::is_fingerprint(name) &&  // what else lies there is not ours
-          !storage::is_spared(data_dir_, unpacked_directory(data_dir_, pool, name)))
+          !storage::predates_lineage(data_dir_, unpacked_directory(data_dir_, pool, name)))
         all.push_back(name);
   return all;
 }

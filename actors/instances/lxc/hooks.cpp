@@ -1,6 +1,6 @@
 #include "actors/instances/lxc/hooks.hpp"
 
-#include "actors/instances/devices/ends/host_end.hpp"
+#include "actors/instances/devices/host_side/host_interface.hpp"
 #include "actors/instances/devices/routed_nics.hpp"
 #include "actors/instances/devices/vlans.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -102,7 +102,7 @@ result<lxc_lines> prepare_hooks(const container& c) {
       if (auto valid = check_routed_nic(c, n); !valid) return valid.error();
       needs_stop_hook = needs_stop_hook || !proxy_entries_of(n).empty();
     } else if (n.type == "veth" && !n.vlan.empty()) {
-      n.host_name = first_name(c.uuid, n);
+      n.host_name = initial_name(c.uuid, n);
     } else {
       continue;
     }

@@ -311,7 +311,8 @@ status configure(lxc_container* lxc, const container& c, layout how) {
   to.set("lxc.console.rotate", "1");    // and the one before is kept
   to.set("lxc.tty.max", "0");           // the server has only some thousand terminals for all
   set_limits(to, c);
-  const auto of_application = is_application(c.config) ? application_lines(c, *ids) : lxc_lines{};
+  const auto of_application =
+      is_application(c.config) ? application_lxc_config(c, *ids) : lxc_lines{};
   if (!of_application) return of_application.error();
   for (const auto& [key, value] : *of_application) to.set(key, value);
   for (const auto& [key, value] : lines_of(c.config)) to.set(key, value);

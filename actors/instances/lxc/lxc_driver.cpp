@@ -1,6 +1,6 @@
 #include "actors/instances/lxc/lxc_driver.hpp"
 
-#include "actors/instances/box/group_moves.hpp"
+#include "actors/instances/box/cgroup_migration.hpp"
 #include "actors/instances/devices/fit.hpp"
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/instances/files/image_texts.hpp"
@@ -18,7 +18,7 @@
 #include "storage/disk/folder_modes.hpp"
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
 #include "storage/sizes/counted_folder.hpp"
 
 #include <lxc/lxccontainer.h>
@@ -162,7 +162,7 @@ result<container_identity> lxc_driver::identify(const container& c) {
   auto how = layout_on(c, pool_of(data_dir_, c.id), directory);
   if (!how) return how.error();
   const container_identity fresh{c.cluster, c.uuid, c.generation, *how,
-                                 storage::birth_of(data_dir_, directory)};
+                                 storage::record_creation(data_dir_, directory)};
   auto stored = store_container_identity(directory, fresh);
   return stored ? result<container_identity>(fresh) : stored.error();
 }
@@ -199,7 +199,7 @@ result<container_identity> lxc_driver::take_place(const container& c) {
   if (auto aside = set_strangers_aside(c); !aside) return aside.error();
   auto who = identify(c);
   if (!who) return who.error();
-  if (waits_in_mirror(directory))
+  if (is_still_in_mirror(directory))
     if (auto laid = ended_well(run_box_into({"go-on", directory}, silence_max, {},
                                             [](std::string_view) { return ok(); }));
         !laid)
@@ -209,7 +209,7 @@ result<container_identity> lxc_driver::take_place(const container& c) {
 }
 
 status lxc_driver::create(const container& c) {
-  expect_group_moves();  // mostly it is started at once
+  prepare_cgroup_migration();  // mostly it is started at once
   const auto who = take_place(c);
   if (!who) return who.error();
   std::error_code ignored;
@@ -221,7 +221,7 @@ status lxc_driver::create(const container& c) {
 }
 
 status lxc_driver::start(const container& c) {
-  expect_group_moves();
+  prepare_cgroup_migration();
   const auto pool = pool_of(data_dir_, c.id);
   if (auto there = check_pool(pool); !there) return there;
   auto who = load_container_identity(container_directory(data_dir_, c.id));
@@ -294,7 +294,7 @@ bool lxc_driver::fits(const container& c) const {
 
 status lxc_driver::tidy(const container& c) { return run("tidy", c, {}, quick_time_max); }
 
-status lxc_driver::publish(const container& c, const publish_wish& what) {
+status lxc_driver::publish(const container& c, const publish_request& what) {
   const auto pool = pool_of(data_dir_, c.id);
   if (auto there = check_pool(pool); !there) return there;
   const auto who = load_container_identity(container_directory(data_dir_, c.id));
@@ -350,18 +350,18 @@ status lxc_driver::gather(const container& now, const container& next,
   for (const auto& tree : snapshots)
     if (auto kept = keep(now, tree, tree, *place); !kept) return kept;
   who->generation = next.generation;
-  who->birth = storage::birth_of(data_dir_, *place);
+  who->birth = storage::record_creation(data_dir_, *place);
   return store_container_identity(*place, *who);
 }
 
-status lxc_driver::unpack_backup(const container& c, const backup_wish& what) {
+status lxc_driver::unpack_backup(const container& c, const backup_request& what) {
   if (auto there = check_pool(pool_of(data_dir_, c.id)); !there) return there;
   helper_wish w{c, {{"file", what.file}}, {}, {}};
   for (const auto& [from, to] : what.snapshots) w.command.insert(w.command.end(), {from, to});
   return run_long("unpack-backup", w, {});
 }
 
-status lxc_driver::hand_out(const container& c, const backup_wish& what) {
+status lxc_driver::hand_out(const container& c, const backup_request& what) {
   const auto pool = pool_of(data_dir_, c.id);
   if (auto there = check_pool(pool); !there) return there;
   const auto who = load_container_identity(container_directory(data_dir_, c.id));
@@ -378,7 +378,7 @@ status lxc_driver::hand_out(const container& c, const backup_wish& what) {
   return ok();
 }
 
-status lxc_driver::receive(const container& c, const backup_wish& what) {
+status lxc_driver::receive(const container& c, const backup_request& what) {
   if (auto there = check_pool(pool_of(data_dir_, c.id)); !there) return there;
   for (std::size_t i = 0; i < what.snapshots.size(); ++i) {
     const auto& [like, tree] = what.snapshots[i];
@@ -403,7 +403,7 @@ status lxc_driver::drop(const container& c, const std::vector<std::string>& tree
   return run_long("drop", {c, {}, {}, trees}, {});
 }
 
-status lxc_driver::back_up(const container& c, const backup_wish& what) {
+status lxc_driver::back_up(const container& c, const backup_request& what) {
   const auto pool = pool_of(data_dir_, c.id);
   if (auto there = check_pool(pool); !there) return there;
   const auto who = load_container_identity(container_directory(data_dir_, c.id));
@@ -494,7 +494,7 @@ void lxc_driver::sweep_trash() {
   (void)run_box({"sweep", "data_dir=" + data_dir_}, sweep_time_max).ok();
 }
 
-result<pid_t> lxc_driver::exec(const container& c, const exec_wish& what,
+result<pid_t> lxc_driver::exec(const container& c, const exec_spec& what,
                                const child_io& io) const {
   helper_wish w{c, {}, what.environment, what.command};
   w.what.config.clear();

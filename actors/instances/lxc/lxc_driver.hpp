@@ -22,18 +22,18 @@ public:
   status fit(const container& c) override;
   [[nodiscard]] bool fits(const container& c) const override;
   status tidy(const container& c) override;
-  status publish(const container& c, const publish_wish& what) override;
+  status publish(const container& c, const publish_request& what) override;
   status keep(const container& c, const std::string& to, const std::string& from,
               const std::string& into) override;
   status bring_unpacked(const container& c, object_id from) override;
   status renew(const container& c, const container& before) override;
   status gather(const container& now, const container& next,
                 const std::vector<std::string>& snapshots) override;
-  status unpack_backup(const container& c, const backup_wish& what) override;
-  status hand_out(const container& c, const backup_wish& what) override;
-  status receive(const container& c, const backup_wish& what) override;
+  status unpack_backup(const container& c, const backup_request& what) override;
+  status hand_out(const container& c, const backup_request& what) override;
+  status receive(const container& c, const backup_request& what) override;
   status drop(const container& c, const std::vector<std::string>& trees) override;
-  status back_up(const container& c, const backup_wish& what) override;
+  status back_up(const container& c, const backup_request& what) override;
   status send(const container& c, const std::vector<std::pair<std::string, std::string>>& trees,
               const std::function<status(std::string_view)>& take) override;
   result<layout> layout_for(const container& c) override;
@@ -50,7 +50,7 @@ public:
   result<int> files(const container& c) override;
   result<int> files_below(const std::string& folder) override;
   std::shared_ptr<void> shut_files(object_id id) override;
-  result<pid_t> exec(const container& c, const exec_wish& what, const child_io& io) const override;
+  result<pid_t> exec(const container& c, const exec_spec& what, const child_io& io) const override;
 
   void kill(object_id id) const override;
   [[nodiscard]] status end_now(object_id id) const override;

@@ -1,7 +1,7 @@
 #include "actors/instances/replicas/mirrors.hpp"
 #include "actors/instances/replicas/pauses.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
-#include "actors/instances/replicas/round_steps.hpp"
+#include "actors/instances/replicas/sync_steps.hpp"
 #include "storage/differences/difference.hpp"
 #include "storage/differences/replay.hpp"
 #include "storage/disk/descriptor.hpp"
@@ -15,39 +15,39 @@ namespace muster::instances {
 namespace {
 
 /// Returns the trees to send. Removes snapshots that have a record but no files from the note.
-std::vector<storage::tree_place> trees_to_mirror(round_note& note, const std::string& directory,
-                                                 const std::string& volumes) {
+std::vector<storage::scan_root> trees_to_mirror(sync_manifest& note, const std::string& directory,
+                                                const std::string& volumes) {
   const auto leave_out_lost = [](std::vector<std::string>& all, const std::string& above) {
     std::erase_if(all,
                   [&](const auto& uuid) { return ::access((above + uuid).c_str(), F_OK) != 0; });
   };
   leave_out_lost(note.snapshots, directory + "/snapshots/");
   for (auto& v : note.volumes) leave_out_lost(v.snapshots, volumes + "/");
-  std::vector<storage::tree_place> all;
+  std::vector<storage::scan_root> all;
   for (const auto& part : mirror_parts(note))
     all.push_back({part.name,
-                   part.is_volume ? volumes + "/" + part.folder + "/files"
-                                  : files_in(directory + "/" + part.folder),
+                   part.is_volume ? volumes + "/" + part.dir + "/files"
+                                  : files_in(directory + "/" + part.dir),
                    part.is_snapshot});
   return all;
 }
 
 /// Stores the list without fsync: a lost list is requested from the replica member.
-status keep_list(const storage::tree_list& list, const std::string& path) {
+status store_list(const storage::tree_list& list, const std::string& path) {
   const auto unfinished = path + ".new";
   const storage::descriptor file(
       ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   const bool is_kept =
-      storage::write_list(storage::sink_of(file.fd), list, storage::list_for::this_server) &&
+      storage::write_list(storage::sink_of(file.fd), list, storage::list_audience::this_server) &&
       std::rename(unfinished.c_str(), path.c_str()) == 0;
-  return is_kept ? ok() : cannot_make_part(path);
+  return is_kept ? ok() : part_creation_failure(path);
 }
 
 /// Removes the mirror that this member held before the instance arrived by another transfer.
 void drop_own_mirror(const std::string& store) {
   const auto alone = container_lock::take(store, container_lock::when_held::refuse);
   if (!alone || parts_in(store).empty()) return;
-  for (const char* name : {journal_name, round_name, mirror_mark_name})
+  for (const char* name : {journal_name, manifest_name, mirror_mark_name})
     ::unlink((store + name).c_str());
   if (!storage::sync_directory(store)) return;
   for (const auto& name : parts_in(store)) storage::remove_below(AT_FDCWD, store + "/" + name);
@@ -77,12 +77,12 @@ status extend_list(const std::string& list, const std::string& answer) {
     added->about = known->about;
     added->trees.merge(known->trees);
   }
-  return keep_list(*added, list);
+  return store_list(*added, list);
 }
 
 status send_changes(const std::string& store, const std::string& directory,
                     const std::string& list_path, bool is_at_rest) {
-  auto note = note_in_message();
+  auto note = manifest_in_message();
   if (!note) return note.error();
   auto list = storage::load_list(list_path);
   if (!list) {
@@ -90,10 +90,10 @@ status send_changes(const std::string& store, const std::string& directory,
     return list.error();
   }
   drop_own_mirror(store);
-  const auto trees = trees_to_mirror(*note, directory, volumes_beside(store));
-  auto any_round = *note;
-  any_round.number = 1;
-  const bool has_other_parts = std::exchange(list->about, text_of(any_round)) != text_of(any_round);
+  const auto trees = trees_to_mirror(*note, directory, volumes_directory_of(store));
+  auto any_sync = *note;
+  any_sync.number = 1;
+  const bool has_other_parts = std::exchange(list->about, text_of(any_sync)) != text_of(any_sync);
   if (has_other_parts)
     (void)storage::write_passing_file(store + sent_name, list->about).ok();  // see `list_mirror`
   note->base = list->mark;
@@ -103,14 +103,14 @@ status send_changes(const std::string& store, const std::string& directory,
     return (std::exchange(has_begun, true) || storage::write_all(STDOUT_FILENO, text_of(*note))) &&
            storage::write_all(STDOUT_FILENO, bytes);
   });
-  std::optional<storage::pause_wish> pause;
+  std::optional<storage::pause_options> pause;
   if (!note->is_ahead && !is_at_rest)
-    pause = {[&](const auto& work) { return while_still(directory, work); }, store};
+    pause = {[&](const auto& work) { return while_frozen(directory, work); }, store};
   const auto has_read = storage::write_difference(trees, *list, steps, pause);
   if (!has_read) return has_read.error();
-  if (!has_begun && !has_other_parts) return *has_read ? keep_list(*list, list_path) : ok();
+  if (!has_begun && !has_other_parts) return *has_read ? store_list(*list, list_path) : ok();
   list->mark = note->mark;
-  (void)keep_list(*list, list_path + next_list).ok();  // a full disk must not prevent a move
+  (void)store_list(*list, list_path + next_list).ok();  // a full disk must not prevent a move
   return steps.end()
              ? ok()
              : fail(errc::unavailable, "Failed to send replica data: the output stream was closed");

@@ -25,7 +25,7 @@ status print_unlisted(const std::string& list, const std::vector<std::string>& p
 /// another digest seed is a whole list, and replaces it.
 status extend_list(const std::string& list, const std::string& answer);
 
-// --- on the replica member: mirror_taking.cpp
+// --- on the replica member: mirror_receiving.cpp
 
 /// Writes the mirror's list to stdout. A new mirror is seeded from the files that this member still
 /// has of the instance.
@@ -37,11 +37,11 @@ status list_mirror(const std::string& store, const std::string& directory);
 status seed_snapshots(const std::string& store, const std::string& request);
 /// Applies a sync from stdin. A sync that replaces a complete replica is first stored as a journal,
 /// and is valid from then on.
-status take_changes(const std::string& store, const std::string& came_ms);
+status receive_changes(const std::string& store, const std::string& received_ms);
 /// Applies a pending journal to the mirror. The caller holds the store's lock.
 status finish_journal(const std::string& store);
 
-// --- on the next owner: mirror_opening.cpp
+// --- on the next owner: mirror_promotion.cpp
 
 /// Records in `directory` that the instance's files are those of this sync. They stay in the
 /// mirror, which remains complete if the instance does not move here.
@@ -50,9 +50,9 @@ status open_mirror(const std::string& store, const std::string& directory,
                    const std::string& number);
 /// Moves the parts out of the mirror once the instance has moved here, as if another member had
 /// sent them. Idempotent.
-status go_on_from_mirror(const std::string& directory, const std::function<void()>& tell);
+status promote_mirror(const std::string& directory, const std::function<void()>& report);
 /// Moves only the volumes out of the mirror, for an instance that was deleted before its parts
 /// moved.
-status lay_mirrored_volumes(const std::string& store, const std::string& directory);
+status promote_mirrored_volumes(const std::string& store, const std::string& directory);
 
 }  // namespace muster::instances

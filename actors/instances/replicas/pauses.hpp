@@ -10,10 +10,10 @@ namespace muster::instances {
 
 /// Runs `work` while none of the container's processes run and nobody can start, stop or pause it.
 /// For a helper.
-status while_still(const std::string& directory, const std::function<status()>& work);
+status while_frozen(const std::string& directory, const std::function<status()>& work);
 /// Resumes the container if a sync has left it frozen.
-void end_left_pause(const std::string& directory);
+void resume_after_interrupted_sync(const std::string& directory);
 /// Removes the sync's pause marker. The caller pauses the container itself, and holds its lock.
-void forget_left_pause(const std::string& directory);
+void remove_pause_marker(const std::string& directory);
 
 }  // namespace muster::instances

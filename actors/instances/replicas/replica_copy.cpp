@@ -12,11 +12,11 @@
 namespace muster::instances {
 
 status copy_replica(const std::string& store, const std::string& to,
-                    const std::function<void()>& tell) {
+                    const std::function<void()>& report) {
   const auto alone = container_lock::take(store);
   if (!alone) return alone.error();
   if (auto finished = finish_journal(store); !finished) return finished;
-  const auto note = load_round(store, round_name);
+  const auto note = load_sync_manifest(store, manifest_name);
   if (!note) return fail(errc::not_found, "the instance has no complete replica");
   std::vector<std::string> parts;  // the instance's part, then those of its volumes
   for (const auto& chain : chains_of(*note))
@@ -28,9 +28,9 @@ status copy_replica(const std::string& store, const std::string& to,
     const auto copy = to + "/" + std::to_string(n == 0 ? 0 : note->volumes[n - 1].id);
     if (storage::make_like(from, copy)) continue;
     ::mkdir(copy.c_str(), 0711);
-    if (auto copied = copy_tree(from + "/files", copy + "/files", tell); !copied) return copied;
+    if (auto copied = copy_tree(from + "/files", copy + "/files", report); !copied) return copied;
   }
-  return storage::write_passing_file(to + round_name, text_of(*note));
+  return storage::write_passing_file(to + manifest_name, text_of(*note));
 }
 
 }  // namespace muster::instances

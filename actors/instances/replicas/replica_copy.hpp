@@ -8,6 +8,6 @@ namespace muster::instances {
 /// Copies a member's complete replica, without snapshots: the instance's files to `to`/0/files,
 /// each volume's to `to`/ID/files, and the sync's note to `to`/round. For a helper process.
 status copy_replica(const std::string& store, const std::string& to,
-                    const std::function<void()>& tell);
+                    const std::function<void()>& report);
 
 }  // namespace muster::instances

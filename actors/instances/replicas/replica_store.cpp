@@ -3,8 +3,8 @@
 #include "actors/instances/container_files.hpp"
 #include "storage/disk/sha256.hpp"
 #include "storage/identity.hpp"
-#include "storage/moments/kept_moment.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
+#include "storage/subvolumes/readonly_snapshot.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -20,7 +20,8 @@ constexpr const char* list_prefix = "/list-";
 constexpr std::size_t note_bytes_max = 1U << 20;
 
 /// Returns whether the store's ownership file has this key and value.
-bool says(const std::string& whose, const std::string& key, const std::string& value) {
+bool ownership_file_has(const std::string& whose, const std::string& key,
+                        const std::string& value) {
   return ("\n" + whose).find("\n" + key + ": " + value + "\n") != std::string::npos;
 }
 
@@ -36,11 +37,12 @@ std::string replica_store(const std::string& data_dir, const std::string& pool, 
 
 status claim_store(const std::string& data_dir, const std::string& store,
                    const std::string& cluster, const std::string& instance) {
-  const auto text = "cluster: " + cluster + "\nlife: " + storage::life_of(data_dir) +
+  const auto text = "cluster: " + cluster + "\nlife: " + storage::lineage_id_of(data_dir) +
                     "\ninstance: " + instance + "\n";
   const auto before = storage::read_file(store + whose_name);
   if (before && *before == text) return ok();
-  if (before && (!says(*before, "cluster", cluster) || !says(*before, "instance", instance)))
+  if (before && (!ownership_file_has(*before, "cluster", cluster) ||
+                 !ownership_file_has(*before, "instance", instance)))
     return fail(errc::refused, store + " holds the replica of another instance: move it away");
   constexpr mode_t ours = 0700;
   std::error_code failed;
@@ -53,45 +55,45 @@ status claim_store(const std::string& data_dir, const std::string& store,
 bool is_own_store(const std::string& data_dir, const std::string& store,
                   const std::string& cluster) {
   const auto text = storage::read_file(store + whose_name);
-  return text && says(*text, "life", storage::life_of(data_dir)) &&
-         (cluster.empty() || says(*text, "cluster", cluster));
+  return text && ownership_file_has(*text, "life", storage::lineage_id_of(data_dir)) &&
+         (cluster.empty() || ownership_file_has(*text, "cluster", cluster));
 }
 
-status empty_replicas(const std::string& data_dir, const std::string& folder) {
+status empty_replicas(const std::string& data_dir, const std::string& directory) {
   std::error_code failed;
   std::vector<std::string> own;
-  for (const auto& entry : std::filesystem::directory_iterator(folder, failed)) {
+  for (const auto& entry : std::filesystem::directory_iterator(directory, failed)) {
     if (!is_own_store(data_dir, entry.path()))
       return fail(errc::refused, entry.path().string() + " is a replica that may still be needed");
     own.push_back(entry.path());
   }
   for (const auto& store : own) {
-    storage::drop_moments_in(store);
+    storage::drop_readonly_snapshots_in(store);
     std::filesystem::remove_all(store, failed);
   }
   return ok();
 }
 
-result<round_note> load_round(const std::string& store, const char* name) {
+result<sync_manifest> load_sync_manifest(const std::string& store, const char* name) {
   const auto text = storage::read_file(store + name, note_bytes_max);
-  return text ? read_round(*text) : text.error();
+  return text ? parse_sync_manifest(*text) : text.error();
 }
 
-std::string volumes_beside(const std::string& store) {
+std::string volumes_directory_of(const std::string& store) {
   return (std::filesystem::path(store).parent_path().parent_path() / "custom").string();
 }
 
-std::string uuid_there(const std::string& uuid, const round_number& round) {
-  return shaped_as_uuid(sha256_hex(uuid + " " + std::to_string(round.generation) + " " +
-                                   std::to_string(round.number)));
+std::string uuid_after_failover(const std::string& uuid, const sync_number& sync) {
+  return shaped_as_uuid(
+      sha256_hex(uuid + " " + std::to_string(sync.generation) + " " + std::to_string(sync.number)));
 }
 
-string_map volumes_there(const round_note& note) {
-  const round_number round{note.of.generation, note.number};
+string_map uuids_after_failover(const sync_manifest& note) {
+  const sync_number sync{note.of.generation, note.number};
   string_map all;
-  for (const auto& v : note.volumes) all[v.uuid] = uuid_there(v.uuid, round);
+  for (const auto& v : note.volumes) all[v.uuid] = uuid_after_failover(v.uuid, sync);
   for (const auto& v : note.volumes)
-    for (const auto& uuid : v.snapshots) all[uuid] = uuid_there(uuid, round);
+    for (const auto& uuid : v.snapshots) all[uuid] = uuid_after_failover(uuid, sync);
   return all;
 }
 
@@ -103,16 +105,16 @@ std::vector<std::string> parts_in(const std::string& store) {
   return all;
 }
 
-std::map<std::string, std::string> held_parts(const std::string& store) {
-  const auto round = load_round(store, round_name);
+std::map<std::string, std::string> complete_parts(const std::string& store) {
+  const auto sync = load_sync_manifest(store, manifest_name);
   std::map<std::string, std::string> held;
-  if (round && !round->mark.empty()) {
-    for (const auto& part : mirror_parts(*round)) held[part.name] = round->mark;
+  if (sync && !sync->mark.empty()) {
+    for (const auto& part : mirror_parts(*sync)) held[part.name] = sync->mark;
     return held;
   }
-  const auto named = round ? parts_of(*round) : std::vector<std::string>{};
+  const auto named = sync ? parts_of(*sync) : std::vector<std::string>{};
   for (const auto& name : parts_in(store)) {
-    const auto facts = storage::look_at_subvolume(store + "/" + name);
+    const auto facts = storage::inspect_subvolume(store + "/" + name);
     const bool was_made_here = facts && facts->origin == facts->uuid;
     if (facts && facts->is_kept &&
         (was_made_here || std::find(named.begin(), named.end(), name) != named.end()))
@@ -142,7 +144,7 @@ void drop_lists(const std::string& store, const std::vector<member_id>& but_of) 
   }
 }
 
-bool waits_in_mirror(const std::string& directory) {
+bool is_still_in_mirror(const std::string& directory) {
   return ::access((directory + "/" + arrived_name + in_mirror_name).c_str(), F_OK) == 0;
 }
 

@@ -32,7 +32,7 @@ bool is_plain_name(std::string_view text) {
 
 /// Parses the line of a volume, or of a snapshot of the last volume. Returns false if it is
 /// damaged.
-bool take_volume(round_note& note, std::string_view key, std::string_view value) {
+bool parse_volume_line(sync_manifest& note, std::string_view key, std::string_view value) {
   if (key == "volume") {
     const auto space = std::min(value.find(' '), value.size());
     const auto id = number_in(value.substr(0, space));
@@ -46,12 +46,12 @@ bool take_volume(round_note& note, std::string_view key, std::string_view value)
 }
 
 /// Parses one line of a sync's note. Returns false if it is damaged.
-bool take_line(round_note& note, std::string_view key, std::string_view value) {
-  const std::pair<std::string_view, std::string round_note::*> names[]{
-      {"cluster", &round_note::cluster}, {"instance", &round_note::instance},
-      {"layout", &round_note::layout},   {"base", &round_note::base},
-      {"mark", &round_note::mark},       {"folder", &round_note::folder},
-      {"image", &round_note::image}};
+bool parse_manifest_line(sync_manifest& note, std::string_view key, std::string_view value) {
+  const std::pair<std::string_view, std::string sync_manifest::*> names[]{
+      {"cluster", &sync_manifest::cluster}, {"instance", &sync_manifest::instance},
+      {"layout", &sync_manifest::layout},   {"base", &sync_manifest::base},
+      {"mark", &sync_manifest::mark},       {"folder", &sync_manifest::dir},
+      {"image", &sync_manifest::image}};
   for (const auto& [name, member] : names)
     if (key == name) {
       note.*member = value;
@@ -66,11 +66,11 @@ bool take_line(round_note& note, std::string_view key, std::string_view value) {
     note.snapshots.emplace_back(value);
     return is_plain_name(value);
   }
-  if (key == "volume" || key == "volume snapshot") return take_volume(note, key, value);
+  if (key == "volume" || key == "volume snapshot") return parse_volume_line(note, key, value);
   const std::pair<std::string_view, std::uint64_t*> numbers[]{{"generation", &note.of.generation},
                                                               {"number", &note.number},
-                                                              {"coming", &note.coming},
-                                                              {"came", &note.came_ms}};
+                                                              {"coming", &note.incoming},
+                                                              {"came", &note.received_ms}};
   for (const auto& [name, to] : numbers)
     if (key == name) {
       const auto n = number_in(value);
@@ -86,12 +86,12 @@ bool contains(const std::vector<std::string>& all, const std::string& one) {
 
 }  // namespace
 
-std::string text_of(const round_note& note) {
+std::string text_of(const sync_manifest& note) {
   auto text = "cluster: " + note.cluster + "\ninstance: " + note.instance +
               "\ngeneration: " + std::to_string(note.of.generation) + "\ntree: " + note.of.tree +
               "\nnumber: " + std::to_string(note.number) + "\nlayout: " + note.layout +
-              "\nfolder: " + note.folder + "\ncoming: " + std::to_string(note.coming) +
-              "\ncame: " + std::to_string(note.came_ms) + "\n";
+              "\nfolder: " + note.dir + "\ncoming: " + std::to_string(note.incoming) +
+              "\ncame: " + std::to_string(note.received_ms) + "\n";
   if (!note.mark.empty()) text += "base: " + note.base + "\nmark: " + note.mark + "\n";
   if (!note.image.empty()) text += "image: " + note.image + "\n";
   if (note.is_ahead) text += "ahead: yes\n";
@@ -100,24 +100,24 @@ std::string text_of(const round_note& note) {
     text += "volume: " + std::to_string(v.id) + " " + v.uuid + "\n";
     for (const auto& uuid : v.snapshots) text += "volume snapshot: " + uuid + "\n";
   }
-  return text.append(round_end);
+  return text.append(sync_end);
 }
 
-result<round_note> read_round(std::string_view text) {
-  round_note note;
+result<sync_manifest> parse_sync_manifest(std::string_view text) {
+  sync_manifest note;
   while (!text.empty()) {
     const auto end = text.find('\n');
     const auto line = text.substr(0, end);
     if (end == std::string_view::npos) break;
     text.remove_prefix(end + 1);
-    if (line == round_end.substr(0, round_end.size() - 1)) {
-      if (note.cluster.empty() || note.instance.empty() || note.folder.empty() || note.number == 0)
+    if (line == sync_end.substr(0, sync_end.size() - 1)) {
+      if (note.cluster.empty() || note.instance.empty() || note.dir.empty() || note.number == 0)
         break;
       return note;
     }
     const auto colon = line.find(": ");
     if (colon == std::string_view::npos ||
-        !take_line(note, line.substr(0, colon), line.substr(colon + 2)))
+        !parse_manifest_line(note, line.substr(0, colon), line.substr(colon + 2)))
       break;
   }
   return fail(errc::corrupt, "the sync record of a replica is damaged");
@@ -125,7 +125,7 @@ result<round_note> read_round(std::string_view text) {
 
 namespace {
 
-std::string number_text(const round_note& note) {
+std::string number_text(const sync_manifest& note) {
   return std::to_string(note.of.generation) + "-" + std::to_string(note.number);
 }
 
@@ -135,7 +135,7 @@ std::string prefix_of(std::uint64_t volume) {
 }
 
 /// Returns the sync in which a part of the instance or of any volume was created.
-std::optional<round_number> round_with(const std::string& name) {
+std::optional<sync_number> sync_of_part(const std::string& name) {
   if (!name.starts_with(volume_prefix)) return number_of_part(name);
   const auto id = std::string_view(name).substr(volume_prefix.size());
   return number_of_part(name, number_in(id.substr(0, id.find('-'))).value_or(0));
@@ -143,15 +143,15 @@ std::optional<round_number> round_with(const std::string& name) {
 
 }  // namespace
 
-std::string own_part(const round_note& note) { return prefix_of(0) + number_text(note); }
+std::string own_part(const sync_manifest& note) { return prefix_of(0) + number_text(note); }
 
-std::string volume_part(const round_note& note, std::uint64_t volume) {
+std::string volume_part(const sync_manifest& note, std::uint64_t volume) {
   return prefix_of(volume) + number_text(note);
 }
 
 std::string snapshot_part(const std::string& uuid) { return std::string(snapshot_prefix) + uuid; }
 
-std::vector<part_chain> chains_of(const round_note& note) {
+std::vector<part_chain> chains_of(const sync_manifest& note) {
   const auto snapshots = [](const std::vector<std::string>& uuids) {
     std::vector<std::string> all;
     all.reserve(uuids.size());
@@ -164,13 +164,13 @@ std::vector<part_chain> chains_of(const round_note& note) {
   return all;
 }
 
-std::vector<std::string> snapshots_in(const round_note& note) {
+std::vector<std::string> snapshots_in(const sync_manifest& note) {
   auto all = note.snapshots;
   for (const auto& v : note.volumes) all.insert(all.end(), v.snapshots.begin(), v.snapshots.end());
   return all;
 }
 
-std::vector<std::string> parts_of(const round_note& note) {
+std::vector<std::string> parts_of(const sync_manifest& note) {
   std::vector<std::string> all;
   for (auto& chain : chains_of(note)) {
     for (auto& one : chain.snapshots) all.push_back(std::move(one));
@@ -179,7 +179,7 @@ std::vector<std::string> parts_of(const round_note& note) {
   return all;
 }
 
-std::optional<round_number> number_of_part(const std::string& name, std::uint64_t volume) {
+std::optional<sync_number> number_of_part(const std::string& name, std::uint64_t volume) {
   const auto prefix = prefix_of(volume);
   if (!name.starts_with(prefix)) return std::nullopt;
   const auto numbers = std::string_view(name).substr(prefix.size());
@@ -187,30 +187,30 @@ std::optional<round_number> number_of_part(const std::string& name, std::uint64_
   const auto generation = number_in(numbers.substr(0, dash));
   const auto number = number_in(numbers.substr(std::min(dash + 1, numbers.size())));
   if (!generation || !number) return std::nullopt;
-  return round_number{*generation, *number};
+  return sync_number{*generation, *number};
 }
 
-std::vector<mirror_part> mirror_parts(const round_note& note) {
+std::vector<mirror_part> mirror_parts(const sync_manifest& note) {
   std::vector<mirror_part> all;
   for (const auto& v : note.volumes)
     for (const auto& uuid : v.snapshots) all.push_back({snapshot_part(uuid), uuid, true, true});
   for (const auto& uuid : note.snapshots)
     all.push_back({snapshot_part(uuid), "snapshots/" + uuid, false, true});
-  all.push_back({"own", note.folder});
+  all.push_back({"own", note.dir});
   for (const auto& v : note.volumes)
     all.push_back({std::string(volume_prefix) + std::to_string(v.id), v.uuid, true});
   return all;
 }
 
-bool may_follow(const std::optional<round_note>& held, const round_note& next) {
-  return !held || round_number{held->of.generation, held->number} <
-                      round_number{next.of.generation, next.number};
+bool may_follow(const std::optional<sync_manifest>& held, const sync_manifest& next) {
+  return !held || sync_number{held->of.generation, held->number} <
+                      sync_number{next.of.generation, next.number};
 }
 
-std::vector<std::string> spare_parts(const std::vector<std::string>& have,
-                                     const std::vector<std::string>& snapshots,
-                                     const std::map<member_id, may_have>& told) {
-  std::vector<std::pair<round_number, std::string>> rounds;  // the newest first
+std::vector<std::string> unneeded_parts(const std::vector<std::string>& have,
+                                        const std::vector<std::string>& snapshots,
+                                        const std::map<member_id, known_parts>& reported) {
+  std::vector<std::pair<sync_number, std::string>> rounds;  // the newest first
   std::vector<std::string> spare;
   for (const auto& name : have)
     if (const auto number = number_of_part(name))
@@ -219,17 +219,19 @@ std::vector<std::string> spare_parts(const std::vector<std::string>& have,
              !contains(snapshots, name.substr(snapshot_prefix.size())))
       spare.push_back(name);
   std::sort(rounds.rbegin(), rounds.rend());
-  const bool is_unsure = std::any_of(told.begin(), told.end(),
-                                     [](const auto& holder) { return !holder.second.has_value(); });
+  const bool is_unsure =
+      std::any_of(reported.begin(), reported.end(),
+                  [](const auto& replica_member) { return !replica_member.second.has_value(); });
   std::map<std::uint64_t, std::size_t> kept;  // by generation
-  std::set<round_number> gone;
+  std::set<sync_number> gone;
   for (const auto& [number, name] : rounds) {
     const bool is_last = number.generation != rounds.front().first.generation;
     const std::size_t most = is_unsure ? (is_last ? 1 : recent_kept) : is_last ? 0 : 1;
-    const bool is_told = std::any_of(told.begin(), told.end(), [&, of = name](const auto& holder) {
-      return holder.second && contains(*holder.second, of);
-    });
-    if (is_told || kept[number.generation] < most) {
+    const bool is_reported =
+        std::any_of(reported.begin(), reported.end(), [&, of = name](const auto& replica_member) {
+          return replica_member.second && contains(*replica_member.second, of);
+        });
+    if (is_reported || kept[number.generation] < most) {
       ++kept[number.generation];
       continue;
     }
@@ -238,7 +240,7 @@ std::vector<std::string> spare_parts(const std::vector<std::string>& have,
   }
   for (const auto& name : have)
     if (name.starts_with(volume_prefix))
-      if (const auto number = round_with(name);
+      if (const auto number = sync_of_part(name);
           !number || gone.contains(*number) ||
           std::none_of(rounds.begin(), rounds.end(),
                        [&](const auto& own) { return own.first == *number; }))
@@ -246,35 +248,40 @@ std::vector<std::string> spare_parts(const std::vector<std::string>& have,
   return spare;
 }
 
-bool may_drop_replica(const former_holder& here) {
+bool may_drop_replica(const former_replica_member& here) {
   return here.seeded != 0 || (!here.is_wanted && here.is_owner_online);
 }
 
-std::size_t holders_missing(std::size_t wanted, const std::vector<holder_now>& now) {
-  const auto able = static_cast<std::size_t>(
-      std::count_if(now.begin(), now.end(), [](const holder_now& h) { return h.is_able; }));
+std::size_t missing_replica_count(std::size_t wanted,
+                                  const std::vector<current_replica_member>& now) {
+  const auto able = static_cast<std::size_t>(std::count_if(
+      now.begin(), now.end(), [](const current_replica_member& h) { return h.is_able; }));
   return wanted - std::min(wanted, able);
 }
 
-std::vector<member_id> choose_holders(std::size_t wanted, const std::vector<holder_now>& now,
-                                      std::vector<holder_to_be> others) {
+std::vector<member_id> choose_replica_members(std::size_t wanted,
+                                              const std::vector<current_replica_member>& now,
+                                              std::vector<replica_candidate> others) {
   if (wanted == 0) return {};
-  std::vector<holder_now> able;
+  std::vector<current_replica_member> able;
   for (const auto& h : now)
     if (h.is_able) able.push_back(h);
-  std::stable_partition(able.begin(), able.end(), [](const holder_now& h) { return h.is_seeded; });
+  std::stable_partition(able.begin(), able.end(),
+                        [](const current_replica_member& h) { return h.is_seeded; });
   const bool has_enough = able.size() >= wanted && able[wanted - 1].is_seeded;
   if (has_enough) able.resize(wanted);
   // Surplus and offline members keep their replicas until enough others are complete.
   std::vector<member_id> all;
   for (const auto& h : now)
     if (!has_enough || h.is_home ||
-        std::any_of(able.begin(), able.end(), [&](const holder_now& a) { return a.id == h.id; }))
+        std::any_of(able.begin(), able.end(),
+                    [&](const current_replica_member& a) { return a.id == h.id; }))
       all.push_back(h.id);
-  std::stable_sort(others.begin(), others.end(), [](const holder_to_be& a, const holder_to_be& b) {
-    return a.is_apart != b.is_apart ? a.is_apart : a.replicas < b.replicas;
-  });
-  auto missing = holders_missing(wanted, now);
+  std::stable_sort(others.begin(), others.end(),
+                   [](const replica_candidate& a, const replica_candidate& b) {
+                     return a.is_apart != b.is_apart ? a.is_apart : a.replicas < b.replicas;
+                   });
+  auto missing = missing_replica_count(wanted, now);
   for (const auto& one : others)
     if (missing != 0 && std::find(all.begin(), all.end(), one.id) == all.end()) {
       all.push_back(one.id);

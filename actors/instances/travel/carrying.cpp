@@ -1,10 +1,10 @@
 #include "actors/instances/travel/carrying.hpp"
 
-#include "actors/instances/machines/life.hpp"
-#include "actors/instances/machines/machine_files.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/parcel.hpp"
 #include "actors/instances/trees/upkeep.hpp"
+#include "actors/instances/vms/lifecycle.hpp"
+#include "actors/instances/vms/vm_files.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 
@@ -20,7 +20,7 @@ namespace {
 constexpr int attempts_max = 10;
 
 /// Somebody may have changed what does not matter to its files meanwhile.
-status hand_over(const subject& of, const parcel_wish& parcel, const string_map& volumes) {
+status hand_over(const subject& of, const transfer_request& parcel, const string_map& volumes) {
   for (int attempt = 1;; ++attempt) {
     const auto me = of.with.acting();
     const auto row = me ? me->view->row<instance>(of.row.head.project, of.row.head.id)
@@ -69,7 +69,7 @@ void end_left_machines(const instances_settings& with) {
   for (const auto& entry :
        std::filesystem::directory_iterator(containers_directory(with.data_dir), failed)) {
     const auto id = container_of_name(entry.path().filename().string());
-    if (!id || !machines::has_incoming(entry.path()) ||
+    if (!id || !vms::has_incoming(entry.path()) ||
         std::filesystem::last_write_time(entry.path(), failed) >= left_before)
       continue;
     const auto of_another = [&]() -> std::optional<instance> {
@@ -83,13 +83,13 @@ void end_left_machines(const instances_settings& with) {
     if (row &&
         with.write(want_instance{key_of(*row), row->wanted, {}, row->resume}, {}, "reconcile") &&
         of_another())
-      machines::end_incoming(entry.path());
+      vms::kill_incoming(entry.path());
   }
 }
 
 /// Folders of it, and what they are called there.
 result<std::vector<std::pair<std::string, std::string>>> trees_of(const subject& of,
-                                                                  const parcel_wish& parcel) {
+                                                                  const transfer_request& parcel) {
   const auto who = load_container_identity(container_directory(of.with.data_dir, of.row.head.id));
   if (!who) return who.error();
   const auto me = of.with.acting();
@@ -103,7 +103,7 @@ result<std::vector<std::pair<std::string, std::string>>> trees_of(const subject&
   return all;
 }
 
-status send_differences(const subject& of, const parcel_wish& parcel,
+status send_differences(const subject& of, const transfer_request& parcel,
                         const std::vector<std::pair<std::string, std::string>>& trees) {
   std::vector<std::string> words{
       "send-tree-changes", container_directory(of.with.data_dir, of.row.head.id), parcel.list};
@@ -114,7 +114,7 @@ status send_differences(const subject& of, const parcel_wish& parcel,
 }
 
 /// What runs stands still only while its files are copied, not while they are on their way.
-status send_copy(const subject& of, const parcel_wish& parcel) {
+status send_copy(const subject& of, const transfer_request& parcel) {
   auto& driver = *of.with.driver;
   auto all = trees_of(of, parcel);
   if (!all) return all.error();
@@ -133,7 +133,7 @@ status send_copy(const subject& of, const parcel_wish& parcel) {
   return sent;
 }
 
-status send_all(const subject& of, const parcel_wish& parcel) {
+status send_all(const subject& of, const transfer_request& parcel) {
   const auto trees = trees_of(of, parcel);
   if (!trees) return trees.error();
   auto sent = of.with.driver->send(of.box, *trees, parcel.take);
@@ -142,7 +142,7 @@ status send_all(const subject& of, const parcel_wish& parcel) {
 
 }  // namespace
 
-status send_away(const subject& of, const parcel_wish& parcel) {
+status send_away(const subject& of, const transfer_request& parcel) {
   if (of.row.status == instance_status::creating)
     return fail(errc::busy, "The instance is being created");
   if (!has_same_files(of.row, parcel.of))

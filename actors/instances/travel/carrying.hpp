@@ -9,7 +9,7 @@ namespace muster::instances {
 /// the instance itself to its owner. Without one it stays, and only a copy goes.
 /// @errors errc::changed: it was changed before its turn had come, or on the way
 /// @errors errc::bad_request: it runs; errc::busy; errc::unknown_outcome
-status send_away(const subject& of, const parcel_wish& parcel);
+status send_away(const subject& of, const transfer_request& parcel);
 /// On the new owner: they are. @errors errc::refused
 status check_arrived(const subject& of);
 

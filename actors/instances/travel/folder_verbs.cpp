@@ -1,9 +1,9 @@
 #include "actors/instances/travel/folder_verbs.hpp"
 
+#include "actors/instances/replicas/btrfs_sync.hpp"
 #include "actors/instances/replicas/mirrors.hpp"
 #include "actors/instances/replicas/replica_copy.hpp"
-#include "actors/instances/replicas/round_steps.hpp"
-#include "actors/instances/replicas/rounds.hpp"
+#include "actors/instances/replicas/sync_steps.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/foreign.hpp"
 #include "actors/instances/travel/parcel.hpp"
@@ -54,16 +54,17 @@ const std::map<std::string, folder_verb>& folder_verbs() {
               const teller& tell) { return unpack_folder(of[0], of[1], of[2], tell); }}},
       {"begin-round",
        {3, [](const texts& of,
-              const teller&) { return begin_round(of[0], of[1], of[2] == "running"); }}},
+              const teller&) { return begin_sync(of[0], of[1], of[2] == "running"); }}},
       {"send-round",
-       {1, [](const texts& of, const teller&) { return send_round(of[0], of.back()); }}},
+       {1, [](const texts& of, const teller&) { return send_sync(of[0], of.back()); }}},
       {"send-round-in-full",
-       {1, [](const texts& of, const teller&) { return send_round_in_full(of[0]); }}},
+       {1, [](const texts& of, const teller&) { return send_full_sync(of[0]); }}},
       {"measure", {1, [](const texts& of, const teller&) { return print_sizes(of); }}},
       {"reclaim-trash", {3, reclaim_trash_verb}},
-      {"take-round", {2, [](const texts& of, const teller&) { return take_round(of[0], of[1]); }}},
+      {"take-round",
+       {2, [](const texts& of, const teller&) { return receive_sync(of[0], of[1]); }}},
       {"open-round",
-       {3, [](const texts& of, const teller&) { return open_round(of[0], of[1], of[2]); }}},
+       {3, [](const texts& of, const teller&) { return open_sync(of[0], of[1], of[2]); }}},
       {"copy-replica",
        {2, [](const texts& of, const teller& tell) { return copy_replica(of[0], of[1], tell); }}},
       {"drop-parts",
@@ -84,13 +85,13 @@ const std::map<std::string, folder_verb>& folder_verbs() {
       {"extend-list",
        {2, [](const texts& of, const teller&) { return extend_list(of[0], of[1]); }}},
       {"take-changes",
-       {2, [](const texts& of, const teller&) { return take_changes(of[0], of[1]); }}},
+       {2, [](const texts& of, const teller&) { return receive_changes(of[0], of[1]); }}},
       {"open-mirror",
        {3, [](const texts& of, const teller&) { return open_mirror(of[0], of[1], of[2]); }}},
       {"go-on",
-       {1, [](const texts& of, const teller& tell) { return go_on_from_mirror(of[0], tell); }}},
+       {1, [](const texts& of, const teller& tell) { return promote_mirror(of[0], tell); }}},
       {"lay-volumes",
-       {2, [](const texts& of, const teller&) { return lay_mirrored_volumes(of[0], of[1]); }}},
+       {2, [](const texts& of, const teller&) { return promote_mirrored_volumes(of[0], of[1]); }}},
       {"offer-trees",
        {3, [](const texts& of, const teller&) { return offer_trees(of[0], behind_first(of)); }}},
       {"send-tree-changes",
@@ -99,7 +100,7 @@ const std::map<std::string, folder_verb>& folder_verbs() {
           return send_tree_changes(of[0], of[1], {of.begin() + 2, of.end()});
         }}},
       {"take-tree-changes",
-       {1, [](const texts& of, const teller&) { return take_tree_changes(of[0]); }}},
+       {1, [](const texts& of, const teller&) { return receive_tree_changes(of[0]); }}},
       {"hand-out-folder",
        {5, [](const texts& of, const teller&) { return give_folder(rsync_wish(of)); }}},
       {"receive-folder",

@@ -1,6 +1,6 @@
 #include "actors/instances/travel/foreign.hpp"
 
-#include "actors/instances/box/seclusion.hpp"
+#include "actors/instances/box/sandbox.hpp"
 #include "actors/instances/files/image_texts.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
 #include "actors/instances/travel/parcel.hpp"
@@ -122,16 +122,16 @@ status drop_devices(const std::string& below) {
 
 /// @param files a mount without a place @param stage a folder that this process can do without
 status receive_into(const helper_wish& w, int files, const std::string& stage) {
-  if (auto begun = begin_stage(stage); !begun) return begun;
-  if (auto hidden = hide_the_rest(stage, files, "/files"); !hidden) return hidden;
-  if (auto closed = be_only_data("/files", false); !closed) return closed;
+  if (auto begun = mount_sandbox_root(stage); !begun) return begun;
+  if (auto hidden = enter_sandbox(stage, files, "/files"); !hidden) return hidden;
+  if (auto closed = remount_noexec_nodev("/files", false); !closed) return closed;
   std::vector<std::string> arguments{"rsync",     "--server",  "-vlogDtpre.iLsfx",
                                      "--devices", "--partial", "--numeric-ids",
                                      "--sparse",  "--super",   "--modify-window=-1"};
   add_agreed(arguments, w);
   if (!w.option("seeded").empty()) arguments.emplace_back("--ignore-times");  // they may be fixed
   arguments.insert(arguments.end(), {".", "/files/"});
-  const storage::written_disk disk("/files");
+  const storage::write_error_watch disk("/files");
   const auto child = begin_rsync(arguments, first_id_of(w) + user_within);
   auto received = follow_writer(disk, child, "/files", [] {});
   return received ? drop_devices("/files") : received;
@@ -140,8 +140,8 @@ status receive_into(const helper_wish& w, int files, const std::string& stage) {
 /// The stage has begun, and what lies in its `files` goes too.
 status give_from(const helper_wish& w, int files, const std::string& stage,
                  const std::string& place) {
-  if (auto hidden = hide_the_rest(stage, files, place); !hidden) return hidden;
-  if (auto closed = be_only_data(place.c_str(), true); !closed) return closed;
+  if (auto hidden = enter_sandbox(stage, files, place); !hidden) return hidden;
+  if (auto closed = remount_noexec_nodev(place.c_str(), true); !closed) return closed;
   // Whoever begins a copy also begins the other side, by this program; it is there already.
   constexpr int from_there = 4;
   constexpr int to_there = 5;
@@ -216,7 +216,7 @@ status keep_rsynced(const helper_wish& w, const std::function<void()>& tell) {
   const auto root = gathered + "/rootfs";
   const auto directory = container_directory(w.what.data_dir, w.what.id);
   const auto to = directory + "/" + w.option("to");
-  const storage::written_disk disk(directory);
+  const storage::write_error_watch disk(directory);
   std::error_code failed;
   if (!fs::is_directory(fs::symlink_status(root, failed)))
     return fail(errc::bad_request, "the remote server sent no rootfs");
@@ -250,7 +250,7 @@ status give_rsync(const helper_wish& w, layout how) {
   const auto texts = w.what;
   const auto stage = container_directory(w.what.data_dir, w.what.id) + "/lower";
   ::mkdir(stage.c_str(), 0700);  // a start has made it, if there was one
-  if (auto begun = begin_stage(stage); !begun) return begun;
+  if (auto begun = mount_sandbox_root(stage); !begun) return begun;
   if (auto written = write_texts(texts, stage + "/files"); !written) return written;
   return give_from(w, *files, stage, "/files/rootfs");
 }
@@ -261,7 +261,7 @@ status give_folder(const helper_wish& w) {
   const auto files = copy_mount(folder, {true, true});
   if (!files) return files.error();
   const auto stage = fs::path(folder).parent_path().string();
-  if (auto begun = begin_stage(stage); !begun) return begun;
+  if (auto begun = mount_sandbox_root(stage); !begun) return begun;
   return give_from(w, *files, stage, "/files");
 }
 

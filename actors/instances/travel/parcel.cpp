@@ -2,7 +2,7 @@
 
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/lxc/lxc_config.hpp"
-#include "actors/instances/replicas/round_steps.hpp"
+#include "actors/instances/replicas/sync_steps.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/refreshing.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
@@ -12,8 +12,8 @@
 #include "storage/identity.hpp"
 #include "storage/images/image_files.hpp"
 #include "storage/images/image_writer.hpp"
-#include "storage/moments/kept_moment.hpp"
 #include "storage/sizes/counted_folder.hpp"
+#include "storage/subvolumes/readonly_snapshot.hpp"
 
 #include <cstring>
 #include <filesystem>
@@ -92,7 +92,7 @@ status send_folders(const std::string& above, const std::vector<std::string>& na
 status take_folder(const std::string& to, const std::vector<std::string>& how) {
   std::vector<std::string> arguments{"--extract", "--same-owner", "--same-permissions"};
   arguments.insert(arguments.end(), how.begin(), how.end());
-  const storage::written_disk disk(to);
+  const storage::write_error_watch disk(to);
   return follow_writer(disk, begin_tar(to, std::move(arguments)), to, [] {});
 }
 
@@ -149,7 +149,7 @@ result<std::vector<std::string>> begin_own(const std::string& into, const std::s
 
 /// Turns the snapshots of a VM, which arrive as plain directories, into subvolumes on btrfs.
 status make_snapshots_subvolumes(const std::string& arrived, const std::string& own_tree) {
-  if (!storage::look_at_subvolume(arrived + "/" + own_tree)) return ok();
+  if (!storage::inspect_subvolume(arrived + "/" + own_tree)) return ok();
   const auto plain = arrived + "/plain";
   for (const auto& tree : trees_in(arrived)) {
     if (!tree.starts_with("snapshots/")) continue;
@@ -242,7 +242,7 @@ status take_backup(const helper_wish& w, layout how, const std::function<void()>
   const auto unfinished = directory + "/" + arrived_name + ".new";
   const auto seen = directory + "/lower";
   const auto owners = shifted(*ids, how);
-  const storage::written_disk disk(directory);
+  const storage::write_error_watch disk(directory);
   std::error_code failed;
   for (std::size_t i = 0; i + 1 < w.command.size(); i += 2) {
     const auto to = directory + "/" + w.command[i + 1];

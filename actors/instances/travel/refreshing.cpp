@@ -1,7 +1,7 @@
 #include "actors/instances/travel/refreshing.hpp"
 
 #include "actors/instances/files/file_server.hpp"
-#include "actors/instances/replicas/round_steps.hpp"
+#include "actors/instances/replicas/sync_steps.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/trees/copy_tree.hpp"
 #include "storage/differences/difference.hpp"
@@ -21,15 +21,17 @@ namespace fs = std::filesystem;
 /// mark of the list that describes the offered trees
 constexpr const char* offered_mark = "/mark";
 
-std::string offered_in(const std::string& directory) { return directory + "/" + offered_name; }
+std::string offered_trees_path(const std::string& directory) {
+  return directory + "/" + offered_name;
+}
 
 /// Creates `to` as a copy of the tree. An instance that has never run has no files of its own.
-status begin_like(const std::string& tree, const std::string& to) {
+status copy_base_tree(const std::string& tree, const std::string& to) {
   if (storage::make_like(tree, to)) return ok();
   const auto files = begin_files(to);
   if (!files) return files.error();
   if (::access(files_in(tree).c_str(), F_OK) == 0) return copy_tree(files_in(tree), *files, [] {});
-  return ::mkdir(files->c_str(), S_IRWXU) == 0 ? ok() : cannot_make_part(*files);
+  return ::mkdir(files->c_str(), S_IRWXU) == 0 ? ok() : part_creation_failure(*files);
 }
 
 }  // namespace
@@ -37,22 +39,23 @@ status begin_like(const std::string& tree, const std::string& to) {
 status offer_trees(const std::string& directory, const std::vector<std::string>& pairs) {
   const auto alone = container_lock::take(directory);
   if (!alone) return alone.error();
-  const auto offered = offered_in(directory);
+  const auto offered = offered_trees_path(directory);
   std::error_code failed;
   fs::remove_all(offered, failed);
   fs::create_directories(offered + "/snapshots", failed);
   fs::permissions(offered, fs::perms::owner_all, failed);
-  std::vector<storage::tree_place> trees;
+  std::vector<storage::scan_root> trees;
   for (std::size_t i = 0; i + 1 < pairs.size(); i += 2) {
     const auto to = offered + "/" + pairs[i + 1];
-    if (auto begun = begin_like(directory + "/" + pairs[i], to); !begun) return begun;
+    if (auto begun = copy_base_tree(directory + "/" + pairs[i], to); !begun) return begun;
     trees.push_back({pairs[i + 1], files_in(to)});
   }
   const auto list = storage::list_trees(trees);
   if (!list) return list.error();
   if (auto noted = storage::write_file_durably(offered + offered_mark, list->mark); !noted)
     return noted;
-  return storage::write_list(storage::sink_of(STDOUT_FILENO), *list, storage::list_for::another)
+  return storage::write_list(storage::sink_of(STDOUT_FILENO), *list,
+                             storage::list_audience::another)
              ? ok()
              : fail(errc::unavailable,
                     "Failed to send the file list: the output stream was closed");
@@ -65,7 +68,7 @@ status send_tree_changes(const std::string& directory, const std::string& list_p
   if (auto ended = end_file_servers(directory); !ended) return ended;
   auto list = storage::load_list(list_path);
   if (!list) return list.error();
-  std::vector<storage::tree_place> trees;
+  std::vector<storage::scan_root> trees;
   for (std::size_t i = 0; i + 1 < pairs.size(); i += 2)
     trees.push_back({pairs[i + 1], files_in(directory + "/" + pairs[i])});
   const auto is_offered = [&](const auto& tree) { return list->trees.contains(tree.name); };
@@ -80,31 +83,32 @@ status send_tree_changes(const std::string& directory, const std::string& list_p
              : fail(errc::unavailable, "Failed to send the files: the output stream was closed");
 }
 
-status take_tree_changes(const std::string& directory) {
+status receive_tree_changes(const std::string& directory) {
   const auto alone = container_lock::take(directory);
   if (!alone) return alone.error();
-  const auto offered = offered_in(directory);
+  const auto offered = offered_trees_path(directory);
   storage::frame_reader steps(STDIN_FILENO);
   const auto mark = storage::read_file(offered + offered_mark);
   if (!mark || *mark != steps.text() || ::unlink((offered + offered_mark).c_str()) != 0)
     return fail(errc::changed, "another refresh of the same target has started: try again");
-  const storage::written_disk disk(directory);
+  const storage::write_error_watch disk(directory);
   const auto trees = trees_in(offered);
-  const auto folder_of = [&](const std::string& name) -> result<std::string> {
+  const auto directory_for = [&](const std::string& name) -> result<std::string> {
     if (std::find(trees.begin(), trees.end(), name) == trees.end())
       return fail(errc::corrupt, "received files that were not requested");
     return files_in(offered + "/" + name);
   };
-  const auto goes_on = [&] {
+  const auto keep_going = [&] {
     auto room = storage::check_room(directory, 0);
     return room ? disk.sync() : room;
   };
-  if (auto done = storage::replay_difference(steps, {folder_of, goes_on}); !done) return done;
+  if (auto done = storage::replay_difference(steps, {directory_for, keep_going}); !done)
+    return done;
   if (auto synced = disk.sync(); !synced) return synced;
   const auto whole = directory + "/" + arrived_name;
   std::error_code failed;
   fs::remove_all(whole, failed);
-  if (::rename(offered.c_str(), whole.c_str()) != 0) return cannot_make_part(whole);
+  if (::rename(offered.c_str(), whole.c_str()) != 0) return part_creation_failure(whole);
   return storage::sync_directory(directory);
 }
 

@@ -18,6 +18,6 @@ status offer_trees(const std::string& directory, const std::vector<std::string>&
 status send_tree_changes(const std::string& directory, const std::string& list,
                          const std::vector<std::string>& pairs);
 /// On the target: applies the differences from stdin. The result is that of a full transfer.
-status take_tree_changes(const std::string& directory);
+status receive_tree_changes(const std::string& directory);
 
 }  // namespace muster::instances

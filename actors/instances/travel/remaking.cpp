@@ -13,10 +13,10 @@ namespace muster::instances {
 
 namespace {
 
-using files_from = remake_wish::files;
+using files_from = remake_request::files;
 
 /// Folders of the source, copied beside its own.
-status copy_trees(const subject& of, const remake_wish& wish, const state_view& s) {
+status copy_trees(const subject& of, const remake_request& wish, const state_view& s) {
   const auto from_now = source_now(of, wish.from, true);
   if (!from_now) return from_now.error();
   const auto source = container_of(s, *from_now, of.with.data_dir);
@@ -32,7 +32,7 @@ status copy_trees(const subject& of, const remake_wish& wish, const state_view& 
 }
 
 /// See instance_driver::take_beside.
-status settle_trees(const subject& of, const remake_wish& wish) {
+status settle_trees(const subject& of, const remake_request& wish) {
   const auto here = container_directory(of.with.data_dir, of.row.head.id);
   const auto came = here + "/" + arrived_name;
   std::error_code failed;
@@ -45,7 +45,7 @@ status settle_trees(const subject& of, const remake_wish& wish) {
   return storage::sync_directory(here);
 }
 
-status prepare(const subject& of, const remake_wish& wish, const container& next,
+status prepare(const subject& of, const remake_request& wish, const container& next,
                const state_view& s) {
   if (wish.how == files_from::of_image) {
     if (next.image != no_image)
@@ -74,7 +74,7 @@ status prepare(const subject& of, const remake_wish& wish, const container& next
 }
 
 /// Where the record does not say so, they are nobody's.
-void give_up(const subject& of, const remake_wish& wish, const container& next) {
+void give_up(const subject& of, const remake_request& wish, const container& next) {
   std::vector<std::string> made;
   if (wish.how == files_from::of_image) made.push_back(next.tree);
   for (const auto& [from, to] : wish.trees) made.push_back(to);
@@ -83,7 +83,7 @@ void give_up(const subject& of, const remake_wish& wish, const container& next) 
 
 }  // namespace
 
-status remake(const subject& of, const remake_wish& wish) {
+status remake(const subject& of, const remake_request& wish) {
   auto& driver = *of.with.driver;
   if (of.row.status == instance_status::creating)
     return fail(errc::busy, "The instance is being created");

@@ -46,7 +46,7 @@ status end_of(pid_t child, const std::string& what) {
 
 }  // namespace
 
-status follow_writer(const storage::written_disk& disk, pid_t child, const std::string& folder,
+status follow_writer(const storage::write_error_watch& disk, pid_t child, const std::string& folder,
                      const std::function<void()>& tell) {
   if (child < 0)
     return fail(errc::unavailable,
@@ -75,7 +75,7 @@ status copy_tree(const std::string& from, const std::string& to,
                  const std::function<void()>& tell) {
   const auto above = std::filesystem::path(to).parent_path().string();
   if (auto room = storage::check_room(above, 0); !room) return room;
-  const storage::written_disk disk(above);
+  const storage::write_error_watch disk(above);
   return follow_writer(disk, begin_copy(from, to), above, tell);
 }
 

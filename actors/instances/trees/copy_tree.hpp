@@ -1,6 +1,6 @@
 #pragma once
 #include "schemas/basic/result.hpp"
-#include "storage/written_disk.hpp"
+#include "storage/write_error_watch.hpp"
 
 #include <functional>
 #include <string>
@@ -19,7 +19,7 @@ status copy_tree(const std::string& from, const std::string& to, const std::func
 /// began.
 /// @param child negative: there is none.
 /// @errors errc::unavailable: the disk takes no more, and the child was ended; errc::refused
-status follow_writer(const storage::written_disk& disk, pid_t child, const std::string& folder,
+status follow_writer(const storage::write_error_watch& disk, pid_t child, const std::string& folder,
                      const std::function<void()>& tell);
 
 }  // namespace muster::instances

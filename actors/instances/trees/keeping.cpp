@@ -1,10 +1,10 @@
 #include "actors/instances/trees/keeping.hpp"
 
-#include "actors/instances/machines/disk_snapshots.hpp"
 #include "actors/instances/trash.hpp"
 #include "actors/instances/travel/parcel.hpp"
 #include "actors/instances/travel/settling.hpp"
 #include "actors/instances/trees/upkeep.hpp"
+#include "actors/instances/vms/disk_snapshots.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "storage/disk/folder_use.hpp"
@@ -68,7 +68,7 @@ result<std::unique_ptr<storage::steady_file>> begin_file(const std::string& path
   return std::make_unique<storage::steady_file>(path, fd);
 }
 
-status pack_into(const subject& of, const backup& made, backup_wish archive) {
+status pack_into(const subject& of, const backup& made, backup_request archive) {
   const auto use = storage::folder_use::begin();
   if (!use) return use.error();
   const auto path = backup_path(of.with.data_dir, of.row, made);
@@ -100,7 +100,7 @@ result<instance> source_now(const subject& of, const instance& asked, bool takes
 status take_snapshot(const subject& of, instance_snapshot made) {
   made.was = of.row;
   made.was.head = {};
-  if (of.box.is_machine) return machines::snapshot_disks(of, std::move(made));
+  if (of.box.is_machine) return vms::snapshot_disks(of, std::move(made));
   const auto tree = snapshot_tree(made);
   if (auto copied = of.with.driver->keep(of.box, tree); !copied) {
     (void)of.with.driver->drop(of.box, {tree}).ok();
@@ -145,7 +145,7 @@ status restore_snapshot(const subject& of, const instance_snapshot& from) {
 }
 
 /// Another server gets a copy of what runs, as it is at one moment.
-status hand_out(const subject& of, backup_wish wish) {
+status hand_out(const subject& of, backup_request wish) {
   auto& driver = *of.with.driver;
   auto& tree = wish.snapshots.back().first;
   const bool is_snapshot = !tree.empty();
@@ -216,7 +216,7 @@ status take_copy(const subject& of, const orders::create& how) {
 status drop_kept(const subject& of, const object& gone) {
   if (const auto* s = std::get_if<instance_snapshot>(&gone)) {
     auto dropped = of.with.driver->drop(of.box, {snapshot_tree(*s)});
-    return dropped && of.box.is_machine ? machines::drop_volume_snapshots(of, *s) : dropped;
+    return dropped && of.box.is_machine ? vms::drop_volume_snapshots(of, *s) : dropped;
   }
   if (std::get<backup>(gone).stored_on) return ok();  // the member that has the file removes it
   const auto path = backup_path(of.with.data_dir, of.row, std::get<backup>(gone));

@@ -25,7 +25,7 @@ status take_snapshot(const subject& of, instance_snapshot made);
 /// If the instance runs, it runs again afterwards.
 status restore_snapshot(const subject& of, const instance_snapshot& from);
 status back_up(const subject& of, const orders::back_up& how);
-/// `backup_wish::ready` becomes its tree.
+/// `backup_request::ready` becomes its tree.
 status take_ready(const container& c, const std::string& folder);
 /// A new instance that is a copy gets its files; others have theirs.
 /// @errors errc::busy: they are still to come

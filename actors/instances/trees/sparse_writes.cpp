@@ -118,7 +118,7 @@ void serve_writes(const std::stop_token& stop, int listener) {
         ::ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) != 0)
       continue;
     const auto value = serve_write(listener, call, buffer);
-    // These bytes are missing from the child's I/O counters: see box/outside_program.hpp.
+    // These bytes are missing from the child's I/O counters: see box/external_program.hpp.
     if (value > 0 && ++served % calls_per_report == 0) (void)storage::write_all(STDOUT_FILENO, ".");
     seccomp_notif_resp answer{call.id, std::max<std::int64_t>(value, 0), 0,
                               value < 0 ? std::uint32_t{SECCOMP_USER_NOTIF_FLAG_CONTINUE} : 0};

@@ -7,7 +7,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "storage/identity.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
 
 #include <algorithm>
 #include <ctime>
@@ -24,7 +24,7 @@ constexpr std::time_t left_over_min_s = 20;
 bool is_left_over(const std::string& path, std::uint64_t now_ms) {
   constexpr std::time_t offered_for_s = 3600;
   const auto least_s = path.ends_with(offered_name) ? offered_for_s : left_over_min_s;
-  struct stat about {};
+  struct stat about{};
   return ::lstat(path.c_str(), &about) == 0 &&
          static_cast<std::time_t>(now_ms / 1000) - about.st_ctim.tv_sec >= least_s;
 }
@@ -35,7 +35,8 @@ void sort_out(const state_view& s, object_id of, const storage::settled_time& no
               std::vector<std::string>& kept, std::string (*file)(const Row&)) {
   for (auto& row : s.all<Row>(project_id{of.value})) {
     kept.push_back(file(row));
-    if (now.is_over(row.head.created_ms, row.expires_ms)) due.expired.emplace_back(std::move(row));
+    if (now.has_expired(row.head.created_ms, row.expires_ms))
+      due.expired.emplace_back(std::move(row));
   }
 }
 
@@ -46,11 +47,11 @@ std::string backup_file(const backup& b) { return b.uuid; }
 std::vector<std::string> spared_in(const std::string& data_dir, const std::string& directory,
                                    const std::string& birth, const std::vector<std::string>& trees,
                                    const std::vector<std::string>& files) {
-  if (storage::is_born_here(data_dir, directory, birth))
-    return storage::load_beginning(data_dir, directory).value_or(storage::beginning{}).spared;
-  storage::beginning now{storage::life_of(data_dir), birth, {}, trees};
+  if (storage::is_created_here(data_dir, directory, birth))
+    return storage::load_provenance(data_dir, directory).value_or(storage::provenance{}).spared;
+  storage::provenance now{storage::lineage_id_of(data_dir), birth, {}, trees};
   now.spared.insert(now.spared.end(), files.begin(), files.end());
-  (void)storage::store_beginning(data_dir, directory, now).ok();  // else at the next look
+  (void)storage::store_provenance(data_dir, directory, now).ok();  // else at the next look
   return now.spared;
 }
 

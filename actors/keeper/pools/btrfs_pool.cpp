@@ -33,7 +33,7 @@ constexpr std::uint64_t size_least = 5ULL << 30;
 constexpr std::uint64_t size_most = 30ULL << 30;
 constexpr std::uint64_t size_smallest = 110ULL << 20;  // mkfs.btrfs takes no less
 
-std::string file_of(const wish& w) { return w.data_dir + "/disks/" + w.name + ".img"; }
+std::string file_of(const pool_request& w) { return w.data_dir + "/disks/" + w.name + ".img"; }
 
 /// What is mounted there; empty: nothing.
 std::string mounted_at(const std::string& place) {
@@ -69,7 +69,7 @@ std::optional<std::string> label_of(const std::string& what) {
 
 /// Whether a btrfs is there to be mounted that can be the pool: its mark decides then.
 /// @errors errc::refused: something else is, or it has gone; nothing is made then.
-result<bool> find_pool(const wish& w, const std::string& what, bool is_there) {
+result<bool> find_pool(const pool_request& w, const std::string& what, bool is_there) {
   const auto label = is_there ? label_of(what) : std::nullopt;
   if (label && *label == w.name) return true;
   if (w.before || w.was_made)
@@ -82,7 +82,7 @@ result<bool> find_pool(const wish& w, const std::string& what, bool is_there) {
 }
 
 /// A sparse file with a file system in it; under its name only when it is whole.
-status make_file(const wish& w, const std::string& size) {
+status make_file(const pool_request& w, const std::string& size) {
   const auto bytes = units::bytes(size).value_or(0);
   if (bytes < size_smallest)
     return fail(errc::refused, "The size \"" + size + "\" is too small for btrfs: it needs 110MiB");
@@ -109,11 +109,11 @@ status make_file(const wish& w, const std::string& size) {
 
 /// An order to wipe it is one for a new pool: who finds it among the settings later does not
 /// follow.
-bool is_to_be_wiped(const wish& w) {
+bool is_to_be_wiped(const pool_request& w) {
   return !w.before && !w.was_made && units::is_true(w.value("source.wipe"));
 }
 
-status make_on_device(const wish& w, const std::string& device) {
+status make_on_device(const pool_request& w, const std::string& device) {
   if (is_to_be_wiped(w))
     if (auto wiped = run_program({"wipefs", "-a", device}, mount_time_max); !wiped)
       return wiped.error();
@@ -131,7 +131,7 @@ status mount(const std::string& what, const std::string& place, bool is_file) {
 }
 
 /// Mounted for a look, unless it is: what turns out to be another's is let go.
-status mount_own(const wish& w, const std::string& what, bool is_file) {
+status mount_own(const pool_request& w, const std::string& what, bool is_file) {
   const auto place = pool_place(w.data_dir, w.name);
   const bool was_mounted = !mounted_at(place).empty();
   if (!was_mounted)
@@ -142,7 +142,7 @@ status mount_own(const wish& w, const std::string& what, bool is_file) {
 }
 
 /// Larger only; what is on it stays.
-status grow(const wish& w, const std::string& size) {
+status grow(const pool_request& w, const std::string& size) {
   const auto bytes = units::bytes(size).value_or(0);
   std::error_code failed;
   const auto now = fs::file_size(file_of(w), failed);
@@ -159,7 +159,7 @@ status grow(const wish& w, const std::string& size) {
   return grown ? ok() : status(grown.error());
 }
 
-result<string_map> make_on_file(const wish& w) {
+result<string_map> make_on_file(const pool_request& w) {
   const auto place = pool_place(w.data_dir, w.name);
   const auto size = w.value("size", default_size(w.data_dir));
   if (mounted_at(place).empty()) {
@@ -185,7 +185,7 @@ bool is_on_btrfs(const std::string& folder) {
          static_cast<std::uint64_t>(s.f_type) == BTRFS_SUPER_MAGIC;
 }
 
-result<string_map> make_btrfs_pool(const wish& w) {
+result<string_map> make_btrfs_pool(const pool_request& w) {
   const auto place = pool_place(w.data_dir, w.name);
   const auto source = source_of(w, file_of(w));
   std::error_code failed;
@@ -214,7 +214,7 @@ result<string_map> make_btrfs_pool(const wish& w) {
   return string_map{{"source", source}};
 }
 
-status remove_btrfs_pool(const wish& w) {
+status remove_btrfs_pool(const pool_request& w) {
   const auto place = pool_place(w.data_dir, w.name);
   const auto source = source_of(w, file_of(w));
   std::error_code failed;

@@ -13,7 +13,7 @@ namespace {
 
 bool is_copy_rate(std::string_view v) { return instances::copy_rate(v).has_value(); }
 
-status check_dir_source(const wish& w) {
+status check_dir_source(const pool_request& w) {
   const auto place = pool_place(w.data_dir, w.name);
   const auto source = source_of(w, place);
   if (source == place) return ok();
@@ -25,7 +25,7 @@ status check_dir_source(const wish& w) {
   return ok();
 }
 
-result<string_map> make_dir_pool(const wish& w) {
+result<string_map> make_dir_pool(const pool_request& w) {
   const auto place = pool_place(w.data_dir, w.name);
   const auto source = source_of(w, place);
   std::error_code failed;
@@ -41,7 +41,7 @@ result<string_map> make_dir_pool(const wish& w) {
   return string_map{{"source", source}};
 }
 
-status remove_dir_pool(const wish& w) {
+status remove_dir_pool(const pool_request& w) {
   const auto place = pool_place(w.data_dir, w.name);
   const auto other = shares_with(w, place);
   if (!other.empty() && !is_apart(place))

@@ -9,15 +9,17 @@ struct pool_driver : driver {
   /// Keys that `make` may choose. An unset key keeps its chosen value.
   std::vector<std::string_view> chosen{};
   /// Creates, verifies or updates the pool. Returns the member-specific keys that it chose.
-  std::function<result<string_map>(const wish&)> make;
-  std::function<status(const wish&)> remove;
+  std::function<result<string_map>(const pool_request&)> make;
+  std::function<status(const pool_request&)> remove;
   std::vector<std::string> programs;  ///< system programs needed to create a pool
   /// Checks the pool's source on this server without creating anything.
-  std::function<status(const wish&)> check_source = [](const wish&) { return ok(); };
+  std::function<status(const pool_request&)> check_source = [](const pool_request&) {
+    return ok();
+  };
 };
 
 const std::vector<pool_driver>& pool_drivers();
 /// Returns the drivers whose programs are installed on this server. Clients are offered these.
-std::vector<std::string_view> pool_drivers_here();
+std::vector<std::string_view> available_pool_drivers();
 
 }  // namespace muster::keeper

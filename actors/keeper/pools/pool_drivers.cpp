@@ -12,7 +12,7 @@ const std::vector<pool_driver>& pool_drivers() {
   return all;
 }
 
-std::vector<std::string_view> pool_drivers_here() {
+std::vector<std::string_view> available_pool_drivers() {
   std::vector<std::string_view> all;
   for (const auto& d : pool_drivers())
     if (std::all_of(d.programs.begin(), d.programs.end(), instances::has_program))

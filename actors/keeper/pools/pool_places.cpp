@@ -18,7 +18,7 @@ std::string pool_place(const std::string& data_dir, const std::string& pool) {
   return data_dir + "/storage-pools/" + pool;
 }
 
-std::string source_of(const wish& w, const std::string& own) {
+std::string source_of(const pool_request& w, const std::string& own) {
   const auto noted = w.value("source", own);
   const bool was_own = (w.before || w.was_made) && noted.ends_with(own.substr(w.data_dir.size()));
   std::error_code failed;
@@ -71,7 +71,7 @@ std::string by_word(const std::string& folder) {
 }
 
 /// It came along when the data directory was copied, and is not the folder that was copied.
-bool came_along(const wish& w, const std::string& folder, const std::string& from) {
+bool came_along(const pool_request& w, const std::string& folder, const std::string& from) {
   std::error_code failed;
   const auto real = fs::canonical(folder, failed).string();
   const auto own = fs::canonical(w.data_dir, failed).string() + "/";
@@ -80,7 +80,7 @@ bool came_along(const wish& w, const std::string& folder, const std::string& fro
 }
 
 /// Whose mark it is decides, if it has one.
-status may_keep(const wish& w, const std::string& folder, const std::string& number,
+status may_keep(const pool_request& w, const std::string& folder, const std::string& number,
                 const storage::pool_mark& mark, bool is_own) {
   if (is_own && came_along(w, folder, mark.data_dir)) return ok();
   if (storage::is_used_elsewhere(mark, w.data_dir))
@@ -105,7 +105,7 @@ failure not_there(const std::string& folder) {
 }
 
 /// It has none.
-status may_begin(const wish& w, const std::string& folder, bool is_own) {
+status may_begin(const pool_request& w, const std::string& folder, bool is_own) {
   const auto all = names_below(folder);
   const bool is_like_a_pool = std::any_of(all.begin(), all.end(), is_name_of_pool);
   if (w.has_mark && !(is_own && holds_known_files(folder))) return not_there(folder);
@@ -121,21 +121,21 @@ status may_begin(const wish& w, const std::string& folder, bool is_own) {
 
 }  // namespace
 
-std::string shares_with(const wish& w, const std::string& folder) {
+std::string shares_with(const pool_request& w, const std::string& folder) {
   std::error_code failed;
   for (const auto& name : w.others)
     if (fs::equivalent(pool_place(w.data_dir, name), folder, failed) && !failed) return name;
   return {};
 }
 
-status claim_pool(const wish& w, const std::string& folder, bool is_own) {
+status claim_pool(const pool_request& w, const std::string& folder, bool is_own) {
   // Earlier versions made such pools: they go on.
   if (const auto other = shares_with(w, folder); !other.empty() && !w.before && !w.was_made)
     return fail(errc::refused, folder + " is already used by the storage pool \"" + other + "\"");
   const auto number = storage::number_of(w.data_dir);
   if (!number) return number.error();
   const auto mark = storage::load_pool_mark(folder);
-  const bool is_given = storage::is_given_away(folder);
+  const bool is_given = storage::is_released(folder);
   auto may = is_given ? ok()
              : mark   ? may_keep(w, folder, *number, *mark, is_own)
                       : may_begin(w, folder, is_own);

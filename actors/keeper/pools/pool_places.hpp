@@ -11,7 +11,7 @@ constexpr value_kind absolute_path{"string", [](std::string_view v) { return v.s
 std::string pool_place(const std::string& data_dir, const std::string& pool);
 /// Where it comes from. @param own what is chosen if nothing is asked for, below the data
 /// directory: it moves with that one, whatever was noted.
-std::string source_of(const wish& w, const std::string& own);
+std::string source_of(const pool_request& w, const std::string& own);
 /// Links the place to the source. @errors errc::refused if something else is there.
 status link_place(const std::string& place, const std::string& source);
 
@@ -20,9 +20,9 @@ status link_place(const std::string& place, const std::string& source);
 /// what a pool holds. @param is_own it is a part of the data directory
 /// @errors errc::refused: it is another's or another pool, or somebody's files, or its disk is not
 /// mounted
-status claim_pool(const wish& w, const std::string& folder, bool is_own);
+status claim_pool(const pool_request& w, const std::string& folder, bool is_own);
 /// Another pool over the same folder; empty: there is none.
-std::string shares_with(const wish& w, const std::string& folder);
+std::string shares_with(const pool_request& w, const std::string& folder);
 /// @errors errc::refused if something lies there that no pool has
 status check_no_strangers(const std::string& place);
 /// Whether it can be missing, as a disk that is not mounted can be.

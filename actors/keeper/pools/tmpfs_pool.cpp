@@ -21,11 +21,11 @@ constexpr auto memory_time_max = std::chrono::seconds(30);
 
 constexpr std::uint64_t size_min = 1u << 20;
 
-bool is_size_in_memory(std::string_view v) { return units::bytes(v).value_or(0) >= size_min; }
+bool is_tmpfs_size(std::string_view v) { return units::bytes(v).value_or(0) >= size_min; }
 
 /// Returns the tmpfs size option: half of the memory by default, at most all of it, and at least
 /// the bytes in use.
-std::string size_option(const wish& w, std::uint64_t held) {
+std::string size_option(const pool_request& w, std::uint64_t held) {
   const auto bytes = units::bytes(w.value("size"));
   if (!bytes) return "size=50%";
   const auto all = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
@@ -33,32 +33,32 @@ std::string size_option(const wish& w, std::uint64_t held) {
   return "size=" + std::to_string(std::max(std::min(*bytes, all), held));
 }
 
-status mount_memory(const std::string& options, const std::string& place) {
+status mount_tmpfs(const std::string& options, const std::string& place) {
   auto done = instances::run_program({"mount", "-t", "tmpfs", "-o", options, "muster", place},
                                      memory_time_max);
   return done ? ok() : status(done.error());
 }
 
-status begin_in_memory(const wish& w, const std::string& place) {
+status create_tmpfs(const pool_request& w, const std::string& place) {
   std::error_code failed;
   fs::create_directories(place, failed);
   if (failed) return fail(errc::refused, "cannot create " + place + ": " + failed.message());
   if (!fs::is_empty(place, failed))
     return fail(errc::refused, place + " holds files that the mount would hide: move them away");
-  return mount_memory("mode=0711," + size_option(w, 0), place);
+  return mount_tmpfs("mode=0711," + size_option(w, 0), place);
 }
 
 /// Resizes the tmpfs and keeps its contents.
-status resize_memory(const wish& w, const std::string& place) {
+status resize_tmpfs(const pool_request& w, const std::string& place) {
   struct statfs on{};
   if (::statfs(place.c_str(), &on) != 0 || on.f_type != TMPFS_MAGIC)
     return fail(errc::refused, "another file system is mounted on " + place);
   const auto held = (on.f_blocks - on.f_bfree) * static_cast<std::uint64_t>(on.f_bsize);
-  return mount_memory("remount," + size_option(w, held), place);
+  return mount_tmpfs("remount," + size_option(w, held), place);
 }
 
 /// Claims the pool. An empty tmpfs is treated as new, whatever was recorded before the reboot.
-status claim_memory(wish w, const std::string& place) {
+status claim_tmpfs(pool_request w, const std::string& place) {
   std::error_code failed;
   if (fs::is_empty(place, failed)) {
     w.before.reset();
@@ -67,16 +67,16 @@ status claim_memory(wish w, const std::string& place) {
   return claim_pool(w, place, true);
 }
 
-result<string_map> make_tmpfs_pool(const wish& w) {
+result<string_map> make_tmpfs_pool(const pool_request& w) {
   if (::geteuid() != 0)
     return fail(errc::refused, "a tmpfs pool needs root: this server runs as an ordinary user");
   const auto place = pool_place(w.data_dir, w.name);
-  auto made = is_mount_point(place) ? resize_memory(w, place) : begin_in_memory(w, place);
-  if (made) made = claim_memory(w, place);
+  auto made = is_mount_point(place) ? resize_tmpfs(w, place) : create_tmpfs(w, place);
+  if (made) made = claim_tmpfs(w, place);
   return made ? result<string_map>(string_map{}) : made.error();
 }
 
-status remove_tmpfs_pool(const wish& w) {
+status remove_tmpfs_pool(const pool_request& w) {
   const auto place = pool_place(w.data_dir, w.name);
   if (is_mount_point(place)) {
     if (auto alone = check_no_strangers(place); !alone) return alone;
@@ -96,7 +96,7 @@ pool_driver tmpfs_driver() {
   pool_driver d;
   d.name = "tmpfs";
   d.keys = {{"size",
-             {"string", is_size_in_memory},
+             {"string", is_tmpfs_size},
              effect::acts,
              secrecy::harmless,
              tenant_access::denied,

@@ -15,7 +15,7 @@ constexpr auto place_time = 1s;
 constexpr milliseconds first_pause = 50ms;
 constexpr milliseconds pause_max = 1s;       // while the peer is unreachable
 constexpr milliseconds slow_pause_max = 8s;  // while the peer is overloaded
-constexpr milliseconds patience_max = 30s;
+constexpr milliseconds timeout_max = 30s;
 
 milliseconds doubled(milliseconds first, int times, milliseconds most) {
   return std::min(first * (1 << std::min(times, 12)), most);
@@ -23,7 +23,7 @@ milliseconds doubled(milliseconds first, int times, milliseconds most) {
 
 }  // namespace
 
-std::optional<dial_places::time> dial_places::take(time now) {
+std::optional<handshake_slots::time> handshake_slots::take(time now) {
   const std::lock_guard guard(lock_);
   const auto free = std::find_if(taken_until_.begin(), taken_until_.end(),
                                  [&](time until) { return until <= now; });
@@ -32,12 +32,12 @@ std::optional<dial_places::time> dial_places::take(time now) {
   return *free;
 }
 
-void dial_places::wait(std::function<void()> then) {
+void handshake_slots::wait(std::function<void()> then) {
   const std::lock_guard guard(lock_);
   line_.push_back(std::move(then));
 }
 
-void dial_places::give_back(time until) {
+void handshake_slots::release(time until) {
   std::unique_lock guard(lock_);
   const auto mine = std::find(taken_until_.begin(), taken_until_.end(), until);
   if (mine == taken_until_.end()) return;
@@ -54,14 +54,14 @@ void dial_retries::failed(bool was_reached) {
   slow_ = was_reached ? slow_ + 1 : 0;
 }
 
-milliseconds dial_retries::patience() const {
-  return doubled(limits::dial_deadline, slow_, patience_max);
+milliseconds dial_retries::handshake_timeout() const {
+  return doubled(limits::dial_deadline, slow_, timeout_max);
 }
 
-milliseconds dial_retries::pause(std::uint64_t chance) const {
+milliseconds dial_retries::retry_delay(std::uint64_t random) const {
   const auto most =
       slow_ > 0 ? doubled(500ms, slow_, slow_pause_max) : doubled(first_pause, failed_, pause_max);
-  return most / 2 + milliseconds(chance % static_cast<std::uint64_t>(most.count() / 2 + 1));
+  return most / 2 + milliseconds(random % static_cast<std::uint64_t>(most.count() / 2 + 1));
 }
 
 }  // namespace muster::link

@@ -13,7 +13,7 @@ namespace muster::link {
 
 /// Limits the number of concurrent TLS handshakes, the costly part of connecting. A slot is freed
 /// when its attempt ends, or after a second, when the attempt is only waiting for the peer.
-class dial_places {
+class handshake_slots {
 public:
   using time = std::chrono::steady_clock::time_point;
 
@@ -21,7 +21,7 @@ public:
   std::optional<time> take(time now);
   /// Queues `then`, which is called once, when a slot is freed and it is first in the queue.
   void wait(std::function<void()> then);
-  void give_back(time until);
+  void release(time until);
 
 private:
   std::mutex lock_;
@@ -37,11 +37,11 @@ public:
   /// @param was_reached the peer was reached, but the handshake timed out
   void failed(bool was_reached);
   /// Returns the timeout from reaching the peer to establishing the session.
-  [[nodiscard]] std::chrono::milliseconds patience() const;
+  [[nodiscard]] std::chrono::milliseconds handshake_timeout() const;
   /// Returns the delay before the next attempt. An unreachable member is cheap to try, and is tried
   /// once a second.
-  /// @param chance a random number
-  [[nodiscard]] std::chrono::milliseconds pause(std::uint64_t chance) const;
+  /// @param random a random number
+  [[nodiscard]] std::chrono::milliseconds retry_delay(std::uint64_t random) const;
 
 private:
   int failed_ = 0;

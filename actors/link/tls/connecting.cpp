@@ -48,7 +48,7 @@ public:
   bool begin(const addrinfo& to) {
     const int fd = ::socket(to.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0 || (::connect(fd, to.ai_addr, to.ai_addrlen) != 0 && errno != EINPROGRESS)) {
-      note_failure(to, errno);
+      record_failure(to, errno);
       if (fd >= 0) ::close(fd);
       return false;
     }
@@ -71,8 +71,8 @@ public:
 
   [[nodiscard]] bool is_open() const { return !sockets_.empty(); }
 
-  failure give_up() {
-    for (const auto* target : targets_) note_failure(*target, ETIMEDOUT);
+  failure timeout_failure() {
+    for (const auto* target : targets_) record_failure(*target, ETIMEDOUT);
     return fail(errc::unavailable, "cannot connect to " + host_port_ + ": " +
                                        (reasons_.empty() ? std::strerror(EACCES) : reasons_));
   }
@@ -83,7 +83,7 @@ private:
     int error = 0;
     socklen_t size = sizeof error;
     if (::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
-    if (error != 0) note_failure(*targets_[i], error);
+    if (error != 0) record_failure(*targets_[i], error);
     sockets_.erase(sockets_.begin() + static_cast<std::ptrdiff_t>(i));
     targets_.erase(targets_.begin() + static_cast<std::ptrdiff_t>(i));
     if (error == 0) return fd;
@@ -91,7 +91,7 @@ private:
     return -1;
   }
 
-  void note_failure(const addrinfo& to, int error) {
+  void record_failure(const addrinfo& to, int error) {
     if (!reasons_.empty()) reasons_ += ", ";
     reasons_ += error == ETIMEDOUT ? "timed out" : std::strerror(error);
     if (const auto host = numeric_host(to); host_port_.find(host) == std::string::npos)
@@ -118,7 +118,7 @@ result<int> connect_to_first(const std::vector<const addrinfo*>& addresses,
     fd = race.wait(now + std::min(attempt_delay_max, share));
   }
   while (fd < 0 && race.is_open() && connect_clock::now() < deadline) fd = race.wait(deadline);
-  if (fd < 0) return race.give_up();
+  if (fd < 0) return race.timeout_failure();
   const int on = 1;
   ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   return fd;

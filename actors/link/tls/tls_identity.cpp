@@ -122,7 +122,7 @@ result<validity> validity_of(std::string_view certificate_pem) {
 }
 
 result<std::string> pem_from_any(std::string_view saved) {
-  const auto text = texts::as_saved(saved);
+  const auto text = texts::normalize_saved_text(saved);
   if (auto certificate = parse(text)) return to_pem(certificate.get());
   std::string der(text.size() + 4, '\0');
   std::string clean;

@@ -1,7 +1,7 @@
 #include "actors/link/tls/tls_stream.hpp"
 
 #include "actors/link/tls/connecting.hpp"
-#include "actors/link/tls/names.hpp"
+#include "actors/link/tls/resolver.hpp"
 #include "schemas/basic/metrics.hpp"
 
 #include <openssl/err.h>

@@ -11,7 +11,7 @@ namespace muster {
 
 namespace {
 
-/// The total queued bytes of all sockets with `must_keep_up`.
+/// The total queued bytes of all sockets with `disconnect_if_slow`.
 std::atomic<std::size_t> backlog_of_all{0};
 
 std::string base64_of(const unsigned char* bytes, int size) {
@@ -148,7 +148,7 @@ bool websocket::write_more() {
   return flush() && !(closing_ && out_.empty());
 }
 
-bool websocket::tend(std::chrono::steady_clock::time_point now) {
+bool websocket::ping_if_idle(std::chrono::steady_clock::time_point now) {
   bool more = false;
   {
     const std::lock_guard guard(lock_);
@@ -166,7 +166,7 @@ bool websocket::tend(std::chrono::steady_clock::time_point now) {
   return true;
 }
 
-void websocket::ended() {
+void websocket::on_closed() {
   {
     const std::lock_guard guard(lock_);
     if (ended_) return;
@@ -180,15 +180,15 @@ bool websocket::fail_with(unsigned code) {
   return false;
 }
 
-bool websocket::take(std::string_view bytes) {
+bool websocket::receive_bytes(std::string_view bytes) {
   in_ += bytes;
   bool whole = true;
   while (whole)
-    if (!take_frame(whole)) return false;
+    if (!parse_frame(whole)) return false;
   return true;
 }
 
-bool websocket::take_frame(bool& whole) {
+bool websocket::parse_frame(bool& whole) {
   whole = false;
   const auto byte = [this](std::size_t i) { return static_cast<unsigned char>(in_[i]); };
   if (in_.size() < 2) return true;
@@ -215,7 +215,7 @@ bool websocket::take_frame(bool& whole) {
     payload[i] = static_cast<char>(payload[i] ^ in_[head + i % 4]);
   in_.erase(0, head + 4 + static_cast<std::size_t>(size));
   whole = true;
-  if (is_control) return take_control(op, std::move(payload));
+  if (is_control) return handle_control_frame(op, std::move(payload));
   if ((op == ws_op::more) == (message_op_ == ws_op::more)) return fail_with(1002);
   if (op != ws_op::more && op != ws_op::text && op != ws_op::binary) return fail_with(1002);
   if (op != ws_op::more) message_op_ = op;
@@ -228,7 +228,7 @@ bool websocket::take_frame(bool& whole) {
   return true;
 }
 
-bool websocket::take_control(ws_op op, std::string payload) {
+bool websocket::handle_control_frame(ws_op op, std::string payload) {
   if (op == ws_op::ping) {
     send(ws_op::pong, payload);
     return true;

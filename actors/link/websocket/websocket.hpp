@@ -28,7 +28,7 @@ public:
   /// Disconnects the peer if it reads nothing for a while, or is among the slowest when the total
   /// backlog is large. For streams without flow control, such as events. Call before the first
   /// message.
-  void must_keep_up() { keeps_up_ = true; }
+  void disconnect_if_slow() { keeps_up_ = true; }
 
   /// Set both before the socket is handed to the loop.
   std::function<void(ws_op, std::string)> on_message;
@@ -48,17 +48,18 @@ public:
   void pause(bool on);
   [[nodiscard]] bool is_paused() const { return paused_; }
 
-  // For the event loop only. `take` and `write_more` return false when the connection has ended.
-  bool take(std::string_view bytes);
+  // For the event loop only. `receive_bytes` and `write_more` return false when the connection has
+  // ended.
+  bool receive_bytes(std::string_view bytes);
   bool write_more();
   [[nodiscard]] bool wants_write() const;
-  void ended();
+  void on_closed();
   /// Pings an idle peer. Returns false if the peer has not read a close frame in time.
-  bool tend(std::chrono::steady_clock::time_point now);
+  bool ping_if_idle(std::chrono::steady_clock::time_point now);
 
 private:
-  bool take_frame(bool& whole);
-  bool take_control(ws_op op, std::string payload);
+  bool parse_frame(bool& whole);
+  bool handle_control_frame(ws_op op, std::string payload);
   bool fail_with(unsigned code);
   bool queue(std::string_view frames);
   void count_backlog();
@@ -88,10 +89,10 @@ std::string websocket_accept(std::string_view key);
 std::string websocket_key();
 
 /// Either end of a WebSocket, with blocking calls. One thread reads, and any number may write.
-class websocket_line {
+class blocking_websocket {
 public:
   /// @param has_asked whether this is the client's end
-  websocket_line(std::shared_ptr<tls::stream> on, bool has_asked)
+  blocking_websocket(std::shared_ptr<tls::stream> on, bool has_asked)
       : on_(std::move(on)), has_asked_(has_asked) {}
   struct message {
     ws_op op = ws_op::more;

@@ -84,7 +84,7 @@ public:
             !gone)
           return gone.error();
     rulesets_.clear();
-    if (auto forgotten = connections_.forget({}, {}); !forgotten) return forgotten;
+    if (auto forgotten = connections_.delete_stale({}, {}); !forgotten) return forgotten;
     return dhcp_server(data_dir_, built.name).remove();
   }
 
@@ -102,7 +102,7 @@ private:
       if (auto done = rulesets_[which].reconcile(part_of(which, task.model.row.name), definition);
           !done)
         all = fail(done.error().code, load_failure + done.error().detail);
-    return all ? connections_.forget({}, task.model) : all;
+    return all ? connections_.delete_stale({}, task.model) : all;
   }
 
   status build(const network_task& task, const bridge_link& link, const net::interface_name& name,
@@ -150,7 +150,7 @@ network_driver bridge_driver() {
   network_driver d;
   d.name = "bridge";
   d.keys = bridge_keys();
-  d.fill = fill_bridge;
+  d.fill = fill_bridge_defaults;
   d.check = check_bridge;
   d.create = [](const std::string& data_dir, wireguard&) {
     return std::make_unique<bridge_reconciler>(data_dir);

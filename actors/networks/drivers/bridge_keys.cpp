@@ -91,7 +91,8 @@ status check_bridge(const string_map& before, const string_map& config) {
   return check_dhcp(before, config);
 }
 
-void fill_bridge(const state_view& state, string_map& config, const keeper::any_number& random) {
+void fill_bridge_defaults(const state_view& state, string_map& config,
+                          const keeper::random_source& random) {
   if (auto& v6 = config["ipv6.address"]; v6.empty()) v6 = "none";
   choose_subnets(state, config, random);
 }

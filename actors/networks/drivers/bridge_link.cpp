@@ -2,8 +2,8 @@
 
 #include "actors/host/net/programs.hpp"
 #include "actors/instances/container_files.hpp"
-#include "actors/instances/devices/ends/host_end.hpp"
 #include "actors/instances/devices/fit.hpp"
+#include "actors/instances/devices/host_side/host_interface.hpp"
 #include "actors/instances/devices/vlans.hpp"
 #include "actors/networks/drivers/host_settings.hpp"
 #include "actors/networks/paths.hpp"
@@ -191,7 +191,7 @@ status bridge_link::reconnect_instances() const {
     if (!devices || !identity) continue;
     for (const auto& nic : devices->what.nics) {
       if (nic.link != name_ || ::if_nametoindex(nic.host_name.c_str()) == 0 ||
-          !instances::is_own_end(identity->instance, nic))
+          !instances::owns_host_interface(identity->instance, nic))
         continue;
       auto joined = instances::prepare_vlan(nic);
       if (joined)

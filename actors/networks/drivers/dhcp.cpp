@@ -2,7 +2,7 @@
 
 #include "actors/instances/devices/reservations.hpp"
 #include "actors/networks/paths.hpp"
-#include "schemas/network_places.hpp"
+#include "schemas/network_local_names.hpp"
 #include "storage/identity.hpp"
 
 #include <filesystem>
@@ -138,11 +138,11 @@ std::vector<lease> leases_on(const std::string& data_dir, const network& bridge)
       all.push_back({bridge.name + ".gw", "", address.substr(0, slash), "gateway"});
   }
   std::set<std::string> fixed;
-  for (const auto& r : instances::fixed_addresses(data_dir, place_name(bridge))) {
+  for (const auto& r : instances::fixed_addresses(data_dir, local_network_name(bridge))) {
     all.push_back({r.name, r.hwaddr, r.address, "static"});
     fixed.insert(r.address);
   }
-  for (auto& l : leases_in(data_dir, place_name(bridge)))
+  for (auto& l : leases_in(data_dir, local_network_name(bridge)))
     if (!fixed.contains(l.address)) all.push_back(std::move(l));
   return all;
 }

@@ -38,7 +38,7 @@ std::vector<config_key> zone_keys() {
 }
 
 /// Returns a free /24 in 10.0.0.0/8, or in 172.16.0.0/12 if a member's link takes up the former.
-net::prefix free_subnet4(const state_view& state, const keeper::any_number& random) {
+net::prefix free_subnet4(const state_view& state, const keeper::random_source& random) {
   constexpr unsigned attempts = 256;
   const auto hosts = state::member_hosts(state);
   std::vector<net::range> taken;
@@ -101,7 +101,8 @@ std::vector<config_key> common_network_keys() {
   return all;
 }
 
-void choose_subnets(const state_view& state, string_map& config, const keeper::any_number& random) {
+void choose_subnets(const state_view& state, string_map& config,
+                    const keeper::random_source& random) {
   if (auto& v4 = config["ipv4.address"]; v4.empty() || v4 == "auto") {
     v4 = free_subnet4(state, random).text();
     config.try_emplace("ipv4.nat", "true");

@@ -46,16 +46,19 @@ constexpr value_kind vlan{"integer", is_vlan};
 /// Returns the keys for ACLs, isolation and zones, which both network types have.
 std::vector<config_key> common_network_keys();
 /// Replaces "auto" by a subnet that no network and no member uses, and turns on NAT for it.
-void choose_subnets(const state_view& state, string_map& config, const keeper::any_number& random);
+void choose_subnets(const state_view& state, string_map& config,
+                    const keeper::random_source& random);
 /// @errors errc::bad_request
 status check_dhcp(const string_map& before, const string_map& config);
 
 std::vector<config_key> bridge_keys();
-void fill_bridge(const state_view& state, string_map& config, const keeper::any_number& random);
+void fill_bridge_defaults(const state_view& state, string_map& config,
+                          const keeper::random_source& random);
 status check_bridge(const string_map& before, const string_map& config);
 
 std::vector<config_key> overlay_keys();
-void fill_overlay(const state_view& state, string_map& config, const keeper::any_number& random);
+void fill_overlay_defaults(const state_view& state, string_map& config,
+                           const keeper::random_source& random);
 status check_overlay(const string_map& before, const string_map& config);
 
 }  // namespace muster::networks

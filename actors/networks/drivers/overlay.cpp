@@ -13,7 +13,7 @@
 #include "actors/networks/rules/router_rules.hpp"
 #include "actors/networks/warning_types.hpp"
 #include "schemas/codec/levels.hpp"
-#include "schemas/network_places.hpp"
+#include "schemas/network_local_names.hpp"
 #include "schemas/tunnel_keys.hpp"
 
 #include <unistd.h>
@@ -25,7 +25,7 @@ namespace muster::networks {
 namespace {
 
 /// Keeps the first failure. A step that fails does not keep independent steps from running.
-void keep_first(status& all, status next) {
+void keep_first_failure(status& all, status next) {
   if (all) all = std::move(next);
 }
 
@@ -34,7 +34,9 @@ public:
   overlay_reconciler(std::string data_dir, wireguard& encryption)
       : data_dir_(std::move(data_dir)), encryption_(encryption) {}
 
-  [[nodiscard]] bool exists(const network& row) const override { return space_of(row).exists(); }
+  [[nodiscard]] bool exists(const network& row) const override {
+    return namespace_of(row).exists();
+  }
 
   network_outcome reconcile(const network_task& task) override {
     if (::geteuid() != 0)
@@ -44,7 +46,7 @@ public:
       return {
           fail(errc::refused,
                "the program dhcp_release is missing: install the Debian package dnsmasq-utils")};
-    const overlay_router router{data_dir_, task.model, space_of(task.model.row)};
+    const overlay_router router{data_dir_, task.model, namespace_of(task.model.row)};
     network_outcome outcome;
     if (!router.space.exists()) {
       outcome.missing = "its router was missing";
@@ -57,22 +59,22 @@ public:
       return outcome;
     }
     outcome.built = reconcile_gateway(router);
-    keep_first(outcome.built, reconcile_uplink(router));
-    keep_first(outcome.in_force, connect_members(task, router));
-    keep_first(outcome.in_force, reconcile_routes(router, routes_));
-    keep_first(outcome.in_force, reconcile_host_routes(router));
-    keep_first(outcome.built, serve_names(router, outcome.missing));
+    keep_first_failure(outcome.built, reconcile_uplink(router));
+    keep_first_failure(outcome.in_force, connect_members(task, router));
+    keep_first_failure(outcome.in_force, reconcile_routes(router, routes_));
+    keep_first_failure(outcome.in_force, reconcile_host_routes(router));
+    keep_first_failure(outcome.built, serve_dns(router, outcome.missing));
     if (!task.model.config.is_encrypted) return outcome;
     const auto keys = key_pair_of(data_dir_, task.cluster);
     if (keys) outcome.member_config = {{public_tunnel_key, keys->shown}};
-    if (!keys) keep_first(outcome.built, keys.error());
+    if (!keys) keep_first_failure(outcome.built, keys.error());
     return outcome;
   }
 
   /// The interfaces go first, because the kernel destroys a namespace some time after its last use.
   status remove(const network& built) override {
     if (::geteuid() != 0) return ok();  // it was never built
-    const auto space = space_of(built);
+    const auto space = namespace_of(built);
     if (space.exists()) {
       const auto links = host_net::links(space);
       if (!links) return links.error();
@@ -82,13 +84,13 @@ public:
       if (auto gone = commands.run(space); !gone) return gone;
       space.remove();
     }
-    auto stopped = dns_relay(network_directory(data_dir_, place_name(built))).stop();
-    return stopped ? dhcp_server(data_dir_, place_name(built)).remove() : stopped;
+    auto stopped = dns_relay(network_directory(data_dir_, local_network_name(built))).stop();
+    return stopped ? dhcp_server(data_dir_, local_network_name(built)).remove() : stopped;
   }
 
 private:
-  [[nodiscard]] host_net::netns space_of(const network& row) const {
-    return host_net::netns(instances::router_of(data_dir_, place_name(row)));
+  [[nodiscard]] host_net::netns namespace_of(const network& row) const {
+    return host_net::netns(instances::router_of(data_dir_, local_network_name(row)));
   }
 
   static bool has_had_rules(const overlay_router& router) {
@@ -100,7 +102,7 @@ private:
     if (task.is_model_new || definition_.empty()) definition_ = router_rules(task.model);
     const auto loaded = ruleset_.reconcile({router.space, {"inet", "muster"}}, definition_);
     if (!loaded) return fail(loaded.error().code, load_failure + loaded.error().detail);
-    return connections_.forget(router.space, task.model);
+    return connections_.delete_stale(router.space, task.model);
   }
 
   /// A member that cannot encrypt neither sends nor receives packets of an encrypted network.
@@ -110,13 +112,13 @@ private:
     auto done = remove_plain_tunnel(router);
     if (done) done = encryption_.open(task.cluster, task.model);
     if (encryption_.space().exists())
-      keep_first(done, reconcile_tunnel(router, encryption_.space()));
+      keep_first_failure(done, reconcile_tunnel(router, encryption_.space()));
     return done;
   }
 
-  status serve_names(const overlay_router& router, std::string& missing) const {
+  status serve_dns(const overlay_router& router, std::string& missing) const {
     const auto& model = router.model;
-    const auto place = place_name(model.row);
+    const auto place = local_network_name(model.row);
     const dhcp_server dhcp(data_dir_, place);
     if (missing.empty() && !dhcp.is_running()) missing = "its DHCP server had exited";
     if (auto written = dhcp.set_names(overlay_names(model)); !written) return written;
@@ -151,7 +153,7 @@ network_driver overlay_driver() {
   network_driver d;
   d.name = "ovn";
   d.keys = overlay_keys();
-  d.fill = fill_overlay;
+  d.fill = fill_overlay_defaults;
   d.check = check_overlay;
   d.since_level = levels::fourth;
   d.create = [](const std::string& data_dir, wireguard& encryption) {

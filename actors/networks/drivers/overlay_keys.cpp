@@ -81,7 +81,8 @@ status check_overlay(const string_map& before, const string_map& config) {
   return check_dhcp(before, config);
 }
 
-void fill_overlay(const state_view& state, string_map& config, const keeper::any_number& random) {
+void fill_overlay_defaults(const state_view& state, string_map& config,
+                           const keeper::random_source& random) {
   choose_subnets(state, config, random);
   config.try_emplace("bridge.mtu",
                      units::is_true(value_in(config, encryption_key)) ? encrypted_mtu : usual_mtu);

@@ -34,7 +34,7 @@ bool has_stale_target(const network_service* service, const tracked_connection& 
 
 }  // namespace
 
-status stale_connections::forget(const host_net::netns& where, const network_model& model) {
+status stale_connections::delete_stale(const host_net::netns& where, const network_model& model) {
   translations wanted{model.services, {}};
   for (const auto* one : {&model.config.ipv4, &model.config.ipv6})
     if (one->gateway && one->has_nat)
@@ -66,7 +66,7 @@ status stale_connections::forget(const host_net::netns& where, const network_mod
            has_stale_target(service, connection);
   };
   const bool may_have_stale = applied_ || is_router || !wanted.services.empty();
-  auto forgotten = may_have_stale ? host_net::forget_connections(where, is_stale) : ok();
+  auto forgotten = may_have_stale ? host_net::delete_tracked_connections(where, is_stale) : ok();
   if (forgotten) applied_ = std::move(wanted);
   return forgotten;
 }

@@ -12,7 +12,7 @@ public:
   /// Deletes the stale entries. Call it after the model's rules were loaded. Cheap unless a
   /// translation has changed.
   /// @param where an overlay's router, or the host for a bridge
-  status forget(const host_net::netns& where, const network_model& model);
+  status delete_stale(const host_net::netns& where, const network_model& model);
 
 private:
   struct translations {

@@ -18,7 +18,7 @@ backend_check quick_check(std::size_t members) {
   return {.protocol = {},
           .address = {},
           .every = milliseconds(50 * std::max<std::size_t>(members, 3)),
-          .patience = milliseconds(200),
+          .timeout = milliseconds(200),
           .successes = 1,
           .failures = 2};
 }
@@ -47,7 +47,7 @@ std::vector<backend_check> checks_of(const state_view& s, const network& n) {
     };
     backend_check one;
     one.every = std::chrono::seconds(set("interval", 10));
-    one.patience = std::chrono::seconds(set("timeout", 30));
+    one.timeout = std::chrono::seconds(set("timeout", 30));
     one.successes = static_cast<unsigned>(set("success_count", 3));
     one.failures = static_cast<unsigned>(set("failure_count", 3));
     if (!is_asked) one = quick_check(s.all<member>().size());
@@ -65,7 +65,7 @@ std::vector<backend_check> checks_of(const state_view& s, const network& n) {
   return all;
 }
 
-void take_answer(backend_streak& of, const backend_check& how, bool is_good) {
+void record_result(backend_streak& of, const backend_check& how, bool is_good) {
   of.good = is_good ? of.good + 1 : 0;
   of.bad = is_good ? 0 : of.bad + 1;
   if (of.good >= how.successes) of.is = backend_health::online;

@@ -14,7 +14,7 @@ struct backend_check {
   std::string address;
   unsigned port = 0;
   std::chrono::milliseconds every{10'000};
-  std::chrono::milliseconds patience{30'000};
+  std::chrono::milliseconds timeout{30'000};
   unsigned successes = 3;  ///< consecutive successes until the backend is online
   unsigned failures = 3;   ///< consecutive failures until the backend is offline
   /// For an application's replicas: the port that leads to them. A replica is left out until it has
@@ -36,6 +36,6 @@ struct backend_streak {
   unsigned bad = 0;
   backend_health is = backend_health::unknown;
 };
-void take_answer(backend_streak& of, const backend_check& how, bool is_good);
+void record_result(backend_streak& of, const backend_check& how, bool is_good);
 
 }  // namespace muster::networks

@@ -20,14 +20,14 @@ constexpr auto looked_at_every = 50ms;
 /// An empty datagram gets no reply, so only an error is informative.
 constexpr auto silence_of_udp = 1s;
 
-const char* word_of(backend_health is) {
+const char* health_text(backend_health is) {
   return is == backend_health::online    ? "online"
          : is == backend_health::offline ? "offline"
                                          : "unknown";
 }
 
 /// Starts a connection to the backend and returns the socket, or -1 on failure.
-int begin_to(const backend_check& to) {
+int start_connection(const backend_check& to) {
   const bool is_tcp = to.protocol == "tcp";
   const bool is_v4 = to.address.find(':') == std::string::npos;
   sockaddr_storage where{};
@@ -97,8 +97,8 @@ void health_watch::watch(const std::map<std::string, std::vector<backend_check>>
   changed_.notify_all();
 }
 
-std::set<std::string> health_watch::left_out(const std::string& router,
-                                             const std::vector<backend_check>& among) const {
+std::set<std::string> health_watch::offline_backends(
+    const std::string& router, const std::vector<backend_check>& among) const {
   const std::lock_guard guard(lock_);
   const auto found = [&](const backend_check& c) {
     const auto at = all_.find({router, text_of(c)});
@@ -118,10 +118,10 @@ std::set<std::string> health_watch::left_out(const std::string& router,
 void health_watch::run() {
   std::unique_lock guard(lock_);
   while (!ends_) {
-    ask_due();
-    hear();
+    start_due_checks();
+    poll_results();
     if (std::exchange(has_news_, false)) {
-      write_found();
+      write_results();
       on_news_();
     }
     if (all_.empty())
@@ -131,7 +131,7 @@ void health_watch::run() {
   }
 }
 
-void health_watch::ask_due() {
+void health_watch::start_due_checks() {
   const auto now = std::chrono::steady_clock::now();
   std::string in;
   for (auto& [k, w] : all_) {
@@ -139,12 +139,12 @@ void health_watch::ask_due() {
     w.due = now + w.how.every;
     if (in != k.first && !enter(k.first)) continue;  // the router is being created
     in = k.first;
-    w.socket = begin_to(w.how);
+    w.socket = start_connection(w.how);
     if (w.socket < 0) conclude(w, false);
   }
 }
 
-void health_watch::hear() {
+void health_watch::poll_results() {
   const auto now = std::chrono::steady_clock::now();
   for (auto& [k, w] : all_) {
     if (w.socket < 0) continue;
@@ -159,7 +159,7 @@ void health_watch::hear() {
       conclude(w, wrong == 0);
     else if (!is_tcp && now - began > silence_of_udp)
       conclude(w, true);
-    else if (now - began > w.how.patience)
+    else if (now - began > w.how.timeout)
       conclude(w, false);
   }
 }
@@ -167,18 +167,19 @@ void health_watch::hear() {
 void health_watch::conclude(watched& w, bool is_good) {
   if (w.socket >= 0) ::close(std::exchange(w.socket, -1));
   const auto before = w.streak.is;
-  take_answer(w.streak, w.how, is_good);
+  record_result(w.streak, w.how, is_good);
   has_news_ = has_news_ || before != w.streak.is;
 }
 
-void health_watch::write_found() const {
+void health_watch::write_results() const {
   std::string text;
   for (const auto& [k, w] : all_)
-    text += std::string(word_of(w.streak.is)) + " " + k.second + " " + k.first + "\n";
+    text += std::string(health_text(w.streak.is)) + " " + k.second + " " + k.first + "\n";
   (void)storage::write_passing_file(file_, text).ok();
 }
 
-std::map<std::pair<std::string, std::string>, std::string> health_in(const std::string& file) {
+std::map<std::pair<std::string, std::string>, std::string> read_health_results(
+    const std::string& file) {
   std::map<std::pair<std::string, std::string>, std::string> all;
   const auto text = storage::read_file(file);
   std::istringstream lines(text ? *text : std::string{});

@@ -16,7 +16,7 @@ namespace muster::networks {
 /// there are backends to check.
 class health_watch {
 public:
-  /// @param file stores the results for display: see `health_in`
+  /// @param file stores the results for display: see `read_health_results`
   /// @param on_news called on the checking thread; must not block
   health_watch(std::string file, std::function<void()> on_news)
       : file_(std::move(file)), on_news_(std::move(on_news)) {}
@@ -28,8 +28,8 @@ public:
   /// @param all the checks, keyed by the namespace file of their router
   void watch(const std::map<std::string, std::vector<backend_check>>& all);
   /// Returns the backends of a router that must not get traffic, formatted by `text_of`.
-  [[nodiscard]] std::set<std::string> left_out(const std::string& router,
-                                               const std::vector<backend_check>& among) const;
+  [[nodiscard]] std::set<std::string> offline_backends(
+      const std::string& router, const std::vector<backend_check>& among) const;
 
 private:
   struct watched {
@@ -41,10 +41,10 @@ private:
   using key = std::pair<std::string, std::string>;  ///< router, text
 
   void run();
-  void ask_due();
-  void hear();
+  void start_due_checks();
+  void poll_results();
   void conclude(watched& w, bool is_good);
-  void write_found() const;
+  void write_results() const;
 
   const std::string file_;
   const std::function<void()> on_news_;
@@ -57,7 +57,8 @@ private:
 };
 
 /// Reads the stored results: "online", "offline" or "unknown", keyed by router and `text_of`.
-std::map<std::pair<std::string, std::string>, std::string> health_in(const std::string& file);
+std::map<std::pair<std::string, std::string>, std::string> read_health_results(
+    const std::string& file);
 /// Returns the path of the file with the health check results.
 std::string health_file(const std::string& data_dir);
 

@@ -3,7 +3,7 @@
 #include "actors/instances/container.hpp"
 #include "actors/networks/encryption/wireguard.hpp"
 #include "actors/networks/encryption/wireguard_text.hpp"
-#include "actors/networks/host/instance_places.hpp"
+#include "actors/networks/host/instance_reservations.hpp"
 #include "actors/networks/host/overlay_host.hpp"
 #include "actors/networks/host/tunnel_watch.hpp"
 #include "actors/networks/instance_rules.hpp"
@@ -15,7 +15,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/network_kinds.hpp"
-#include "schemas/network_places.hpp"
+#include "schemas/network_local_names.hpp"
 
 #include <algorithm>
 #include <unistd.h>
@@ -27,7 +27,7 @@ namespace {
 constexpr auto name_resolved_every = std::chrono::seconds(30);
 
 bool is_host_warning(const warning& stored) {
-  return stored.type == doors_missing || stored.type == way_missing ||
+  return stored.type == listeners_missing || stored.type == route_missing ||
          stored.type == routes_missing ||
          (stored.type == rules_missing && stored.about.where != table::network);
 }
@@ -64,8 +64,8 @@ public:
     bool is_reported = true;
     if (::geteuid() == 0) {
       is_reported = reconcile_host(*me, request, networks, found);
-      follow_instances(*me, request, found);
-      log_.listen_in(places_with_logs(*me, networks));
+      reconcile_instances(*me, request, found);
+      log_.listen_in(logging_namespaces(*me, networks));
     }
     is_reported =
         is_reported && warnings_.report(access_, *me, request.may_write, is_host_warning, found);
@@ -74,7 +74,7 @@ public:
 
 private:
   [[nodiscard]] host_net::netns router_of(const network& row) const {
-    return host_net::netns(instances::router_of(access_.data_dir, place_name(row)));
+    return host_net::netns(instances::router_of(access_.data_dir, local_network_name(row)));
   }
 
   job_result tear_down() {
@@ -141,24 +141,26 @@ private:
             is_encrypted(row),
             tunnel_probe{router_of(row),
                          net::parse_network_config(row.config).mtu.value_or(default_overlay_mtu)});
-    tunnels_.look(
+    tunnels_.start_test_if_due(
         probes, probes.empty() ? std::vector<state::member_host>{} : state::member_hosts(*me.view),
         me.self);
-    for (const auto& [id, why] : tunnels_.found())
-      if (access_.is_online(id)) found[{way_missing, {table::member, {}, {id.value}}}] = why;
+    for (const auto& [id, why] : tunnels_.problems())
+      if (access_.is_online(id)) found[{route_missing, {table::member, {}, {id.value}}}] = why;
   }
 
-  void follow_instances(const acting_member& me, const job_request& request, warning_set& found) {
-    if (const auto routed = places_.follow(me, request.is_periodic || request.is_awaited); !routed)
+  void reconcile_instances(const acting_member& me, const job_request& request,
+                           warning_set& found) {
+    if (const auto routed = places_.reconcile(me, request.is_periodic || request.is_awaited);
+        !routed)
       found[{routes_missing, {table::member, {}, {me.self.value}}}] = routed.error().detail;
     for (const auto& [instance, why] : instance_rules_.reconcile(me))
       found[{rules_missing, instance}] = why;
   }
 
   /// Returns the namespaces in which a rule or a default action may log.
-  std::map<log_place, std::uint64_t> places_with_logs(const acting_member& me,
-                                                      const std::vector<network>& networks) {
-    std::map<log_place, std::uint64_t> places;
+  std::map<log_namespace, std::uint64_t> logging_namespaces(const acting_member& me,
+                                                            const std::vector<network>& networks) {
+    std::map<log_namespace, std::uint64_t> places;
     std::map<project_id, bool> has_logged_rules;
     for (const auto& row : networks) {
       const auto home = state::home_of_acls(*me.view, row);
@@ -178,7 +180,7 @@ private:
   const member_access& access_;
   wireguard& encryption_;
   overlay_host overlays_;
-  instance_places places_;
+  instance_reservations places_;
   instance_rules instance_rules_;
   acl_log log_;
   tunnel_watch tunnels_;
@@ -196,7 +198,7 @@ public:
     if (!me) return {};
     if (!request.is_periodic && !request.is_awaited) return {.has_run = true, .is_reported = true};
     warning_set found;
-    if (const auto served = ::geteuid() == 0 ? server_.follow(*me) : ok(); !served)
+    if (const auto served = ::geteuid() == 0 ? server_.reconcile(*me) : ok(); !served)
       found[{zones_missing, {table::member, {}, {me->self.value}}}] = served.error().detail;
     for (const auto& [zone, why] : server_.unreadable()) found[{zones_missing, zone}] = why;
     const auto is_own = [](const warning& stored) { return stored.type == zones_missing; };

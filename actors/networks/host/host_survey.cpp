@@ -2,7 +2,7 @@
 
 #include "actors/host/net/connections.hpp"
 #include "actors/host/net/routes.hpp"
-#include "actors/instances/devices/ends/host_end.hpp"
+#include "actors/instances/devices/host_side/host_interface.hpp"
 #include "actors/networks/drivers/bridge_link.hpp"
 #include "actors/networks/drivers/host_settings.hpp"
 #include "actors/networks/rules/router_routes.hpp"
@@ -23,7 +23,7 @@ bool is_ordinary(const net::address& address) {
 
 /// Returns whether the link is an uplink, a NIC's host side, or another local member's bridge.
 bool is_internal(const std::string& data_dir, const host_net::link& link) {
-  return link.name.starts_with("muo") || instances::is_named_here(link.name) ||
+  return link.name.starts_with("muo") || instances::is_generated_name(link.name) ||
          (link.alias.starts_with("muster") && link.alias != interface_mark(data_dir));
 }
 

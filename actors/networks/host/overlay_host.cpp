@@ -60,7 +60,7 @@ overlay_host::overlay_host(std::string data_dir)
     : data_dir_(std::move(data_dir)), others_(data_dir_), shared_(data_dir_) {}
 
 /// A UDP flow keeps the translation of its first packet, or the lack of one, while it lasts.
-status overlay_host::forget_stale_connections(const host_model& model) {
+status overlay_host::delete_stale_connections(const host_model& model) {
   auto wanted = model.on_members;
   for (auto& service : wanted) service.published.default_target.reset();
   for (auto service : model.on_shared_addresses) {
@@ -68,13 +68,14 @@ status overlay_host::forget_stale_connections(const host_model& model) {
     wanted.push_back(std::move(service));
   }
   if (wanted == translated_) return ok();
-  auto forgotten = host_net::forget_connections({}, [&](const host_net::tracked_connection& one) {
-    const auto inner = inner_for(wanted, one);
-    const auto& target = one.target.address;
-    if (inner_subnet(target.family).addresses().contains(target))
-      return target != one.destination.address && inner != target;
-    return inner && one.protocol == net::transport::udp && one.target == one.destination;
-  });
+  auto forgotten =
+      host_net::delete_tracked_connections({}, [&](const host_net::tracked_connection& one) {
+        const auto inner = inner_for(wanted, one);
+        const auto& target = one.target.address;
+        if (inner_subnet(target.family).addresses().contains(target))
+          return target != one.destination.address && inner != target;
+        return inner && one.protocol == net::transport::udp && one.target == one.destination;
+      });
   if (forgotten) translated_ = std::move(wanted);
   return forgotten;
 }
@@ -85,13 +86,13 @@ status overlay_host::apply(const std::string& chains, const host_model& model,
   const auto loaded = ruleset_.reconcile({{}, {"inet", name}}, nft::table("inet " + name, chains));
   if (!loaded) return loaded.error();
   auto opened = others_.reconcile(openings);
-  auto forgotten = forget_stale_connections(model);
+  auto forgotten = delete_stale_connections(model);
   return opened ? forgotten : opened;
 }
 
-void overlay_host::find_double_holders(const acting_member& me, const host_model& model,
-                                       const host_links& host,
-                                       std::map<net::address, std::string>& problems) {
+void overlay_host::find_duplicate_addresses(const acting_member& me, const host_model& model,
+                                            const host_links& host,
+                                            std::map<net::address, std::string>& problems) {
   const auto now = std::chrono::steady_clock::now();
   auto before = std::exchange(held_twice_since_, {});
   for (const auto& [index, address] : host.addresses)
@@ -133,10 +134,10 @@ void overlay_host::reconcile(const acting_member& me, const std::vector<network>
       apply(overlays.empty() ? "" : host_chains(model), model, openings_for(me, overlays, model));
   if (!done) found[{rules_missing, {table::member, {}, {me.self.value}}}] = done.error().detail;
   auto problems = shared_.reconcile(task, host);
-  find_double_holders(me, model, host, problems);
+  find_duplicate_addresses(me, model, host, problems);
   for (const auto& [address, why] : problems)
     if (const auto on = networks_of_shared.find(address); on != networks_of_shared.end())
-      found[{doors_missing, on->second}] = why;
+      found[{listeners_missing, on->second}] = why;
 }
 
 status overlay_host::remove() {

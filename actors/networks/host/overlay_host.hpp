@@ -26,9 +26,10 @@ public:
 private:
   status apply(const std::string& chains, const host_model& model,
                const firewall_openings& openings);
-  status forget_stale_connections(const host_model& model);
-  void find_double_holders(const acting_member& me, const host_model& model, const host_links& host,
-                           std::map<net::address, std::string>& problems);
+  status delete_stale_connections(const host_model& model);
+  void find_duplicate_addresses(const acting_member& me, const host_model& model,
+                                const host_links& host,
+                                std::map<net::address, std::string>& problems);
 
   std::string data_dir_;
   host_net::maintained_ruleset ruleset_;

@@ -47,9 +47,9 @@ std::optional<net::address> lowest_on_link(const state::member_host& host,
 
 /// Returns the problem with an address that is on none of this member's links. If it is on no
 /// member's link, a router sends it to any member, and no member has to hold it.
-std::string why_unanswered(const shared_addresses::task& wanted,
-                           const std::vector<const state::member_host*>& candidates,
-                           const net::address& address) {
+std::string unreachable_reason(const shared_addresses::task& wanted,
+                               const std::vector<const state::member_host*>& candidates,
+                               const net::address& address) {
   const auto is_on_link = [&](const state::member_host& host) {
     return std::any_of(host.addresses.begin(), host.addresses.end(),
                        [&](const net::prefix& own) { return own.addresses().contains(address); });
@@ -163,7 +163,7 @@ std::map<net::address, std::string> shared_addresses::reconcile(const task& want
     const auto name =
         own ? net::interface_name::parse(host.by_index(own->link_index)->name) : std::nullopt;
     if (!name) {
-      if (auto why = why_unanswered(wanted, candidates, address); !why.empty())
+      if (auto why = unreachable_reason(wanted, candidates, address); !why.empty())
         problems[address] = std::move(why);
       continue;
     }

@@ -9,9 +9,9 @@ namespace muster::networks {
 namespace {
 
 using namespace std::chrono_literals;
-constexpr auto round_every = 15s;
+constexpr auto sync_interval = 15s;
 /// A new network or member needs a moment until all members have their routes.
-constexpr auto first_round_after = 5s;
+constexpr auto first_sync_after = 5s;
 constexpr std::uint64_t headers = 28;  ///< IPv4 and ICMP header bytes
 
 /// Pings the address three times, and returns whether any ping was answered.
@@ -21,7 +21,7 @@ bool is_answered(const host_net::netns& router, const net::address& address, std
       .ok();
 }
 
-std::string wrong_with(const tunnel_probe& by, const state::member_host& p, bool is_within) {
+std::string tunnel_problem(const tunnel_probe& by, const state::member_host& p, bool is_within) {
   const auto& [router, mtu] = by;
   const auto address = hop_address(p.id, 4);
   constexpr std::uint64_t small = 56;
@@ -42,28 +42,29 @@ std::string wrong_with(const tunnel_probe& by, const state::member_host& p, bool
 
 tunnel_watch::~tunnel_watch() {
   ends_ = true;
-  if (round_.joinable()) round_.join();
+  if (sync_.joinable()) sync_.join();
 }
 
-void tunnel_watch::look(const tunnel_probes& by, const std::vector<state::member_host>& members,
-                        member_id self) {
+void tunnel_watch::start_test_if_due(const tunnel_probes& by,
+                                     const std::vector<state::member_host>& members,
+                                     member_id self) {
   const auto now = std::chrono::steady_clock::now();
-  if (by.empty() || last_ == decltype(last_){}) last_ = now - round_every + first_round_after;
+  if (by.empty() || last_ == decltype(last_){}) last_ = now - sync_interval + first_sync_after;
   if (by.empty()) {  // no tunnel is needed
     const std::lock_guard guard(lock_);
     for (auto& [id, why] : found_) why.clear();
     return;
   }
-  if (is_busy_ || now - last_ < round_every || !instances::has_program("ping")) return;
+  if (is_busy_ || now - last_ < sync_interval || !instances::has_program("ping")) return;
   last_ = now;
   is_busy_ = true;
-  if (round_.joinable()) round_.join();
-  round_ = std::thread([this, by, members, self] {
+  if (sync_.joinable()) sync_.join();
+  sync_ = std::thread([this, by, members, self] {
     std::map<member_id, std::string> all;
     for (const auto& p : members)
       for (const auto& [is_within, probe] : by)
         if (!ends_ && p.id != self && p.tunnel_address && all[p.id].empty())
-          all[p.id] = wrong_with(probe, p, is_within);
+          all[p.id] = tunnel_problem(probe, p, is_within);
     {
       const std::lock_guard guard(lock_);
       found_ = std::move(all);
@@ -72,7 +73,7 @@ void tunnel_watch::look(const tunnel_probes& by, const std::vector<state::member
   });
 }
 
-std::map<member_id, std::string> tunnel_watch::found() const {
+std::map<member_id, std::string> tunnel_watch::problems() const {
   const std::lock_guard guard(lock_);
   return found_;
 }

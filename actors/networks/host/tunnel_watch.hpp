@@ -27,10 +27,10 @@ public:
   ~tunnel_watch();
 
   /// Starts a test if one is due and the previous test has finished.
-  void look(const tunnel_probes& by, const std::vector<state::member_host>& members,
-            member_id self);
+  void start_test_if_due(const tunnel_probes& by, const std::vector<state::member_host>& members,
+                         member_id self);
   /// Returns the problem that the last test found with the tunnel to each member; empty: none.
-  [[nodiscard]] std::map<member_id, std::string> found() const;
+  [[nodiscard]] std::map<member_id, std::string> problems() const;
 
 private:
   mutable std::mutex lock_;
@@ -38,7 +38,7 @@ private:
   std::atomic<bool> is_busy_{false};
   std::atomic<bool> ends_{false};
   std::chrono::steady_clock::time_point last_{};
-  std::thread round_;
+  std::thread sync_;
 };
 
 }  // namespace muster::networks

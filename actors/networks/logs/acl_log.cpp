@@ -37,7 +37,7 @@ std::string log_file(const std::string& data_dir, project_id home, const std::st
 
 /// Sends a netlink message with one attribute to the kernel.
 template <class Value>
-bool tell_kernel(int to, std::uint16_t attribute, const Value& value) {
+bool send_log_config(int to, std::uint16_t attribute, const Value& value) {
   struct {
     nlmsghdr head;
     nfgenmsg about;
@@ -57,33 +57,33 @@ bool tell_kernel(int to, std::uint16_t attribute, const Value& value) {
 }
 
 /// Opens the log socket in the calling thread's network namespace. Any thread can then use it.
-int open_here() {
+int open_log_socket() {
   const int s = ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
   const nfulnl_msg_config_cmd bind{NFULNL_CFG_CMD_BIND};
   nfulnl_msg_config_mode mode{};
   mode.copy_mode = NFULNL_COPY_PACKET;
   mode.copy_range = htonl(packet_bytes);
-  if (s >= 0 && tell_kernel(s, NFULA_CFG_CMD, bind) && tell_kernel(s, NFULA_CFG_MODE, mode) &&
-      tell_kernel(s, NFULA_CFG_QTHRESH, htonl(1)))
+  if (s >= 0 && send_log_config(s, NFULA_CFG_CMD, bind) &&
+      send_log_config(s, NFULA_CFG_MODE, mode) && send_log_config(s, NFULA_CFG_QTHRESH, htonl(1)))
     return s;
   if (s >= 0) ::close(s);
   return -1;
 }
 
 /// Opens the log socket in a router's namespace, from a temporary thread.
-int open_in(const std::string& router) {
+int open_log_socket_in(const std::string& router) {
   int s = -1;
   std::thread([&] {
     const storage::descriptor there(::open(router.c_str(), O_RDONLY | O_CLOEXEC));
-    if (there.fd >= 0 && ::setns(there.fd, CLONE_NEWNET) == 0) s = open_here();
+    if (there.fd >= 0 && ::setns(there.fd, CLONE_NEWNET) == 0) s = open_log_socket();
   }).join();
   return s;
 }
 
-struct heard_place {
+struct log_listener {
   project_id home;
   storage::descriptor from;
-  heard_place(project_id h, int opened) : home(h), from(opened) {}
+  log_listener(project_id h, int opened) : home(h), from(opened) {}
 };
 
 std::string time_now() {
@@ -95,7 +95,7 @@ std::string time_now() {
   return text;
 }
 
-void keep_line(const std::string& file, const std::string& line) {
+void append_line(const std::string& file, const std::string& line) {
   std::error_code none;
   std::filesystem::create_directory(std::filesystem::path(file).parent_path(), none);
   if (std::filesystem::file_size(file, none) > file_bytes_max && !none)
@@ -104,7 +104,7 @@ void keep_line(const std::string& file, const std::string& line) {
 }
 
 /// Logs one packet, given the attributes that follow the message header.
-void take_packet(const std::string& data_dir, project_id home, std::string_view attributes) {
+void log_packet(const std::string& data_dir, project_id home, std::string_view attributes) {
   std::string_view prefix;
   std::string_view packet;
   while (attributes.size() >= sizeof(nlattr)) {
@@ -117,10 +117,10 @@ void take_packet(const std::string& data_dir, project_id home, std::string_view 
     attributes.remove_prefix(std::min<std::size_t>(NLA_ALIGN(a.nla_len), attributes.size()));
   }
   if (const auto p = parse_logged(prefix, packet))
-    keep_line(log_file(data_dir, home, p->acl), line_of(*p, time_now()));
+    append_line(log_file(data_dir, home, p->acl), line_of(*p, time_now()));
 }
 
-void take_messages(const std::string& data_dir, project_id home, int from) {
+void read_log_messages(const std::string& data_dir, project_id home, int from) {
   alignas(nlmsghdr) char buffer[65536];
   for (ssize_t got = 0; (got = ::recv(from, buffer, sizeof buffer, 0)) > 0;) {
     auto left = static_cast<std::size_t>(got);
@@ -130,7 +130,7 @@ void take_messages(const std::string& data_dir, project_id home, int from) {
       constexpr std::size_t before = NLMSG_LENGTH(sizeof(nfgenmsg));
       if (head.nlmsg_len < sizeof head || head.nlmsg_len > left) break;
       if (head.nlmsg_type == (NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_PACKET) && head.nlmsg_len > before)
-        take_packet(data_dir, home, {at + before, head.nlmsg_len - before});
+        log_packet(data_dir, home, {at + before, head.nlmsg_len - before});
       const auto step = std::min<std::size_t>(NLMSG_ALIGN(head.nlmsg_len), left);
       at += step;
       left -= step;
@@ -147,13 +147,14 @@ void acl_log::stop() {
   if (reader_.joinable()) reader_.join();
 }
 
-void acl_log::listen_in(const std::map<log_place, std::uint64_t>& places) {
+void acl_log::listen_in(const std::map<log_namespace, std::uint64_t>& places) {
   if (places == places_) return;
   stop();
   places_ = places;
-  auto sockets = std::make_shared<std::deque<heard_place>>();
+  auto sockets = std::make_shared<std::deque<log_listener>>();
   for (const auto& [place, inode] : places)
-    if (const int s = place.router.empty() ? open_here() : open_in(place.router); s >= 0)
+    if (const int s = place.router.empty() ? open_log_socket() : open_log_socket_in(place.router);
+        s >= 0)
       sockets->emplace_back(place.home, s);
   int ends[2];
   if (sockets->empty() || ::pipe2(ends, O_CLOEXEC) != 0) return;
@@ -164,11 +165,11 @@ void acl_log::listen_in(const std::map<log_place, std::uint64_t>& places) {
     for (const auto& one : *sockets) all.push_back({one.from.fd, POLLIN, 0});
     while (::poll(all.data(), all.size(), -1) >= 0 && all[0].revents == 0)
       for (std::size_t i = 1; i < all.size(); ++i)
-        if (all[i].revents != 0) take_messages(data_dir, (*sockets)[i - 1].home, all[i].fd);
+        if (all[i].revents != 0) read_log_messages(data_dir, (*sockets)[i - 1].home, all[i].fd);
   });
 }
 
-std::string logged_for(const std::string& data_dir, project_id home, const std::string& acl) {
+std::string read_acl_log(const std::string& data_dir, project_id home, const std::string& acl) {
   const auto file = log_file(data_dir, home, acl);
   constexpr std::size_t most = 2 * file_bytes_max;
   const auto before = storage::read_file(file + ".before", most);

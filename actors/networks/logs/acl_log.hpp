@@ -8,10 +8,10 @@
 namespace muster::networks {
 
 /// A network namespace in which packets are logged: the host's, or a network's router.
-struct log_place {
+struct log_namespace {
   std::string router;  ///< namespace file; empty: the host
   project_id home;     ///< the project whose ACLs apply there
-  auto operator<=>(const log_place&) const = default;
+  auto operator<=>(const log_namespace&) const = default;
 };
 
 /// Writes the packets that ACL rules log to one file per ACL, from a reader thread. Not
@@ -23,18 +23,18 @@ public:
   acl_log& operator=(const acl_log&) = delete;
   ~acl_log();
   /// Replaces the set of namespaces whose logged packets are read.
-  void listen_in(const std::map<log_place, std::uint64_t>& places);
+  void listen_in(const std::map<log_namespace, std::uint64_t>& places);
 
 private:
   void stop();
 
   std::string data_dir_;
-  std::map<log_place, std::uint64_t> places_;  ///< with the inode of each namespace
-  int ends_ = -1;                              ///< closing this descriptor ends the thread
+  std::map<log_namespace, std::uint64_t> places_;  ///< with the inode of each namespace
+  int ends_ = -1;                                  ///< closing this descriptor ends the thread
   std::thread reader_;
 };
 
 /// Returns this server's log of an ACL, oldest entry first.
-std::string logged_for(const std::string& data_dir, project_id home, const std::string& acl);
+std::string read_acl_log(const std::string& data_dir, project_id home, const std::string& acl);
 
 }  // namespace muster::networks

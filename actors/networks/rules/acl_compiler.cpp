@@ -185,7 +185,7 @@ private:
 
   /// Returns a jump to a chain that accepts what an ingress rule of the receiving NIC allows. As in
   /// Incus, such a rule counts before the sender's default, unless that default is configured.
-  std::string jump_to_invitations() {
+  std::string jump_to_receiver_rules() {
     if (invitations_) return *invitations_;
     std::string lines;
     for (const auto& [acl, parsed] : model_.acls) {
@@ -216,7 +216,8 @@ private:
     std::string lines;
     for (const auto action : order)
       for (const auto& acl : policy.acls) lines += jump_to_rules(acl, which, action, true);
-    if (which == direction::egress && !policy.egress.is_configured) lines += jump_to_invitations();
+    if (which == direction::egress && !policy.egress.is_configured)
+      lines += jump_to_receiver_rules();
     return lines;
   }
 

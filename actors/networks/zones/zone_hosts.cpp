@@ -7,7 +7,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/network_kinds.hpp"
-#include "schemas/network_places.hpp"
+#include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -57,7 +57,7 @@ struct zone_network {
     for (const auto& l : s.referring<network_lease>(by_id(table::instance, i.head.id)))
       leases[l.device] = l.name;
     for (const auto& nic : instances::nics_of(s, devices, i.uuid, i.owner, i.head.project)) {
-      if (nic.link != place_name(of)) continue;
+      if (nic.link != local_network_name(of)) continue;
       const auto& device = devices.at(nic.device);
       const auto v4 = value_in(device, "ipv4.address");
       const auto v6 = value_in(device, "ipv6.address");
@@ -85,9 +85,9 @@ std::vector<zone_host> hosts_in(const acting_member& me, const network_zone& z,
         !names_zone(n, "dns.zone.reverse.ipv4", z.name) &&
         !names_zone(n, "dns.zone.reverse.ipv6", z.name))
       continue;
-    zone_network one{me, z, n, instances::lent_addresses(data_dir, place_name(n))};
+    zone_network one{me, z, n, instances::lent_addresses(data_dir, local_network_name(n))};
     for (const char* key : {"ipv4.address", "ipv6.address"})
-      one.add(n.name + ".gw", ip_text::without_bits(value_in(n.config, key)));
+      one.add(n.name + ".gw", ip_text::without_prefix_length(value_in(n.config, key)));
     std::set<object_id> seen;
     const auto look = [&](const instance& i) {
       if (seen.insert(i.head.id).second) one.add_instance(i);

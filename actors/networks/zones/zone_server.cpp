@@ -41,23 +41,23 @@ status install_zone_file(const net::zone_name& origin, const std::string& file,
   return fail(errc::refused, "Failed to write " + file + ": " + std::strerror(errno));
 }
 
-std::string zone_left_out(const network_zone& zone, const std::string& why) {
+std::string zone_skipped_text(const network_zone& zone, const std::string& why) {
   return "The zone " + in_quotes(zone.name) + " is not served: " + why;
 }
 
 }  // namespace
 
 std::string zone_server::file_of(const network_zone& zone) const {
-  return folder_ + "/" + std::to_string(zone.head.id.value) + ".zone";
+  return directory_ + "/" + std::to_string(zone.head.id.value) + ".zone";
 }
 
 void zone_server::stop() {
   states_.clear();
   unreadable_.clear();
   std::error_code failed;  // files that stay are removed by the next call
-  if (!std::filesystem::exists(folder_, failed)) return;
+  if (!std::filesystem::exists(directory_, failed)) return;
   nsd_.stop();
-  std::filesystem::remove_all(folder_, failed);
+  std::filesystem::remove_all(directory_, failed);
 }
 
 void zone_server::read_input(const acting_member& me, const network_zone& zone) {
@@ -91,7 +91,7 @@ std::vector<zone_server::served_zone> zone_server::read_zones(const acting_membe
       for (const auto& name : state::key_names_of(*settings))
         if (!key_names.insert(name).second)
           why = "the TSIG key name " + in_quotes(name) + " is in use; rename the peer";
-    if (!why.empty()) unreadable_[key_of(row)] = zone_left_out(row, why);
+    if (!why.empty()) unreadable_[key_of(row)] = zone_skipped_text(row, why);
     if (!why.empty() || settings->peers.empty()) continue;
     read_input(me, row);
     zones.push_back({std::move(row), *std::move(settings)});
@@ -132,7 +132,7 @@ status zone_server::publish(const std::string& address, const std::vector<served
       auto& checked = states_.at(zone.row.head.id).checked_clauses;
       if (checks_each && checked != clauses) {
         if (const auto valid = nsd_.check_clauses(clauses); !valid) {
-          unreadable_[key_of(zone.row)] = zone_left_out(zone.row, valid.error().detail);
+          unreadable_[key_of(zone.row)] = zone_skipped_text(zone.row, valid.error().detail);
           continue;
         }
         checked = clauses;
@@ -145,7 +145,7 @@ status zone_server::publish(const std::string& address, const std::vector<served
   return served ? served : serve(true);
 }
 
-status zone_server::follow(const acting_member& me) {
+status zone_server::reconcile(const acting_member& me) {
   namespace fs = std::filesystem;
   unreadable_.clear();
   const auto self = me.view->row<member>({}, {me.self.value});
@@ -153,9 +153,11 @@ status zone_server::follow(const acting_member& me) {
   if (address.empty()) return stop(), ok();
   if (auto installed = check_nsd_installed(); !installed) return installed;
   std::error_code failed;
-  fs::create_directories(folder_, failed);
-  if (failed) return fail(errc::refused, "Failed to create " + folder_ + ": " + failed.message());
-  for (const auto& folder : {data_dir_ + "/networks", folder_}) ::chmod(folder.c_str(), 0711);
+  fs::create_directories(directory_, failed);
+  if (failed)
+    return fail(errc::refused, "Failed to create " + directory_ + ": " + failed.message());
+  for (const auto& directory : {data_dir_ + "/networks", directory_})
+    ::chmod(directory.c_str(), 0711);
 
   const auto zones = read_zones(me);
   std::multimap<std::size_t, const served_zone*> by_size;
@@ -180,7 +182,7 @@ status zone_server::follow(const acting_member& me) {
       unreadable_[key_of(zone->row)] = why;
   }
   auto published = publish(address, zones, has_new_files);
-  for (const auto& file : fs::directory_iterator(folder_, failed))
+  for (const auto& file : fs::directory_iterator(directory_, failed))
     if (file.path().extension() == ".zone" && !files.contains(file.path()))
       ::unlink(file.path().c_str());
   return published;

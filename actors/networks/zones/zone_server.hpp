@@ -14,11 +14,13 @@ namespace muster::networks {
 class zone_server {
 public:
   explicit zone_server(std::string data_dir)
-      : data_dir_(std::move(data_dir)), folder_(data_dir_ + "/networks/.zones"), nsd_(folder_) {}
+      : data_dir_(std::move(data_dir)),
+        directory_(data_dir_ + "/networks/.zones"),
+        nsd_(directory_) {}
   /// Brings the zone files and nsd in line with the records, and restarts an nsd that has ended.
   /// @errors errc::bad_request, errc::refused: problems of the server, not of a single zone
-  status follow(const acting_member& me);
-  /// Returns the zones that the last `follow` could not serve completely, with the reasons.
+  status reconcile(const acting_member& me);
+  /// Returns the zones that the last `reconcile` could not serve completely, with the reasons.
   [[nodiscard]] const std::map<row_key, std::string>& unreadable() const { return unreadable_; }
   /// Ends nsd, also one that an earlier process started, and removes its files.
   void stop();
@@ -53,7 +55,7 @@ private:
   [[nodiscard]] std::string file_of(const network_zone& zone) const;
 
   std::string data_dir_;
-  std::string folder_;
+  std::string directory_;
   nsd_process nsd_;
   log_index applied_{};  ///< when the records were last read
   std::map<object_id, zone_state> states_;

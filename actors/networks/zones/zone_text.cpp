@@ -28,7 +28,7 @@ void add_resource(zone_body& to, const net::zone_name& name, std::uint64_t ttl,
              type + " " + value + "\n";
 }
 
-void leave_out(zone_body& of, const std::string& what, const std::string& why) {
+void record_skipped(zone_body& of, const std::string& what, const std::string& why) {
   if (of.problem.empty()) of.problem = what + " is not served: " + why;
 }
 
@@ -51,7 +51,8 @@ void add_zone_host(zone_body& to, const net::zone_name& origin, const zone_host&
   const auto text = host.name + "." + (is_pointer ? host.domain : origin.text());
   const auto name = net::zone_name::parse(text);
   if (!name)
-    leave_out(to, "The host " + in_quotes(text), "it is not a valid DNS name; use a shorter name");
+    record_skipped(to, "The host " + in_quotes(text),
+                   "it is not a valid DNS name; use a shorter name");
   else if (is_pointer)
     add_resource(to, reversed, 0, "PTR", name->absolute());
   else
@@ -65,7 +66,7 @@ void add_zone_record(zone_body& to, const net::zone_name& origin, const zone_rec
     if (value)
       add_resource(to, *name, entry.ttl, entry.type, *value);
     else
-      leave_out(to, "The record " + in_quotes(record.name), value.error().detail);
+      record_skipped(to, "The record " + in_quotes(record.name), value.error().detail);
   }
 }
 

@@ -17,7 +17,7 @@ namespace muster::node {
 namespace {
 
 /// Half of the time that the claiming server waits for its answer.
-constexpr auto holder_answers_within = std::chrono::milliseconds(limits::dial_deadline) / 2;
+constexpr auto replica_member_timeout = std::chrono::milliseconds(limits::dial_deadline) / 2;
 constexpr auto exclusion_reported_every = std::chrono::seconds(10);
 constexpr auto identity_warning_renewed_every = std::chrono::seconds(60);
 constexpr auto identity_warning_retried_after = std::chrono::seconds(1);
@@ -26,7 +26,7 @@ constexpr std::uint64_t identity_warning_lasts_ms = 150'000;
 constexpr const char* outdated_disk_reason =
     "its disk is an outdated copy: the member has run since the copy was made";
 
-std::string second_holder_reason(const std::string& recorded) {
+std::string duplicate_server_reason(const std::string& recorded) {
   return "another server with the same identity is running at " + recorded;
 }
 
@@ -109,7 +109,7 @@ void identity_guard::report_exclusion(const std::stop_token& stop) {
   while (is_excluded_ && !stop.stop_requested()) {
     bool is_heard = false;
     for (const auto& m : server_.local_view()->all<member>())
-      if (!is_heard && !stop.stop_requested() && m.id() != self) is_heard = knock_(m) == 409;
+      if (!is_heard && !stop.stop_requested() && m.id() != self) is_heard = request_(m) == 409;
     guard.lock();
     never_notified.wait_for(guard, stop,
                             is_heard ? exclusion_reported_every : identity_warning_retried_after,
@@ -151,13 +151,13 @@ status identity_guard::check_recorded_address(const state_view& view) {
     return ok();
   const auto recorded = recorded_address(*own);
   if (recorded == address) return ok();
-  const auto holder = holder_of_address(*own, recorded);
-  if (holder.found == address_holder::kind::nobody) return ok();
-  if (holder.found == address_holder::kind::unknown || address != server_.address())
+  const auto replica_member = occupant_of_address(*own, recorded);
+  if (replica_member.found == address_occupant::kind::nobody) return ok();
+  if (replica_member.found == address_occupant::kind::unknown || address != server_.address())
     return fail(errc::busy, "a server at " + recorded + " accepts connections but does not answer");
-  if (holder.run == run && holder.address == address) return ok();
-  exclude(second_holder_reason(recorded));
-  return fail(errc::conflict, second_holder_reason(recorded));
+  if (replica_member.run == run && replica_member.address == address) return ok();
+  exclude(duplicate_server_reason(recorded));
+  return fail(errc::conflict, duplicate_server_reason(recorded));
 }
 
 /// Any write records the run. This one also ends the warning about an outdated disk.
@@ -179,9 +179,9 @@ std::string identity_guard::claim_for(member_id receiver) const {
   return to_header({who_.member, who_.epoch_random, address, history_, receiver, run});
 }
 
-result<tls::http_response> identity_guard::ask_with_claim(tls::stream& on, member_id receiver,
-                                                          tls::http_request request,
-                                                          const tls::http_options& options) {
+result<tls::http_response> identity_guard::request_with_claim(tls::stream& on, member_id receiver,
+                                                              tls::http_request request,
+                                                              const tls::http_options& options) {
   const auto claimed = server_.address();
   request.headers[claim_header] = claim_for(receiver);
   auto answer = tls::ask(on, request, options);
@@ -197,10 +197,10 @@ std::string identity_guard::recorded_address(const member& m) const {
   return address_of(m, load_edited(server_.data_dir()));
 }
 
-identity_guard::address_holder identity_guard::holder_of_address(const member& m,
-                                                                 const std::string& at) const {
-  using kind = address_holder::kind;
-  const auto deadline = clock::now() + holder_answers_within;
+identity_guard::address_occupant identity_guard::occupant_of_address(const member& m,
+                                                                     const std::string& at) const {
+  using kind = address_occupant::kind;
+  const auto deadline = clock::now() + replica_member_timeout;
   const auto stream = server_.dial_member(at, m.fingerprint, deadline);
   if (!stream) return {stream.error().code == errc::timed_out ? kind::unknown : kind::nobody};
   tls::http_request ask;
@@ -233,36 +233,37 @@ status identity_guard::admit(member_id who, const std::string& header,
   if (claim || new_address.empty() || new_address == m->address) return ok();
   // The sender is an older build, so a newer build at the recorded address is another server.
   const auto recorded = recorded_address(*m);
-  if (!holder_of_address(*m, recorded).run) return ok();
+  if (!occupant_of_address(*m, recorded).run) return ok();
   return reject(*m, state::identity_duplicated,
-                second_holder_reason(recorded) + ", and this one is at " + new_address);
+                duplicate_server_reason(recorded) + ", and this one is at " + new_address);
 }
 
 /// @param linked the run of that member that has a session here
 status identity_guard::check_claim(const member& m, const member_claim& claim, incarnation recorded,
                                    incarnation linked) {
-  using kind = address_holder::kind;
+  using kind = address_occupant::kind;
   const auto run = claim.history.runs.back();
   const auto at = recorded_address(m);
   const bool is_elsewhere =
       !claim.address.empty() && claim.address != at && claim.address != m.address;
   const bool has_other_session = linked && linked != run;
-  const auto holder =
-      is_elsewhere || has_other_session ? holder_of_address(m, at) : address_holder{};
-  const bool is_holder = holder.run == run && holder.address == claim.address;
-  if (holder.found == kind::server && !is_holder)
+  const auto replica_member =
+      is_elsewhere || has_other_session ? occupant_of_address(m, at) : address_occupant{};
+  const bool is_replica_member =
+      replica_member.run == run && replica_member.address == claim.address;
+  if (replica_member.found == kind::server && !is_replica_member)
     return reject(m, state::identity_duplicated,
-                  second_holder_reason(at) + ", and this one is at " + claim.address);
+                  duplicate_server_reason(at) + ", and this one is at " + claim.address);
   if (!claim.history.exclusion.empty() || !claim.history.explains(recorded))
     return is_elsewhere
                ? reject(m, state::identity_duplicated,
                         std::string(outdated_disk_reason) + ". The member is recorded at " + at +
                             ", and this server is at " + claim.address)
                : reject(m, state::log_went_back, outdated_disk_reason);
-  if (!is_holder && (holder.found == kind::unknown || has_other_session))
+  if (!is_replica_member && (replica_member.found == kind::unknown || has_other_session))
     return fail(errc::busy, "Cluster member " + in_quotes(m.name) + " may still be running at " +
                                 at + "; try again");
-  if (is_elsewhere && holder.found == kind::nobody) correct_address(m, claim.address);
+  if (is_elsewhere && replica_member.found == kind::nobody) correct_address(m, claim.address);
   return ok();
 }
 

@@ -18,9 +18,9 @@ class node;
 /// links, so it does not vote, and it serves nothing. Thread-safe.
 class identity_guard {
 public:
-  /// @param knock sends this server's claim to a member, and returns the HTTP status
-  identity_guard(node& server, std::function<int(const member&)> knock)
-      : server_(server), knock_(std::move(knock)) {}
+  /// @param request sends this server's claim to a member, and returns the HTTP status
+  identity_guard(node& server, std::function<int(const member&)> request)
+      : server_(server), request_(std::move(request)) {}
 
   /// Stores a new incarnation, and returns the identity of the run that begins.
   result<storage::identity> begin_run();
@@ -41,9 +41,9 @@ public:
   /// Has the cluster record this run, once. Does not block.
   void record_run() const;
   /// Sends a request with this server's claim, and follows a rejection.
-  result<tls::http_response> ask_with_claim(tls::stream& on, member_id receiver,
-                                            tls::http_request request,
-                                            const tls::http_options& options);
+  result<tls::http_response> request_with_claim(tls::stream& on, member_id receiver,
+                                                tls::http_request request,
+                                                const tls::http_options& options);
   [[nodiscard]] std::string claim_for(member_id receiver) const;
 
   // --- other servers
@@ -57,13 +57,13 @@ public:
 
 private:
   /// The server that answers with a member's certificate at its recorded address.
-  struct address_holder {
+  struct address_occupant {
     enum class kind : std::uint8_t { nobody, unknown, server };
     kind found = kind::nobody;
     incarnation run{};  ///< 0: an older build
     std::string address{};
   };
-  [[nodiscard]] address_holder holder_of_address(const member& m, const std::string& at) const;
+  [[nodiscard]] address_occupant occupant_of_address(const member& m, const std::string& at) const;
   [[nodiscard]] std::string recorded_address(const member& m) const;
   void check_run(incarnation recorded);
   status check_claim(const member& m, const member_claim& claim, incarnation recorded,
@@ -73,7 +73,7 @@ private:
   void report_exclusion(const std::stop_token& stop);
 
   node& server_;
-  std::function<int(const member&)> knock_;
+  std::function<int(const member&)> request_;
   mutable std::mutex lock_;
   storage::identity who_;
   run_history history_;

@@ -56,8 +56,8 @@ status store_run_history(const std::string& data_dir, const run_history& history
   return storage::write_file_durably(path, text.str());
 }
 
-void add_run(run_history& history, std::uint64_t chance) {
-  history.runs.push_back({history.runs.back().value + 1 + chance % incarnation_step_max});
+void add_run(run_history& history, std::uint64_t random) {
+  history.runs.push_back({history.runs.back().value + 1 + random % incarnation_step_max});
   if (history.runs.size() > runs_kept) history.runs.erase(history.runs.begin());
 }
 

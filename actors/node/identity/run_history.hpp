@@ -23,7 +23,7 @@ struct run_history {
 result<run_history> load_run_history(const std::string& data_dir, const storage::identity& who);
 /// Stores the history durably, with its last run as the identity's incarnation.
 status store_run_history(const std::string& data_dir, const run_history& history);
-/// Adds a run to the history. @param chance a random number
-void add_run(run_history& history, std::uint64_t chance);
+/// Adds a run to the history. @param random a random number
+void add_run(run_history& history, std::uint64_t random);
 
 }  // namespace muster::node

@@ -9,7 +9,7 @@
 #include "actors/roles/roles_core.hpp"
 #include "schemas/codec/codec.hpp"
 #include "storage/log/raft_store.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
 #include "storage/rows/state_store.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
 
@@ -116,7 +116,7 @@ result<offline_view> look_offline(const std::string& data_dir) {
   view.members = members_of(start);
   view.edited = load_edited(data_dir);
   const auto state = s->state->view();
-  view.runs_for = why_to_run(*state, view.who.member);
+  view.runs_for = reason_to_run(*state, view.who.member);
   for (const auto& m : state->all<member>())
     view.all.push_back({m.id(), m.name, address_of(m, view.edited), m.fingerprint,
                         roles::role_name(view.members, m.id())});
@@ -173,7 +173,7 @@ result<std::uint64_t> recover(const std::string& data_dir, const offline_view& h
   who.epoch_random = random_number();
   const auto kept = data_dir + "/before-recover-" + std::to_string(who.epoch_counter);
   if (auto copied = back_up(data_dir, kept); !copied) return copied.error();
-  if (auto noted = storage::note_set_back(data_dir); !noted) return noted.error();
+  if (auto noted = storage::begin_new_lineage(data_dir); !noted) return noted.error();
   // The epoch comes first: should the rest not be done, nobody follows this member, and it is done
   // again.
   if (auto stored = storage::store_identity(data_dir + "/identity", who); !stored)

@@ -11,7 +11,7 @@
 #include "schemas/intent.hpp"
 #include "schemas/spread.hpp"
 #include "schemas/vault_plan.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
 #include "storage/rows/state_store.hpp"
 #include "storage/snapshots/snapshot_files.hpp"
 
@@ -190,7 +190,7 @@ result<std::uint64_t> restore(const std::string& data_dir, const storage::backup
   for (auto& one : take_place_of(*state, *old, *info, own->certificate, overrides))
     commands.push_back(std::move(one));
   commands.push_back(recover_cluster{who.epoch_counter, who.epoch_random, who.member, {}});
-  if (auto noted = storage::note_set_back(data_dir); !noted) return noted.error();
+  if (auto noted = storage::begin_new_lineage(data_dir); !noted) return noted.error();
   if (auto noted = note_made(data_dir, *state, who, keys_without(*state, old->id(), overrides));
       !noted)
     return noted.error();

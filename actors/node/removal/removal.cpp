@@ -93,7 +93,7 @@ int node::knock(const link::peer& at) {
   ask.method = "POST";
   ask.target = "/internal/knock";
   ask.headers["X-Muster-Member"] = std::to_string(self().value);
-  auto answer = identity_.ask_with_claim(**stream, at.id, ask, {deadline, 4096, {}});
+  auto answer = identity_.request_with_claim(**stream, at.id, ask, {deadline, 4096, {}});
   if (!answer) return 0;
   if (answer->status == 410)
     learn_removal({answer->body, answer->headers[forced_header] != "empty"});

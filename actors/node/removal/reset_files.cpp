@@ -7,7 +7,7 @@
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 #include "storage/identity.hpp"
-#include "storage/owners/set_back.hpp"
+#include "storage/owners/provenance.hpp"
 
 #include <algorithm>
 #include <cstring>
@@ -134,7 +134,7 @@ status finish_put_aside(const std::string& data_dir) {
   for (const auto& entry : fs::directory_iterator(data_dir, failed))
     if (goes(entry.path().filename(), what)) names.push_back(entry.path().filename());
   if (what == aside::everything && !names.empty())
-    if (auto noted = storage::note_set_back(data_dir); !noted) return noted;
+    if (auto noted = storage::begin_new_lineage(data_dir); !noted) return noted;
   fs::create_directories(at(data_dir, making), failed);
   for (const auto& name : names) {
     fs::rename(at(data_dir, name), at(data_dir, making) + "/" + name, failed);

@@ -1,6 +1,6 @@
-#include "actors/state/commands/carried_volumes.hpp"
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/commands/moved_volumes.hpp"
 #include "actors/state/commands/ownership.hpp"
 #include "actors/state/commands/removal.hpp"
 #include "actors/state/log_rules.hpp"
@@ -62,7 +62,7 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
     return refuse(errc::changed, "the member no longer has a replica of the instance");
   const auto detached =
       is_requested ? detach_missing_volumes(tx, *row, b.volumes) : std::vector<volume>{};
-  if (auto go = carry_volumes(tx, who, *row, b.owner, b.volumes, true); !go)
+  if (auto go = move_volumes_with_instance(tx, who, *row, b.owner, b.volumes, true); !go)
     return refuse(go.error());
   const bool was_kept = awaits_promotion(*row);
   if (was_kept)  // their member is gone

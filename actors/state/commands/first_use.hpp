@@ -5,9 +5,9 @@ namespace muster::state {
 
 /// Removes `adopted_unused_key` from an instance that runs or is about to, and from its volumes.
 /// The caller stores the instance.
-void note_first_use(transaction& tx, instance& running);
+void record_first_use(transaction& tx, instance& running);
 /// Removes `adopted_unused_key` from the volumes that a stored profile attaches to running
 /// instances.
-void note_first_use(transaction& tx, const profile& changed);
+void record_first_use(transaction& tx, const profile& changed);
 
 }  // namespace muster::state

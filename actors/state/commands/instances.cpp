@@ -1,11 +1,11 @@
-#include "actors/state/commands/carried_volumes.hpp"
 #include "actors/state/commands/first_use.hpp"
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/commands/lifecycle.hpp"
+#include "actors/state/commands/moved_volumes.hpp"
 #include "actors/state/commands/ownership.hpp"
 #include "actors/state/networks/network_changes.hpp"
-#include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
@@ -62,7 +62,7 @@ outcome handle(transaction& tx, const requestor& who, const carry_instance& b) {
   if (row->head.modified != b.expected || row->owner == b.owner ||
       (row->wanted != power::stopped && !may_run))
     return refuse(errc::changed, "the instance was changed while its files were being transferred");
-  if (auto go = carry_volumes(tx, who, *row, b.owner, b.volumes, false); !go)
+  if (auto go = move_volumes_with_instance(tx, who, *row, b.owner, b.volumes, false); !go)
     return refuse(go.error());
   if (row->carried == 0) row->carried = row->generation;
   // Who had a replica and gets the instance leaves its place to the one that has nearly all of it.
@@ -106,7 +106,7 @@ outcome handle(transaction& tx, const requestor&, const want_instance& b) {
   if (!row) return no_instance();
   if (tx.level() >= levels::sixth)
     row->resume = b.wanted == power::stopped ? b.resume : power::stopped;
-  if (b.wanted != power::stopped || row->wanted != power::stopped) note_first_use(tx, *row);
+  if (b.wanted != power::stopped || row->wanted != power::stopped) record_first_use(tx, *row);
   row->wanted = b.wanted;
   if (b.wanted == power::running) row->last_used_ms = tx.stamp_ms();
   tx.put(*row);
@@ -152,7 +152,7 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
       !may)
     return refuse(may.error());
   tx.put(*row);
-  follow_network_change(tx, nullptr, *row);
+  after_network_change(tx, nullptr, *row);
   emit_for(tx, who, *row, "restored", {{"snapshot", from->name}});
   return done(row->head.id);
 }

@@ -5,8 +5,8 @@
 #include "actors/state/commands/removal.hpp"
 #include "actors/state/networks/network_changes.hpp"
 #include "actors/state/references/reference_table.hpp"
+#include "actors/state/restrictions/instance_references.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
-#include "actors/state/restrictions/ties.hpp"
 #include "actors/state/rules/applications.hpp"
 #include "actors/state/rules/first_level.hpp"
 #include "actors/state/rules/projects.hpp"
@@ -184,12 +184,12 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
   settle_spread(tx, old.get(), next);
   if (auto* i = std::get_if<instance>(&next)) {
     resolve_origin(tx, &std::get<instance>(*old), *i);
-    if (i->wanted != power::stopped) note_first_use(tx, *i);
+    if (i->wanted != power::stopped) record_first_use(tx, *i);
   }
   if (std::holds_alternative<project>(next)) settle_default_profile(tx, old.get(), next);
   tx.put(next);
-  if (const auto* p = std::get_if<profile>(&next)) note_first_use(tx, *p);
-  follow_network_change(tx, old.get(), next);
+  if (const auto* p = std::get_if<profile>(&next)) record_first_use(tx, *p);
+  after_network_change(tx, old.get(), next);
   if (const auto verb = verb_of(old.get(), next); !verb.empty()) emit_for(tx, who, next, verb);
   return done(key.id);
 }
@@ -233,7 +233,8 @@ outcome handle(transaction& tx, const requestor& who, const rename_object& b) {
       row);
   if (!renamed) return refuse(errc::bad_request, "objects of this kind have no name to change");
   if (tx.level() >= levels::third && std::holds_alternative<instance>(row))
-    if (auto tied = check_ties(tx, old.get(), row); !tied) return refuse(tied.error());
+    if (auto tied = check_instance_references(tx, old.get(), row); !tied)
+      return refuse(tied.error());
   if (auto* const i = std::get_if<instance>(&row); i && tx.level() >= levels::second)
     i->config.try_emplace(due_templates_key, "rename");
   settle_spread(tx, old.get(), row);

@@ -141,7 +141,7 @@ outcome handle(transaction& tx, const requestor& who, const remake_object& b) {
     tx.add(next);
   } else {
     tx.put(next);
-    follow_network_change(tx, nullptr, next);
+    after_network_change(tx, nullptr, next);
   }
   if (b.replaces_kept || where != b.key.project) replace_snapshots(tx, next, std::move(kept));
   const std::string old_name(name_of(*old));

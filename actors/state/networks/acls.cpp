@@ -14,7 +14,7 @@ namespace muster::state {
 
 namespace {
 
-failure wrong(std::string text) { return fail(errc::bad_request, std::move(text)); }
+failure acl_failure(std::string text) { return fail(errc::bad_request, std::move(text)); }
 
 constexpr std::size_t rules_max = 1000;      ///< per direction
 constexpr std::size_t addresses_max = 4096;  ///< per address set
@@ -24,23 +24,23 @@ constexpr unsigned range_max = 256;          ///< addresses of one range in a se
 /// a character that has a meaning in rules.
 status check_rule_name(std::string_view name) {
   if (!name.empty() && std::string_view("@%#$").find(name[0]) != std::string_view::npos)
-    return wrong("Name cannot start with reserved character " + in_quotes(name.substr(0, 1)));
-  if (name.empty() || name.size() > 63) return wrong("Name must be 1-63 characters long");
+    return acl_failure("Name cannot start with reserved character " + in_quotes(name.substr(0, 1)));
+  if (name.empty() || name.size() > 63) return acl_failure("Name must be 1-63 characters long");
   if (name.find_first_not_of("0123456789") == std::string_view::npos)
-    return wrong("Name cannot be a number");
+    return acl_failure("Name cannot be a number");
   if (!std::all_of(name.begin(), name.end(), [](char c) {
         return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
                c == '-';
       }))
-    return wrong("Name can only contain alphanumeric and hyphen characters");
-  if (name.front() == '-') return wrong("Name must not start with \"-\" character");
-  if (name.back() == '-') return wrong("Name must not end with \"-\" character");
+    return acl_failure("Name can only contain alphanumeric and hyphen characters");
+  if (name.front() == '-') return acl_failure("Name must not start with \"-\" character");
+  if (name.back() == '-') return acl_failure("Name must not end with \"-\" character");
   return ok();
 }
 
 status check_user_config(const string_map& config) {
   for (const auto& [key, value] : config)
-    if (!key.starts_with("user.")) return wrong("Invalid config option " + in_quotes(key));
+    if (!key.starts_with("user.")) return acl_failure("Invalid config option " + in_quotes(key));
   return ok();
 }
 
@@ -58,13 +58,13 @@ struct rule_check {
         families.insert(at->family);
       } else if (one.starts_with('$')) {
         if (!s.find(table::address_set, acl.head.project, one.substr(1)))
-          return wrong("Failed getting network address set " + in_quotes(one.substr(1)) +
-                       " for subject validation");
+          return acl_failure("Failed getting network address set " + in_quotes(one.substr(1)) +
+                             " for subject validation");
       } else if (!may_name && is_name(one)) {
-        return wrong("Named subjects not allowed in " + in_quotes(field) + " for " +
-                     in_quotes(is_ingress ? "ingress" : "egress") + " rules");
+        return acl_failure("Named subjects not allowed in " + in_quotes(field) + " for " +
+                           in_quotes(is_ingress ? "ingress" : "egress") + " rules");
       } else if (!is_name(one)) {
-        return wrong("Invalid subject " + in_quotes(one));
+        return acl_failure("Invalid subject " + in_quotes(one));
       }
     }
     return families;
@@ -84,12 +84,12 @@ struct rule_check {
              std::none_of(a.begin(), a.end(), [&](int one) { return b.contains(one); });
     };
     if (has_none_of(source, destination))
-      return wrong("Conflicting IP family types used for Source and Destination");
+      return acl_failure("Conflicting IP family types used for Source and Destination");
     for (const auto& [protocol, family] : {std::pair{"icmp4", 6}, {"icmp6", 4}}) {
       if (r.protocol != protocol) continue;
       const auto bad = [&, name = protocol, other = family](const char* what) {
-        return wrong("Cannot use IPv" + std::to_string(other) + " " + what + " addresses with " +
-                     in_quotes(name) + " protocol");
+        return acl_failure("Cannot use IPv" + std::to_string(other) + " " + what +
+                           " addresses with " + in_quotes(name) + " protocol");
       };
       if (source.contains(family)) return bad("source");
       if (destination.contains(family)) return bad("destination");
@@ -101,24 +101,25 @@ struct rule_check {
                                          const std::string& value) {
     if (value.empty()) return ok();
     if (r.protocol.empty())
-      return wrong(std::string(name) + " cannot be used without specifying protocol");
+      return acl_failure(std::string(name) + " cannot be used without specifying protocol");
     if (r.protocol.starts_with("icmp"))
-      return wrong(std::string(name) + " cannot be used with " + in_quotes(r.protocol) +
-                   " protocol");
+      return acl_failure(std::string(name) + " cannot be used with " + in_quotes(r.protocol) +
+                         " protocol");
     const auto ports = net::parse_ports(value, net::number_syntax::lenient);
-    return ports ? ok()
-                 : status(wrong("Invalid " + std::string(name) + ": " + ports.error().detail));
+    return ports
+               ? ok()
+               : status(acl_failure("Invalid " + std::string(name) + ": " + ports.error().detail));
   }
 
   [[nodiscard]] static status check_icmp(const acl_rule& r, const char* name,
                                          const std::string& value) {
     if (value.empty()) return ok();
     if (r.protocol.empty())
-      return wrong(std::string(name) + " cannot be used without specifying protocol");
+      return acl_failure(std::string(name) + " cannot be used without specifying protocol");
     if (!r.protocol.starts_with("icmp"))
-      return wrong(std::string(name) + " cannot be used with non-ICMP protocol");
+      return acl_failure(std::string(name) + " cannot be used with non-ICMP protocol");
     if (!units::number(value, 255))
-      return wrong("Invalid " + std::string(name) + ": must be a number from 0 to 255");
+      return acl_failure("Invalid " + std::string(name) + ": must be a number from 0 to 255");
     return ok();
   }
 
@@ -127,15 +128,15 @@ struct rule_check {
       return std::find(all.begin(), all.end(), value) != all.end();
     };
     if (!is_in(r.action, {"allow", "allow-stateless", "drop", "reject"}))
-      return wrong("Action must be one of: allow, allow-stateless, drop, reject");
+      return acl_failure("Action must be one of: allow, allow-stateless, drop, reject");
     if (!is_in(r.state, {"enabled", "disabled", "logged"}))
-      return wrong("State must be one of: enabled, disabled, logged");
+      return acl_failure("State must be one of: enabled, disabled, logged");
     const auto source = subjects("Source", r.source, is_ingress);
-    if (!source) return wrong("Invalid Source: " + source.error().detail);
+    if (!source) return acl_failure("Invalid Source: " + source.error().detail);
     const auto destination = subjects("Destination", r.destination, !is_ingress);
-    if (!destination) return wrong("Invalid Destination: " + destination.error().detail);
+    if (!destination) return acl_failure("Invalid Destination: " + destination.error().detail);
     if (!is_in(r.protocol, {"", "icmp4", "icmp6", "tcp", "udp"}))
-      return wrong("Protocol must be one of: icmp4, icmp6, tcp, udp");
+      return acl_failure("Protocol must be one of: icmp4, icmp6, tcp, udp");
     for (const auto& good :
          {check_families(r, *source, *destination), check_port(r, "Source port", r.source_port),
           check_port(r, "Destination port", r.destination_port),
@@ -149,10 +150,10 @@ status check_rules(const state_view& s, const network_acl& acl, bool is_ingress)
   const auto& rules = is_ingress ? acl.ingress : acl.egress;
   const std::string which = is_ingress ? "ingress" : "egress";
   if (rules.size() > rules_max)
-    return wrong("There are more than " + std::to_string(rules_max) + " " + which + " rules");
+    return acl_failure("There are more than " + std::to_string(rules_max) + " " + which + " rules");
   for (std::size_t i = 0; i < rules.size(); ++i) {
     const auto bad = [&](const std::string& why) {
-      return wrong("Invalid " + which + " rule " + std::to_string(i) + ": " + why);
+      return acl_failure("Invalid " + which + " rule " + std::to_string(i) + ": " + why);
     };
     if (auto good = rule_check{s, acl, is_ingress}(rules[i]); !good)
       return bad(good.error().detail);
@@ -177,7 +178,7 @@ status check_set(const state_view&, const object& row) {
   const auto& set = std::get<address_set>(row);
   if (auto good = check_user_config(set.config); !good) return good;
   const auto& all = set.addresses;
-  const auto bad = [](const std::string& why) { return wrong("Invalid addresses: " + why); };
+  const auto bad = [](const std::string& why) { return acl_failure("Invalid addresses: " + why); };
   if (all.size() > addresses_max)
     return bad("there are more than " + std::to_string(addresses_max) + ": use CIDR notation");
   std::set<std::string_view> seen;
@@ -206,23 +207,25 @@ status check_changed_set(const state_view& s, const object&, const object& next)
 
 status may_erase_acl(const state_view& s, const object& row) {
   if (users_of_acl(s, std::get<network_acl>(row)).empty()) return ok();
-  return wrong("Cannot delete an ACL that is in use");
+  return acl_failure("Cannot delete an ACL that is in use");
 }
 status may_rename_acl(const state_view& s, const object& row, std::string_view) {
   if (users_of_acl(s, std::get<network_acl>(row)).empty()) return ok();
-  return wrong("Cannot rename an ACL that is in use");
+  return acl_failure("Cannot rename an ACL that is in use");
 }
 status may_erase_set(const state_view& s, const object& row) {
   if (users_of_set(s, std::get<address_set>(row)).empty()) return ok();
-  return wrong("Cannot delete address set that is in use");
+  return acl_failure("Cannot delete address set that is in use");
 }
 status may_rename_set(const state_view& s, const object& row, std::string_view) {
   if (users_of_set(s, std::get<address_set>(row)).empty()) return ok();
-  return wrong("Cannot rename address set that is in use");
+  return acl_failure("Cannot rename address set that is in use");
 }
 
-failure taken_acl(std::string_view) { return wrong("The network ACL already exists"); }
-failure taken_set(std::string_view) { return wrong("The network address set already exists"); }
+failure acl_name_taken(std::string_view) { return acl_failure("The network ACL already exists"); }
+failure set_name_taken(std::string_view) {
+  return acl_failure("The network address set already exists");
+}
 
 }  // namespace
 
@@ -236,9 +239,9 @@ status check_acl_names(const state_view& s, project_id home, const std::string& 
   std::set<std::string> seen;
   for (const auto& name : units::words(list)) {
     if (!s.find(table::network_acl, home, name))
-      return wrong("Network ACL " + in_quotes(name) + " does not exist");
+      return acl_failure("Network ACL " + in_quotes(name) + " does not exist");
     if (!seen.insert(name).second)
-      return wrong("Network ACL " + in_quotes(name) + " specified multiple times");
+      return acl_failure("Network ACL " + in_quotes(name) + " specified multiple times");
   }
   return ok();
 }
@@ -271,7 +274,7 @@ table_rules acl_rules() {
           .may_create = check_acl,
           .may_erase = may_erase_acl,
           .may_rename = may_rename_acl,
-          .taken = taken_acl,
+          .taken = acl_name_taken,
           .check_name = check_rule_name,
           .may_replace = check_changed_acl};
 }
@@ -282,7 +285,7 @@ table_rules address_set_rules() {
           .may_create = check_set,
           .may_erase = may_erase_set,
           .may_rename = may_rename_set,
-          .taken = taken_set,
+          .taken = set_name_taken,
           .check_name = check_rule_name,
           .may_replace = check_changed_set};
 }

@@ -17,12 +17,12 @@ namespace muster::state {
 
 namespace {
 
-failure unfit(std::string text) { return fail(errc::bad_request, std::move(text)); }
+failure forward_failure(std::string text) { return fail(errc::bad_request, std::move(text)); }
 
 constexpr std::size_t ports_max = 1000;
 
 /// Parses a port list as every level does. port_mappings.hpp has the stricter check of level 11.
-result<std::vector<net::port_range>> ports_in(const std::string& text) {
+result<std::vector<net::port_range>> parse_port_list(const std::string& text) {
   return net::parse_ports(text, net::number_syntax::lenient);
 }
 
@@ -37,17 +37,18 @@ struct listener_check {
   [[nodiscard]] status target(const std::string& text, const std::string& where,
                               const std::string& mixed) const {
     const auto at = ip_text::parse_one(text);
-    if (!at) return unfit("Invalid target address" + where);
+    if (!at) return forward_failure("Invalid target address" + where);
     if (at->family != listen.family)
-      return unfit("Cannot mix IP versions in listen address and " + mixed);
-    if (!is_within(*at)) return unfit("Target address is not within the network subnet" + where);
+      return forward_failure("Cannot mix IP versions in listen address and " + mixed);
+    if (!is_within(*at))
+      return forward_failure("Target address is not within the network subnet" + where);
     return ok();
   }
 
   [[nodiscard]] bool is_within(const ip_text::span& one) const {
     const auto range =
         ip_text::parse(value_in(on.config, one.family == 4 ? "ipv4.address" : "ipv6.address"));
-    return range && ip_text::holds(*range, one);
+    return range && ip_text::contains(*range, one);
   }
 
   /// Parses the listen ports of one port specification. No port may occur in two specifications.
@@ -58,15 +59,15 @@ struct listener_check {
                                                            std::size_t number) const {
     const auto at = " in port specification " + std::to_string(number);
     if (protocol != "tcp" && protocol != "udp")
-      return unfit("Invalid port protocol" + at + ", protocol must be one of: tcp, udp");
-    auto all = ports_in(text);
-    if (!all) return unfit("Invalid listen port" + at + ": " + all.error().detail);
-    if (all->empty()) return unfit("Missing listen port" + at);
+      return forward_failure("Invalid port protocol" + at + ", protocol must be one of: tcp, udp");
+    auto all = parse_port_list(text);
+    if (!all) return forward_failure("Invalid listen port" + at + ": " + all.error().detail);
+    if (all->empty()) return forward_failure("Missing listen port" + at);
     for (const auto& part : *all)
       for (auto port = part.first; port <= part.last; ++port)
         if (!taken.insert(protocol + std::to_string(port)).second)
-          return unfit("Duplicate listen port " + std::to_string(port) + " for protocol " +
-                       in_quotes(protocol) + at);
+          return forward_failure("Duplicate listen port " + std::to_string(port) +
+                                 " for protocol " + in_quotes(protocol) + at);
     return all;
   }
 };
@@ -78,14 +79,16 @@ result<listener_check> check_listener(const state_view& s, project_id home, proj
   const auto kind = kind_of_network(n->type);
   const bool is_forward = std::string_view(noun) == "forward";
   if (!kind.has_names || (!is_forward && !kind.is_cluster_wide))
-    return unfit("Network driver " + in_quotes(n->type) + " does not support " + noun + "s");
+    return forward_failure("Network driver " + in_quotes(n->type) + " does not support " + noun +
+                           "s");
   const auto listen = ip_text::parse_one(address);
   if (!listen)
-    return unfit(std::string("Invalid ") + noun + " listen address " + in_quotes(address));
+    return forward_failure(std::string("Invalid ") + noun + " listen address " +
+                           in_quotes(address));
   if (listen->first == std::array<std::uint8_t, 16>{})
-    return unfit("Cannot use unspecified address: " + in_quotes(address));
+    return forward_failure("Cannot use unspecified address: " + in_quotes(address));
   if (value_in(n->config, "network") == "none")
-    return unfit("Isolated OVN network cannot use network " + std::string(noun) + "s");
+    return forward_failure("Isolated OVN network cannot use network " + std::string(noun) + "s");
   return listener_check{*n, *listen, noun};
 }
 
@@ -109,20 +112,21 @@ status check_listen_is_free(const state_view& s, const Row& row, const char* tit
 status check_forward_keys(const listener_check& of, const network_forward& f) {
   for (const auto& [key, value] : f.config)
     if (key != "target_address" && !key.starts_with("user."))
-      return unfit("Invalid option " + in_quotes(key));
+      return forward_failure("Invalid option " + in_quotes(key));
   const auto usual = value_in(f.config, "target_address");
   if (usual.empty()) return ok();
   const auto to = ip_text::parse_one(usual);
-  if (!to) return unfit("Invalid default target address");
+  if (!to) return forward_failure("Invalid default target address");
   if (to->family != of.listen.family)
-    return unfit("Cannot mix IP versions in listen address and default target address");
-  if (!of.is_within(*to)) return unfit("Default target address is not within the network subnet");
+    return forward_failure("Cannot mix IP versions in listen address and default target address");
+  if (!of.is_within(*to))
+    return forward_failure("Default target address is not within the network subnet");
   const auto range =
       ip_text::parse(value_in(of.on.config, to->family == 4 ? "ipv4.address" : "ipv6.address"));
   if (to->family == 4 && to->first == range->first)
-    return unfit("Default target address cannot be a network ID address");
+    return forward_failure("Default target address cannot be a network ID address");
   if (to->family == 4 && to->first == range->last)
-    return unfit("Default target address cannot be a broadcast address");
+    return forward_failure("Default target address cannot be a broadcast address");
   return ok();
 }
 
@@ -132,7 +136,7 @@ status check_forward(const state_view& s, const object& row) {
   if (!of) return of.error();
   if (auto free = check_listen_is_free(s, f, "Forward"); !free) return free;
   if (auto good = check_forward_keys(*of, f); !good) return good;
-  if (f.ports.size() > ports_max) return unfit("There are too many ports");
+  if (f.ports.size() > ports_max) return forward_failure("There are too many ports");
   std::set<std::string> taken;
   for (std::size_t i = 0; i < f.ports.size(); ++i) {
     const auto& p = f.ports[i];
@@ -144,14 +148,15 @@ status check_forward(const state_view& s, const object& row) {
         !good)
       return good;
     if (p.target_address == value_in(f.config, "target_address"))
-      return unfit("Target address is same as default target address" + at);
-    const auto targets = ports_in(p.target_port);
-    if (!targets) return unfit("Invalid target port" + at + ": " + targets.error().detail);
+      return forward_failure("Target address is same as default target address" + at);
+    const auto targets = parse_port_list(p.target_port);
+    if (!targets)
+      return forward_failure("Invalid target port" + at + ": " + targets.error().detail);
     const auto count = count_of(*targets);
     if (count > 1 && count != count_of(*listens))
-      return unfit("Mismatch of listen port(s) and target port(s) count" + at);
+      return forward_failure("Mismatch of listen port(s) and target port(s) count" + at);
     if (p.snat && kind_of_network(of->on.type).is_cluster_wide)
-      return unfit("SNAT can only be used with bridge networks");
+      return forward_failure("SNAT can only be used with bridge networks");
   }
   return ok();
 }
@@ -163,9 +168,10 @@ status check_balancer_config(const string_map& config) {
   for (const auto& [key, value] : config) {
     if (key.starts_with("user.")) continue;
     const bool is_count = std::find(counts.begin(), counts.end(), key) != counts.end();
-    if (!is_count && key != "healthcheck") return unfit("Invalid option " + in_quotes(key));
+    if (!is_count && key != "healthcheck")
+      return forward_failure("Invalid option " + in_quotes(key));
     if (is_count ? units::number(value, most).value_or(0) == 0 : !units::flag(value))
-      return unfit("Invalid value for " + in_quotes(key));
+      return forward_failure("Invalid value for " + in_quotes(key));
   }
   return ok();
 }
@@ -177,17 +183,18 @@ status check_backends(const state_view& s, const listener_check& of, const load_
   for (std::size_t i = 0; i < b.backends.size(); ++i) {
     const auto& one = b.backends[i];
     const auto at = " in backend specification " + std::to_string(i);
-    if (one.name.empty()) return unfit("Missing name" + at);
+    if (one.name.empty()) return forward_failure("Missing name" + at);
     if (one.name.find_first_of(" \t\r\n") != std::string::npos)
-      return unfit("Name cannot contain white space" + at);
-    if (!names.insert(one.name).second) return unfit("Duplicate name " + in_quotes(one.name) + at);
+      return forward_failure("Name cannot contain white space" + at);
+    if (!names.insert(one.name).second)
+      return forward_failure("Duplicate name " + in_quotes(one.name) + at);
     if (auto good = of.target(one.target_address, " for backend " + in_quotes(one.name),
                               "backend " + in_quotes(one.name) + " target address");
         !good && !(takes_applications && names_application(one)))
       return good;
-    if (auto ports = ports_in(one.target_port); !ports)
-      return unfit("Invalid target port for backend " + in_quotes(one.name) + ": " +
-                   ports.error().detail);
+    if (auto ports = parse_port_list(one.target_port); !ports)
+      return forward_failure("Invalid target port for backend " + in_quotes(one.name) + ": " +
+                             ports.error().detail);
   }
   return ok();
 }
@@ -199,10 +206,11 @@ status check_balancer(const state_view& s, const object& row) {
   if (auto free = check_listen_is_free(s, b, "Load balancer"); !free) return free;
   if (auto good = check_balancer_config(b.config); !good) return good;
   if (b.backends.size() > ports_max || b.ports.size() > ports_max)
-    return unfit("There are too many ports or backends");
+    return forward_failure("There are too many ports or backends");
   if (auto good = check_backends(s, *of, b); !good) return good;
   std::map<std::string, std::uint64_t> port_counts;
-  for (const auto& one : b.backends) port_counts[one.name] = count_of(*ports_in(one.target_port));
+  for (const auto& one : b.backends)
+    port_counts[one.name] = count_of(*parse_port_list(one.target_port));
   std::set<std::string> taken;
   for (std::size_t i = 0; i < b.ports.size(); ++i) {
     const auto& p = b.ports[i];
@@ -213,10 +221,10 @@ status check_balancer(const state_view& s, const object& row) {
     for (const auto& name : p.backends) {
       const auto to = port_counts.find(name);
       if (to == port_counts.end())
-        return unfit("Invalid target backend name " + in_quotes(name) + at);
+        return forward_failure("Invalid target backend name " + in_quotes(name) + at);
       if (to->second > 1 && to->second != listen_count)
-        return unfit("Mismatch of listen port(s) and target port(s) count for backend " +
-                     in_quotes(name) + at);
+        return forward_failure("Mismatch of listen port(s) and target port(s) count for backend " +
+                               in_quotes(name) + at);
     }
   }
   return ok();
@@ -229,18 +237,19 @@ status check_changed_balancer(const state_view& s, const object&, const object& 
   return check_balancer(s, next);
 }
 
-void keep_place_of_forward(const object& old, object& next) {
+void keep_forward_location(const object& old, object& next) {
   std::get<network_forward>(next).location = std::get<network_forward>(old).location;
 }
 
 status refuse_new_address(const state_view&, const object&, std::string_view) {
-  return unfit("The listen address cannot be changed: create a new forward or load balancer");
+  return forward_failure(
+      "The listen address cannot be changed: create a new forward or load balancer");
 }
 
-failure taken_forward(std::string_view) {
+failure forward_address_taken(std::string_view) {
   return fail(errc::conflict, "A forward for that listen address already exists");
 }
-failure taken_balancer(std::string_view) {
+failure balancer_address_taken(std::string_view) {
   return fail(errc::conflict, "A load balancer for that listen address already exists");
 }
 
@@ -257,18 +266,19 @@ status check_targets_within(const state_view& s, const network& next) {
   for (const auto& f : s.all<network_forward>(within)) {
     const auto usual = value_in(f.config, "target_address");
     if (is_outside(usual))
-      return unfit("Network forward for " + in_quotes(f.name) + " has a default target address " +
-                   in_quotes(usual) + left);
+      return forward_failure("Network forward for " + in_quotes(f.name) +
+                             " has a default target address " + in_quotes(usual) + left);
     for (const auto& p : f.ports)
       if (is_outside(p.target_address))
-        return unfit("Network forward for " + in_quotes(f.name) + " has a port target address " +
-                     in_quotes(p.target_address) + left);
+        return forward_failure("Network forward for " + in_quotes(f.name) +
+                               " has a port target address " + in_quotes(p.target_address) + left);
   }
   for (const auto& b : s.all<load_balancer>(within))
     for (const auto& one : b.backends)
       if (is_outside(one.target_address))
-        return unfit("Network load balancer for " + in_quotes(b.name) +
-                     " has a backend target address " + in_quotes(one.target_address) + left);
+        return forward_failure("Network load balancer for " + in_quotes(b.name) +
+                               " has a backend target address " + in_quotes(one.target_address) +
+                               left);
   return ok();
 }
 
@@ -277,9 +287,9 @@ table_rules forward_rules() {
           .collection = "forwards",
           .may_create = check_forward,
           .may_rename = refuse_new_address,
-          .taken = taken_forward,
+          .taken = forward_address_taken,
           .may_replace = check_changed_forward,
-          .keep = keep_place_of_forward};
+          .keep = keep_forward_location};
 }
 
 table_rules balancer_rules() {
@@ -287,7 +297,7 @@ table_rules balancer_rules() {
           .collection = "load-balancers",
           .may_create = check_balancer,
           .may_rename = refuse_new_address,
-          .taken = taken_balancer,
+          .taken = balancer_address_taken,
           .may_replace = check_changed_balancer};
 }
 

@@ -90,8 +90,8 @@ std::string listener_text(net::transport protocol, const net::address& address, 
   return net::text_of(protocol) + " " + address.text() + " " + std::to_string(port);
 }
 
-std::vector<std::string> holders_of(const std::vector<member_host>& hosts,
-                                    const net::address& listen) {
+std::vector<std::string> members_serving(const std::vector<member_host>& hosts,
+                                         const net::address& listen) {
   std::vector<std::string> names;
   for (const auto& host : hosts) {
     const auto& shared = host.shared_addresses;

@@ -40,7 +40,7 @@ std::string listener_text(net::transport protocol, const net::address& address, 
 
 /// The names of the online members that answer for a listen address: its owner, or the members
 /// that keepalived has assigned it to.
-std::vector<std::string> holders_of(const std::vector<member_host>& hosts,
-                                    const net::address& listen);
+std::vector<std::string> members_serving(const std::vector<member_host>& hosts,
+                                         const net::address& listen);
 
 }  // namespace muster::state

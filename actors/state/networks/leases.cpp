@@ -2,7 +2,7 @@
 
 #include "actors/state/commands/handlers.hpp"
 #include "actors/state/networks/network_users.hpp"
-#include "actors/state/restrictions/ties.hpp"
+#include "actors/state/restrictions/instance_references.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/ip_text.hpp"
 #include "schemas/basic/units.hpp"
@@ -18,21 +18,21 @@ namespace muster::state {
 namespace {
 
 /// A NIC that needs an IPv4 lease on its network.
-struct lease_wish {
+struct lease_request {
   std::string device;
   network on;
   std::string fixed;  ///< the requested address; empty: any
   ip_text::span range{};
   std::vector<std::string> lent{};
   std::vector<std::string> held{};
-  [[nodiscard]] bool shuns(const std::string& address) const {
+  [[nodiscard]] bool excludes(const std::string& address) const {
     return !kind_of_network(on.type).is_cluster_wide &&
            std::find(lent.begin(), lent.end(), address) != lent.end();
   }
 };
 
-std::vector<lease_wish> wishes_of(const state_view& s, const instance& of) {
-  std::vector<lease_wish> all;
+std::vector<lease_request> lease_requests_of(const state_view& s, const instance& of) {
+  std::vector<lease_request> all;
   const auto devices = expand(s, of).devices;
   const auto level = s.only<cluster>().value_or(cluster{}).level;
   const bool asks_no_dhcp = is_application(of.config) && level >= levels::fifth;
@@ -53,10 +53,10 @@ std::vector<lease_wish> wishes_of(const state_view& s, const instance& of) {
   return all;
 }
 
-bool fits(const network_lease& l, const lease_wish& w) {
+bool satisfies(const network_lease& l, const lease_request& w) {
   const auto has = ip_text::parse_one(l.name);
   return l.device == w.device && l.head.project.value == w.on.head.id.value &&
-         (w.fixed.empty() ? has && ip_text::holds(w.range, *has) && !w.shuns(l.name)
+         (w.fixed.empty() ? has && ip_text::contains(w.range, *has) && !w.excludes(l.name)
                           : l.name == w.fixed);
 }
 
@@ -67,22 +67,22 @@ bool is_free(const state_view& s, const network& on, const std::string& address)
          !s.is_referred<instance>(it) && !s.is_referred<profile>(it);
 }
 
-std::string free_in(const state_view& s, const lease_wish& w, const std::string& range,
+std::string free_in(const state_view& s, const lease_request& w, const std::string& range,
                     const std::vector<std::string>& but) {
   const auto all = ip_text::parse(range);
   if (!all) return {};
-  const auto gateway = ip_text::without_bits(value_in(w.on.config, "ipv4.address"));
+  const auto gateway = ip_text::without_prefix_length(value_in(w.on.config, "ipv4.address"));
   auto one = *all;
   one.last = one.first;
   const auto is_in = [&](const std::string& other) {
     const auto others = ip_text::parse(other);
-    return others && ip_text::holds(*others, one);
+    return others && ip_text::contains(*others, one);
   };
   for (; one.first <= all->last; one = ip_text::next(one)) {
     if (one.first == w.range.first || one.first == w.range.last) continue;  // not assignable
     if (std::any_of(but.begin(), but.end(), is_in)) continue;
     auto address = ip_text::text_of(one);
-    if (address != gateway && !w.shuns(address) && is_free(s, w.on, address)) return address;
+    if (address != gateway && !w.excludes(address) && is_free(s, w.on, address)) return address;
   }
   return {};
 }
@@ -90,12 +90,12 @@ std::string free_in(const state_view& s, const lease_wish& w, const std::string&
 /// Returns the lowest free address. A bridge's DHCP server assigns from its ranges without
 /// consulting the log, so addresses outside them are preferred.
 /// @errors errc::refused
-result<std::string> free_address(const state_view& s, const lease_wish& w) {
+result<std::string> free_address(const state_view& s, const lease_request& w) {
   const auto whole = value_in(w.on.config, "ipv4.address");
   const auto ranges = units::words(value_in(w.on.config, "ipv4.dhcp.ranges"));
   const bool has_own_server = !kind_of_network(w.on.type).is_cluster_wide;
   for (const auto& held : has_own_server ? w.held : std::vector<std::string>{})
-    if (const auto one = ip_text::parse_one(held); one && ip_text::holds(w.range, *one))
+    if (const auto one = ip_text::parse_one(held); one && ip_text::contains(w.range, *one))
       if (auto address = free_in(s, w, held, {}); !address.empty()) return address;
   if (has_own_server && !ranges.empty())
     if (auto address = free_in(s, w, whole, ranges); !address.empty()) return address;
@@ -109,23 +109,24 @@ result<std::string> free_address(const state_view& s, const lease_wish& w) {
 
 bool has_leases(const state_view& s, const instance& of) {
   const auto has = s.referring<network_lease>(by_id(table::instance, of.head.id));
-  const auto wants = wishes_of(s, of);
+  const auto wants = lease_requests_of(s, of);
   return has.size() == wants.size() &&
-         std::all_of(wants.begin(), wants.end(), [&](const lease_wish& w) {
+         std::all_of(wants.begin(), wants.end(), [&](const lease_request& w) {
            return std::any_of(has.begin(), has.end(),
-                              [&](const network_lease& l) { return fits(l, w); });
+                              [&](const network_lease& l) { return satisfies(l, w); });
          });
 }
 
 void release_unused_leases(transaction& tx, const instance& of) {
   const auto leases = tx.referring<network_lease>(by_id(table::instance, of.head.id));
   if (leases.empty()) return;
-  const auto wants = wishes_of(tx, of);
+  const auto wants = lease_requests_of(tx, of);
   for (const auto& lease : leases) {
     // A running instance uses its address until it takes the next one.
-    const auto is_used = [&](const lease_wish& w) {
-      return fits(lease, w) || (of.status != instance_status::stopped && lease.device == w.device &&
-                                lease.head.project.value == w.on.head.id.value);
+    const auto is_used = [&](const lease_request& w) {
+      return satisfies(lease, w) ||
+             (of.status != instance_status::stopped && lease.device == w.device &&
+              lease.head.project.value == w.on.head.id.value);
     };
     if (std::none_of(wants.begin(), wants.end(), is_used)) tx.erase(key_of(lease));
   }
@@ -138,7 +139,7 @@ string_map leases_of(const state_view& s, const instance& of) {
   return all;
 }
 
-std::string name_on(const state_view& s, const network& n, const instance& of) {
+std::string dns_name_on(const state_view& s, const network& n, const instance& of) {
   const auto in = project_name(s, of.head.project);
   return in == default_project || n.head.project == of.head.project ? of.name : of.name + "." + in;
 }
@@ -147,10 +148,10 @@ outcome handle(transaction& tx, const requestor&, const lease_addresses& b) {
   const auto of = tx.row<instance>(b.key.project, b.key.id);
   if (!of) return refuse(errc::not_found, "Instance not found");
   auto has = tx.referring<network_lease>(by_id(table::instance, of->head.id));
-  auto wants = wishes_of(tx, *of);
+  auto wants = lease_requests_of(tx, *of);
   for (auto at = has.begin(); at != has.end();) {
-    const auto kept =
-        std::find_if(wants.begin(), wants.end(), [&](const lease_wish& w) { return fits(*at, w); });
+    const auto kept = std::find_if(wants.begin(), wants.end(),
+                                   [&](const lease_request& w) { return satisfies(*at, w); });
     if (kept == wants.end()) {
       ++at;
       continue;

@@ -21,6 +21,6 @@ void release_unused_leases(transaction& tx, const instance& of);
 string_map leases_of(const state_view& s, const instance& of);
 /// Returns the instance's DNS name on the network. If projects share the network, the project's
 /// name is appended.
-std::string name_on(const state_view& s, const network& n, const instance& of);
+std::string dns_name_on(const state_view& s, const network& n, const instance& of);
 
 }  // namespace muster::state

@@ -39,7 +39,7 @@ status check_publisher(const state_view& s, const requestor& who, const object& 
     return fail(errc::forbidden,
                 "A restricted client cannot change forwards and load balancers of shared networks");
   const auto listen = ip_text::parse_one(name_of(row));
-  if (listen && may_have_outside(*owner, *listen)) return ok();
+  if (listen && may_use_external_addresses(*owner, *listen)) return ok();
   return fail(errc::forbidden, "Project " + in_quotes(owner->name) + " may not listen on " +
                                    in_quotes(name_of(row)) +
                                    ": choose an address within its restricted.networks.subnets");
@@ -84,7 +84,7 @@ status check_network_row(const state_view& s, const requestor& who, const networ
   if (auto free = check_subnets(s, old, next); !free) return free;
   if (!old) return check_network_count(s, next);
   if (auto stays = check_uplink_stays(s, *old, next); !stays) return stays;
-  return check_nics_follow(s, *old, next);
+  return check_nics_stay_valid(s, *old, next);
 }
 
 }  // namespace
@@ -114,7 +114,7 @@ status number_row(transaction& tx, const object* old, object& next) {
   return allocate_numbers(tx, old, next);
 }
 
-void follow_network_change(transaction& tx, const object* old, const object& next) {
+void after_network_change(transaction& tx, const object* old, const object& next) {
   if (tx.level() < levels::sixth) return;
   if (const auto* changed = std::get_if<network>(&next)) update_isolation_warning(tx, *changed);
   std::vector<instance> users;

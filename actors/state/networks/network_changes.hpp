@@ -15,7 +15,7 @@ status check_network_deletion(const state_view& s, const requestor& who, const o
 /// Gives a new row its id, and a new or changed row its numbers.
 status number_row(transaction& tx, const object* old, object& next);
 /// Updates warnings and leases after the row was written. @param old null: it is not known
-void follow_network_change(transaction& tx, const object* old, const object& next);
+void after_network_change(transaction& tx, const object* old, const object& next);
 /// Migrates the records when the cluster begins to act at level 11.
 void migrate_networks(transaction& tx);
 

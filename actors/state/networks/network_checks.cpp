@@ -34,7 +34,7 @@ status check_own_network(const state_view& s, const project& p, const network& n
   return ok();
 }
 
-std::vector<ip_text::span> ranges_outside(const network& n) {
+std::vector<ip_text::span> external_ranges(const network& n) {
   std::vector<ip_text::span> all;
   const auto kind = kind_of_network(n.type);
   if (!kind.has_names || value_in(n.config, "network") == "none") return all;
@@ -48,8 +48,8 @@ std::vector<ip_text::span> ranges_outside(const network& n) {
 
 /// Checks the subnets without NAT, which hosts route to the network. Each must be exclusive to the
 /// network, and a restricted project may use only the subnets that it was given.
-status check_ranges_outside(const state_view& s, const project& in, const network& n) {
-  const auto own = ranges_outside(n);
+status check_external_ranges(const state_view& s, const project& in, const network& n) {
+  const auto own = external_ranges(n);
   const auto text = [](const ip_text::span& one) { return in_quotes(ip_text::text_of(one)); };
   const bool is_bound = is_restricted(in);
   if (is_bound && value_in(in.config, "restricted.networks.uplinks").empty() &&
@@ -60,11 +60,11 @@ status check_ranges_outside(const state_view& s, const project& in, const networ
   for (const auto& range : own) {
     for (const auto& other : s.all<network>())
       if (other.head.id != n.head.id)
-        for (const auto& theirs : ranges_outside(other))
+        for (const auto& theirs : external_ranges(other))
           if (ip_text::overlap(range, theirs))
             return fail(errc::bad_request,
                         "External subnet " + text(range) + " overlaps with another network or NIC");
-    if (is_bound && !may_have_outside(in, range))
+    if (is_bound && !may_use_external_addresses(in, range))
       return fail(errc::forbidden, "Project doesn't contain " + text(range) +
                                        " in its restricted uplink subnets: use NAT");
   }
@@ -73,16 +73,17 @@ status check_ranges_outside(const state_view& s, const project& in, const networ
 
 }  // namespace
 
-bool may_have_outside(const project& p, const ip_text::span& range) {
+bool may_use_external_addresses(const project& p, const ip_text::span& range) {
   if (!is_restricted(p)) return true;
   const auto all = units::words(value_in(p.config, "restricted.networks.subnets"));
   return std::any_of(all.begin(), all.end(), [&](const std::string& one) {
     const auto allowed = ip_text::parse(one.substr(std::min(one.find(':') + 1, one.size())));
-    return allowed && ip_text::holds(*allowed, range);
+    return allowed && ip_text::contains(*allowed, range);
   });
 }
 
-bool mean_the_same(const state_view& s, project_id one, project_id other, std::string_view link) {
+bool refer_to_same_network(const state_view& s, project_id one, project_id other,
+                           std::string_view link) {
   if (one == other) return true;
   const auto a = find_network(s, one, link);
   const auto b = find_network(s, other, link);
@@ -100,7 +101,7 @@ status check_network(const state_view& s, const network* old, const network& nex
     return value_in(old->config, key) != value_in(next.config, key);
   });
   if (in && has_others)
-    if (auto good = check_ranges_outside(s, *in, next); !good) return good;
+    if (auto good = check_external_ranges(s, *in, next); !good) return good;
   const auto acls = value_in(next.config, "security.acls");
   if (!old || value_in(old->config, "security.acls") != acls)
     if (auto good = check_acl_names(s, home_of_acls(s, next), acls); !good) return good;

@@ -1,9 +1,9 @@
 #include "actors/state/networks/network_users.hpp"
 
 #include "actors/state/networks/acls.hpp"
+#include "actors/state/restrictions/instance_references.hpp"
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
-#include "actors/state/restrictions/ties.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/net/network_config.hpp"
@@ -92,8 +92,8 @@ status check_overlay_address6(const state_view& s, const instance& of, const str
 }
 
 /// Why the NIC would not work on the changed network; empty if it would.
-std::string stranded_by(const net::network_config& old, const net::network_config& next,
-                        const string_map& nic) {
+std::string nic_incompatibility(const net::network_config& old, const net::network_config& next,
+                                const string_map& nic) {
   for (const int family : {4, 6}) {
     const auto key = "ipv" + std::to_string(family) + ".address";
     const auto fixed = net::address::parse(value_in(nic, key));
@@ -166,7 +166,7 @@ status check_nic_policy_author(const state_view& s, const requestor& who, const 
   return ok();
 }
 
-status check_nics_follow(const state_view& s, const network& old, const network& next) {
+status check_nics_stay_valid(const state_view& s, const network& old, const network& next) {
   const auto before = net::parse_network_config(old.config);
   const auto after = net::parse_network_config(next.config);
   const bool gains_acls = value_in(old.config, "security.acls").empty() &&
@@ -177,7 +177,7 @@ status check_nics_follow(const state_view& s, const network& old, const network&
   status verdict = ok();
   each_instance_on(s, old, [&](const instance& user, const device_map& nics) {
     for (const auto& [name, nic] : nics) {
-      auto why = stranded_by(before, after, nic);
+      auto why = nic_incompatibility(before, after, nic);
       if (gains_acls && !value_in(nic, "vlan").empty()) why = vlan_without_acls;
       if (verdict && !why.empty())
         verdict =

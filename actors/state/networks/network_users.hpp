@@ -20,6 +20,6 @@ status check_nic_on_network(const state_view& s, const instance& of, const strin
 status check_nic_policy_author(const state_view& s, const requestor& who, const object* old,
                                const object& next);
 /// Checks that a change of a network leaves its NICs valid. @errors errc::bad_request
-status check_nics_follow(const state_view& s, const network& old, const network& next);
+status check_nics_stay_valid(const state_view& s, const network& old, const network& next);
 
 }  // namespace muster::state

@@ -31,7 +31,7 @@ struct word {
 };
 
 /// Splits a value at blanks outside quotes. Returns nothing if a quote is not closed.
-std::optional<std::vector<word>> words_in(const std::string& value) {
+std::optional<std::vector<word>> split_words(const std::string& value) {
   std::vector<word> all;
   for (std::size_t i = 0; i < value.size();) {
     if (value[i] == ' ' || value[i] == '\t') {
@@ -109,7 +109,7 @@ bool is_domain_name(std::string_view name) {
 bool has_several_caa_values(const zone_entry& e) {
   constexpr std::size_t flags_tag_and_value = 3;
   return e.type == "CAA" &&
-         words_in(e.value).value_or(std::vector<word>{}).size() > flags_tag_and_value;
+         split_words(e.value).value_or(std::vector<word>{}).size() > flags_tag_and_value;
 }
 
 result<std::string> entry_text(const zone_entry& e) {
@@ -119,7 +119,7 @@ result<std::string> entry_text(const zone_entry& e) {
   const auto* form = std::find_if(std::begin(forms), std::end(forms),
                                   [&](const entry_form& f) { return f.type == e.type; });
   if (form == std::end(forms)) return bad("unknown type " + in_quotes(e.type));
-  const auto words = words_in(e.value);
+  const auto words = split_words(e.value);
   const auto unfit = bad(in_quotes(e.value.substr(0, 200)) + " is not a valid value of type " +
                          std::string(e.type));
   if (!words || words->size() < form->parts.size()) return unfit;

@@ -249,8 +249,8 @@ status check_changed_record(const state_view& s, const object&, const object& ne
   return check_record(s, next);
 }
 
-failure taken_zone(std::string_view) { return bad_zone("The network zone already exists"); }
-failure taken_record(std::string_view) {
+failure zone_name_taken(std::string_view) { return bad_zone("The network zone already exists"); }
+failure record_name_taken(std::string_view) {
   return bad_zone("The network zone record already exists");
 }
 
@@ -299,7 +299,7 @@ table_rules zone_rules() {
           .may_create = check_zone,
           .may_erase = may_erase_zone,
           .may_rename = refuse_other_name,
-          .taken = taken_zone,
+          .taken = zone_name_taken,
           .check_name = check_zone_name,
           .may_replace = check_changed_zone};
 }
@@ -309,7 +309,7 @@ table_rules zone_record_rules() {
           .collection = "records",
           .may_create = check_record,
           .may_rename = refuse_other_name,
-          .taken = taken_record,
+          .taken = record_name_taken,
           .check_name = check_record_name,
           .may_replace = check_changed_record};
 }

@@ -17,7 +17,9 @@ std::vector<member> surviving_replica_members(const state_view& s, const instanc
   std::vector<member> all;
   for (const auto id : i.holders) {
     const auto m = s.row<member>({}, {id.value});
-    const auto is_taken = [&](const attached_volume& v) { return has_namesake(s, v.row, id); };
+    const auto is_taken = [&](const attached_volume& v) {
+      return has_volume_with_same_name(s, v.row, id);
+    };
     if (!m || id == gone || std::ranges::any_of(volumes, is_taken)) continue;
     all.insert(std::ranges::count(i.seeded, id) != 0 ? all.begin() : all.end(), *m);
   }

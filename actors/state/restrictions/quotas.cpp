@@ -22,7 +22,7 @@ status check_changed_quotas(const state_view& s, const project& old, const proje
   return ok();
 }
 
-status check_room_in_quota(const state_view& s, const project_quota& quota, const object& added) {
+status check_within_quota(const state_view& s, const project_quota& quota, const object& added) {
   const auto parent = parent_of(added);
   const auto home = parent.id ? parent.project : head_of(added).project;
   const auto p = s.row<project>({}, {home.value});
@@ -52,7 +52,7 @@ status check_quotas(const state_view& s, const object* old, const object& next) 
     return p ? check_changed_quotas(s, std::get<project>(*old), *p) : ok();
   }
   for (const auto& quota : project_quotas)
-    if (quota.where == table_of(next)) return check_room_in_quota(s, quota, next);
+    if (quota.where == table_of(next)) return check_within_quota(s, quota, next);
   return ok();
 }
 

@@ -1,10 +1,10 @@
 #include "actors/state/restrictions/restrictions.hpp"
 
 #include "actors/state/networks/network_users.hpp"
+#include "actors/state/restrictions/instance_references.hpp"
 #include "actors/state/restrictions/principal.hpp"
 #include "actors/state/restrictions/quotas.hpp"
-#include "actors/state/restrictions/ties.hpp"
-#include "actors/state/restrictions/told.hpp"
+#include "actors/state/restrictions/redaction.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -526,7 +526,7 @@ status check_restrictions(const state_view& s, const object* old, const object& 
   for (const auto id : where)
     if (const auto row = s.get({table::project, {}, {id.value}}))
       if (auto good = check_project(s, std::get<project>(*row), next); !good)
-        return as_told_to(s, who, id, good);
+        return redacted_for(s, who, id, good);
   return ok();
 }
 
@@ -553,7 +553,7 @@ status check_author(const state_view& s, const requestor& who, const object* old
 status check_wish(const state_view& s, const requestor& who, const object* old,
                   const object& next) {
   if (level_of(s) >= levels::third)
-    if (auto tied = check_ties(s, old, next, who); !tied) return tied;
+    if (auto tied = check_instance_references(s, old, next, who); !tied) return tied;
   if (level_of(s) >= levels::sixth) {
     if (auto fits = check_quotas(s, old, next); !fits) return fits;
     if (auto may = check_nic_policy_author(s, who, old, next); !may) return may;

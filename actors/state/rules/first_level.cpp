@@ -56,7 +56,8 @@ status may_rename_member(const state_view&, const object&, std::string_view name
 }
 
 /// The first release differed only in how it validated the name.
-status may_rename_group_then(const state_view& s, const object& row, std::string_view name) {
+status may_rename_group_at_first_level(const state_view& s, const object& row,
+                                       std::string_view name) {
   return may_rename_group(s, row, was_valid_name(name) ? "valid" : "");
 }
 
@@ -78,7 +79,7 @@ void keep_instance(const object& old, object& next) {
   std::get<instance>(next).last_used_ms = used;
 }
 
-status may_create_spread(const state_view&, const object& row) {
+status may_create_pool_or_network(const state_view&, const object& row) {
   const bool is_pool = std::holds_alternative<storage_pool>(row);
   const std::string name(name_of(row));
   if (!was_valid_name(name) || name == "none")
@@ -136,7 +137,7 @@ table_rules make_rules(table where) {
       r.may_rename = may_rename_member;
       break;
     case table::cluster_group:
-      r.may_rename = may_rename_group_then;
+      r.may_rename = may_rename_group_at_first_level;
       break;
     case table::instance:
       r.may_create = may_create_instance;
@@ -144,11 +145,11 @@ table_rules make_rules(table where) {
       r.keep = keep_instance;
       break;
     case table::storage_pool:
-      r.may_create = may_create_spread;
+      r.may_create = may_create_pool_or_network;
       r.may_erase = may_erase_pool;
       break;
     case table::network:
-      r.may_create = may_create_spread;
+      r.may_create = may_create_pool_or_network;
       r.may_erase = may_erase_network;
       break;
     default:

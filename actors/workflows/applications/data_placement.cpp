@@ -155,7 +155,7 @@ private:
 
   /// A former replica, detached or restored from a backup, marks where the data is.
   void consider_instance(const instance& i, bool is_new_here, data_site& site) const {
-    const auto keeper = application_keeping(s_, i);
+    const auto keeper = application_managing(s_, i);
     if (keeper && keeper->head.id == application_.head.id) return;
     const auto of = value_in(i.config, replica_of_key);
     const bool is_former =
@@ -218,8 +218,8 @@ void inherit_data(const state_view& s, const application_revision& before,
     forget_lost_data(s, next);
 }
 
-void note_data_of(const state_view& s, const profile& application,
-                  const std::vector<instance>& replicas, application_revision& latest) {
+void record_data_locations(const state_view& s, const profile& application,
+                           const std::vector<instance>& replicas, application_revision& latest) {
   std::vector<member_id> members;
   std::vector<std::uint64_t> volumes;
   for (const auto& replica : replicas) {

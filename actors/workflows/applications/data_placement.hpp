@@ -11,8 +11,8 @@ void forget_lost_data(const state_view& s, application_revision& revision);
 void inherit_data(const state_view& s, const application_revision& before,
                   application_revision& next);
 /// Moves the volumes and members that the replicas write to to the end of the revision's lists.
-void note_data_of(const state_view& s, const profile& application,
-                  const std::vector<instance>& replicas, application_revision& latest);
+void record_data_locations(const state_view& s, const profile& application,
+                           const std::vector<instance>& replicas, application_revision& latest);
 /// Returns the members on which the new replica must not run beside the others.
 /// @errors errc::unavailable: no member is left, the data is lost, or another instance writes to it
 result<std::vector<member_id>> unsuitable_members(const state_view& s, const profile& application,

@@ -1,6 +1,6 @@
 #pragma once
-#include "actors/workflows/applications/renewal_core.hpp"
 #include "actors/workflows/applications/revisions.hpp"
+#include "actors/workflows/applications/rollout_core.hpp"
 
 #include <set>
 
@@ -19,7 +19,7 @@ struct exclusive_resources {
   std::set<std::string> sources;  ///< of all those volumes and paths: see `written_source`
 
   [[nodiscard]] bool holds_data() const { return !volume.empty() || !directory.empty(); }
-  [[nodiscard]] bool is_tied() const { return holds_data() || !address.empty(); }
+  [[nodiscard]] bool has_any() const { return holds_data() || !address.empty(); }
   /// Describes the first resource, or returns an empty text.
   [[nodiscard]] std::string text() const;
 };
@@ -28,6 +28,6 @@ struct exclusive_resources {
 exclusive_resources exclusive_resources_of(const state_view& s, const profile& application,
                                            const instance& replica);
 /// Returns the parts of the policy that follow from the settings and the resources.
-renewal_policy policy_for(const application_settings& settings, const exclusive_resources& uses);
+rollout_policy policy_for(const application_settings& settings, const exclusive_resources& uses);
 
 }  // namespace muster::workflows

@@ -28,10 +28,10 @@ result<member> place_replica(const context& ctx, const state_view& s, const prof
   next.uuid = node::make_uuid({0});
   auto unsuitable = unsuitable_members(s, p, latest, others, next);
   if (!unsuitable) return unsuitable.error();
-  place_wish wish;
-  wish.unsuitable = *std::move(unsuitable);
-  auto chosen = choose_member(ctx, the_cluster("application"), s, next, wish);
-  if (chosen && std::ranges::count(wish.unsuitable, chosen->id()) != 0)
+  placement_options request;
+  request.unsuitable = *std::move(unsuitable);
+  auto chosen = choose_member(ctx, internal_caller("application"), s, next, request);
+  if (chosen && std::ranges::count(request.unsuitable, chosen->id()) != 0)
     return fail(errc::refused, "The placement scriptlet has chosen the member " + chosen->name +
                                    ", where a replica's volume or port is not available");
   return chosen;
@@ -74,9 +74,9 @@ status retire_replica(const context& ctx, const caller& by, const instance& repl
                                       ": unset its security.protection.delete");
   if (auto noted = edit_config(ctx, by, key_of(replica), {{replica_leaves_key, "true"}}); !noted)
     return noted;
-  (void)ctx.networks_follow(networks::follow_scope::of(replica.head.project, false));
+  (void)ctx.wait_for_networks(networks::reconcile_scope::of(replica.head.project, false));
   if (replica.status == instance_status::running) std::this_thread::sleep_for(drain);
-  return have_settled(ctx, by, replica);
+  return request_replica_reconcile(ctx, by, replica);
 }
 
 result<bool> pin_earlier_replica(const context& ctx, const std::vector<instance>& replicas,
@@ -87,7 +87,7 @@ result<bool> pin_earlier_replica(const context& ctx, const std::vector<instance>
       continue;
     auto pinned = replica;
     pin_to(pinned, revision);
-    const auto done = ctx.submit(the_cluster("application"),
+    const auto done = ctx.submit(internal_caller("application"),
                                  replace_object{std::move(pinned), replica.head.modified});
     if (done || done.error().code == errc::changed) return true;
     return fail(done.error().code,
@@ -96,20 +96,20 @@ result<bool> pin_earlier_replica(const context& ctx, const std::vector<instance>
   return false;
 }
 
-status settle_replica(const context& ctx, const caller& by, const row_key& key) {
+status reconcile_replica(const context& ctx, const caller& by, const row_key& key) {
   const auto now = ctx.server().read(node::freshness::strict);
   if (!now) return now.error();
   const auto i = now->state->row<instance>(key.project, key.id);
   if (!i || !i->config.contains(replica_of_key)) return ok();
   if (!i->config.contains(replica_leaves_key))
-    return has_never_run(*i) ? make_run(ctx, by, *i) : ok();
+    return has_never_run(*i) ? ensure_running(ctx, by, *i) : ok();
   const auto timeout_s = instances::shutdown_patience_s(expand(*now->state, *i).config);
   (void)ctx.order(by, key, instances::orders::stop{false, timeout_s}).ok();  // else by force
-  return end_instance(ctx, by, key);
+  return force_delete_instance(ctx, by, key);
 }
 
-status have_settled(const context& ctx, const caller& by, const instance& replica) {
-  if (replica.owner == ctx.server().self()) return settle_replica(ctx, by, key_of(replica));
+status request_replica_reconcile(const context& ctx, const caller& by, const instance& replica) {
+  if (replica.owner == ctx.server().self()) return reconcile_replica(ctx, by, key_of(replica));
   const auto owner = ctx.server().local_view()->row<member>({}, {replica.owner.value});
   return ask_member(ctx, by, owner.value_or(member{}), "POST",
                     "/internal/applications/" + std::to_string(replica.head.id.value) +
@@ -118,13 +118,13 @@ status have_settled(const context& ctx, const caller& by, const instance& replic
 
 bool waits_for_successor(const state_view& s, const instance& i, const evacuation_step& step) {
   if (!step.must_move && step.reason.empty()) return false;
-  const auto application = application_keeping(s, i);
+  const auto application = application_managing(s, i);
   return application && s.only<cluster>().value_or(cluster{}).level >= levels::sixth &&
-         !exclusive_resources_of(s, *application, i).is_tied() && check_protection(s, i);
+         !exclusive_resources_of(s, *application, i).has_any() && check_protection(s, i);
 }
 
 bool holds_application_data(const state_view& s, const instance& i) {
-  const auto application = application_keeping(s, i);
+  const auto application = application_managing(s, i);
   if (!application) return false;
   const auto uses = exclusive_resources_of(s, *application, i);
   return !uses.volume.empty() && uses.directory.empty();
@@ -138,7 +138,7 @@ status await_replacement(const context& ctx, const instance& replica) {
     const auto s = ctx.server().local_view();
     const auto now = s->row<instance>(replica.head.project, replica.head.id);
     if (!now) return ok();
-    const auto application = application_keeping(*s, *now);
+    const auto application = application_managing(*s, *now);
     const auto settings = application ? settings_of(*application) : std::nullopt;
     if (!application || !settings)
       return fail(errc::refused, "the instance is no longer a replica of an application");

@@ -23,9 +23,9 @@ result<bool> pin_earlier_replica(const context& ctx, const std::vector<instance>
                                  const application_revision& revision);
 
 /// Stops and deletes a retired replica of this member, or starts one that has never run.
-status settle_replica(const context& ctx, const caller& by, const row_key& key);
-/// Has the replica's member call `settle_replica`.
-status have_settled(const context& ctx, const caller& by, const instance& replica);
+status reconcile_replica(const context& ctx, const caller& by, const row_key& key);
+/// Has the replica's member call `reconcile_replica`.
+status request_replica_reconcile(const context& ctx, const caller& by, const instance& replica);
 
 /// Returns whether an evacuation waits for the leader to replace this instance. It does not if the
 /// requested mode is to stop.

@@ -121,7 +121,7 @@ std::optional<application_settings> settings_of(const profile& p) {
   return settings;
 }
 
-std::optional<profile> application_keeping(const state_view& s, const instance& i) {
+std::optional<profile> application_managing(const state_view& s, const instance& i) {
   const auto id = units::number(value_in(i.config, replica_of_key));
   auto p = id ? s.row<profile>(i.head.project, {*id}) : std::nullopt;
   return p && settings_of(*p) && std::ranges::count(i.profiles, p->name) != 0 ? p : std::nullopt;
@@ -158,14 +158,14 @@ result<instance> replica_from(const state_view& s, const profile& p,
   i.architecture = of->architecture;
   i.image_fingerprint = of->fingerprint;
   for (const auto& [key, value] : of->properties) i.config["image." + key] = value;
-  note_due_templates(s, i, "create");
+  record_due_templates(s, i, "create");
   i.config[health_key] = "new";  // until it has run
   i.config[replica_of_key] = std::to_string(p.head.id.value);
   if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) {
     pin_to(i, revision);
     i.config[unready_key] = "it has not started";
   } else {  // members of an earlier release know no revisions
-    take_from_image(s, i);
+    copy_image_layer(s, i);
     for (const auto& [key, value] : revision.config)
       if (key.starts_with("environment.") || key.starts_with("oci.")) i.config[key] = value;
     if (is_application(i.config)) i.config.try_emplace("oci.healthcheck", "none");
@@ -176,7 +176,7 @@ result<instance> replica_from(const state_view& s, const profile& p,
   return i;
 }
 
-result<profile> undone(const state_view& s, const profile& p, std::uint64_t number) {
+result<profile> rolled_back_profile(const state_view& s, const profile& p, std::uint64_t number) {
   const auto revision = revision_to_return_to(s, p, number);
   if (!revision) return revision.error();
   const auto refusal = "Cannot return application " + in_quotes(p.name) + " to revision " +

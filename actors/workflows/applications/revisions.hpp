@@ -21,7 +21,7 @@ struct application_settings {
 /// Returns nothing if the profile is no application.
 std::optional<application_settings> settings_of(const profile& p);
 /// Returns the application that would replace this instance, or nothing.
-std::optional<profile> application_keeping(const state_view& s, const instance& i);
+std::optional<profile> application_managing(const state_view& s, const instance& i);
 
 /// Returns the revision that the profile describes now, without a number.
 /// @errors errc::not_found: `application.image` names no image
@@ -37,6 +37,6 @@ result<instance> replica_from(const state_view& s, const profile& p,
 /// Returns the profile with the image and the settings of an earlier revision.
 /// @param number 0: the last revision that has served and differs from the profile
 /// @errors errc::bad_request, errc::not_found
-result<profile> undone(const state_view& s, const profile& p, std::uint64_t number);
+result<profile> rolled_back_profile(const state_view& s, const profile& p, std::uint64_t number);
 
 }  // namespace muster::workflows

@@ -1,6 +1,6 @@
 #include "actors/workflows/applications/rollout.hpp"
 
-#include "actors/instances/applications/endings.hpp"
+#include "actors/instances/applications/program_exit.hpp"
 #include "actors/workflows/applications/data_placement.hpp"
 #include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/instances/creation.hpp"
@@ -59,7 +59,7 @@ std::string port_lost_by(const instance& successor, const std::vector<instance>&
 }
 
 /// Returns whether the step belongs to an update, and not to keeping the number of replicas.
-bool is_update_step(const renewal_step& step, std::size_t wanted,
+bool is_update_step(const rollout_step& step, std::size_t wanted,
                     const std::vector<application_replica>& all) {
   const auto present = static_cast<std::size_t>(std::ranges::count_if(all, [](const auto& r) {
     return !r.is_away && !r.is_broken && !r.leaves && !r.is_displaced;
@@ -149,12 +149,12 @@ struct rollout::observation {
   std::vector<instance> rows{};
   std::vector<instance> serving{};
   std::vector<application_replica> replicas{};  ///< in the order of `rows`
-  renewal_policy policy{};
+  rollout_policy policy{};
 };
 
 void rollout::report(const profile& p, const std::string& text) {
   if (open_warning(*ctx_.server().local_view(), application_lacks, key_of(p)) == text) return;
-  const auto by = the_cluster("application");
+  const auto by = internal_caller("application");
   // If this fails, the next reconciliation finds the same difference.
   (void)(text.empty()
              ? ctx_.submit(by, settle_warning{application_lacks, {}, key_of(p)})
@@ -164,7 +164,7 @@ void rollout::report(const profile& p, const std::string& text) {
 }
 
 /// Returns false while a step is under way.
-bool rollout::take_step_result() {
+bool rollout::collect_step_result() {
   if (!step_.valid()) return true;
   if (step_.wait_for(0s) != std::future_status::ready) return false;
   const auto done = step_.get();
@@ -199,7 +199,8 @@ std::optional<application_revision> rollout::target_revision(const state_view& s
   described->head.id = {stored.empty() ? 1 : stored.back().number() + 1};
   if (!stored.empty()) inherit_data(s, stored.back(), *described);
   report(p, "");  // it was about the revision before
-  if (const auto done = ctx_.submit(the_cluster("application"), record_revision{*described}); !done)
+  if (const auto done = ctx_.submit(internal_caller("application"), record_revision{*described});
+      !done)
     report(p, "Failed to store a new revision: " + done.error().detail);
   else
     ctx_.log("info", "Rolling out revision " + std::to_string(described->number()) +
@@ -251,7 +252,7 @@ void rollout::observe_replicas(observation& seen) {
 }
 
 /// Returns why a replica of the wanted revision holds up the rollout, or an empty text.
-std::string rollout::stall_of(const observation& seen) const {
+std::string rollout::stall_reason(const observation& seen) const {
   for (std::size_t n = 0; n < seen.rows.size(); ++n) {
     const auto& r = seen.replicas[n];
     const auto& i = seen.rows[n];
@@ -271,7 +272,7 @@ std::string rollout::stall_of(const observation& seen) const {
 bool rollout::store_progress(const observation& seen, const std::string& stall) {
   if (seen.target.number() == 0) return true;
   auto next = seen.target;
-  note_data_of(seen.s, seen.application, seen.rows, next);
+  record_data_locations(seen.s, seen.application, seen.rows, next);
   if (seen.serving.size() >= seen.settings.replicas) forget_lost_data(seen.s, next);
   const auto proven = static_cast<std::size_t>(std::ranges::count_if(
       seen.replicas, [](const application_replica& r) { return r.is_current && r.serves; }));
@@ -282,7 +283,7 @@ bool rollout::store_progress(const observation& seen, const std::string& stall) 
   else if (next.failure.empty())
     next.failure = stall;
   if (next == seen.target) return true;
-  const auto done = ctx_.submit(the_cluster("application"), record_revision{next});
+  const auto done = ctx_.submit(internal_caller("application"), record_revision{next});
   const auto name = "revision " + std::to_string(next.number()) + " of application " +
                     project_name(seen.s, next.home) + "/" + seen.application.name;
   if (!done)
@@ -295,7 +296,7 @@ bool rollout::store_progress(const observation& seen, const std::string& stall) 
   return false;
 }
 
-rollout::step_work rollout::work_for(const observation& seen, const renewal_step& step) {
+rollout::step_work rollout::work_for(const observation& seen, const rollout_step& step) {
   const auto& ctx = ctx_;
   const auto& p = seen.application;
   adds_last_good_ = step.adds_last_good;
@@ -310,30 +311,30 @@ rollout::step_work rollout::work_for(const observation& seen, const renewal_step
     const auto& r = seen.replicas[n];
     if (step.retires == i.head.id) {
       // The successor's place is checked while this replica still runs.
-      const bool makes_room = seen.policy.stops_first && r.serves && !r.is_current &&
-                              seen.serving.size() <= seen.settings.replicas && !r.is_displaced;
-      return [&ctx, p, i, makes_room, latest = seen.target,
+      const bool frees_space = seen.policy.stops_first && r.serves && !r.is_current &&
+                               seen.serving.size() <= seen.settings.replicas && !r.is_displaced;
+      return [&ctx, p, i, frees_space, latest = seen.target,
               drain = seen.settings.drain](const caller& by) {
-        const auto may = makes_room ? check_successor(ctx, p, latest, i) : ok();
+        const auto may = frees_space ? check_successor(ctx, p, latest, i) : ok();
         return may ? retire_replica(ctx, by, i, drain) : may;
       };
     }
     if (!step.retires && (r.is_current || r.is_last_good) && !r.is_away && !r.is_displaced &&
         has_never_run(i))
-      return [&ctx, i](const caller& by) { return have_settled(ctx, by, i); };
+      return [&ctx, i](const caller& by) { return request_replica_reconcile(ctx, by, i); };
   }
   return {};
 }
 
 void rollout::begin(step_work work) {
   std::packaged_task<status()> task(
-      [work = std::move(work)] { return work(the_cluster("application")); });
+      [work = std::move(work)] { return work(internal_caller("application")); });
   step_ = task.get_future();
   std::thread(std::move(task)).detach();
 }
 
 void rollout::reconcile(const profile& p, const application_settings& settings) {
-  if (!take_step_result()) return;
+  if (!collect_step_result()) return;
   const auto s = ctx_.server().local_view();
   lacks_image_ = false;
   std::string problem;
@@ -352,7 +353,7 @@ void rollout::reconcile(const profile& p, const application_settings& settings) 
     return pinned ? void() : report(p, pinned.error().detail);
   const auto stored = revisions_of(*s, p);
   if (const auto overtaken = overtaken_revision(*s, stored, seen.rows)) {
-    const auto done = ctx_.submit(the_cluster("application"), record_revision{*overtaken});
+    const auto done = ctx_.submit(internal_caller("application"), record_revision{*overtaken});
     return done ? void() : report(p, "Failed to store a revision: " + done.error().detail);
   }
   if (const auto* good = last_good_revision(stored, seen.target.version);
@@ -364,9 +365,9 @@ void rollout::reconcile(const profile& p, const application_settings& settings) 
   seen.policy.has_last_good = seen.last_good.has_value();
   seen.policy.has_failed = !seen.target.failure.empty();
   observe_replicas(seen);
-  const auto stall = stall_of(seen);
+  const auto stall = stall_reason(seen);
   if (!store_progress(seen, stall)) return;
-  auto step = next_renewal_step(settings.replicas, seen.replicas, seen.policy);
+  auto step = next_rollout_step(settings.replicas, seen.replicas, seen.policy);
   if (settings.is_paused && is_update_step(step, settings.replicas, seen.replicas)) step = {};
   auto work = work_for(seen, step);
   if (!work) step_failure_.clear();

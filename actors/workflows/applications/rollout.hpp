@@ -31,14 +31,14 @@ private:
   struct observation;
   using step_work = std::function<status(const caller&)>;
 
-  bool take_step_result();
+  bool collect_step_result();
   std::optional<application_revision> target_revision(const state_view& s, const profile& p,
                                                       const application_settings& settings,
                                                       std::string& problem);
   void observe_replicas(observation& seen);
-  [[nodiscard]] std::string stall_of(const observation& seen) const;
+  [[nodiscard]] std::string stall_reason(const observation& seen) const;
   bool store_progress(const observation& seen, const std::string& stall);
-  step_work work_for(const observation& seen, const renewal_step& step);
+  step_work work_for(const observation& seen, const rollout_step& step);
   void begin(step_work work);
 
   const context& ctx_;

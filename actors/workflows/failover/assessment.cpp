@@ -1,7 +1,7 @@
 #include "actors/workflows/failover/assessment.hpp"
 
 #include "actors/workflows/failover/gathering.hpp"
-#include "schemas/replica_wish.hpp"
+#include "schemas/replica_policy.hpp"
 
 #include <algorithm>
 
@@ -45,8 +45,8 @@ std::vector<instance> instances_with_protection(const state_view& s, member_id o
     const bool is_candidate = asks_for_protection(i.config) ||
                               projects.contains(i.head.project.value) ||
                               std::ranges::any_of(i.profiles, may_ask);
-    const auto wish = is_candidate ? replica_wish_of(s, i) : replica_wish{};
-    if (!i.holders.empty() || wish.count != 0 || !wish.healing.empty()) all.push_back(i);
+    const auto request = is_candidate ? replica_policy_of(s, i) : replica_policy{};
+    if (!i.holders.empty() || request.count != 0 || !request.healing.empty()) all.push_back(i);
   };
   if (owner)
     for (const auto& i : s.referring<instance>(by_id(table::member, owner))) collect(i);

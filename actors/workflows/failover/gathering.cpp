@@ -1,11 +1,11 @@
 #include "actors/workflows/failover/gathering.hpp"
 
-#include "actors/instances/machines/machine_driver.hpp"
-#include "actors/instances/machines/qemu.hpp"
+#include "actors/instances/vms/qemu.hpp"
+#include "actors/instances/vms/vm_driver.hpp"
 #include "actors/workflows/failover/host_checks.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
 #include "actors/workflows/placement/loads.hpp"
-#include "actors/workflows/replicas/held_replicas.hpp"
+#include "actors/workflows/replicas/stored_replicas.hpp"
 #include "actors/workflows/replicas/sync_space.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/basic/quotes.hpp"
@@ -25,17 +25,17 @@ namespace {
 
 using workflows::clock;
 using workflows::context;
-using questions = std::map<member_id, question>;
+using fact_requests = std::map<member_id, fact_request>;
 constexpr auto answer_timeout = std::chrono::seconds(2);
 
 /// Trying KVM starts a process, so the result is kept for a minute.
-bool has_kvm_here() {
+bool has_local_kvm() {
   static std::mutex lock;
   static clock::time_point valid_until;
   static bool has_kvm = false;
   const std::lock_guard guard(lock);
   if (clock::now() < valid_until) return has_kvm;
-  has_kvm = instances::machines::check_qemu() && instances::machines::check_kvm();
+  has_kvm = instances::vms::check_qemu() && instances::vms::check_kvm();
   valid_until = clock::now() + std::chrono::minutes(1);
   return has_kvm;
 }
@@ -87,7 +87,7 @@ std::string page_of(const std::vector<object_id>& ids, std::size_t first) {
 }
 
 /// Asks all members at the same time, one page of ids after the other.
-void ask_in_pages(const context& ctx, std::vector<member> waiting, const questions& asked,
+void ask_in_pages(const context& ctx, std::vector<member> waiting, const fact_requests& asked,
                   facts& known) {
   for (std::size_t first = 0; !waiting.empty(); first += ids_per_request) {
     const auto path = [&](const member& m) {
@@ -112,7 +112,8 @@ void ask_in_pages(const context& ctx, std::vector<member> waiting, const questio
 }
 
 /// A member of an older release describes one replica per request, and cannot check its host.
-void ask_older_member(const context& ctx, const member& m, const question& asked, facts& known) {
+void ask_older_member(const context& ctx, const member& m, const fact_request& asked,
+                      facts& known) {
   member_facts host;
   for (const auto id : asked.replicas) {
     const auto path = [&](const member&) {
@@ -126,9 +127,9 @@ void ask_older_member(const context& ctx, const member& m, const question& asked
   if (!asked.replicas.empty()) known.members[m.id()] = std::move(host);
 }
 
-questions questions_for(const state_view& s, const inquiry& about,
-                        const std::set<member_id>& online) {
-  questions all;
+fact_requests fact_requests_for(const state_view& s, const inquiry& about,
+                                const std::set<member_id>& online) {
+  fact_requests all;
   const auto ask_about_start = [&](const instance& i, member_id id) {
     all[id].starts.push_back(i.head.id);
     // The owner's answer shows whether the VM would lose KVM.
@@ -185,7 +186,7 @@ std::uint64_t reported_silent_ms(const context& ctx, member_id other) {
   return shortest;
 }
 
-std::string answer_question(const context& ctx, const question& asked) {
+std::string answer_fact_request(const context& ctx, const fact_request& asked) {
   const auto s = ctx.server().local_view();
   string_map replicas;
   string_map obstacles;
@@ -205,7 +206,7 @@ std::string answer_question(const context& ctx, const question& asked) {
   const auto memory = workflows::own_load(ctx, false).memory;
   json_writer w;
   w.begin_object().field("replicas", replicas).field("obstacles", obstacles);
-  w.field("kvm", asked.about_vms && has_kvm_here());
+  w.field("kvm", asked.about_vms && has_local_kvm());
   w.field("memory_total", memory.total).field("silent_ms", own_silent_ms(ctx, asked.about_member));
   return w.field("memory_free", memory.total - std::min(memory.total, memory.used))
       .end_object()
@@ -216,11 +217,11 @@ result<facts> gather_facts(const context& ctx, const state_view& s, const inquir
   const auto running = ctx.server().now();
   if (!running) return running.error();
   facts known{ctx.online(), (*running)->board().raft.members.voters};
-  const auto asked = questions_for(s, about, known.online);
+  const auto asked = fact_requests_for(s, about, known.online);
   std::vector<member> others;
   for (const auto& [id, one] : asked)
     if (id == ctx.server().self())
-      read_answer(answer_question(ctx, one), known.members[id]);
+      read_answer(answer_fact_request(ctx, one), known.members[id]);
     else if (auto m = s.row<member>({}, {id.value}))
       others.push_back(*std::move(m));
   ask_in_pages(ctx, others, asked, known);

@@ -6,7 +6,7 @@
 namespace muster::failover {
 
 /// What one member is asked about.
-struct question {
+struct fact_request {
   std::vector<object_id> replicas{};  ///< instances whose replica it is to describe
   std::vector<object_id> starts{};    ///< instances whose start it is to check
   bool about_vms = false;
@@ -14,7 +14,7 @@ struct question {
 };
 constexpr std::size_t ids_per_request = 200;
 /// Answers for this member, as JSON.
-std::string answer_question(const workflows::context& ctx, const question& asked);
+std::string answer_fact_request(const workflows::context& ctx, const fact_request& asked);
 
 /// Returns for how long this member has not heard the other; 0: not since this process started.
 std::uint64_t own_silent_ms(const workflows::context& ctx, member_id other);

@@ -2,7 +2,7 @@
 
 #include "actors/host/personalities.hpp"
 #include "actors/instances/devices/proxy_address.hpp"
-#include "actors/instances/machines/qemu.hpp"
+#include "actors/instances/vms/qemu.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/projects.hpp"
@@ -81,7 +81,7 @@ std::string disk_obstacle(const instances::disk& device) {
 
 std::string host_obstacle(const workflows::context& ctx, const state_view& s, instance i) {
   if (is_machine(i))
-    if (const auto runs = instances::machines::check_qemu(); !runs)
+    if (const auto runs = instances::vms::check_qemu(); !runs)
       return "it runs no virtual machines: " + runs.error().detail;
   if (architectures::is_personality(i.architecture) &&
       std::ranges::count(host::supported_architectures(), i.architecture) == 0)

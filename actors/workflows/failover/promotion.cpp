@@ -4,7 +4,7 @@
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/placement/placement.hpp"
-#include "actors/workflows/replicas/held_replicas.hpp"
+#include "actors/workflows/replicas/stored_replicas.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
@@ -22,13 +22,13 @@ constexpr const char* data_lost_warning = "Instance went on from a replica";
 
 /// Returns the uuids that the volumes and their snapshots have on the replica's member.
 string_map promoted_volumes(const state_view& s, const instance& i, const replica_status& from) {
-  const instances::round_number sync{from.contents.generation, from.contents.sync};
+  const instances::sync_number sync{from.contents.generation, from.contents.sync};
   string_map all;
   for (const auto& v : volumes_of(s, i)) {
     if (!from.volumes.contains(v.row.uuid)) continue;
-    all[v.row.uuid] = instances::uuid_there(from.volumes.at(v.row.uuid), sync);
+    all[v.row.uuid] = instances::uuid_after_failover(from.volumes.at(v.row.uuid), sync);
     for (const auto& one : s.all<volume_snapshot>(within(v.row)))
-      all[one.uuid] = instances::uuid_there(one.uuid, sync);
+      all[one.uuid] = instances::uuid_after_failover(one.uuid, sync);
   }
   return all;
 }

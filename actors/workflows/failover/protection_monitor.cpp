@@ -22,7 +22,7 @@ public:
   explicit protection_monitor(const context& ctx) : ctx_(ctx) {}
 
   void reconcile() {
-    if (!workflows::leads(ctx_)) {
+    if (!workflows::is_leader_with_quorum(ctx_)) {
       unprotected_since_.clear();
       idle_at_ = {};
       return;
@@ -105,7 +105,7 @@ private:
     for (auto& [key, fresh] : wanted)
       if (!key.id || clock::now() - unprotected_since_.at(key) >= warning_delay)
         changes.emplace_back(std::move(fresh));
-    const auto by = workflows::the_cluster("failover");
+    const auto by = workflows::internal_caller("failover");
     return std::ranges::all_of(changes, [&](const command_body& change) {
       const auto done = ctx_.submit(by, change);
       return done || done.error().code == errc::not_found;  // the instance was deleted meanwhile
@@ -121,7 +121,7 @@ private:
 
 }  // namespace
 
-workflows::periodic_settings protection_monitor_of(const context& ctx, raft::stop_member stop) {
+workflows::periodic_settings make_protection_monitor(const context& ctx, raft::stop_member stop) {
   const auto look = [monitor = std::make_shared<protection_monitor>(ctx)] {
     monitor->reconcile();
     return placement_interval;

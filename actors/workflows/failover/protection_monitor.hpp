@@ -5,7 +5,7 @@ namespace muster::failover {
 
 /// On the leader: chooses the replica members of instances, and keeps a warning for each protected
 /// instance that cannot fail over.
-workflows::periodic_settings protection_monitor_of(const workflows::context& ctx,
-                                                   raft::stop_member stop);
+workflows::periodic_settings make_protection_monitor(const workflows::context& ctx,
+                                                     raft::stop_member stop);
 
 }  // namespace muster::failover

@@ -10,7 +10,7 @@
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
-#include "schemas/replica_wish.hpp"
+#include "schemas/replica_policy.hpp"
 
 #include <algorithm>
 
@@ -18,8 +18,8 @@ namespace muster::failover {
 
 namespace {
 
-using instances::holder_now;
-using instances::holder_to_be;
+using instances::current_replica_member;
+using instances::replica_candidate;
 
 class replica_placer {
 public:
@@ -32,11 +32,11 @@ public:
 
   void place(const instance& i) {
     if (!online_.contains(i.owner)) return;  // no new replica could be filled, and all are needed
-    const auto wish = replica_wish_of(state_, i);
-    const auto wanted = wish.barred_by.empty() ? wish.count : 0;
+    const auto request = replica_policy_of(state_, i);
+    const auto wanted = request.barred_by.empty() ? request.count : 0;
     const auto next = keep_reachable(i, wanted, choose(i, wanted));
     if (next == i.holders) return;
-    const auto done = ctx_.submit(workflows::the_cluster("replicas"),
+    const auto done = ctx_.submit(workflows::internal_caller("replicas"),
                                   place_replicas{key_of(i), i.generation, next});
     if (done)
       for (const auto id : next)
@@ -67,7 +67,7 @@ private:
   /// Members that can start the instance come first. If there are too few, a member that cannot
   /// start it still keeps its data safe.
   std::vector<member_id> choose(const instance& i, std::size_t wanted) {
-    std::vector<holder_now> now;
+    std::vector<current_replica_member> now;
     std::size_t storing = 0;
     for (const auto id : i.holders) {
       const auto m = state_.row<member>({}, {id.value});
@@ -79,15 +79,15 @@ private:
       now.push_back({id, stores && !has_reported_obstacle(i, *m, known_),
                      origin_of(state_, i) == id, std::ranges::count(i.seeded, id) != 0});
     }
-    if (instances::holders_missing(wanted, now) == 0)
-      return instances::choose_holders(wanted, now, {});
+    if (instances::missing_replica_count(wanted, now) == 0)
+      return instances::choose_replica_members(wanted, now, {});
     auto [able, unable] = find_candidates(i);
     storing += able.size();
     if (storing < wanted && !is_machine(i))
       able.insert(
           able.end(), unable.begin(),
           unable.begin() + static_cast<std::ptrdiff_t>(std::min(wanted - storing, unable.size())));
-    return instances::choose_holders(wanted, now, std::move(able));
+    return instances::choose_replica_members(wanted, now, std::move(able));
   }
 
   bool has_reported_obstacle(const instance& i, const member& m, const facts& reported) const {
@@ -96,15 +96,16 @@ private:
 
   bool has_volume_conflict(const instance& i, member_id on) const {
     const auto volumes = volumes_of(state_, i);
-    return std::ranges::any_of(
-        volumes, [&](const attached_volume& v) { return has_namesake(state_, v.row, on); });
+    return std::ranges::any_of(volumes, [&](const attached_volume& v) {
+      return has_volume_with_same_name(state_, v.row, on);
+    });
   }
 
   bool can_store(const instance& i, const member& m) {
     constexpr std::uint64_t away_ms_max = 300'000;  // a reboot is no reason to copy everything
-    const auto standing = state_.row<member_standing>({}, m.head.id).value_or(member_standing{});
-    const bool is_present = online_.contains(m.id()) || !standing.is_offline ||
-                            wall_ms() < standing.silent_since_ms + away_ms_max;
+    const auto progress = state_.row<member_standing>({}, m.head.id).value_or(member_standing{});
+    const bool is_present = online_.contains(m.id()) || !progress.is_offline ||
+                            wall_ms() < progress.silent_since_ms + away_ms_max;
     return is_present && record_obstacle(state_, i, m).empty() && !has_volume_conflict(i, m.id()) &&
            !is_full(i, m.id());
   }
@@ -115,7 +116,7 @@ private:
     asked.bounds.takes.pool = scheduler::wish_of(state_, i).takes.pool;
     const auto [full, is_new] = full_members_.try_emplace(asked.bounds.takes.pool);
     if (is_new)
-      if (const auto seen = workflows::look_at_members(ctx_, asked))
+      if (const auto seen = workflows::rank_members(ctx_, asked))
         for (const auto& v : seen->verdicts)
           if (v.rejected_by.ends_with("disk is full")) full->second.insert(v.id);
     return full->second.contains(on);
@@ -123,12 +124,12 @@ private:
 
   /// Returns the members that could get a new replica, in the scheduler's order: those whose host
   /// can start the instance, and the others.
-  std::pair<std::vector<holder_to_be>, std::vector<holder_to_be>> find_candidates(
+  std::pair<std::vector<replica_candidate>, std::vector<replica_candidate>> find_candidates(
       const instance& i) {
     scheduler::placement_wish asked{i.head.project, i.name, scheduler::wish_of(state_, i)};
     asked.bounds.away_from = i.owner;
     asked.bounds.must_fit = true;
-    const auto seen = workflows::look_at_members(ctx_, asked);
+    const auto seen = workflows::rank_members(ctx_, asked);
     if (!seen) return {};  // the verdict reports the missing replica, and the next pass tries again
     std::vector<member> candidates;
     auto probe = i;
@@ -144,7 +145,7 @@ private:
     const auto reported = gather_facts(ctx_, state_, {.replicated = {probe}});
     if (!reported) return {};
     const auto domain = state_.row<member>({}, {i.owner.value}).value_or(member{}).failure_domain;
-    std::pair<std::vector<holder_to_be>, std::vector<holder_to_be>> sorted;
+    std::pair<std::vector<replica_candidate>, std::vector<replica_candidate>> sorted;
     for (const auto& m : candidates)
       if (!reported->silent.contains(m.id()))
         (has_reported_obstacle(i, m, *reported) ? sorted.second : sorted.first)

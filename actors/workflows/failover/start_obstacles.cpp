@@ -37,8 +37,8 @@ std::string network_obstacle(const state_view& s, const instance& i, const devic
   return {};
 }
 
-bool is_strictly_spread(const scheduler::wish& wish) {
-  return !wish.takes.beside.empty() && wish.near.is_strict && !wish.near.is_compact;
+bool is_strictly_spread(const scheduler::wish& request) {
+  return !request.takes.beside.empty() && request.near.is_strict && !request.near.is_compact;
 }
 
 /// Returns the host addresses that the instance's proxy devices bind, if it is to run.
@@ -97,16 +97,16 @@ std::string reservation_obstacle(const state_view& s, const instance& i, const m
                                  const facts& known) {
   if (known.reserved.empty()) return {};
   const auto own = listen_addresses(s, i);
-  const auto wish = scheduler::wish_of(s, i);
-  if (own.empty() && !is_strictly_spread(wish)) return {};
+  const auto request = scheduler::wish_of(s, i);
+  if (own.empty() && !is_strictly_spread(request)) return {};
   for (const auto& [key, target] : known.reserved) {
     const auto other = s.row<instance>(key.project, key.id);
     if (!other) continue;
     const auto domain = s.row<member>({}, {target.value}).value_or(member{}).failure_domain;
     const bool is_same_place =
-        target == on.id() || (wish.near.over_domains && domain == on.failure_domain);
-    if (is_strictly_spread(wish) && is_same_place &&
-        scheduler::wish_of(s, *other).takes.beside == wish.takes.beside)
+        target == on.id() || (request.near.over_domains && domain == on.failure_domain);
+    if (is_strictly_spread(request) && is_same_place &&
+        scheduler::wish_of(s, *other).takes.beside == request.takes.beside)
       return "another instance of its strict placement group goes there";
     if (target == on.id() && listens_on_any(s, *other, own))
       return "another instance that goes there listens on the same port";
@@ -116,15 +116,15 @@ std::string reservation_obstacle(const state_view& s, const instance& i, const m
 
 /// A strict group that spreads its instances allows one in each member or failure domain.
 std::string placement_group_obstacle(const state_view& s, const instance& i, const member& on) {
-  const auto wish = scheduler::wish_of(s, i);
-  if (!is_strictly_spread(wish)) return {};
+  const auto request = scheduler::wish_of(s, i);
+  if (!is_strictly_spread(request)) return {};
   for (const auto& m : s.all<member>()) {
     const bool is_same_place =
-        m.id() == on.id() || (wish.near.over_domains && m.failure_domain == on.failure_domain);
+        m.id() == on.id() || (request.near.over_domains && m.failure_domain == on.failure_domain);
     if (!is_same_place) continue;
     for (const auto& other : s.referring<instance>(by_id(table::member, m.id()), i.head.project))
       if (other.head.id != i.head.id &&
-          scheduler::load_of(other.head.project, expand(s, other)).beside == wish.takes.beside)
+          scheduler::load_of(other.head.project, expand(s, other)).beside == request.takes.beside)
         return "its strict placement group already has " + in_quotes(other.name) + " there";
   }
   return {};
@@ -164,14 +164,14 @@ bool has_host_needs(const state_view& s, const instance& i) {
 }
 
 std::string group_obstacle(const state_view& s, const instance& i, const member& on) {
-  const auto wish = scheduler::wish_of(s, i);
+  const auto request = scheduler::wish_of(s, i);
   const auto is_in = [&](const std::string& group) {
     return std::ranges::count(on.groups, group) != 0;
   };
-  if (!wish.allowed_groups.empty() && std::ranges::none_of(wish.allowed_groups, is_in))
+  if (!request.allowed_groups.empty() && std::ranges::none_of(request.allowed_groups, is_in))
     return "it is in none of the project's cluster groups";
-  if (!wish.group.empty() && !is_in(wish.group))
-    return "it is not in the cluster group " + in_quotes(wish.group);
+  if (!request.group.empty() && !is_in(request.group))
+    return "it is not in the cluster group " + in_quotes(request.group);
   return {};
 }
 
@@ -208,9 +208,9 @@ std::string start_obstacle(const state_view& s, const instance& i, const member&
 
 scheduler::placement rank_targets(const state_view& s, const instance& i, const facts& known,
                                   const obstacle_of_member& further) {
-  auto wish = scheduler::wish_of(s, i);
-  wish.away_from = i.owner;
-  auto ranked = scheduler::choose(known.fleet, wish, scheduler::filter(known.fleet, wish),
+  auto request = scheduler::wish_of(s, i);
+  request.away_from = i.owner;
+  auto ranked = scheduler::choose(known.fleet, request, scheduler::filter(known.fleet, request),
                                   known.fleet.hosts().size());
   for (auto& one : ranked.verdicts) {
     if (!one.rejected_by.empty()) continue;

@@ -20,10 +20,12 @@ result<planned_start> start_planner::choose(const instance& i, const obstacle_of
   if (!ranked.chosen)
     return fail(errc::unavailable,
                 "no member can take the instance (" + describe_ranking(ranked) + ")");
-  const scheduler::placement_wish wish{i.head.project, i.name, scheduler::wish_of(state_, i)};
-  const auto set = ctx_.choose_by_script(
-      state_,
-      {.what = i, .wish = wish, .reason = "evacuation", .ranked = &ranked, .decided = &decided_});
+  const scheduler::placement_wish request{i.head.project, i.name, scheduler::wish_of(state_, i)};
+  const auto set = ctx_.choose_by_script(state_, {.what = i,
+                                                  .wish = request,
+                                                  .reason = "evacuation",
+                                                  .ranked = &ranked,
+                                                  .decided = &decided_});
   if (!set) return set.error();
   const auto target =
       state_.row<member>({}, {(*set ? *set : ranked.chosen).value}).value_or(member{});

@@ -1,13 +1,13 @@
 #include "actors/workflows/failover/verdict.hpp"
 
-#include "actors/fence/marks.hpp"
+#include "actors/fence/healing_conditions.hpp"
 #include "actors/workflows/failover/start_obstacles.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
-#include "schemas/replica_wish.hpp"
+#include "schemas/replica_policy.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -41,7 +41,7 @@ void match_volumes(const state_view& s, const instance& i, replica_status& repli
     replica.volumes[v.row.uuid] = held->first;
     if (held->first != v.row.uuid && replica.data == lineage::current)
       replica.objection = "the replica has the volume " + name + " from before its restore";
-    if (replica.on != i.owner && has_namesake(s, v.row, replica.on))
+    if (replica.on != i.owner && has_volume_with_same_name(s, v.row, replica.on))
       replica.unusable = "it has another volume named " + name;
   }
 }
@@ -60,7 +60,7 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
   if (replica.data != lineage::none) match_volumes(s, i, replica);
   if (replica.data == lineage::outdated)
     replica.objection = "the replica is from before a restore, a rebuild or several moves";
-  else if (replica.loss_ms > replica_wish_of(s, i).oldest_ms)
+  else if (replica.loss_ms > replica_policy_of(s, i).oldest_ms)
     replica.objection = "the replica is older than cluster.replicas.oldest";
   if (!held.has_image) replica.unusable = "it lacks the base image";
   if (!held.image.empty() && !i.image_fingerprint.empty() && held.image != i.image_fingerprint)
@@ -76,10 +76,11 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
 }
 
 /// While the owner is online, the leader may give up a surplus replica at any moment, so no verdict
-/// relies on it. As in `choose_holders`, the first complete ones stay, and so does the one on the
-/// instance's original member.
-void object_to_surplus(const state_view& s, const instance& i, std::vector<replica_status>& all) {
-  const auto wanted = replica_wish_of(s, i).count;
+/// relies on it. As in `choose_replica_members`, the first complete ones stay, and so does the one
+/// on the instance's original member.
+void reject_surplus_replicas(const state_view& s, const instance& i,
+                             std::vector<replica_status>& all) {
+  const auto wanted = replica_policy_of(s, i).count;
   std::stable_partition(all.begin(), all.end(), [&](const replica_status& r) {
     return std::ranges::count(i.seeded, r.on) != 0;
   });
@@ -95,7 +96,7 @@ std::vector<replica_status> ranked_replicas(const state_view& s, const instance&
   for (const auto id : i.holders)
     if (const auto m = s.row<member>({}, {id.value}))
       all.push_back(replica_on(s, i, *m, known, assumed));
-  if (!assumed.has_quorum && known.online.contains(i.owner)) object_to_surplus(s, i, all);
+  if (!assumed.has_quorum && known.online.contains(i.owner)) reject_surplus_replicas(s, i, all);
   for (auto& r : all)
     if (assumed.lost.contains(r.on)) r.unusable = "it is lost, too";
   const auto rank = [](const replica_status& r) {
@@ -120,7 +121,7 @@ std::string offline_voters(const state_view& s, const instance& i, const facts& 
 std::string why_not_automatic(const state_view& s, const instance& i, const facts& known,
                               const outage& assumed) {
   const auto config = s.only<server_config>().value_or(server_config{}).config;
-  if (replica_wish_of(s, i).healing.empty()) return "cluster.healing is not set";
+  if (replica_policy_of(s, i).healing.empty()) return "cluster.healing is not set";
   if (intent_of(i) == power::stopped) return "it is stopped";
   if (units::number(value_in(config, "cluster.healing_threshold")).value_or(0) == 0)
     return "cluster.healing_threshold is not set";
@@ -142,20 +143,21 @@ std::string why_not_fenced(const state_view& s, const instance& i) {
 }
 
 void choose_replica(const state_view& s, const instance& i, const outage& assumed, verdict& v) {
-  const auto wish = replica_wish_of(s, i);
+  const auto request = replica_policy_of(s, i);
   if (!v.replicas.empty()) {
     const auto& best = v.replicas.front();
-    const bool is_wanted = wish.count != 0 && wish.barred_by.empty();  // else it is being dropped
+    const bool is_wanted =
+        request.count != 0 && request.barred_by.empty();  // else it is being dropped
     if (best.unusable.empty() && (assumed.is_requested || (best.objection.empty() && is_wanted))) {
       v.target = best.on;
       v.loss_ms = best.loss_ms;
       return;
     }
   }
-  if (wish.count == 0 && (v.replicas.empty() || !assumed.is_requested))
+  if (request.count == 0 && (v.replicas.empty() || !assumed.is_requested))
     v.reason = "it has no replicas: cluster.replicas is not set";
-  else if (!wish.barred_by.empty())
-    v.reason = "it cannot have replicas: " + wish.barred_by;
+  else if (!request.barred_by.empty())
+    v.reason = "it cannot have replicas: " + request.barred_by;
   else if (v.replicas.empty())
     v.reason = "no member has been found for a replica";
   else
@@ -185,7 +187,7 @@ void choose_recreation(const state_view& s, const instance& i, const facts& know
   const auto volumes = volumes_of(s, i);
   const auto ranked = rank_targets(s, i, known, [&](const member& m) -> std::string {
     for (const auto& one : volumes)
-      if (!has_namesake(s, one.row, m.id()))
+      if (!has_volume_with_same_name(s, one.row, m.id()))
         return "it lacks the volume " + in_quotes(one.row.name);
     return assumed.lost.contains(m.id()) ? "it is lost, too" : "";
   });
@@ -197,12 +199,12 @@ void choose_recreation(const state_view& s, const instance& i, const facts& know
 
 bool is_recreated(const state_view& s, const instance& i) {
   return !awaits_promotion(i) && intent_of(i) != power::stopped &&
-         replica_wish_of(s, i).healing == "recreate";
+         replica_policy_of(s, i).healing == "recreate";
 }
 
 verdict judge(const state_view& s, const instance& i, const facts& known, const outage& assumed) {
   verdict v;
-  v.is_protected = !replica_wish_of(s, i).healing.empty() && intent_of(i) != power::stopped;
+  v.is_protected = !replica_policy_of(s, i).healing.empty() && intent_of(i) != power::stopped;
   v.replicas = ranked_replicas(s, i, known, assumed);
   const bool has_replica = !v.replicas.empty() && v.replicas.front().unusable.empty();
   v.recreates = is_recreated(s, i) && !(assumed.is_requested && has_replica);
@@ -242,7 +244,7 @@ bool has_enough_replicas(const state_view& s, instance i, const facts& known,
   i.holders = std::move(kept);
   const auto usable = std::ranges::count_if(ranked_replicas(s, i, known, {}),
                                             [](const auto& r) { return r.problem().empty(); });
-  return static_cast<std::size_t>(usable) >= replica_wish_of(s, i).count;
+  return static_cast<std::size_t>(usable) >= replica_policy_of(s, i).count;
 }
 
 }  // namespace muster::failover

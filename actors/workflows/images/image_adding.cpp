@@ -3,7 +3,7 @@
 #include "actors/host/background.hpp"
 #include "actors/workflows/images/image_copies.hpp"
 #include "actors/workflows/images/remote/runtime_config.hpp"
-#include "actors/workflows/machines/abilities.hpp"
+#include "actors/workflows/vms/vm_support.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/json/json_writer.hpp"
 
@@ -33,13 +33,14 @@ void drop_empty(string_map& properties) {
   std::erase_if(properties, [](const auto& one) { return one.second.empty(); });
 }
 
-void note_origin(const state_view& s, const image_wish& w, image& i) {
+void record_origin(const state_view& s, const image_request& w, image& i) {
   const auto level = s.only<cluster>().value_or(cluster{}).level;
   if (level >= levels::second) i.origin = w.origin;
   i.origin_is_trusted = level >= levels::third && w.is_trusted && !w.origin.server.empty();
 }
 
-status name_image(const context& ctx, const caller& by, const image_wish& w, object_id image_id) {
+status add_aliases(const context& ctx, const caller& by, const image_request& w,
+                   object_id image_id) {
   for (const auto& wanted : w.aliases) {
     image_alias alias;
     alias.head.project = w.project;
@@ -54,7 +55,7 @@ status name_image(const context& ctx, const caller& by, const image_wish& w, obj
 namespace {
 
 /// Repairs an image without an intact copy from this identical upload. Returns whether it did.
-result<bool> mend_image(const context& ctx, storage::image_upload& file) {
+result<bool> repair_image(const context& ctx, storage::image_upload& file) {
   const auto fingerprint = file.finish();
   if (ctx.images().is_whole_somewhere(fingerprint)) return false;
   if (auto kept = file.keep(); !kept) return kept.error();
@@ -66,7 +67,7 @@ result<bool> mend_image(const context& ctx, storage::image_upload& file) {
 
 }  // namespace
 
-status add_image(const context& ctx, const caller& by, const image_wish& w,
+status add_image(const context& ctx, const caller& by, const image_request& w,
                  storage::image_upload& file, node::operations::handle& h) {
   const auto& fingerprint = file.finish();
   if (!w.fingerprint.empty() && w.fingerprint != fingerprint)
@@ -97,15 +98,15 @@ status add_image(const context& ctx, const caller& by, const image_wish& w,
   i.locations = {ctx.server().self()};
   const auto view = ctx.server().local_view();
   if (metadata->is_disk) {
-    if (auto known = check_machines_known(*view); !known) return known;
+    if (auto known = check_all_support_vms(*view); !known) return known;
     i.type = machine_type;
   }
-  note_origin(*view, w, i);
+  record_origin(*view, w, i);
   if (view->only<cluster>().value_or(cluster{}).level >=
       levels::second)  // older members would lose it
     i.last_used_ms = w.last_used_ms;
   if (view->by_name<image>(i.head.project, i.fingerprint)) {
-    const auto is_repaired = mend_image(ctx, file);
+    const auto is_repaired = repair_image(ctx, file);
     if (!is_repaired) return is_repaired.error();
     return fail(
         errc::refused,
@@ -118,7 +119,7 @@ status add_image(const context& ctx, const caller& by, const image_wish& w,
   if (cut) storage::note_chunks(ctx.server().data_dir(), i.fingerprint, *cut);
   auto done = ctx.submit(by, create_object{i});
   if (!done) return done.error();
-  if (auto named = name_image(ctx, by, w, done->id); !named) return named;
+  if (auto named = add_aliases(ctx, by, w, done->id); !named) return named;
   await_copies(ctx, i.fingerprint, [&](const string_map& more) {
     json_writer to;
     to.begin_object().field("fingerprint", i.fingerprint);

@@ -5,18 +5,18 @@
 /// Creates images from local files.
 namespace muster::workflows {
 
-struct alias_wish {
+struct alias_request {
   std::string name;
   std::string description;
 };
 
 /// The requested settings of a new image, in addition to its metadata.
-struct image_wish {
+struct image_request {
   project_id project;
   std::string fingerprint;  ///< expected fingerprint; empty: any
   std::string filename;
   string_map properties;  ///< added to those of the metadata
-  std::vector<alias_wish> aliases;
+  std::vector<alias_request> aliases;
   std::vector<std::string> profiles;
   bool is_public = false;
   bool is_cached = false;  ///< downloaded for an instance, not on request
@@ -31,11 +31,12 @@ struct image_wish {
 /// Removes the properties whose value is empty.
 void drop_empty(string_map& properties);
 /// Records the image's update source, as far as all members support that record.
-void note_origin(const state_view& s, const image_wish& w, image& i);
+void record_origin(const state_view& s, const image_request& w, image& i);
 /// Gives the image the requested aliases.
-status name_image(const context& ctx, const caller& by, const image_wish& w, object_id image_id);
+status add_aliases(const context& ctx, const caller& by, const image_request& w,
+                   object_id image_id);
 /// Creates an image from a completely received file, and waits until it is replicated. Blocks.
-status add_image(const context& ctx, const caller& by, const image_wish& w,
+status add_image(const context& ctx, const caller& by, const image_request& w,
                  storage::image_upload& file, node::operations::handle& h);
 
 }  // namespace muster::workflows

@@ -28,9 +28,9 @@ status image_body::begin(const std::string& name, const std::string& file_name) 
   return ok();
 }
 
-status image_body::end() const {
+status image_body::finish() const {
   if (!form_) return ok();
-  if (auto whole = form_->end(); !whole) return whole;
+  if (auto whole = form_->finish(); !whole) return whole;
   return files_ == 2 ? ok() : status(fail(errc::bad_request, "Invalid multipart image"));
 }
 

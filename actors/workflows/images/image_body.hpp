@@ -15,10 +15,10 @@ public:
   image_body(const image_body&) = delete;
   image_body& operator=(const image_body&) = delete;
   /// @errors errc::bad_request, errc::too_large, errc::unavailable
-  status take(std::string_view part) { return form_ ? form_->take(part) : into_.take(part); }
+  status write(std::string_view part) { return form_ ? form_->write(part) : into_.take(part); }
   /// Ends the body.
   /// @errors errc::bad_request if it is incomplete
-  [[nodiscard]] status end() const;
+  [[nodiscard]] status finish() const;
   /// Returns the sender's name for the second file.
   [[nodiscard]] const std::string& file_name() const { return file_name_; }
 

@@ -14,30 +14,32 @@ namespace muster::workflows {
 namespace {
 
 constexpr auto copies_time_max = std::chrono::minutes(10);
-constexpr auto look_period = std::chrono::seconds(1);
+constexpr auto copy_poll_interval = std::chrono::seconds(1);
 constexpr auto stalled_after = std::chrono::seconds(20);
 constexpr auto dropped_within = std::chrono::seconds(5);
 
 /// Counts an image's copies. A deleted image needs none.
 copies count_copies(const context& ctx, const std::string& fingerprint) {
   const auto view = ctx.server().local_view();
-  const auto holders = images::holders_of(*view, fingerprint);
-  return holders ? count_copies(ctx, *view, *holders) : copies{};
+  const auto replica_members = images::holders_of(*view, fingerprint);
+  return replica_members ? count_copies(ctx, *view, *replica_members) : copies{};
 }
 
 }  // namespace
 
-copies count_copies(const context& ctx, const state_view& s, const std::set<member_id>& holders) {
+copies count_copies(const context& ctx, const state_view& s,
+                    const std::set<member_id>& replica_members) {
   const auto online = ctx.online();
   const auto members = s.all<member>();
   const auto is_online = [&](member_id id) { return online.contains(id); };
   const auto up = static_cast<std::size_t>(std::count_if(
       members.begin(), members.end(), [&](const member& m) { return is_online(m.id()); }));
   return {std::min(images::copies_wanted(images::replicas_wanted(s), members.size()), up),
-          static_cast<std::size_t>(std::count_if(holders.begin(), holders.end(), is_online))};
+          static_cast<std::size_t>(
+              std::count_if(replica_members.begin(), replica_members.end(), is_online))};
 }
 
-std::string coming_json(const context& ctx) {
+std::string incoming_transfers_json(const context& ctx) {
   json_writer w;
   w.begin_object();
   for (const auto& [fingerprint, bytes] : ctx.images().all_coming()) {
@@ -48,10 +50,10 @@ std::string coming_json(const context& ctx) {
   return w.end_object().take();
 }
 
-coming_files all_coming(const context& ctx, const state_view& s) {
+transfer_progress all_transfer_progress(const context& ctx, const state_view& s) {
   auto answers = ctx.ask_others(s, "/internal/images/coming");
-  answers.push_back(coming_json(ctx));
-  coming_files all;
+  answers.push_back(incoming_transfers_json(ctx));
+  transfer_progress all;
   for (const auto& text : answers) {
     auto body = json_object::parse(text);
     if (!body) continue;
@@ -78,7 +80,7 @@ void await_copies(const context& ctx, const std::string& fingerprint,
   };
   string_map last;
   for (;;) {
-    ctx.rows().wait_until(clock::now() + look_period, [&] {
+    ctx.change_signal().wait_until(clock::now() + copy_poll_interval, [&] {
       const auto now = count_copies(ctx, fingerprint);
       return now.here >= now.wanted;
     });
@@ -86,9 +88,9 @@ void await_copies(const context& ctx, const std::string& fingerprint,
     if (now.here >= now.wanted) return show({});
     string_map shown{{"copies", std::to_string(now.here) + " of " + std::to_string(now.wanted)}};
     note("", now.here);
-    const auto coming = all_coming(ctx, *ctx.server().local_view());
-    const auto of_this = coming.find(fingerprint);
-    for (const auto& [name, percent] : of_this == coming.end() ? percents{} : of_this->second) {
+    const auto incoming = all_transfer_progress(ctx, *ctx.server().local_view());
+    const auto of_this = incoming.find(fingerprint);
+    for (const auto& [name, percent] : of_this == incoming.end() ? percents{} : of_this->second) {
       note(name, percent);
       shown["copy_on_" + name] = std::to_string(percent) + "%";
     }
@@ -107,16 +109,16 @@ std::size_t missing_copies(const context& ctx, const state_view& s) {
   return missing;
 }
 
-bool await_own_drops(const context& ctx) {
+bool await_local_deletions(const context& ctx) {
   const auto promise = std::make_shared<std::promise<void>>();
   auto done = promise->get_future();
   ctx.when_files_dropped([promise] { promise->set_value(); });
   return done.wait_for(dropped_within) == std::future_status::ready;
 }
 
-void await_dropped(const context& ctx) {
-  ctx.seen_everywhere();
-  (void)await_own_drops(ctx);
+void await_file_deleted(const context& ctx) {
+  ctx.wait_until_replicated();
+  (void)await_local_deletions(ctx);
   (void)ctx.ask_others(*ctx.server().local_view(), "/internal/images/dropped", dropped_within);
 }
 

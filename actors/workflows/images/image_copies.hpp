@@ -9,16 +9,17 @@ struct copies {
   std::size_t here = 0;
 };
 /// Counts an image's copies on online members.
-copies count_copies(const context& ctx, const state_view& s, const std::set<member_id>& holders);
+copies count_copies(const context& ctx, const state_view& s,
+                    const std::set<member_id>& replica_members);
 /// Returns how many copies of all images are missing on online members.
 std::size_t missing_copies(const context& ctx, const state_view& s);
 
 /// Returns the image transfers to this member as JSON: fingerprint → {member, here, size}.
-std::string coming_json(const context& ctx);
+std::string incoming_transfers_json(const context& ctx);
 using percents = std::map<std::string, std::uint64_t>;
-using coming_files = std::map<std::string, percents>;
+using transfer_progress = std::map<std::string, percents>;
 /// Returns the transfer progress on all online members: fingerprint → member → percent.
-coming_files all_coming(const context& ctx, const state_view& s);
+transfer_progress all_transfer_progress(const context& ctx, const state_view& s);
 
 /// Waits until the image's file is on the required number of members, as far as they are online.
 /// Blocks; gives up if there is no progress.
@@ -27,8 +28,8 @@ void await_copies(const context& ctx, const std::string& fingerprint,
                   const std::function<void(const string_map&)>& show);
 /// Waits for this member's pending image file deletions, and returns whether they have finished.
 /// Blocks for seconds.
-bool await_own_drops(const context& ctx);
+bool await_local_deletions(const context& ctx);
 /// After an image record is deleted: waits until every online member has deleted the file. Blocks.
-void await_dropped(const context& ctx);
+void await_file_deleted(const context& ctx);
 
 }  // namespace muster::workflows

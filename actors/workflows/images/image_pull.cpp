@@ -33,17 +33,17 @@ status download(const remote_image& from, storage::image_upload& into,
 /// Returns whether the request may set the image's update source. Caching an image for an instance
 /// does not fix the source for others, and a restricted client never replaces the source that an
 /// unrestricted one named.
-bool may_name_origin(const image_wish& w, const image& there) {
+bool may_set_origin(const image_request& w, const image& there) {
   if (w.origin.server.empty() || (there.origin_is_trusted && !w.is_trusted)) return false;
   return there.cached || there.origin.server.empty() || !there.origin_is_trusted;
 }
 
 /// Applies the request to an image that exists already. The image now counts as explicitly
 /// requested, so it stays when no instance uses it.
-status change_known(const context& ctx, const caller& by, image there, const image_wish& w,
-                    node::operations::handle& h) {
+status update_existing_image(const context& ctx, const caller& by, image there,
+                             const image_request& w, node::operations::handle& h) {
   const auto before = there;
-  if (may_name_origin(w, there)) note_origin(*ctx.server().local_view(), w, there);
+  if (may_set_origin(w, there)) record_origin(*ctx.server().local_view(), w, there);
   there.is_public = there.is_public || w.is_public;
   there.auto_update = (there.auto_update && !there.cached) || w.auto_update;
   there.cached = false;
@@ -55,7 +55,7 @@ status change_known(const context& ctx, const caller& by, image there, const ima
       return done.error();
   json_writer to;
   h.set_metadata(to.begin_object().field("fingerprint", w.fingerprint).end_object().take());
-  return name_image(ctx, by, w, there.head.id);
+  return add_aliases(ctx, by, w, there.head.id);
 }
 
 /// Downloads the file of an image whose record exists, but whose file no reachable member has.
@@ -80,15 +80,15 @@ std::vector<std::string> known_profiles(const state_view& s, project_id in,
   return names;
 }
 
-status bring_image(const context& ctx, const caller& by, const remote_image& from,
-                   const image_wish& w, node::operations::handle& h) {
+status download_new_image(const context& ctx, const caller& by, const remote_image& from,
+                          const image_request& w, node::operations::handle& h) {
   auto file = storage::image_upload::begin(ctx.server().data_dir());
   if (!file) return file.error();
   if (auto come = download(from, **file, h); !come) return come;
   return add_image(ctx, by, w, **file, h);
 }
 
-bool may_be_near(const context& ctx, bool is_trusted, const std::string& url) {
+bool may_be_local_server(const context& ctx, bool is_trusted, const std::string& url) {
   if (is_trusted) return true;
   const auto to = server_at(url, {}, false);
   const auto members = ctx.server().local_view()->all<member>();
@@ -97,26 +97,26 @@ bool may_be_near(const context& ctx, bool is_trusted, const std::string& url) {
          });
 }
 
-void fill_in(const context& ctx, const caller& by, project_id in, image_quest& quest) {
+void apply_image_defaults(const context& ctx, const caller& by, project_id in, image_query& query) {
   const auto now = ctx.server().local_view();
-  quest.is_near = may_be_near(ctx, !by.is_bounded(), quest.from.server);
-  quest.architecture =
+  query.is_near = may_be_local_server(ctx, !by.is_restricted(), query.from.server);
+  query.architecture =
       image_setting(*now, home_of(*now, in, "images"), "images.default_architecture", "");
-  quest.by = web_proxy_of(*now);
+  query.by = web_proxy_of(*now);
 }
 
-status ensure_image(const context& ctx, const caller& by, const image_quest& quest, project_id in,
+status ensure_image(const context& ctx, const caller& by, const image_query& query, project_id in,
                     const std::string& fingerprint, node::operations::handle& h) {
   const auto view = ctx.server().local_view();
   const auto where = home_of(*view, in, "images");
   const bool is_known = view->by_name<image>(where, fingerprint).has_value();
   if (is_known && ctx.images().fetch(where, fingerprint)) return ok();
-  auto from = find_remote_image(quest);
+  auto from = find_remote_image(query);
   if (!from) return from.error();
   if (from->what.fingerprint != fingerprint)
     return fail(errc::refused, "the image has changed on the image server; try again");
   if (is_known) return pull_file(ctx, *from, where, h);
-  image_wish w;
+  image_request w;
   w.project = where;
   w.fingerprint = fingerprint;
   w.filename = from->what.filename;
@@ -126,27 +126,28 @@ status ensure_image(const context& ctx, const caller& by, const image_quest& que
   w.is_cached = true;
   w.auto_update = units::is_true(image_setting(*view, where, "images.auto_update_cached", "true"));
   w.origin = from->what.origin;
-  w.is_trusted = !by.is_bounded();
-  auto done = bring_image(ctx, by, *from, w, h);
+  w.is_trusted = !by.is_restricted();
+  auto done = download_new_image(ctx, by, *from, w, h);
   // A concurrent request may have added the image first.
   if (!done && ctx.server().local_view()->by_name<image>(where, fingerprint)) return ok();
   return done;
 }
 
-status copy_from_registry(const context& ctx, const caller& by, const image_quest& quest,
-                          image_wish w, node::operations::handle& h) {
-  const auto pulled = pull_from_registry(ctx, by, quest, w, h);
+status copy_from_registry(const context& ctx, const caller& by, const image_query& query,
+                          image_request w, node::operations::handle& h) {
+  const auto pulled = pull_from_registry(ctx, by, query, w, h);
   if (!pulled) return pulled.error();
   w.fingerprint = pulled->row.fingerprint;
-  w.origin = quest.from;
-  const auto changed = pulled->is_new ? ok() : change_known(ctx, by, pulled->row, w, h);
-  return changed ? replace_logins(ctx, by, w.project, quest.from) : changed;
+  w.origin = query.from;
+  const auto changed = pulled->is_new ? ok() : update_existing_image(ctx, by, pulled->row, w, h);
+  return changed ? replace_logins(ctx, by, w.project, query.from) : changed;
 }
 
 status copy_image(const context& ctx, const caller& by, const remote_image& from,
-                  const image_wish& w, node::operations::handle& h) {
+                  const image_request& w, node::operations::handle& h) {
   const auto there = ctx.server().local_view()->by_name<image>(w.project, w.fingerprint);
-  return there ? change_known(ctx, by, *there, w, h) : bring_image(ctx, by, from, w, h);
+  return there ? update_existing_image(ctx, by, *there, w, h)
+               : download_new_image(ctx, by, from, w, h);
 }
 
 }  // namespace muster::workflows

@@ -1,9 +1,9 @@
 #include "actors/workflows/images/image_refresher.hpp"
 
 #include "actors/raft/guarded.hpp"
+#include "actors/workflows/completion_guard.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/periodic.hpp"
-#include "actors/workflows/told_once.hpp"
 #include "storage/owners/settled_clock.hpp"
 
 #include <caf/send.hpp>
@@ -15,14 +15,14 @@ namespace {
 using refresher_pointer = refresher_handle::stateful_pointer<refresher_state>;
 using settings_pointer = std::shared_ptr<const refresher_settings>;
 
-bool begin_round(refresher_pointer self, const settings_pointer& with, std::vector<image> all) {
+bool start_update(refresher_pointer self, const settings_pointer& with, std::vector<image> all) {
   self->state.is_busy = with->update(
       std::move(all), [to = refresher_handle(self)] { caf::anon_send(to, images_updated{}); });
   return self->state.is_busy;
 }
 
 /// Starts the due updates. Unused images are deleted even while an update runs.
-void look_at_all(refresher_pointer self, const settings_pointer& with) {
+void start_due_updates(refresher_pointer self, const settings_pointer& with) {
   if (!with->leads()) return;
   std::vector<image> unused;
   std::vector<image> due;
@@ -39,7 +39,7 @@ void look_at_all(refresher_pointer self, const settings_pointer& with) {
     due.push_back(std::move(i));
   }
   if (!unused.empty()) with->remove(std::move(unused));
-  if (!due.empty()) begin_round(self, with, std::move(due));
+  if (!due.empty()) start_update(self, with, std::move(due));
 }
 
 /// Starts one update for all waiting requests, so that each is answered by an update that began
@@ -52,7 +52,7 @@ void update_all(refresher_pointer self, const settings_pointer& with) {
   if (with->leads())
     for (auto& i : with->all())
       if (i.auto_update && !i.origin.server.empty()) all.push_back(std::move(i));
-  if (!all.empty() && begin_round(self, with, std::move(all))) return;
+  if (!all.empty() && start_update(self, with, std::move(all))) return;
   for (auto& one : std::exchange(state.waiting, {})) one.deliver(true);
 }
 
@@ -70,7 +70,7 @@ status update(const context& ctx, const std::vector<image>& all, node::operation
         "image " + i.fingerprint.substr(0, 12) + " could not be updated: " + done.error().detail;
     ctx.log("warning", text);
     (void)ctx
-        .submit(the_cluster("image update"),
+        .submit(internal_caller("image update"),
                 raise_warning{image_update_failed, {}, key_of(i), text, severity::low})
         .ok();
   }
@@ -82,7 +82,7 @@ status update(const context& ctx, const std::vector<image>& all, node::operation
 refresher_handle::behavior_type image_refresher(refresher_pointer self, refresher_settings with) {
   raft::stop_on_exception(self, "image refresher", with.stop);
   const auto all = std::make_shared<const refresher_settings>(std::move(with));
-  return {[=](look_at_images) { look_at_all(self, all); },
+  return {[=](check_images) { start_due_updates(self, all); },
           [=](update_images) {
             auto promise = self->make_response_promise<bool>();
             self->state.next.push_back(promise);
@@ -96,9 +96,9 @@ refresher_handle::behavior_type image_refresher(refresher_pointer self, refreshe
           }};
 }
 
-refresher_settings refresher_of(const context& ctx, raft::stop_member stop) {
+refresher_settings make_refresher_settings(const context& ctx, raft::stop_member stop) {
   refresher_settings with;
-  with.leads = [&ctx] { return leads(ctx); };
+  with.leads = [&ctx] { return is_leader_with_quorum(ctx); };
   with.all = [&ctx] { return ctx.server().local_view()->all<image>(); };
   with.is_unused = [&ctx](const image& i) {
     return i.cached && workflows::is_unused(*ctx.server().local_view(), i,
@@ -123,7 +123,7 @@ refresher_settings refresher_of(const context& ctx, raft::stop_member stop) {
     return ctx
         .begin(ctx.new_operation("Updating images"),
                [&ctx, all, then](node::operations::handle& h) {
-                 const told_once waits([then](const status&) { then(); });
+                 const completion_guard waits([then](const status&) { then(); });
                  return update(ctx, all, h);
                })
         .ok();

@@ -33,12 +33,12 @@ struct refresher_settings {
 };
 
 /// A minute has passed.
-struct look_at_images {};
+struct check_images {};
 /// Requests an immediate update of all images. Answered when the update is done.
 struct update_images {};
 struct images_updated {};
 using refresher_handle =
-    caf::typed_actor<caf::reacts_to<look_at_images>, caf::replies_to<update_images>::with<bool>,
+    caf::typed_actor<caf::reacts_to<check_images>, caf::replies_to<update_images>::with<bool>,
                      caf::reacts_to<images_updated>>;
 
 struct refresher_state {
@@ -57,10 +57,10 @@ refresher_handle::behavior_type image_refresher(
     refresher_handle::stateful_pointer<refresher_state> self, refresher_settings with);
 
 /// Returns the refresher's settings for a running member.
-refresher_settings refresher_of(const context& ctx, raft::stop_member stop);
+refresher_settings make_refresher_settings(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::look_at_images)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::check_images)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::update_images)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::images_updated)

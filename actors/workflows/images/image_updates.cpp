@@ -58,7 +58,7 @@ status inherit(const context& ctx, const caller& by, const image& from, image to
 /// alias of an Incus server, or one like "debian/12/arm64", means one image for all architectures.
 bool is_cached_for(const image& cached, const std::string& architecture) {
   if (cached.architecture == architecture) return true;
-  if (is_of_registry(cached.origin)) return false;
+  if (is_from_registry(cached.origin)) return false;
   if (cached.origin.protocol != "simplestreams") return true;
   const auto& alias = cached.origin.alias;
   return cached.fingerprint.starts_with(alias) ||
@@ -75,9 +75,9 @@ status check_same_architecture(const image& old, const image& next) {
 
 /// Downloads the image that the source alias now refers to, with the old image's settings. Returns
 /// its fingerprint.
-result<std::string> bring_newest(const context& ctx, const caller& by, const image& old,
-                                 const image_quest& quest, node::operations::handle& h) {
-  image_wish w;
+result<std::string> download_newest(const context& ctx, const caller& by, const image& old,
+                                    const image_query& query, node::operations::handle& h) {
+  image_request w;
   w.project = old.head.project;
   w.profiles = old.profiles;
   w.is_public = old.is_public;
@@ -86,11 +86,11 @@ result<std::string> bring_newest(const context& ctx, const caller& by, const ima
   w.last_used_ms = old.last_used_ms;
   w.origin = old.origin;
   w.is_trusted = old.origin_is_trusted;
-  if (is_of_registry(old.origin)) {
-    const auto pulled = pull_from_registry(ctx, by, quest, w, h);
+  if (is_from_registry(old.origin)) {
+    const auto pulled = pull_from_registry(ctx, by, query, w, h);
     return pulled ? result<std::string>(pulled->row.fingerprint) : pulled.error();
   }
-  const auto from = find_remote_image(quest);
+  const auto from = find_remote_image(query);
   if (!from) return from.error();
   if (auto same = check_same_architecture(old, from->what); !same) return same.error();
   w.fingerprint = from->what.fingerprint;
@@ -100,7 +100,8 @@ result<std::string> bring_newest(const context& ctx, const caller& by, const ima
     return ctx.server().local_view()->find(table::image, w.project, w.fingerprint).has_value();
   };
   if (w.fingerprint != old.fingerprint && !is_here())
-    if (auto come = bring_image(ctx, by, *from, w, h); !come && !is_here()) return come.error();
+    if (auto come = download_new_image(ctx, by, *from, w, h); !come && !is_here())
+      return come.error();
   return w.fingerprint;
 }
 
@@ -129,10 +130,10 @@ bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms) {
          !is_needed_by_application(s, i);
 }
 
-bool is_of_bounded(const state_view& s, const image& i) {
+bool has_restricted_source(const state_view& s, const image& i) {
   if (i.origin_is_trusted) return false;
   const auto clients = s.all<certificate>();
-  const auto is_bounded = [&](project_id id) {  // the image may be stored in another project
+  const auto is_restricted = [&](project_id id) {  // the image may be stored in another project
     const auto in = s.row<project>({}, {id.value}).value_or(project{});
     return state::is_restricted(in) ||
            std::any_of(clients.begin(), clients.end(), [&](const certificate& c) {
@@ -141,7 +142,7 @@ bool is_of_bounded(const state_view& s, const image& i) {
            });
   };
   const auto users = users_of(s, i.head.project, "images");
-  return is_bounded(i.head.project) || std::any_of(users.begin(), users.end(), is_bounded);
+  return is_restricted(i.head.project) || std::any_of(users.begin(), users.end(), is_restricted);
 }
 
 std::string image_setting(const state_view& s, project_id where, const std::string& key,
@@ -170,16 +171,16 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
         errc::not_found,
         "Image source not found: only public images that were copied by alias can be refreshed");
   const auto view = ctx.server().local_view();
-  const bool is_trusted = !by.is_bounded() && !is_of_bounded(*view, old);
-  const auto newest = bring_newest(ctx, by, old,
-                                   {old.origin,
-                                    {},
-                                    {},
-                                    may_be_near(ctx, is_trusted, old.origin.server),
-                                    old.architecture,
-                                    web_proxy_of(*view),
-                                    old.type == machine_type},
-                                   h);
+  const bool is_trusted = !by.is_restricted() && !has_restricted_source(*view, old);
+  const auto newest = download_newest(ctx, by, old,
+                                      {old.origin,
+                                       {},
+                                       {},
+                                       may_be_local_server(ctx, is_trusted, old.origin.server),
+                                       old.architecture,
+                                       web_proxy_of(*view),
+                                       old.type == machine_type},
+                                      h);
   if (!newest) return newest.error();
   if (state::is_raised(*view, image_update_failed, {}, key_of(old)))
     if (auto settled = ctx.submit(by, settle_warning{image_update_failed, {}, key_of(old)});
@@ -197,13 +198,14 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
   return true;
 }
 
-std::optional<image> kept_image(const state_view& s, project_id where, const image_origin& from,
-                                bool of_machine, const std::string& architecture) {
+std::optional<image> find_cached_image(const state_view& s, project_id where,
+                                       const image_origin& from, bool of_vm,
+                                       const std::string& architecture) {
   std::optional<image> found;
   if (update_hours(s, where) == 0) return found;
   s.each(table::image, where, [&](const object& o) {
     const auto& i = std::get<image>(o);
-    if (i.cached && i.auto_update && i.origin == from && (i.type == machine_type) == of_machine &&
+    if (i.cached && i.auto_update && i.origin == from && (i.type == machine_type) == of_vm &&
         is_cached_for(i, architecture))
       found = i;
     return !found;
@@ -211,8 +213,8 @@ std::optional<image> kept_image(const state_view& s, project_id where, const ima
   return found;
 }
 
-void note_use(const context& ctx, const caller& by, project_id where,
-              const std::string& fingerprint) {
+void record_use(const context& ctx, const caller& by, project_id where,
+                const std::string& fingerprint) {
   const auto view = ctx.server().local_view();
   auto i = view->by_name<image>(where, fingerprint);
   if (!i || view->only<cluster>().value_or(cluster{}).level < levels::second) return;

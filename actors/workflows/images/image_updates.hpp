@@ -17,7 +17,7 @@ web_proxy web_proxy_of(const state_view& s);
 std::uint64_t update_hours(const state_view& s, project_id where);
 /// Returns whether a restricted client may have named the image's source. Older images do not
 /// record who did.
-bool is_of_bounded(const state_view& s, const image& i);
+bool has_restricted_source(const state_view& s, const image& i);
 /// Returns whether the image was cached for an instance and has long been unused. Explicitly copied
 /// images never expire.
 bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms);
@@ -29,10 +29,11 @@ result<bool> refresh_image(const context& ctx, const caller& by, const image& ol
                            node::operations::handle& h);
 /// Returns an auto-updated cached image with the same name from the same server. It counts as that
 /// server's current version.
-std::optional<image> kept_image(const state_view& s, project_id where, const image_origin& from,
-                                bool of_machine, const std::string& architecture);
+std::optional<image> find_cached_image(const state_view& s, project_id where,
+                                       const image_origin& from, bool of_vm,
+                                       const std::string& architecture);
 /// Records that an instance was created from the image, which postpones the image's expiry.
-void note_use(const context& ctx, const caller& by, project_id where,
-              const std::string& fingerprint);
+void record_use(const context& ctx, const caller& by, project_id where,
+                const std::string& fingerprint);
 
 }  // namespace muster::workflows

@@ -12,7 +12,7 @@ constexpr std::string_view type_name = "multipart/form-data";
 constexpr std::size_t boundary_bytes_max = 70;  // RFC 2046
 constexpr std::size_t head_bytes_max = 4096;
 
-failure cut_form() {
+failure truncated_form() {
   return fail(errc::bad_request, "the multipart body is malformed or truncated");
 }
 
@@ -39,7 +39,7 @@ bool multipart_reader::is_multipart(std::string_view content_type) {
 multipart_reader::multipart_reader(std::string_view content_type, sink to)
     : between_("\r\n--" + parameter_of(content_type, "boundary")), to_(std::move(to)) {}
 
-status multipart_reader::take(std::string_view part) {
+status multipart_reader::write(std::string_view part) {
   if (between_.size() < 5 || between_.size() > boundary_bytes_max + 4)
     return fail(errc::bad_request, "the multipart body has no boundary");
   kept_.append(part);
@@ -56,11 +56,11 @@ result<bool> multipart_reader::step() {
     kept_.clear();
     return false;
   }
-  if (at_ == place::content) return take_content();
+  if (at_ == place::content) return read_content();
   const auto too_long = kept_.size() > head_bytes_max;
   if (at_ == place::before) {
     const auto begin = kept_.find(between_);
-    if (begin == std::string::npos) return too_long ? result<bool>(cut_form()) : false;
+    if (begin == std::string::npos) return too_long ? result<bool>(truncated_form()) : false;
     kept_.erase(0, begin + between_.size());
     at_ = place::head;
   }
@@ -70,7 +70,7 @@ result<bool> multipart_reader::step() {
     return true;
   }
   const auto end = kept_.find("\r\n\r\n");
-  if (end == std::string::npos) return too_long ? result<bool>(cut_form()) : false;
+  if (end == std::string::npos) return too_long ? result<bool>(truncated_form()) : false;
   const auto head = kept_.substr(0, end);
   kept_.erase(0, end + 4);
   at_ = place::content;
@@ -81,7 +81,7 @@ result<bool> multipart_reader::step() {
 
 /// Passes on a part's content. The last bytes are held back until they are known not to be a
 /// boundary.
-result<bool> multipart_reader::take_content() {
+result<bool> multipart_reader::read_content() {
   const auto end = kept_.find(between_);
   const bool is_last = end != std::string::npos;
   const auto size = is_last ? end : kept_.size() - std::min(kept_.size(), between_.size());
@@ -92,6 +92,8 @@ result<bool> multipart_reader::take_content() {
   return is_last;
 }
 
-status multipart_reader::end() const { return at_ == place::over ? ok() : status(cut_form()); }
+status multipart_reader::finish() const {
+  return at_ == place::over ? ok() : status(truncated_form());
+}
 
 }  // namespace muster::workflows

@@ -19,15 +19,15 @@ public:
   multipart_reader(std::string_view content_type, sink to);
 
   /// @errors errc::bad_request, errc::too_large, and those of the sink
-  status take(std::string_view part);
+  status write(std::string_view part);
   /// Ends the body.
   /// @errors errc::bad_request if it is incomplete
-  [[nodiscard]] status end() const;
+  [[nodiscard]] status finish() const;
 
 private:
   enum class place : unsigned char { before, head, content, over };
   result<bool> step();
-  result<bool> take_content();
+  result<bool> read_content();
 
   std::string between_;  ///< line break, dashes and boundary
   sink to_;

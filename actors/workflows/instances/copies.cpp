@@ -10,7 +10,7 @@ namespace {
 
 /// Replaces the source's addresses in a snapshot's devices with those of the copy. Otherwise no
 /// snapshot of the copy could be restored while the source exists.
-void part_addresses(const instance& from, const instance& to, device_map& then) {
+void replace_source_addresses(const instance& from, const instance& to, device_map& then) {
   for (auto& [name, device] : then) {
     const auto theirs = from.devices.find(name);
     if (theirs == from.devices.end()) continue;
@@ -33,19 +33,19 @@ void part_addresses(const instance& from, const instance& to, device_map& then) 
 status copy_instance(const context& ctx, const caller& by, const instance& i,
                      const copy_source& from, const member& to, bool start) {
   std::vector<object> kept;
-  auto folders = std::make_shared<instances::backup_wish>();  // source → destination
+  auto directories = std::make_shared<instances::backup_request>();  // source → destination
   for (auto one : from.kept) {
     const auto old = instances::snapshot_tree(one);
     one.head = head_of_copy(one);
     one.home = i.head.project;
     one.uuid = node::make_uuid({0});
-    part_addresses(from.of, i, one.was.devices);
-    folders->snapshots.emplace_back(old, instances::snapshot_tree(one));
+    replace_source_addresses(from.of, i, one.was.devices);
+    directories->snapshots.emplace_back(old, instances::snapshot_tree(one));
     kept.emplace_back(std::move(one));
   }
   // The instance's own directory comes last, so its presence means that the copy is complete.
-  folders->snapshots.emplace_back(from.at ? instances::snapshot_tree(*from.at) : "", i.tree);
-  return create_with_files(ctx, by, i, kept, {std::move(folders), from.of}, to, start);
+  directories->snapshots.emplace_back(from.at ? instances::snapshot_tree(*from.at) : "", i.tree);
+  return create_with_files(ctx, by, i, kept, {std::move(directories), from.of}, to, start);
 }
 
 }  // namespace muster::workflows

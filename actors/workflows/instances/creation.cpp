@@ -2,11 +2,11 @@
 
 #include "actors/instances/limits/holding.hpp"
 #include "actors/instances/lost/lost.hpp"
-#include "actors/instances/machines/changes.hpp"
-#include "actors/instances/machines/machine_driver.hpp"
+#include "actors/instances/vms/changes.hpp"
+#include "actors/instances/vms/vm_driver.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/instances/moves.hpp"
-#include "actors/workflows/networks/in_force.hpp"
+#include "actors/workflows/networks/applied_changes.hpp"
 #include "actors/workflows/placement/placement.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -15,7 +15,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
-#include "schemas/network_places.hpp"
+#include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 
 #include <algorithm>
@@ -25,11 +25,11 @@ namespace muster::workflows {
 namespace orders = instances::orders;
 
 status create_instance(const context& ctx, const caller& by, instance i, bool start,
-                       const image_bringer& bring_image, node::operations::handle& h) {
+                       const image_source& bring_image, node::operations::handle& h) {
   const auto here = bring_image ? bring_image(h) : ok();
   const auto made = here ? ctx.submit(by, create_object{i}) : result<outcome>(here.error());
   if (!made) {
-    give_up_choice(ctx, i);
+    release_reservation(ctx, i);
     return made.error();
   }
   json_writer why;
@@ -37,8 +37,8 @@ status create_instance(const context& ctx, const caller& by, instance i, bool st
   h.set_metadata(why.end_object().take());
   i.head.id = made->id;
   fault_point("create.after_record");
-  note_use(ctx, by, home_of(*ctx.server().local_view(), i.head.project, "images"),
-           i.image_fingerprint);
+  record_use(ctx, by, home_of(*ctx.server().local_view(), i.head.project, "images"),
+             i.image_fingerprint);
   auto done = ctx.order(by, key_of(i), orders::create{});
   if (!done) {
     (void)ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}).ok();
@@ -55,13 +55,13 @@ status create_on(const context& ctx, const caller& by, instance i, const member&
   const auto there = check_pool_on(*ctx.server().local_view(), i, i.owner);
   const auto made = there ? ctx.submit(by, create_object{i}) : there.error();
   if (!made) {
-    give_up_choice(ctx, i);
+    release_reservation(ctx, i);
     return made.error();
   }
   i.head.id = made->id;
-  note_use(ctx, by, home_of(*ctx.server().local_view(), i.head.project, "images"),
-           i.image_fingerprint);
-  return begin_at(ctx, by, i, owner, start);
+  record_use(ctx, by, home_of(*ctx.server().local_view(), i.head.project, "images"),
+             i.image_fingerprint);
+  return request_arrival_completion(ctx, by, i, owner, start);
 }
 
 status create_with_files(const context& ctx, const caller& by, instance i,
@@ -75,7 +75,7 @@ status create_with_files(const context& ctx, const caller& by, instance i,
   i.head.id = made->id;
   auto done = ctx.order(by, key_of(i), std::move(how));
   if (done && to.id() != i.owner)
-    done = move_here_to(ctx, by, i, to, start);
+    done = move_stopped_instance(ctx, by, i, to, start);
   else if (done && start)
     return ctx.order(by, key_of(i), orders::start{});
   if (done || done.error().code == errc::unknown_outcome) return done;
@@ -109,26 +109,26 @@ status delete_instance(const context& ctx, const caller& by, const instance& i) 
   if (i.wanted != power::stopped)  // it was to be restarted
     if (auto given_up = ctx.order(by, key_of(i), orders::stop{true, 0}); !given_up) return given_up;
   log_index noted;  // recorded with its snapshots, for `muster undelete`
-  const auto folder = instances::container_directory(ctx.server().data_dir(), i.head.id);
-  instances::note_record(*ctx.server().local_view(), i, folder, noted);
+  const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
+  instances::note_record(*ctx.server().local_view(), i, directory, noted);
   auto done = ctx.submit(by, erase_object{key_of(i), {}});
   return done ? ctx.order(by, key_of(i), orders::remove{i}) : status(done.error());
 }
 
 namespace {
 
-status fit_devices(const context& ctx, const caller& by, const row_key& key) {
+status apply_instance_devices(const context& ctx, const caller& by, const row_key& key) {
   const auto state = ctx.server().local_view();
   const auto i = state->row<instance>(key.project, key.id);
   const bool fits =
       !i || ctx.driver().fits(instances::container_of(*state, *i, ctx.server().data_dir()));
-  return fits ? ok() : ctx.order(by, key, orders::fit{});
+  return fits ? ok() : ctx.order(by, key, orders::apply_devices{});
 }
 
 /// Returns whether all that a VM could not apply stems from earlier changes, such as of a profile.
 /// Those stay pending, and do not take this edit back.
 bool only_others_failed(const context& ctx, const instance& before, const instance& written) {
-  namespace machines = instances::machines;
+  namespace machines = instances::vms;
   const auto s = ctx.server().local_view();
   const auto has =
       machines::running_hardware(instances::container_of(*s, written, ctx.server().data_dir()));
@@ -147,19 +147,19 @@ bool only_others_failed(const context& ctx, const instance& before, const instan
 }
 
 /// Returns whether the configuration, devices and profiles are unchanged since the write.
-bool is_as_written(const instance& now, const instance& written) {
+bool is_unchanged_since_write(const instance& now, const instance& written) {
   return now.config == written.config && now.devices == written.devices &&
          now.profiles == written.profiles;
 }
 
 /// Waits for the network rules, so that they are in effect when the change is answered.
 /// @errors errc::refused
-status follow_rules(const context& ctx, const row_key& key) {
+status wait_for_network_rules(const context& ctx, const row_key& key) {
   const auto state = ctx.server().local_view();
   const auto i = state->row<instance>(key.project, key.id);
   if (!i) return ok();
   const auto nics = instances::container_of(*state, *i, ctx.server().data_dir()).nics;
-  const auto is_wire = [](const instances::nic& n) { return n.type == instances::wire_type; };
+  const auto is_veth = [](const instances::nic& n) { return n.type == instances::wire_type; };
   if (nics.empty()) return ok();
   const auto has_any = [&](const auto& is_so) {
     return std::any_of(nics.begin(), nics.end(), is_so);
@@ -167,24 +167,25 @@ status follow_rules(const context& ctx, const row_key& key) {
   std::vector<row_key> about;
   if (has_any([](const instances::nic& n) { return !n.routes.empty(); })) about.push_back(key);
   for (const auto& on : state->all<network>())
-    if (has_any([&](const instances::nic& n) { return n.link == place_name(on); }))
+    if (has_any([&](const instances::nic& n) { return n.link == local_network_name(on); }))
       about.push_back(key_of(on));
-  const auto scope = networks::follow_scope::of(key.project, true);
-  return check_in_force(
-      ctx, about, has_any(is_wire) ? ctx.networks_follow(scope) : networks_follow_here(ctx, scope));
+  const auto scope = networks::reconcile_scope::of(key.project, true);
+  return check_applied(
+      ctx, about,
+      has_any(is_veth) ? ctx.wait_for_networks(scope) : wait_for_local_networks(ctx, scope));
 }
 
 }  // namespace
 
-status reach_running(const context& ctx, const caller& by, const instance& before,
-                     const instance& written) {
+status apply_to_running_instance(const context& ctx, const caller& by, const instance& before,
+                                 const instance& written) {
   const auto key = key_of(before);
   if (ctx.driver().pid_of(key.id) == 0) {
     // Updates the DHCP reservations now. If that is late, the instance's start does it.
     if (before.devices != written.devices &&
         !instances::container_of(*ctx.server().local_view(), written, ctx.server().data_dir())
              .reservations.empty())
-      (void)networks_follow_here(ctx, networks::follow_scope::of(key.project, true));
+      (void)wait_for_local_networks(ctx, networks::reconcile_scope::of(key.project, true));
     return ok();
   }
   const auto view = [&ctx] { return ctx.server().local_view(); };
@@ -193,7 +194,7 @@ status reach_running(const context& ctx, const caller& by, const instance& befor
     return fail(held.error().code,
                 "The change was saved, but the limits apply only from the next start: " +
                     held.error().detail);
-  auto fitted = fit_devices(ctx, by, key);
+  auto fitted = apply_instance_devices(ctx, by, key);
   if (!fitted && is_machine(written) && only_others_failed(ctx, before, written)) fitted = ok();
   const auto of_interfaces = [](const instance& i) {
     auto config = i.config;
@@ -203,20 +204,20 @@ status reach_running(const context& ctx, const caller& by, const instance& befor
   if (fitted)
     return before.config != written.config && of_interfaces(before) == of_interfaces(written)
                ? ok()
-               : follow_rules(ctx, key);
+               : wait_for_network_rules(ctx, key);
   const auto now = view()->row<instance>(key.project, key.id);
-  const bool is_taken_back = now && is_as_written(*now, written) &&
+  const bool is_taken_back = now && is_unchanged_since_write(*now, written) &&
                              ctx.submit(by, replace_object{before, now->head.modified});
   if (!is_taken_back)
     return fail(fitted.error().code,
                 "The change was saved, but the devices are attached only at the next start: " +
                     fitted.error().detail);
-  (void)fit_devices(ctx, by, key).ok();  // restores the previous devices
+  (void)apply_instance_devices(ctx, by, key).ok();  // restores the previous devices
   return fitted;
 }
 
 /// Builds of the first format would never remove the key.
-void note_due_templates(const state_view& s, instance& i, const char* trigger) {
+void record_due_templates(const state_view& s, instance& i, const char* trigger) {
   if (s.only<cluster>().value_or(cluster{}).level >= levels::second)
     i.config[due_templates_key] = trigger;
 }

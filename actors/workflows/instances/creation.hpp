@@ -8,12 +8,12 @@ namespace muster::workflows {
 inline project_id within(const instance& i) { return {i.head.id.value}; }
 
 /// Fetches the image of a new instance from another server.
-using image_bringer = std::function<status(node::operations::handle&)>;
+using image_source = std::function<status(node::operations::handle&)>;
 /// Creates an instance from an image on this member, and starts it if `start` is set. A failure
 /// leaves nothing behind. Blocks.
 /// @param bring_image empty if the cluster has the image
 status create_instance(const context& ctx, const caller& by, instance i, bool start,
-                       const image_bringer& bring_image, node::operations::handle& h);
+                       const image_source& bring_image, node::operations::handle& h);
 
 /// Creates an instance on any member, from an image that the cluster has. An instance that fails to
 /// start is kept; if the creation fails, its owner retries it.
@@ -36,10 +36,10 @@ status delete_instance(const context& ctx, const caller& by, const instance& i);
 
 /// Applies the current record to a running instance. A change whose device cannot be attached is
 /// reverted; limits that the instance exceeds are kept.
-status reach_running(const context& ctx, const caller& by, const instance& before,
-                     const instance& written);
+status apply_to_running_instance(const context& ctx, const caller& by, const instance& before,
+                                 const instance& written);
 
 /// Records which image templates are to be applied at the instance's next start.
-void note_due_templates(const state_view& s, instance& i, const char* trigger);
+void record_due_templates(const state_view& s, instance& i, const char* trigger);
 
 }  // namespace muster::workflows

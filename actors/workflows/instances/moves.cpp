@@ -6,11 +6,11 @@
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/applications/log_handover.hpp"
 #include "actors/workflows/instances/creation.hpp"
-#include "actors/workflows/machines/live_moves.hpp"
-#include "actors/workflows/peers/parcel_post.hpp"
+#include "actors/workflows/peers/resumable_upload.hpp"
 #include "actors/workflows/placement/placement.hpp"
-#include "actors/workflows/replicas/journeys.hpp"
-#include "actors/workflows/replicas/replica_board.hpp"
+#include "actors/workflows/replicas/replica_tracker.hpp"
+#include "actors/workflows/replicas/sync_moves.hpp"
+#include "actors/workflows/vms/live_moves.hpp"
 #include "actors/workflows/volumes/backup_handover.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -20,7 +20,7 @@
 #include "schemas/codec/levels.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
-#include "schemas/replica_wish.hpp"
+#include "schemas/replica_policy.hpp"
 
 #include <unistd.h>
 
@@ -34,7 +34,7 @@ std::string arrival_path(const instance& i) {
 }
 
 /// Checks the instance's custom volumes for a move.
-/// @param go_along see `check_volumes_go`
+/// @param go_along see `check_volumes_movable`
 status check_volumes_on(const state_view& s, const instance& i, const member& to, bool go_along) {
   const auto devices = expand(s, i).devices;
   const auto root_pool = root_pool_of(devices);
@@ -43,7 +43,7 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
   auto there = i;
   there.owner = to.id();
   const auto others = volumes_of(s, there);  // same-named volumes; is_shared: in use
-  go_along = go_along && (is_live || what_bars_rounds(s, root_pool).empty()) &&
+  go_along = go_along && (is_live || pool_sync_obstacle(s, root_pool).empty()) &&
              s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
   for (const auto& [name, device] : devices) {
     const auto source = value_in(device, "source");
@@ -55,14 +55,14 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
       });
     };
     const auto at = in(own);
-    if (const auto namesake = in(others); namesake != others.end()) {
+    if (const auto same_name = in(others); same_name != others.end()) {
       const bool is_its_alone = at != own.end() && !at->is_shared;
-      if (!is_its_alone || !namesake->is_shared) continue;
+      if (!is_its_alone || !same_name->is_shared) continue;
       return fail(errc::bad_request, "Storage volume \"" + source + "\" on \"" + to.name +
                                          "\" belongs to another instance: rename one of the two");
     }
     const auto why =
-        at == own.end() ? std::string{} : what_ties(*at, is_live ? at->pool : root_pool);
+        at == own.end() ? std::string{} : volume_move_obstacle(*at, is_live ? at->pool : root_pool);
     if (go_along && at != own.end() && why.empty()) continue;
     return fail(errc::bad_request, "Storage volume \"" + source + "\" of the device \"" + name +
                                        "\" is not on \"" + to.name + "\": detach it first" +
@@ -79,7 +79,7 @@ instance arriving(const context& ctx, instance i) {
 
 }  // namespace
 
-status make_run(const context& ctx, const caller& by, const instance& i) {
+status ensure_running(const context& ctx, const caller& by, const instance& i) {
   const auto before =
       ctx.server().local_view()->row<instance>(i.head.project, i.head.id).value_or(i);
   const bool was_paused =
@@ -109,7 +109,7 @@ status check_arrived_files(const context& ctx, const instance& i) {
                            "finished: try again"));
 }
 
-status bring_image_of(const context& ctx, const instance& i) {
+status ensure_local_image(const context& ctx, const instance& i) {
   const auto now = ctx.server().local_view();
   const auto box = instances::container_of(*now, arriving(ctx, i), ctx.server().data_dir());
   if (::access(instances::unpacked_directory(box.data_dir, box.pool, box.image).c_str(), F_OK) == 0)
@@ -117,8 +117,8 @@ status bring_image_of(const context& ctx, const instance& i) {
   return ctx.images().fetch(home_of(*now, i.head.project, "images"), i.image_fingerprint);
 }
 
-status take_files(const context& ctx, const instance& i, instances::layout how, bool is_image,
-                  const instances::part_source& read) {
+status receive_files(const context& ctx, const instance& i, instances::layout how, bool is_image,
+                     const instances::part_source& read) {
   const auto now = ctx.server().local_view();
   const auto box = instances::container_of(*now, arriving(ctx, i), ctx.server().data_dir());
   fault_point("arrival.before_files");
@@ -128,21 +128,21 @@ status take_files(const context& ctx, const instance& i, instances::layout how, 
   return taken;
 }
 
-status take_over(const context& ctx, const caller& by, const instance& i, bool start) {
+status complete_arrival(const context& ctx, const caller& by, const instance& i, bool start) {
   fault_point("arrival.before_create");
   auto done = i.status == instance_status::creating
                   ? ctx.order(by, key_of(i), instances::orders::create{})
                   : ok();
   if (done) store_fetched_log(ctx, i);
-  return done && start ? make_run(ctx, by, i) : done;
+  return done && start ? ensure_running(ctx, by, i) : done;
 }
 
 namespace {
 
 /// Asks the new owner `to` to complete the arrival. If the request fails, that member does so by
 /// itself.
-status begin_there(const context& ctx, const caller& by, const instance& i, const member& to,
-                   bool start) {
+status complete_arrival_on(const context& ctx, const caller& by, const instance& i,
+                           const member& to, bool start) {
   return ask_member(ctx, by, to, "POST", arrival_path(i) + (start ? "&start=1" : ""));
 }
 
@@ -172,7 +172,7 @@ status check_keeps_disks(const state_view& s, const instance& i, const member& t
              value_in(device.second, "source") == v.row.name &&
              !units::is_true(value_in(device.second, "readonly"));
     });
-    if (is_written && v.row.content == "block" && has_namesake(s, v.row, to.id()))
+    if (is_written && v.row.content == "block" && has_volume_with_same_name(s, v.row, to.id()))
       return fail(errc::bad_request, "Cluster member \"" + to.name +
                                          "\" has another storage volume \"" + v.row.name +
                                          "\": rename or delete that one");
@@ -180,16 +180,18 @@ status check_keeps_disks(const state_view& s, const instance& i, const member& t
   return ok();
 }
 
-status bring_image(const context& ctx, const caller& by, const instance& i, const member& to,
-                   const instances::container& box, const transfer_kind_now& kind) {
+status ensure_image_on_target(const context& ctx, const caller& by, const instance& i,
+                              const member& to, const instances::container& box,
+                              const transfer_kind_now& kind) {
   if (ask_member(ctx, by, to, "GET", arrival_path(i))) return ok();
-  const auto post = parcel_post::begin(ctx, by, to, arrival_path(i) + "&image=1",
-                                       instances::pool_of(box.data_dir, box.id), kind);
-  auto sent = ctx.driver().send_image(box, [&](std::string_view part) { return post->take(part); });
-  return sent ? post->take({}) : sent;
+  const auto post = resumable_upload::begin(ctx, by, to, arrival_path(i) + "&image=1",
+                                            instances::pool_of(box.data_dir, box.id), kind);
+  auto sent =
+      ctx.driver().send_image(box, [&](std::string_view part) { return post->write(part); });
+  return sent ? post->write({}) : sent;
 }
 
-status send_trees(const context& ctx, const caller& by, const departure& d) {
+status send_trees(const context& ctx, const caller& by, const outgoing_transfer& d) {
   const auto now = ctx.server().local_view();
   const auto box = instances::container_of(*now, d.of, ctx.server().data_dir());
   const auto who =
@@ -197,27 +199,28 @@ status send_trees(const context& ctx, const caller& by, const departure& d) {
   if (!who) return who.error();
   const bool is_overlay = who->how == instances::layout::overlay;
   if (is_overlay)
-    if (auto there = bring_image(ctx, by, d.becomes, d.to, box); !there) return there;
-  const auto post = parcel_post::begin(ctx, by, d.to, d.path + (is_overlay ? "" : "&layout=copy"),
-                                       instances::pool_of(box.data_dir, box.id));
-  auto parcel = std::make_shared<const instances::parcel_wish>(
-      instances::parcel_wish{d.of,
-                             d.own_tree,
-                             d.with_snapshots,
-                             d.owner,
-                             [post](std::string_view part) { return post->take(part); },
-                             [&ctx, by, to = d.to, path = d.path] {
-                               return ask_member(ctx, by, to, "GET", path + "&came=1");
-                             },
-                             {},
-                             d.list});
-  return ctx.order(by, key_of(d.of), instances::orders::send{std::move(parcel)});
+    if (auto there = ensure_image_on_target(ctx, by, d.becomes, d.to, box); !there) return there;
+  const auto post =
+      resumable_upload::begin(ctx, by, d.to, d.path + (is_overlay ? "" : "&layout=copy"),
+                              instances::pool_of(box.data_dir, box.id));
+  auto transfer = std::make_shared<const instances::transfer_request>(
+      instances::transfer_request{d.of,
+                                  d.own_tree,
+                                  d.with_snapshots,
+                                  d.owner,
+                                  [post](std::string_view part) { return post->write(part); },
+                                  [&ctx, by, to = d.to, path = d.path] {
+                                    return ask_member(ctx, by, to, "GET", path + "&came=1");
+                                  },
+                                  {},
+                                  d.list});
+  return ctx.order(by, key_of(d.of), instances::orders::send{std::move(transfer)});
 }
 
 namespace {
 
 /// Removes the local files of an instance that has moved. A later reconciliation retries a failure.
-void clear_up(const context& ctx, const caller& by, const instance& i) {
+void remove_moved_files(const context& ctx, const caller& by, const instance& i) {
   auto row = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (!row || row->owner == i.owner) return;
   (void)ctx.order(by, key_of(i), instances::orders::leave{*std::move(row)}).ok();
@@ -225,33 +228,32 @@ void clear_up(const context& ctx, const caller& by, const instance& i) {
 
 }  // namespace
 
-status move_here_to(const context& ctx, const caller& by, const instance& i, const member& to,
-                    bool start) {
+status move_stopped_instance(const context& ctx, const caller& by, const instance& i,
+                             const member& to, bool start) {
   constexpr int attempts_max = 3;  // earlier requests may still change its files
   for (int attempt = 1;; ++attempt) {
     const auto s = ctx.server().local_view();
     const auto now = s->row<instance>(i.head.project, i.head.id);
     if (!now) return fail(errc::not_found, "Instance not found");
     if (auto may = check_move(*s, *now, to, true); !may) return may;
-    if (auto may = check_volumes_go(ctx, *now, to); !may) return may;
+    if (auto may = check_volumes_movable(ctx, *now, to); !may) return may;
     const auto is_there = [&ctx, by, to, path = arrival_path(*now)] {
       return ask_member(ctx, by, to, "GET", path + "&came=1");
     };
     offer_log(ctx, by, *now, to);
-    const bool by_rounds = goes_by_rounds(ctx, *now, to);
-    auto sent = by_rounds ? send_rest(ctx, by, *now, to, is_there) : ok();
+    const bool by_sync = moves_by_sync(ctx, *now, to);
+    auto sent = by_sync ? send_final_sync(ctx, by, *now, to, is_there) : ok();
     // A tarball can carry what a sync refuses, such as very deep directories.
-    if (!by_rounds ||
-        (!sent && sent.error().code == errc::refused && !takes_volumes(ctx, *now, to)))
+    if (!by_sync || (!sent && sent.error().code == errc::refused && !moves_volumes(ctx, *now, to)))
       sent = send_trees(ctx, by, {*now, *now, to, arrival_path(*now), "", true, to.id()});
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
     if (!sent) return sent;
-    if (auto settled = begin_there(ctx, by, *now, to, start); !settled) return settled;
-    clear_up(ctx, by, *now);
-    // The move is complete either way, and `stored_backups_of` tries again.
-    if (const auto handed = volumes_of(*s, *now).empty() ? ok() : hand_over_volume_backups(ctx);
-        !handed)
-      ctx.log("warning", handed.error().detail);
+    if (auto settled = complete_arrival_on(ctx, by, *now, to, start); !settled) return settled;
+    remove_moved_files(ctx, by, *now);
+    // The move is complete either way, and `make_backup_cleaner` tries again.
+    if (const auto passed = volumes_of(*s, *now).empty() ? ok() : hand_over_volume_backups(ctx);
+        !passed)
+      ctx.log("warning", passed.error().detail);
     return ok();
   }
 }
@@ -282,13 +284,13 @@ const char* stopped_from(const instance& i) {
 }
 
 /// Shuts the instance down within `boot.host_shutdown_timeout`, or else stops it by force.
-status stop_here(const context& ctx, const caller& by, const instance& i, bool force,
-                 bool is_temporary) {
-  const auto patience_s =
+status shut_down_or_kill(const context& ctx, const caller& by, const instance& i, bool force,
+                         bool is_temporary) {
+  const auto timeout_s =
       instances::shutdown_patience_s(expand(*ctx.server().local_view(), i).config);
   const auto stop = [&](bool by_force) {
     return ctx.order(by, key_of(i),
-                     instances::orders::stop{by_force, patience_s, true, is_temporary});
+                     instances::orders::stop{by_force, timeout_s, true, is_temporary});
   };
   auto stopped = stop(force);
   return stopped || force ? stopped : stop(true);
@@ -296,13 +298,13 @@ status stop_here(const context& ctx, const caller& by, const instance& i, bool f
 
 }  // namespace
 
-status take_down(const context& ctx, const caller& by, const instance& i, bool force) {
+status stop_for_move(const context& ctx, const caller& by, const instance& i, bool force) {
   const bool is_wanted = intent_of(i) != power::stopped;  // else its stop may have been interrupted
   if (!is_wanted && ctx.driver().pid_of(i.head.id) == 0) return ok();
   if (is_wanted)
     if (auto noted = edit_config(ctx, by, key_of(i), {{was_running_key, stopped_from(i)}}); !noted)
       return noted;
-  return stop_here(ctx, by, i, force, false);
+  return shut_down_or_kill(ctx, by, i, force, false);
 }
 
 namespace {
@@ -317,10 +319,10 @@ result<instance> movable_record(const context& ctx, const instance& asked, const
   if (!now) return fail(errc::not_found, "Instance not found");
   if (now->owner != ctx.server().self())
     return fail(errc::changed, "The instance was moved to another member during the operation");
-  auto on_its_way = *now;
-  if (!is_live) on_its_way.wanted = power::stopped;
-  auto may = check_move(*s, on_its_way, to, true);
-  if (may && !is_live) may = check_volumes_go(ctx, *now, to);
+  auto in_transit = *now;
+  if (!is_live) in_transit.wanted = power::stopped;
+  auto may = check_move(*s, in_transit, to, true);
+  if (may && !is_live) may = check_volumes_movable(ctx, *now, to);
   return may ? result<instance>(*now) : may.error();
 }
 
@@ -343,9 +345,9 @@ status move_running_vm(const context& ctx, const caller& by, const instance& i, 
   auto moved = edit_config(ctx, by, key_of(i), before);
   if (moved) moved = move_live(ctx, by, i, to);
   if (!moved) return moved;
-  clear_up(ctx, by, i);
-  if (const auto handed = has_volumes ? hand_over_volume_backups(ctx) : ok(); !handed)
-    ctx.log("warning", handed.error().detail);
+  remove_moved_files(ctx, by, i);
+  if (const auto passed = has_volumes ? hand_over_volume_backups(ctx) : ok(); !passed)
+    ctx.log("warning", passed.error().detail);
   record_restart(ctx, by, i, to, "");
   return edit_config(ctx, by, key_of(i), after);
 }
@@ -376,7 +378,7 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   }
   if (i) i = movable_record(ctx, asked, to, false);  // checked before a needless stop
   if (i && ctx.driver().pid_of(i->head.id) != 0) {
-    send_ahead(ctx, by, *i, to);
+    presync_to_target(ctx, by, *i, to);
     i = movable_record(ctx, asked, to, false);
   }
   if (!i) return i.error();
@@ -384,10 +386,10 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
   if (is_wanted) before[was_running_key] = ran;
   if (auto noted = edit_config(ctx, by, key_of(*i), before); !noted) return noted;
   if (is_wanted || ctx.driver().pid_of(i->head.id) != 0)
-    if (auto down = stop_here(ctx, by, *i, false, true); !down) return down;
+    if (auto down = shut_down_or_kill(ctx, by, *i, false, true); !down) return down;
   const bool starts = start == start_after_move::at_once &&
                       (is_wanted || !value_in(i->config, was_running_key).empty());
-  if (auto moved = move_here_to(ctx, by, *i, to, starts); !moved) return moved;
+  if (auto moved = move_stopped_instance(ctx, by, *i, to, starts); !moved) return moved;
   if (!reason.empty()) record_restart(ctx, by, *i, to, reason);
   return edit_config(ctx, by, key_of(*i), after);
 }
@@ -405,13 +407,13 @@ status relocate_or_stay(const context& ctx, const caller& by, const instance& i,
   if (moved) return moved;
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (now && now->owner == ctx.server().self() && !value_in(now->config, was_running_key).empty())
-    if (make_run(ctx, by.for_rollback(), *now))
+    if (ensure_running(ctx, by.for_rollback(), *now))
       (void)edit_config(ctx, by.for_rollback(), key_of(i), {{was_running_key, ""}}).ok();
   return moved;
 }
 
-status send_off(const context& ctx, const caller& by, const instance& i, const member& from,
-                const std::string& to, start_after_move start) {
+status request_relocation(const context& ctx, const caller& by, const instance& i,
+                          const member& from, const std::string& to, start_after_move start) {
   if (from.id() == ctx.server().self()) {
     const auto there = ctx.server().local_view()->by_name<member>({}, to);
     return there ? relocate_or_stay(ctx, by, i, *there, start)
@@ -429,18 +431,18 @@ status relocate(const context& ctx, const caller& by, const instance& i, const m
   return stop_and_move(ctx, by, i, to, notes, stopped_from(i), start, policy);
 }
 
-status start_there(const context& ctx, const caller& by, const instance& i) {
+status start_on_new_owner(const context& ctx, const caller& by, const instance& i) {
   const auto on = ctx.server().local_view()->row<member>({}, {i.owner.value});
   if (!on) return fail(errc::not_found, "Cluster member not found");
   if (i.wanted == power::stopped)
-    if (auto started = begin_there(ctx, by, i, *on, true); !started) return started;
+    if (auto started = complete_arrival_on(ctx, by, i, *on, true); !started) return started;
   return edit_config(ctx, by, key_of(i), {{was_running_key, ""}});
 }
 
-status begin_at(const context& ctx, const caller& by, const instance& i, const member& owner,
-                bool start) {
-  return owner.id() == ctx.server().self() ? take_over(ctx, by, i, start)
-                                           : begin_there(ctx, by, i, owner, start);
+status request_arrival_completion(const context& ctx, const caller& by, const instance& i,
+                                  const member& owner, bool start) {
+  return owner.id() == ctx.server().self() ? complete_arrival(ctx, by, i, start)
+                                           : complete_arrival_on(ctx, by, i, owner, start);
 }
 
 }  // namespace muster::workflows

@@ -28,8 +28,8 @@ status check_keeps_disks(const state_view& s, const instance& i, const member& t
 /// Moves a stopped instance of this member to `to`. Blocks.
 /// @param start whether to start the instance there
 /// @errors errc::bad_request with the obstacle
-status move_here_to(const context& ctx, const caller& by, const instance& i, const member& to,
-                    bool start = false);
+status move_stopped_instance(const context& ctx, const caller& by, const instance& i,
+                             const member& to, bool start = false);
 /// Moves the instance to `to`, and starts it there if it was running. Idempotent.
 /// @param notes configuration keys: those with a value are set before the move, those without are
 /// removed after it
@@ -41,27 +41,29 @@ status relocate_or_stay(const context& ctx, const caller& by, const instance& i,
                         start_after_move start = start_after_move::at_once,
                         const move_policy& policy = {});
 /// Has the owner `from`, which may be this member, run `relocate_or_stay`. Blocks.
-status send_off(const context& ctx, const caller& by, const instance& i, const member& from,
-                const std::string& to, start_after_move start = start_after_move::at_once);
+status request_relocation(const context& ctx, const caller& by, const instance& i,
+                          const member& from, const std::string& to,
+                          start_after_move start = start_after_move::at_once);
 /// Stops the instance on this member, and records that it was running. Idempotent. Blocks.
-status take_down(const context& ctx, const caller& by, const instance& i, bool force);
+status stop_for_move(const context& ctx, const caller& by, const instance& i, bool force);
 /// Ensures that the instance runs on this member. It may be running already, started by a requestor
 /// that has since been killed. Blocks.
-status make_run(const context& ctx, const caller& by, const instance& i);
+status ensure_running(const context& ctx, const caller& by, const instance& i);
 /// Finishes a move whose coordinator is gone: starts the instance on its new owner if it was
 /// running.
-status start_there(const context& ctx, const caller& by, const instance& i);
+status start_on_new_owner(const context& ctx, const caller& by, const instance& i);
 /// Sets configuration keys of an instance; an empty value removes the key. Blocks.
 status edit_config(const context& ctx, const caller& by, const row_key& key,
                    const string_map& changes);
 
 /// Ensures that the target has the instance's image before the instance's files are sent. If the
 /// image was deleted, its unpacked files are sent from the local `box`.
-status bring_image(const context& ctx, const caller& by, const instance& i, const member& to,
-                   const instances::container& box, const transfer_kind_now& kind = {});
+status ensure_image_on_target(const context& ctx, const caller& by, const instance& i,
+                              const member& to, const instances::container& box,
+                              const transfer_kind_now& kind = {});
 
 /// A transfer of a local instance's files to another member.
-struct departure {
+struct outgoing_transfer {
   instance of;
   instance becomes;  ///< the instance that gets the files, and needs its image
   member to;
@@ -69,30 +71,30 @@ struct departure {
   std::string own_tree{};  ///< name of the instance's directory there; empty: unchanged
   bool with_snapshots = true;
   member_id owner{};   ///< the new owner; none: the instance stays, and may run
-  std::string list{};  ///< as in `parcel_wish`
+  std::string list{};  ///< as in `transfer_request`
 };
 /// Sends the instance's files. Blocks.
 /// @errors errc::unavailable, errc::unknown_outcome
-status send_trees(const context& ctx, const caller& by, const departure& d);
+status send_trees(const context& ctx, const caller& by, const outgoing_transfer& d);
 
 // --- on the target member
 
 /// Returns the current record of the instance that another member's request refers to.
 result<instance> find_arrival(const context& ctx, project_id home, object_id id);
 /// Ensures that this member has the instance's image, unpacked or as a file.
-status bring_image_of(const context& ctx, const instance& i);
+status ensure_local_image(const context& ctx, const instance& i);
 /// Checks that the files received for the instance still exist.
 /// @errors errc::conflict
 status check_arrived_files(const context& ctx, const instance& i);
 /// Receives the instance's files.
 /// @param is_image the files are those of the instance's image
-status take_files(const context& ctx, const instance& i, instances::layout how, bool is_image,
-                  const instances::part_source& read);
+status receive_files(const context& ctx, const instance& i, instances::layout how, bool is_image,
+                     const instances::part_source& read);
 /// Completes an arrival once all files are on this member, and starts the instance if `start` is
 /// set.
-status take_over(const context& ctx, const caller& by, const instance& i, bool start);
-/// Has the instance's owner, which may be this member, run `take_over`. Blocks.
-status begin_at(const context& ctx, const caller& by, const instance& i, const member& owner,
-                bool start);
+status complete_arrival(const context& ctx, const caller& by, const instance& i, bool start);
+/// Has the instance's owner, which may be this member, run `complete_arrival`. Blocks.
+status request_arrival_completion(const context& ctx, const caller& by, const instance& i,
+                                  const member& owner, bool start);
 
 }  // namespace muster::workflows

@@ -4,7 +4,7 @@
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
-#include "actors/workflows/replicas/held_replicas.hpp"
+#include "actors/workflows/replicas/stored_replicas.hpp"
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
 
@@ -34,7 +34,7 @@ result<own_files> find_own_files(const context& ctx, const instance& i) {
 
 }  // namespace
 
-status send_refresh(const context& ctx, const caller& by, const departure& files) {
+status send_refresh(const context& ctx, const caller& by, const outgoing_transfer& files) {
   const auto own = find_own_files(ctx, files.of);
   if (!own || ::access((own->directory + "/" + own->tree).c_str(), F_OK) != 0)
     return send_trees(ctx, by, files);
@@ -65,8 +65,8 @@ result<std::string> list_for_refresh(const context& ctx, const instance& i, cons
   return list_by_helper(words);
 }
 
-status take_refresh_changes(const context& ctx, const instance& i, instances::layout how,
-                            const instances::part_source& read) {
+status receive_refresh_changes(const context& ctx, const instance& i, instances::layout how,
+                               const instances::part_source& read) {
   const auto own = find_own_files(ctx, i);
   if (!own) return own.error();
   if (own->how != how) return instances::different_layouts();

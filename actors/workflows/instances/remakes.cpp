@@ -2,7 +2,7 @@
 
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/restrictions/notes.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/instances/refresh_changes.hpp"
 #include "schemas/expanded.hpp"
@@ -13,26 +13,26 @@ namespace muster::workflows {
 
 namespace {
 
-using remake = instances::remake_wish;
+using remake = instances::remake_request;
 
-status order_remake(const context& ctx, const caller& by, const row_key& key, remake wish) {
+status order_remake(const context& ctx, const caller& by, const row_key& key, remake request) {
   return ctx.order(by, key,
-                   instances::orders::remake{std::make_shared<const remake>(std::move(wish))});
+                   instances::orders::remake{std::make_shared<const remake>(std::move(request))});
 }
 
 /// Applies one change, and returns the resulting record. A change without files is a single log
 /// entry.
 result<instance> remake_once(const context& ctx, const caller& by, const instance& i,
-                             const remake& wish) {
-  const auto& next = std::get<instance>(wish.what.value);
+                             const remake& request) {
+  const auto& next = std::get<instance>(request.what.value);
   status done = ok();
-  if (wish.how == remake::files::in_another_pool)
-    done = order_remake(ctx, by, key_of(i), wish);
-  else if (auto written = ctx.submit(by, wish.what); !written)
+  if (request.how == remake::files::in_another_pool)
+    done = order_remake(ctx, by, key_of(i), request);
+  else if (auto written = ctx.submit(by, request.what); !written)
     done = written.error();
   if (!done) return done.error();
   const auto now = ctx.server().local_view();
-  ctx.show_files_of(project_name(*now, next.head.project), "/1.0/instances/" + next.name);
+  ctx.update_name_links(project_name(*now, next.head.project), "/1.0/instances/" + next.name);
   auto row = now->row<instance>(next.head.project, i.head.id);
   if (!row) return fail(errc::not_found, "Instance not found");
   return *std::move(row);
@@ -40,13 +40,13 @@ result<instance> remake_once(const context& ctx, const caller& by, const instanc
 
 /// The file transfer looks the instance up in its project, so the project changes only after the
 /// files have arrived.
-result<instance> remake_here(const context& ctx, const caller& by, const instance& i,
-                             const remake& wish) {
-  const auto& wanted = std::get<instance>(wish.what.value);
-  const bool has_files = wish.how == remake::files::in_another_pool;
-  if (!has_files || wanted.head.project == i.head.project) return remake_once(ctx, by, i, wish);
+result<instance> remake_locally(const context& ctx, const caller& by, const instance& i,
+                                const remake& request) {
+  const auto& wanted = std::get<instance>(request.what.value);
+  const bool has_files = request.how == remake::files::in_another_pool;
+  if (!has_files || wanted.head.project == i.head.project) return remake_once(ctx, by, i, request);
   const auto s = ctx.server().local_view();
-  auto carried = wish;
+  auto carried = request;
   auto& first = std::get<instance>(carried.what.value);
   first = i;
   first.generation = wanted.generation;
@@ -87,32 +87,33 @@ void keep_root_disk(const state_view& s, const instance& like, instance& i) {
 
 std::optional<remake> remake_for(const context& ctx, const state_view& s, const instance& i,
                                  instance next, bool asks_for_pool, bool drops_snapshots) {
-  remake wish{{key_of(i), i.head.modified, {}, drops_snapshots}};
+  remake request{{key_of(i), i.head.modified, {}, drops_snapshots}};
   const auto pool = root_pool_of(expand(s, next).devices);
   const bool is_another = asks_for_pool || pool != root_pool_of(expand(s, i).devices);
   if (is_another && pool != instances::pool_of(ctx.server().data_dir(), i.head.id)) {
     ++next.generation;  // the old generation's files stay behind
     next.status = instance_status::creating;
-    wish.how = remake::files::in_another_pool;
+    request.how = remake::files::in_another_pool;
   } else if (next == i && !drops_snapshots) {
     return std::nullopt;
   }
-  wish.what.value = std::move(next);
-  return wish;
+  request.what.value = std::move(next);
+  return request;
 }
 
 status remake_and_move(const context& ctx, const caller& by, const instance& i,
-                       const std::optional<remake>& wish, const std::optional<member>& to,
+                       const std::optional<remake>& request, const std::optional<member>& to,
                        const string_map& notes) {
-  const auto now = wish ? remake_here(ctx, by, i, *wish) : result<instance>(i);
+  const auto now = request ? remake_locally(ctx, by, i, *request) : result<instance>(i);
   if (!now) return now.error();
   if (!to) return ok();
-  if (auto moved = move_here_to(ctx, by, *now, *to); !moved)
-    return wish ? status(fail(moved.error().code,
-                              "The other changes were applied, but the instance was not moved to "
-                              "the other member: " +
-                                  moved.error().detail))
-                : moved;
+  if (auto moved = move_stopped_instance(ctx, by, *now, *to); !moved)
+    return request
+               ? status(fail(moved.error().code,
+                             "The other changes were applied, but the instance was not moved to "
+                             "the other member: " +
+                                 moved.error().detail))
+               : moved;
   return edit_config(ctx, by, key_of(*now), notes);
 }
 
@@ -141,21 +142,21 @@ remake refreshed(const state_view& s, const instance& i, const instance& from, b
   string_map properties;
   for (const auto& [key, value] : from.config)
     if (key.starts_with("image.")) properties[key] = value;
-  remake wish{{key_of(i), i.head.modified, {}, with_snapshots}, remake::files::of_another, from};
+  remake request{{key_of(i), i.head.modified, {}, with_snapshots}, remake::files::of_another, from};
   auto next = with_image(i, from.image_fingerprint, from.architecture, properties);
   if (!own_tree.empty()) next.tree = own_tree;
-  wish.what.value = next;
-  wish.trees.emplace_back(own_tree, next.tree);
+  request.what.value = next;
+  request.trees.emplace_back(own_tree, next.tree);
   if (with_snapshots)
     for (auto one : s.all<instance_snapshot>(within(from))) {
       const auto old = instances::snapshot_tree(one);
       one.head = head_of_copy(one);
       one.home = i.head.project;
       one.uuid = node::make_uuid({0});
-      wish.trees.emplace_back(old, instances::snapshot_tree(one));
-      wish.what.kept.emplace_back(std::move(one));
+      request.trees.emplace_back(old, instances::snapshot_tree(one));
+      request.what.kept.emplace_back(std::move(one));
     }
-  return wish;
+  return request;
 }
 
 std::string refresh_path(const instance& i, const instance& from, bool with_snapshots,
@@ -169,8 +170,8 @@ std::string refresh_path(const instance& i, const instance& from, bool with_snap
 
 /// On the source's member: sends a copy of the source's files to the member of `i`, which then
 /// switches `i` to them.
-status refresh_there(const context& ctx, const caller& by, instance i, const instance& from,
-                     bool with_snapshots) {
+status refresh_on_other_member(const context& ctx, const caller& by, instance i,
+                               const instance& from, bool with_snapshots) {
   const auto now = ctx.server().local_view();
   const auto to = now->row<member>({}, {i.owner.value});
   if (!to)
@@ -179,14 +180,14 @@ status refresh_there(const context& ctx, const caller& by, instance i, const ins
   const auto own_tree = "tree-" + node::make_uuid({0});
   const auto path = refresh_path(i, from, with_snapshots, own_tree);
   i.image_fingerprint = from.image_fingerprint;
-  const departure files{from, std::move(i), *to, path, own_tree, with_snapshots, {}};
+  const outgoing_transfer files{from, std::move(i), *to, path, own_tree, with_snapshots, {}};
   if (auto sent = send_refresh(ctx, by, files); !sent) return sent;
   return ask_member(ctx, by, *to, "POST", path);
 }
 
 /// Returns the change that the refresh means for the instance's current record.
 /// @errors errc::changed
-result<remake> refresh_asked(const context& ctx, const refresh_notice& about) {
+result<remake> requested_refresh(const context& ctx, const refresh_notice& about) {
   if (about.of.owner != ctx.server().self())
     return fail(errc::changed, "The instance was moved to another member during the refresh");
   const auto now = ctx.server().local_view();
@@ -195,52 +196,52 @@ result<remake> refresh_asked(const context& ctx, const refresh_notice& about) {
     return fail(errc::changed, "The source instance was changed during the refresh");
   if (!about.tree.starts_with("tree-") || about.tree.find('/') != std::string::npos)
     return fail(errc::bad_request, "the refresh request names no valid directory");
-  auto wish = refreshed(*now, about.of, *from, about.with_snapshots, about.tree);
-  wish.how = remake::files::that_came;
-  return wish;
+  auto request = refreshed(*now, about.of, *from, about.with_snapshots, about.tree);
+  request.how = remake::files::that_came;
+  return request;
 }
 
 }  // namespace
 
 status refresh_instance(const context& ctx, const caller& by, const instance& i,
                         const instance& from, bool with_snapshots) {
-  if (i.owner != from.owner) return refresh_there(ctx, by, i, from, with_snapshots);
+  if (i.owner != from.owner) return refresh_on_other_member(ctx, by, i, from, with_snapshots);
   return order_remake(ctx, by, key_of(i),
                       refreshed(*ctx.server().local_view(), i, from, with_snapshots, ""));
 }
 
 status refresh_instance(const context& ctx, const caller& by, const instance& i, instance next,
                         std::optional<std::vector<object>> kept,
-                        std::shared_ptr<const instances::backup_wish> files) {
-  remake wish{{key_of(i), i.head.modified, std::move(next), kept.has_value(),
-               std::move(kept).value_or(std::vector<object>{})},
-              remake::files::of_another_server};
-  wish.trees = files->snapshots;
-  wish.theirs = std::move(files);
-  return order_remake(ctx, by, key_of(i), std::move(wish));
+                        std::shared_ptr<const instances::backup_request> files) {
+  remake request{{key_of(i), i.head.modified, std::move(next), kept.has_value(),
+                  std::move(kept).value_or(std::vector<object>{})},
+                 remake::files::of_another_server};
+  request.trees = files->snapshots;
+  request.theirs = std::move(files);
+  return order_remake(ctx, by, key_of(i), std::move(request));
 }
 
 result<std::string> begin_refresh(const context& ctx, const refresh_notice& about) {
-  const auto wish = refresh_asked(ctx, about);
-  if (!wish) return wish.error();
-  return list_for_refresh(ctx, about.of, wish->from, about.tree, about.with_snapshots);
+  const auto request = requested_refresh(ctx, about);
+  if (!request) return request.error();
+  return list_for_refresh(ctx, about.of, request->from, about.tree, about.with_snapshots);
 }
 
-status take_refresh(const context& ctx, const refresh_notice& about, instances::layout how,
-                    const instances::part_source& read) {
-  const auto wish = refresh_asked(ctx, about);
-  if (!wish) return wish.error();
-  if (about.is_difference) return take_refresh_changes(ctx, about.of, how, read);
-  const auto& i = std::get<instance>(wish->what.value);
+status receive_refresh(const context& ctx, const refresh_notice& about, instances::layout how,
+                       const instances::part_source& read) {
+  const auto request = requested_refresh(ctx, about);
+  if (!request) return request.error();
+  if (about.is_difference) return receive_refresh_changes(ctx, about.of, how, read);
+  const auto& i = std::get<instance>(request->what.value);
   const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
   return ctx.driver().take_beside(box, how, about.tree, read);
 }
 
 status end_refresh(const context& ctx, const caller& by, const refresh_notice& about) {
-  auto wish = refresh_asked(ctx, about);
-  if (!wish) return wish.error();
-  const auto key = wish->what.key;
-  return order_remake(ctx, by, key, *std::move(wish));
+  auto request = requested_refresh(ctx, about);
+  if (!request) return request.error();
+  const auto key = request->what.key;
+  return order_remake(ctx, by, key, *std::move(request));
 }
 
 }  // namespace muster::workflows

@@ -12,13 +12,13 @@ void keep_root_disk(const state_view& s, const instance& like, instance& i);
 
 /// Returns the changes to make on the current member before a move, or nothing if there are none.
 /// @param asks_for_pool the request names a pool
-std::optional<instances::remake_wish> remake_for(const context& ctx, const state_view& s,
-                                                 const instance& i, instance next,
-                                                 bool asks_for_pool, bool drops_snapshots);
-/// Applies the changes in `wish`, then moves the instance to `to` if that is set. Blocks.
+std::optional<instances::remake_request> remake_for(const context& ctx, const state_view& s,
+                                                    const instance& i, instance next,
+                                                    bool asks_for_pool, bool drops_snapshots);
+/// Applies the changes in `request`, then moves the instance to `to` if that is set. Blocks.
 /// @param notes configuration keys that the instance has on the target
 status remake_and_move(const context& ctx, const caller& by, const instance& i,
-                       const std::optional<instances::remake_wish>& wish,
+                       const std::optional<instances::remake_request>& request,
                        const std::optional<member>& to, const string_map& notes);
 
 /// Returns `i` based on another image, with a new name for its fresh files.
@@ -36,7 +36,7 @@ status refresh_instance(const context& ctx, const caller& by, const instance& i,
 /// @param kept the snapshots that `i` has afterwards; none: it keeps its own
 status refresh_instance(const context& ctx, const caller& by, const instance& i, instance next,
                         std::optional<std::vector<object>> kept,
-                        std::shared_ptr<const instances::backup_wish> files);
+                        std::shared_ptr<const instances::backup_request> files);
 
 /// Tells a member that its instance is being refreshed from an instance on another member.
 struct refresh_notice {
@@ -52,8 +52,8 @@ struct refresh_notice {
 result<std::string> begin_refresh(const context& ctx, const refresh_notice& about);
 /// Receives the files of a refresh.
 /// @errors errc::changed
-status take_refresh(const context& ctx, const refresh_notice& about, instances::layout how,
-                    const instances::part_source& read);
+status receive_refresh(const context& ctx, const refresh_notice& about, instances::layout how,
+                       const instances::part_source& read);
 /// Switches the instance to the received files once all have arrived.
 status end_refresh(const context& ctx, const caller& by, const refresh_notice& about);
 

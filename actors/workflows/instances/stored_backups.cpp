@@ -18,9 +18,9 @@ public:
   explicit stored_backups(const context& ctx) : ctx_(ctx) {}
 
   void reconcile() {
-    const auto handed = hand_over_volume_backups(ctx_);
-    const auto error = handed ? "" : handed.error().detail;
-    if (std::exchange(last_error_, error) != error && !handed) ctx_.log("warning", error);
+    const auto passed = hand_over_volume_backups(ctx_);
+    const auto error = passed ? "" : passed.error().detail;
+    if (std::exchange(last_error_, error) != error && !passed) ctx_.log("warning", error);
     remove_deleted();
   }
 
@@ -60,7 +60,7 @@ private:
 
 }  // namespace
 
-periodic_settings stored_backups_of(const context& ctx, raft::stop_member stop) {
+periodic_settings make_backup_cleaner(const context& ctx, raft::stop_member stop) {
   const auto look = [state = std::make_shared<stored_backups>(ctx)] {
     state->reconcile();
     return std::chrono::milliseconds(2000);

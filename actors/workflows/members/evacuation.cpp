@@ -19,7 +19,7 @@ bool stores_plans(const state_view& s) {
 /// Takes the member out of service. The mode is stored in the same entry, so it survives a crash.
 status enter_evacuation(const context& ctx, const caller& by, const member& me,
                         const std::string& mode) {
-  if (auto cleared = forget_loss(ctx, by); !cleared) return cleared;
+  if (auto cleared = clear_lost_state(ctx, by); !cleared) return cleared;
   if (!stores_plans(*ctx.server().local_view()))
     return change_own_state(ctx, by, me.state, member_state::evacuating);
   evacuation_plan undecided;
@@ -62,7 +62,7 @@ status carry_out_evacuation(const context& ctx, const caller& by, const std::str
   if (plan) log_start(ctx, by, *me, *plan);
   const auto ended =
       plan ? run_evacuation(ctx, by, *plan, h) : evacuation_result{false, plan.error()};
-  auto turned = forget_loss(ctx, by);
+  auto turned = clear_lost_state(ctx, by);
   if (turned)
     turned = change_own_state(ctx, by, member_state::evacuating,
                               ended.is_clear ? member_state::evacuated : member_state::created);
@@ -108,7 +108,7 @@ void evacuate_at_shutdown(const context& ctx, const caller& by) {
     return;
   if (const auto begun = evacuate(ctx, by, *me, ""); !begun)
     return ctx.log("warning", "Failed to evacuate before the shutdown: " + begun.error().detail);
-  const auto ended = ctx.rows().wait_until(by.end_of(std::chrono::minutes(5)), [&] {
+  const auto ended = ctx.change_signal().wait_until(by.deadline_for(std::chrono::minutes(5)), [&] {
     const auto now = own_record();
     return !now || now->state != member_state::evacuating;
   });

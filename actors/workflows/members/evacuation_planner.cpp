@@ -3,10 +3,10 @@
 #include "actors/instances/boot/priorities.hpp"
 #include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/instances/moves.hpp"
-#include "actors/workflows/machines/live_moves.hpp"
+#include "actors/workflows/vms/live_moves.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/replica_wish.hpp"
+#include "schemas/replica_policy.hpp"
 
 #include <algorithm>
 
@@ -22,19 +22,21 @@ constexpr std::string_view stopping_modes[]{"stop", "stateful-stop", "force-stop
 bool has_movable_data(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
   const auto pool = root_pool_of(devices);
-  return holds_application_data(s, i) && what_bars_rounds(s, pool).empty() &&
+  return holds_application_data(s, i) && pool_sync_obstacle(s, pool).empty() &&
          std::ranges::none_of(
              devices,
              [](const auto& named) { return value_in(named.second, "source").starts_with('/'); }) &&
-         std::ranges::all_of(volumes_of(s, i),
-                             [&](const attached_volume& v) { return what_ties(v, pool).empty(); });
+         std::ranges::all_of(volumes_of(s, i), [&](const attached_volume& v) {
+           return volume_move_obstacle(v, pool).empty();
+         });
 }
 
 /// Returns the name of a device that only this server has, or nothing.
 std::string local_device(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
-  const auto wish = replica_wish_of(s, i);
-  const bool takes_volumes = (wish.count != 0 && wish.barred_by.empty()) || has_movable_data(s, i);
+  const auto request = replica_policy_of(s, i);
+  const bool takes_volumes =
+      (request.count != 0 && request.barred_by.empty()) || has_movable_data(s, i);
   for (const auto& [name, device] : devices) {
     const auto type = value_in(device, "type");
     const auto source = value_in(device, "source");
@@ -57,9 +59,9 @@ bool has_movable_disks(const state_view& s, const instance& i) {
 std::string move_obstacle(const state_view& s, const instance& i, const member& to) {
   if (const auto may = check_move(s, i, to, true); !may) return may.error().detail;
   if (const auto keeps = check_keeps_disks(s, i, to); !keeps) return keeps.error().detail;
-  if (replica_wish_of(s, i).count != 0 || holds_application_data(s, i))
+  if (replica_policy_of(s, i).count != 0 || holds_application_data(s, i))
     for (const auto& v : volumes_of(s, i))
-      if (has_namesake(s, v.row, to.id()))
+      if (has_volume_with_same_name(s, v.row, to.id()))
         return "it has another volume named \"" + v.row.name + "\": rename one";
   return {};
 }

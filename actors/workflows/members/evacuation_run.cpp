@@ -2,10 +2,10 @@
 
 #include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/instances/moves.hpp"
-#include "actors/workflows/machines/live_moves.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"
 #include "actors/workflows/members/maintenance.hpp"
 #include "actors/workflows/placement/placement.hpp"
+#include "actors/workflows/vms/live_moves.hpp"
 
 namespace muster::workflows {
 
@@ -25,7 +25,7 @@ public:
     const auto s = ctx_.server().local_view();
     ordered_ = ordered_starts(*s, planned_instances());
     in_stop_order(*s, s->referring<instance>(by_id(table::member, self_)),
-                  [&](const instance& i) { clear_out(i); });
+                  [&](const instance& i) { stop_or_move(i); });
     auto waiting = planned_instances();
     std::erase_if(waiting, [&](const instance& i) {
       return i.owner == self_ || !i.config.contains(was_running_key) || !error_of(i).empty();
@@ -99,7 +99,7 @@ private:
     return {false, may ? "" : may.error().detail};
   }
 
-  void clear_out(const instance& listed) {
+  void stop_or_move(const instance& listed) {
     const auto step = step_of(listed);
     if (is_replaced(listed, step)) return;
     auto policy = policy_for(listed);
@@ -113,7 +113,7 @@ private:
     }
     if (!i || i->owner != self_ || policy.is_live_only) return;
     report_progress(operation_, "Stopping \"" + i->name + "\"");
-    if (const auto down = take_down(ctx_, by_, *i, step.force); !down)
+    if (const auto down = stop_for_move(ctx_, by_, *i, step.force); !down)
       set_error(*i, down.error().detail);
   }
 
@@ -148,7 +148,7 @@ private:
 
   void start_moved(const instance& i) {
     report_progress(operation_, "Starting \"" + i.name + "\"");
-    const auto started = start_there(ctx_, by_, i);
+    const auto started = start_on_new_owner(ctx_, by_, i);
     if (started) return;
     set_error(i, started.error().detail);
     start_on_another(step_of(i), {{i.owner, started.error().detail}});
@@ -169,7 +169,7 @@ private:
       const auto to = plan_again(ctx_, *s, *i, failed);
       const auto on = s->row<member>({}, {i->owner.value});
       if (!to || !on) return;
-      auto moved = send_off(ctx_, by_, *i, *on, to->target.name);
+      auto moved = request_relocation(ctx_, by_, *i, *on, to->target.name);
       const auto kept = edit_config(ctx_, by_, step.instance, {{origin_key, marks.at(origin_key)}});
       if (moved) moved = kept;
       set_error(*i, moved ? "" : moved.error().detail);

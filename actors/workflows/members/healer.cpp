@@ -15,7 +15,7 @@ namespace {
 
 using std::chrono::milliseconds;
 using healer_pointer = healer_handle::stateful_pointer<healer_state>;
-constexpr auto look_every = milliseconds(200);
+constexpr auto poll_interval = milliseconds(200);
 constexpr auto again_after = std::chrono::seconds(10);  ///< before a failed failover is retried
 constexpr std::uint64_t threshold_s_max = 1u << 31;
 
@@ -32,7 +32,7 @@ clock::time_point last_heard(node::runtime& r, member_id id) {
 
 /// A leader that has just started has not heard a lost member, but the others may have. Then it was
 /// no power cut of all, and the usual threshold applies. Never blocks the healer.
-class reports_of_silence {
+class silence_reports {
 public:
   /// Returns when another member last heard it, as `to_ms`; 0 while that is not known.
   std::uint64_t last_heard_ms(const context& ctx, member_id id) {
@@ -59,15 +59,15 @@ private:
   std::map<member_id, report> reports_;
 };
 
-silence listen_to_all(const context& ctx, reports_of_silence& others) {
+member_silence measure_silence(const context& ctx, silence_reports& others) {
   const auto running = ctx.server().now();
   if (!running) return {};
   const auto s = ctx.server().local_view();
   const auto config = s->only<server_config>().value_or(server_config{}).config;
   const auto threshold_s =
       units::number(value_in(config, "cluster.healing_threshold"), threshold_s_max).value_or(0);
-  silence now{(*running)->board().raft.now == raft::role::leader && threshold_s != 0,
-              1000 * threshold_s};
+  member_silence now{(*running)->board().raft.now == raft::role::leader && threshold_s != 0,
+                     1000 * threshold_s};
   if (!now.is_healing) return now;
   for (const auto& peer : (*running)->peers().health()) {
     const auto m = s->row<member>({}, {peer.id.value});
@@ -77,20 +77,21 @@ silence listen_to_all(const context& ctx, reports_of_silence& others) {
     auto last_ms = peer.level == 0 ? 0 : to_ms(peer.last_heard);  // 0: never heard
     if (last_ms == 0 && lease && !is_lost(*m)) last_ms = others.last_heard_ms(ctx, peer.id);
     if (last_ms == 0 && is_lost(*m)) last_ms = 1;  // an earlier leader has waited for it
-    now.heard.push_back({peer.id, last_ms, lease.value_or(0)});
+    now.received.push_back({peer.id, last_ms, lease.value_or(0)});
   }
   return now;
 }
 
-void look_for_lost(healer_pointer self, const std::shared_ptr<const healer_settings>& with) {
+void find_lost_members(healer_pointer self, const std::shared_ptr<const healer_settings>& with) {
   auto& state = self->state;
   const auto now = with->listen();
-  if (now.is_healing && !state.under_way) with->take_back();  // else both decide on one member
+  if (now.is_healing && !state.in_progress) with->take_back();  // else both decide on one member
   const auto at = with->now();
-  for (const auto id : state.watch.lost(to_ms(at), now.is_healing, now.heard, now.threshold_ms)) {
-    if (state.under_way) return;
+  for (const auto id :
+       state.watch.lost(to_ms(at), now.is_healing, now.received, now.threshold_ms)) {
+    if (state.in_progress) return;
     if (at < state.not_before[id] || !with->is_healable(id)) continue;
-    state.under_way = id;
+    state.in_progress = id;
     with->heal(id, [id, boss = healer_handle(self)](status how) {
       caf::anon_send(boss, healed{id, std::move(how)});
     });
@@ -102,24 +103,24 @@ void look_for_lost(healer_pointer self, const std::shared_ptr<const healer_setti
 healer_handle::behavior_type healer(healer_pointer self, healer_settings with) {
   raft::stop_on_exception(self, "healer", with.stop);
   const auto all = std::make_shared<const healer_settings>(std::move(with));
-  self->send(self, look_who_is_lost{});
-  return {[=](look_who_is_lost) {
-            look_for_lost(self, all);
-            self->delayed_send(self, look_every, look_who_is_lost{});
+  self->send(self, check_lost_members{});
+  return {[=](check_lost_members) {
+            find_lost_members(self, all);
+            self->delayed_send(self, poll_interval, check_lost_members{});
           },
           [=](const healed& m) {
-            self->state.under_way.reset();
+            self->state.in_progress.reset();
             if (!m.how) self->state.not_before[m.lost] = all->now() + again_after;
           }};
 }
 
-healer_settings healer_of(const context& ctx, raft::stop_member stop) {
+healer_settings make_healer_settings(const context& ctx, raft::stop_member stop) {
   healer_settings with;
   const auto row = [&ctx](member_id id) {
     return ctx.server().local_view()->row<member>({}, {id.value});
   };
-  with.listen = [&ctx, others = std::make_shared<reports_of_silence>()] {
-    return listen_to_all(ctx, *others);
+  with.listen = [&ctx, others = std::make_shared<silence_reports>()] {
+    return measure_silence(ctx, *others);
   };
   with.is_healable = [&ctx, row](member_id id) {
     const auto m = row(id);
@@ -137,7 +138,7 @@ healer_settings healer_of(const context& ctx, raft::stop_member stop) {
         },
         then);
   };
-  with.take_back = [&ctx] { take_back(ctx); };
+  with.take_back = [&ctx] { return_instances_to_lost_member(ctx); };
   with.stop = std::move(stop);
   return with;
 }

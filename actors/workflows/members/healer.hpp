@@ -14,14 +14,14 @@
 namespace muster::workflows {
 
 /// How long the other members have been silent, as seen by this member.
-struct silence {
+struct member_silence {
   bool is_healing = false;  ///< this member leads, and failover is enabled
   std::uint64_t threshold_ms = 0;
-  std::vector<fence::heard> heard{};
+  std::vector<fence::heard> received{};
 };
 
 struct healer_settings {
-  std::function<silence()> listen;
+  std::function<member_silence()> listen;
   /// Returns whether a member has instances that can fail over.
   std::function<bool(member_id)> is_healable;
   /// Starts the failover of a member's instances.
@@ -33,17 +33,17 @@ struct healer_settings {
 };
 
 /// Timer message: check for lost members.
-struct look_who_is_lost {};
+struct check_lost_members {};
 /// The result of a lost member's failover.
 struct healed {
   member_id lost;
   status how;
 };
-using healer_handle = caf::typed_actor<caf::reacts_to<look_who_is_lost>, caf::reacts_to<healed>>;
+using healer_handle = caf::typed_actor<caf::reacts_to<check_lost_members>, caf::reacts_to<healed>>;
 
 struct healer_state {
   fence::silence_watch watch;
-  std::optional<member_id> under_way;  ///< one member at a time
+  std::optional<member_id> in_progress;  ///< one member at a time
   std::map<member_id, std::chrono::steady_clock::time_point> not_before;
   static inline const char* name = "healer";
 };
@@ -54,9 +54,9 @@ healer_handle::behavior_type healer(healer_handle::stateful_pointer<healer_state
 
 /// Returns the healer's settings for a running member.
 class context;
-healer_settings healer_of(const context& ctx, raft::stop_member stop);
+healer_settings make_healer_settings(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::look_who_is_lost)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::check_lost_members)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(muster::workflows::healed)

@@ -1,14 +1,14 @@
 #include "actors/workflows/members/healing.hpp"
 
-#include "actors/fence/marks.hpp"
+#include "actors/fence/healing_conditions.hpp"
 #include "actors/state/spreads/warning_scope.hpp"
-#include "actors/workflows/at_once.hpp"
+#include "actors/workflows/completion_guard.hpp"
 #include "actors/workflows/failover/promotion.hpp"
 #include "actors/workflows/failover/start_planner.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/members/maintenance.hpp"
+#include "actors/workflows/parallel.hpp"
 #include "actors/workflows/placement/placement.hpp"
-#include "actors/workflows/told_once.hpp"
 #include "schemas/codec/levels.hpp"
 
 #include <algorithm>
@@ -82,14 +82,14 @@ public:
         promoted.push_back(&one);
     if (auto marked = mark_lost(ctx_, by_, lost_); !marked) return marked;
     constexpr std::size_t promotions_at_once = 8;
-    at_once(promoted.size(), promotions_at_once, [&] {
+    run_in_parallel(promoted.size(), promotions_at_once, [&] {
       return [&](std::size_t n) {
         attempt(*s, promoted[n]->row,
                 [&] { return failover::promote_replica(ctx_, by_, *promoted[n], how_); });
       };
     });
     if (auto begun = recreate_all(*s, recreated); !begun) return begun;
-    if (has_come_back_) return give_back();
+    if (has_come_back_) return cancel_failover();
     if (failures_.empty()) return ok();
     return fail(errc::unavailable,
                 "These instances stay on " + lost_.name + ": " + failures_.text());
@@ -123,7 +123,7 @@ private:
   }
 
   /// The instances that have not moved yet stay with their files.
-  status give_back() {
+  status cancel_failover() {
     const auto turned =
         ctx_.submit(by_, turn_member{lost_.id(), member_state::evacuated, lost_.state});
     if (!turned && turned.error().code != errc::changed)
@@ -140,7 +140,7 @@ private:
   instance_failures failures_;
 };
 
-node::operation healing_of(const context& ctx, const member& lost) {
+node::operation make_failover_operation(const context& ctx, const member& lost) {
   auto o = ctx.new_operation("Healing cluster");
   o.resources["cluster_members"] = {"/1.0/cluster/members/" + lost.name};
   return o;
@@ -182,21 +182,21 @@ status promote_one(const context& ctx, const caller& by, const instance& i, cons
   const auto moved = now->row<instance>(i.head.project, i.head.id);
   const auto on = moved ? now->row<member>({}, {moved->owner.value}) : std::nullopt;
   if (!on) return fail(errc::not_found, "Instance not found");
-  return begin_at(ctx, by, *moved, *on, how.wanted == power::running);
+  return request_arrival_completion(ctx, by, *moved, *on, how.wanted == power::running);
 }
 
 }  // namespace
 
 bool is_healable(const state_view& s, const member& lost) { return !healable_on(s, lost).empty(); }
 
-void take_back(const context& ctx) {
+void return_instances_to_lost_member(const context& ctx) {
   const auto s = ctx.server().local_view();
   if (s->only<cluster>().value_or(cluster{}).level >= levels::sixth) return;
   const auto online = ctx.online();
   for (const auto& m : s->all<member>())
     if (is_lost(m) && online.contains(m.id()) && is_healable(*s, m))
       if (const auto done =
-              ctx.submit(the_cluster("healing"),
+              ctx.submit(internal_caller("healing"),
                          turn_member{m.id(), member_state::evacuated, state_before_loss(m)});
           !done)
         ctx.log("warning", "Failed to return cluster member " + m.name +
@@ -207,13 +207,14 @@ result<node::operation> heal_at_request(const context& ctx, const caller& by, co
   if (!is_shown_offline(ctx, *ctx.server().local_view(), lost))
     return fail(errc::bad_request, "Cluster member \"" + lost.name +
                                        "\" is not offline: evacuate it without this action");
-  return ctx.begin(healing_of(ctx, lost), [&ctx, by, lost](node::operations::handle&) -> status {
-    const auto how = requested_promotion(ctx, lost.id());
-    const auto s = ctx.server().local_view();
-    const auto judged = failover::assess(
-        ctx, *s, s->referring<instance>(by_id(table::member, lost.id())), how.assumed);
-    return judged ? member_failover(ctx, by, lost, how).run(*judged) : judged.error();
-  });
+  return ctx.begin(
+      make_failover_operation(ctx, lost), [&ctx, by, lost](node::operations::handle&) -> status {
+        const auto how = requested_promotion(ctx, lost.id());
+        const auto s = ctx.server().local_view();
+        const auto judged = failover::assess(
+            ctx, *s, s->referring<instance>(by_id(table::member, lost.id())), how.assumed);
+        return judged ? member_failover(ctx, by, lost, how).run(*judged) : judged.error();
+      });
 }
 
 result<node::operation> promote_at_request(const context& ctx, const caller& by, const instance& i,
@@ -227,7 +228,7 @@ result<node::operation> promote_at_request(const context& ctx, const caller& by,
   auto how = requested_promotion(ctx, awaits_promotion(i) ? member_id{} : i.owner);
   how.only = asked.from;
   how.wanted = asked.starts ? power::running : power::stopped;
-  return ctx.begin(operation_about(ctx, *s, i, "Promoting replica"),
+  return ctx.begin(instance_operation(ctx, *s, i, "Promoting replica"),
                    [&ctx, by, i, owner, how](node::operations::handle&) {
                      return promote_one(ctx, by, i, owner, how);
                    });
@@ -244,13 +245,13 @@ void heal(const context& ctx, const member& lost, const std::function<bool()>& i
   // The protection monitor warns of each such instance, with the reason.
   if (std::ranges::none_of(*judged, [](const assessed& one) { return one.outcome.is_possible(); }))
     return then(fail(errc::unavailable, "No instance of " + lost.name + " can fail over now"));
-  auto o = healing_of(ctx, lost);
+  auto o = make_failover_operation(ctx, lost);
   o.is_due = true;
   const auto begun =
       ctx.begin(std::move(o), [&ctx, lost, how, all = *judged, then](node::operations::handle&) {
-        told_once waits(then);
-        auto done = member_failover(ctx, the_cluster("healing"), lost, how).run(all);
-        waits.ended(done);
+        completion_guard waits(then);
+        auto done = member_failover(ctx, internal_caller("healing"), lost, how).run(all);
+        waits.complete(done);
         return done;
       });
   if (!begun) then(begun.error());

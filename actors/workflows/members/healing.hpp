@@ -26,6 +26,6 @@ result<node::operation> promote_at_request(const context& ctx, const caller& by,
 
 /// While members of an older release are in the cluster: gives a lost member that is back the
 /// instances that have not failed over yet. Newer members return by themselves.
-void take_back(const context& ctx);
+void return_instances_to_lost_member(const context& ctx);
 
 }  // namespace muster::workflows

@@ -1,7 +1,7 @@
 #include "actors/workflows/members/maintenance.hpp"
 
 #include "actors/instances/boot/priorities.hpp"
-#include "actors/workflows/at_once.hpp"
+#include "actors/workflows/parallel.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -13,9 +13,10 @@ namespace muster::workflows {
 
 namespace {
 
-void work_together(const std::vector<const instance*>& group, const instance_work& work) {
+void run_group_in_parallel(const std::vector<const instance*>& group, const instance_work& work) {
   constexpr std::size_t instances_at_once = 4;
-  at_once(group.size(), instances_at_once, [&] { return [&](std::size_t n) { work(*group[n]); }; });
+  run_in_parallel(group.size(), instances_at_once,
+                  [&] { return [&](std::size_t n) { work(*group[n]); }; });
 }
 
 }  // namespace
@@ -31,7 +32,7 @@ member_state state_before_loss(const member& m) {
   return member_state::created;
 }
 
-status forget_loss(const context& ctx, const caller& by) {
+status clear_lost_state(const context& ctx, const caller& by) {
   const auto self = ctx.server().self();
   const auto me = ctx.server().local_view()->row<member>({}, {self.value});
   if (!me || value_in(me->own_config, lost_key).empty()) return ok();
@@ -45,14 +46,14 @@ status change_own_state(const context& ctx, const caller& by, member_state from,
 }
 
 std::shared_ptr<void> begin_maintenance(const context& ctx, const member& me) {
-  static std::atomic<bool> is_under_way{false};
-  if (is_under_way.exchange(true)) return nullptr;
-  const std::shared_ptr<void> reserved(&is_under_way,
+  static std::atomic<bool> is_in_progress{false};
+  if (is_in_progress.exchange(true)) return nullptr;
+  const std::shared_ptr<void> reserved(&is_in_progress,
                                        [](std::atomic<bool>* flag) { *flag = false; });
   const auto now = ctx.server().local_view()->row<member>({}, me.head.id);
-  const bool was_under_way =
+  const bool was_in_progress =
       me.state == member_state::evacuating || me.state == member_state::restoring;
-  return was_under_way && (!now || now->state != me.state) ? nullptr : reserved;
+  return was_in_progress && (!now || now->state != me.state) ? nullptr : reserved;
 }
 
 result<std::unique_ptr<state_view>> confirmed_view(const context& ctx,
@@ -90,7 +91,7 @@ void in_stop_order(const state_view& s, const std::vector<instance>& all,
     std::vector<const instance*> group;
     group.reserve(indices.size());
     for (const auto n : indices) group.push_back(&all[n]);
-    work_together(group, work);
+    run_group_in_parallel(group, work);
   }
 }
 
@@ -110,7 +111,7 @@ status in_start_order(const state_view& s, const std::vector<instance>& all,
     std::vector<const instance*> group;
     for (const auto& i : all)
       if (!waiting.contains(i.head.id) && begun.insert(i.head.id).second) group.push_back(&i);
-    work_together(group, work);
+    run_group_in_parallel(group, work);
     if (group.empty()) std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   return ok();

@@ -11,7 +11,7 @@ const char* name_of_state(member_state state);
 /// Returns the state that the value of the member's `lost_key` stands for.
 member_state state_before_loss(const member& m);
 /// Clears this member's `lost_key`: an operator decides now whether the member is in service.
-status forget_loss(const context& ctx, const caller& by);
+status clear_lost_state(const context& ctx, const caller& by);
 /// Changes the state of this member. @errors errc::changed if it is not in the state `from`
 status change_own_state(const context& ctx, const caller& by, member_state from, member_state to);
 

@@ -45,7 +45,7 @@ private:
   }
 
   status advance(const member& me) {
-    const auto by = the_cluster("member-return");
+    const auto by = internal_caller("member-return");
     if (me.state == member_state::evacuating) return result_of(evacuate(ctx_, by, me, ""));
     if (me.state == member_state::restoring) return result_of(restore(ctx_, by, me, false));
     const auto s = ctx_.server().local_view();
@@ -71,7 +71,7 @@ private:
 
 }  // namespace
 
-periodic_settings member_return_of(const context& ctx, raft::stop_member stop) {
+periodic_settings make_member_return(const context& ctx, raft::stop_member stop) {
   const auto look = [state = std::make_shared<member_return>(ctx)] {
     state->reconcile();
     return std::chrono::milliseconds(1000);

@@ -5,6 +5,6 @@ namespace muster::workflows {
 
 /// On every member: returns it to service after it was lost, and continues an evacuation or a
 /// restore that was interrupted.
-periodic_settings member_return_of(const context& ctx, raft::stop_member stop);
+periodic_settings make_member_return(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows

@@ -2,8 +2,8 @@
 
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/instances/moves.hpp"
-#include "actors/workflows/machines/abilities.hpp"
 #include "actors/workflows/placement/loads.hpp"
+#include "actors/workflows/vms/vm_support.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -23,7 +23,7 @@ std::uint64_t number_of(const state_view& s, const char* key, std::uint64_t othe
 }
 
 /// Returns whether the instance is still in the cooldown after its last move.
-bool rests(const state_view& s, const instance& i) {
+bool is_in_cooldown(const state_view& s, const instance& i) {
   const auto config = s.only<server_config>().value_or(server_config{}).config;
   const auto cooldown = value_in(config, "cluster.rebalance.cooldown");
   const auto moved_s = units::number(value_in(i.config, last_move_key), UINT64_MAX / 2000);
@@ -36,21 +36,21 @@ bool rests(const state_view& s, const instance& i) {
 balance_plan plan_balance(const context& ctx, const state_view& s) {
   balance_plan p;
   std::map<member_id, scheduler::measured> measured;
-  std::optional<abilities> able;
+  std::optional<vm_support_map> able;
   for (const auto& load : loads_of_all(ctx, true)) {
     measured[load.of] = measured_of(load);
     for (const auto& use : load.movable) {
       const auto i = s.row<instance>(use.home, use.id);
-      if (!i || i->owner != load.of || rests(s, *i)) continue;
+      if (!i || i->owner != load.of || is_in_cooldown(s, *i)) continue;
       auto what = scheduler::wish_of(s, *i);
       what.must_fit = true;
       if (is_machine(*i)) {
-        if (!able) able = abilities_of(ctx, s);
-        bar_unable(*able, what);
+        if (!able) able = vm_support_of(ctx, s);
+        exclude_without_vm_support(*able, what);
       }
       if (architectures::is_personality(i->architecture)) {
-        if (!able) able = abilities_of(ctx, s);
-        bar_without_personality(*able, what);
+        if (!able) able = vm_support_of(ctx, s);
+        exclude_without_personality(*able, what);
       }
       p.movable.push_back({use.home, use.id, load.of, use.memory, use.milli_cpus,
                            project_name(s, use.home) + "/" + i->name, std::move(what)});
@@ -73,8 +73,8 @@ std::string name_of_host(const balance_plan& p, member_id id) {
 
 namespace {
 
-status carry_out(const context& ctx, const caller& by, const state_view& s,
-                 node::operations::handle& h) {
+status run_balance_plan(const context& ctx, const caller& by, const state_view& s,
+                        node::operations::handle& h) {
   const auto p = plan_balance(ctx, s);
   for (const auto& m : p.moves) {
     const auto& what = p.movable[m.which];
@@ -86,7 +86,8 @@ status carry_out(const context& ctx, const caller& by, const state_view& s,
     w.begin_object().field("rebalance_progress",
                            "Migrating \"" + what.name + "\" to " + name_of_host(p, m.to));
     h.set_metadata(w.end_object().take());
-    if (auto moved = send_off(ctx, by, *i, *from, name_of_host(p, m.to)); !moved) return moved;
+    if (auto moved = request_relocation(ctx, by, *i, *from, name_of_host(p, m.to)); !moved)
+      return moved;
     const auto now = std::to_string(wall_ms() / 1000);
     if (auto noted = edit_config(ctx, by, key_of(*i), {{last_move_key, now}}); !noted) return noted;
   }
@@ -96,18 +97,19 @@ status carry_out(const context& ctx, const caller& by, const state_view& s,
 }  // namespace
 
 result<node::operation> rebalance(const context& ctx, const caller& by) {
-  return ctx.begin(ctx.new_operation("Rebalancing cluster"),
-                   [&ctx, by](node::operations::handle& h) -> status {
-                     auto read = ctx.server().read(node::freshness::strict);
-                     return read ? carry_out(ctx, by, *read->state, h) : status(read.error());
-                   });
+  return ctx.begin(
+      ctx.new_operation("Rebalancing cluster"), [&ctx, by](node::operations::handle& h) -> status {
+        auto read = ctx.server().read(node::freshness::strict);
+        return read ? run_balance_plan(ctx, by, *read->state, h) : status(read.error());
+      });
 }
 
 void rebalance_if_due(const context& ctx, std::uint64_t minute) {
   const auto running = ctx.server().now();
   if (!running || (*running)->board().raft.now != raft::role::leader) return;
   const auto interval = number_of(*ctx.server().local_view(), "cluster.rebalance.interval", 0);
-  if (interval != 0 && minute % interval == 0) (void)rebalance(ctx, the_cluster("rebalance")).ok();
+  if (interval != 0 && minute % interval == 0)
+    (void)rebalance(ctx, internal_caller("rebalance")).ok();
 }
 
 }  // namespace muster::workflows

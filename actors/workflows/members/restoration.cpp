@@ -27,7 +27,8 @@ std::vector<instance> instances_to_restore(const state_view& s, member_id home) 
 }
 
 /// Checks this member before the instance is stopped where it is.
-status fetch_back(const context& ctx, const caller& by, const instance& i, start_after_move start) {
+status move_instance_back(const context& ctx, const caller& by, const instance& i,
+                          start_after_move start) {
   const auto s = ctx.server().local_view();
   const auto me = s->row<member>({}, {ctx.server().self().value}).value_or(member{});
   if (i.owner == me.id()) return edit_config(ctx, by, key_of(i), {{origin_key, ""}});
@@ -40,16 +41,16 @@ status fetch_back(const context& ctx, const caller& by, const instance& i, start
   if (!obstacle.empty())
     return fail(errc::refused, "it stays on " + from.name + ", as it cannot start on " + me.name +
                                    ": " + obstacle);
-  return send_off(ctx, by, i, from, me.name, start);
+  return request_relocation(ctx, by, i, from, me.name, start);
 }
 
 status start_here(const context& ctx, const caller& by, const instance& i) {
   if (i.wanted == power::stopped)
-    if (auto started = make_run(ctx, by, i); !started) return started;
+    if (auto started = ensure_running(ctx, by, i); !started) return started;
   return edit_config(ctx, by, key_of(i), {{was_running_key, ""}});
 }
 
-status settle_evacuation_warnings(const context& ctx, const caller& by) {
+status resolve_evacuation_warnings(const context& ctx, const caller& by) {
   const auto s = ctx.server().local_view();
   for (const auto& w : s->all<warning>()) {
     if (w.type != stopped_by_evacuation || w.location != ctx.server().self() ||
@@ -61,7 +62,7 @@ status settle_evacuation_warnings(const context& ctx, const caller& by) {
   return ok();
 }
 
-status bring_back(const context& ctx, const caller& by, node::operations::handle& h) {
+status restore_instances(const context& ctx, const caller& by, node::operations::handle& h) {
   const auto view = confirmed_view(ctx, h);
   if (!view) return view.error();
   const auto& s = **view;
@@ -91,13 +92,13 @@ status bring_back(const context& ctx, const caller& by, node::operations::handle
   in_stop_order(s, all, [&](const instance& i) {
     if (origin_of(s, i) != self) return;
     report_progress(h, "Migrating \"" + i.name + "\" to " + ctx.server().name());
-    const auto back = fetch_back(
+    const auto back = move_instance_back(
         ctx, by, i,
         ordered.contains(i.head.id) ? start_after_move::later : start_after_move::at_once);
     if (!back) failures.add(s, i, back.error().detail);
   });
   if (auto started = start_waiting(true); !started) return started;
-  return failures.empty() ? settle_evacuation_warnings(ctx, by)
+  return failures.empty() ? resolve_evacuation_warnings(ctx, by)
                           : fail(errc::refused, failures.text());
 }
 
@@ -110,7 +111,7 @@ status enter_restore(const context& ctx, const caller& by, const member& me) {
         me.state == member_state::evacuated ? member_state::returned : member_state::created;
     turned = change_own_state(ctx, by, next, member_state::restoring);
   }
-  return turned ? forget_loss(ctx, by) : turned;
+  return turned ? clear_lost_state(ctx, by) : turned;
 }
 
 }  // namespace
@@ -136,7 +137,7 @@ result<node::operation> restore(const context& ctx, const caller& by, const memb
   return ctx.begin(
       std::move(o), [&ctx, by, only_state, on_failure, held](node::operations::handle& h) {
         const auto until_the_end = std::move(*held);  // the operation's record outlives its work
-        const auto back = only_state ? ok() : bring_back(ctx, by, h);
+        const auto back = only_state ? ok() : restore_instances(ctx, by, h);
         const auto turned = change_own_state(ctx, by, member_state::restoring,
                                              back ? member_state::created : on_failure);
         return back ? turned : back;

@@ -2,7 +2,7 @@
 
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/state/restrictions/notes.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/remakes.hpp"
 #include "schemas/relations/identities.hpp"
@@ -30,7 +30,7 @@ instance_snapshot arriving_snapshot(const instance& i, instance_snapshot from) {
 
 struct arriving_files {
   std::vector<object> kept;  ///< snapshots
-  std::shared_ptr<const instances::backup_wish> files;
+  std::shared_ptr<const instances::backup_request> files;
 };
 
 /// The directories that a copy has from the last transfer. Only differences from them are sent.
@@ -40,7 +40,7 @@ struct known_trees {
 };
 
 /// An overlay on an image is not a complete root, and without deletions old files would remain.
-known_trees trees_known(const state_view& s, const instance& i, const wire::offer& agreed) {
+known_trees reusable_trees(const state_view& s, const instance& i, const wire::offer& agreed) {
   if (!i.image_fingerprint.empty() || !agreed.with_deletions) return {};
   known_trees known{i.tree};
   for (const auto& one : s.all<instance_snapshot>(within(i)))
@@ -49,7 +49,7 @@ known_trees trees_known(const state_view& s, const instance& i, const wire::offe
 }
 
 /// The first new directory is seeded from the copy's own, and each later one from its predecessor.
-arriving_files files_for(const instance& i, const wire::offer& agreed, const file_way& way,
+arriving_files files_for(const instance& i, const wire::offer& agreed, const transfer_channel& way,
                          known_trees known = {}) {
   const bool is_seeded = !known.own.empty();
   const auto like = [&](const std::string& snapshot) {
@@ -57,7 +57,7 @@ arriving_files files_for(const instance& i, const wire::offer& agreed, const fil
     return same.empty() ? std::exchange(known.own, {}) : same;
   };
   arriving_files all;
-  instances::backup_wish files;
+  instances::backup_request files;
   for (const auto& offered : agreed.snapshots) {
     auto one = arriving_snapshot(i, offered);
     files.snapshots.emplace_back(like(one.name), instances::snapshot_tree(one));
@@ -68,35 +68,38 @@ arriving_files files_for(const instance& i, const wire::offer& agreed, const fil
   files.rsync = way.options;
   if (is_seeded) files.rsync["seeded"] = "true";
   files.talk = way.talk;
-  all.files = std::make_shared<const instances::backup_wish>(std::move(files));
+  all.files = std::make_shared<const instances::backup_request>(std::move(files));
   return all;
 }
 
-status take_instance(const context& ctx, const caller& by, const instance& i,
-                     const wire::offer& agreed, const file_way& way) {
-  const auto came = files_for(i, agreed, way);
+status receive_new_instance_files(const context& ctx, const caller& by, const instance& i,
+                                  const wire::offer& agreed, const transfer_channel& way) {
+  const auto received = files_for(i, agreed, way);
   const auto here = ctx.server().local_view()->row<member>({}, {i.owner.value});
-  return create_with_files(ctx, by, i, came.kept, {came.files}, here.value_or(member{}), false);
+  return create_with_files(ctx, by, i, received.kept, {received.files}, here.value_or(member{}),
+                           false);
 }
 
-status take_again(const context& ctx, const caller& by, const instance& i,
-                  const wire::offer& agreed, const file_way& way, bool with_snapshots) {
+status receive_refreshed_files(const context& ctx, const caller& by, const instance& i,
+                               const wire::offer& agreed, const transfer_channel& way,
+                               bool with_snapshots) {
   string_map notes;
   if (const auto base = value_in(i.config, state::base_image_key); !base.empty())
     notes[state::base_image_key] = base;
   const auto next = with_image(i, "", i.architecture, notes);
-  auto came = files_for(next, agreed, way, trees_known(*ctx.server().local_view(), i, agreed));
+  auto received =
+      files_for(next, agreed, way, reusable_trees(*ctx.server().local_view(), i, agreed));
   return refresh_instance(ctx, by, i, next,
-                          with_snapshots ? std::optional(std::move(came.kept)) : std::nullopt,
-                          came.files);
+                          with_snapshots ? std::optional(std::move(received.kept)) : std::nullopt,
+                          received.files);
 }
 
 /// Sends an instance's files.
 /// @param tree empty: the instance's current files
-status give_instance(const context& ctx, const caller& by, const instance& i,
-                     const std::string& tree, const std::vector<instance_snapshot>& snapshots,
-                     const file_way& way) {
-  auto files = std::make_shared<instances::backup_wish>();
+status send_instance_files(const context& ctx, const caller& by, const instance& i,
+                           const std::string& tree, const std::vector<instance_snapshot>& snapshots,
+                           const transfer_channel& way) {
+  auto files = std::make_shared<instances::backup_request>();
   for (const auto& s : snapshots) files->snapshots.emplace_back(instances::snapshot_tree(s), "");
   files->snapshots.emplace_back(tree, "");
   files->rsync = way.options;
@@ -107,37 +110,40 @@ status give_instance(const context& ctx, const caller& by, const instance& i,
 }  // namespace
 
 result<node::operation> receive_instance(const context& ctx, const caller& by, const instance& i,
-                                         node::operation o, const std::optional<other_end>& from,
+                                         node::operation o,
+                                         const std::optional<remote_operation>& from,
                                          bool with_snapshots) {
   auto made = i;
   made.tree = "tree-" + i.uuid;
-  return begin_taking(ctx, std::move(o), from, with_snapshots,
-                      [&ctx, by, made](const wire::offer& agreed, const file_way& way) {
-                        return take_instance(ctx, by, made, agreed, way);
-                      });
+  return begin_receiving(ctx, std::move(o), from, with_snapshots,
+                         [&ctx, by, made](const wire::offer& agreed, const transfer_channel& way) {
+                           return receive_new_instance_files(ctx, by, made, agreed, way);
+                         });
 }
 
-result<node::operation> receive_again(const context& ctx, const caller& by, const instance& i,
-                                      node::operation o, const std::optional<other_end>& from,
-                                      bool with_snapshots) {
-  return begin_taking(
+result<node::operation> receive_instance_refresh(const context& ctx, const caller& by,
+                                                 const instance& i, node::operation o,
+                                                 const std::optional<remote_operation>& from,
+                                                 bool with_snapshots) {
+  return begin_receiving(
       ctx, std::move(o), from, with_snapshots,
-      [&ctx, by, i, with_snapshots](const wire::offer& agreed, const file_way& way) {
-        return take_again(ctx, by, i, agreed, way, with_snapshots);
+      [&ctx, by, i, with_snapshots](const wire::offer& agreed, const transfer_channel& way) {
+        return receive_refreshed_files(ctx, by, i, agreed, way, with_snapshots);
       });
 }
 
-result<node::operation> hand_out_instance(const context& ctx, const caller& by, const state_view& s,
-                                          const instance& i,
-                                          const std::optional<instance_snapshot>& at,
-                                          const std::optional<other_end>& to, bool with_snapshots) {
+result<node::operation> send_instance(const context& ctx, const caller& by, const state_view& s,
+                                      const instance& i, const std::optional<instance_snapshot>& at,
+                                      const std::optional<remote_operation>& to,
+                                      bool with_snapshots) {
   wire::offer what;
   if (!at && with_snapshots) what.snapshots = s.all<instance_snapshot>(within(i));
   const auto tree = at ? instances::snapshot_tree(*at) : std::string{};
-  return begin_giving(ctx, operation_about(ctx, s, i, "Migrating instance"), to, what,
-                      [&ctx, by, i, tree, snapshots = what.snapshots](const file_way& way) {
-                        return give_instance(ctx, by, i, tree, snapshots, way);
-                      });
+  return begin_sending(
+      ctx, instance_operation(ctx, s, i, "Migrating instance"), to, what,
+      [&ctx, by, i, tree, snapshots = what.snapshots](const transfer_channel& way) {
+        return send_instance_files(ctx, by, i, tree, snapshots, way);
+      });
 }
 
 }  // namespace muster::workflows

@@ -1,22 +1,24 @@
 #pragma once
-#include "actors/workflows/migration/talks.hpp"
+#include "actors/workflows/migration/negotiation.hpp"
 
 /// Migrates instances from and to other servers.
 namespace muster::workflows {
 
 /// Creates an instance on this member from the files that another server sends.
 result<node::operation> receive_instance(const context& ctx, const caller& by, const instance& i,
-                                         node::operation o, const std::optional<other_end>& from,
+                                         node::operation o,
+                                         const std::optional<remote_operation>& from,
                                          bool with_snapshots);
 /// Replaces an existing instance's files with those that another server sends. The instance keeps
 /// its own files until the transfer is complete.
-result<node::operation> receive_again(const context& ctx, const caller& by, const instance& i,
-                                      node::operation o, const std::optional<other_end>& from,
-                                      bool with_snapshots);
+result<node::operation> receive_instance_refresh(const context& ctx, const caller& by,
+                                                 const instance& i, node::operation o,
+                                                 const std::optional<remote_operation>& from,
+                                                 bool with_snapshots);
 /// Sends the files of an instance, or of one of its snapshots, to another server.
-result<node::operation> hand_out_instance(const context& ctx, const caller& by, const state_view& s,
-                                          const instance& i,
-                                          const std::optional<instance_snapshot>& at,
-                                          const std::optional<other_end>& to, bool with_snapshots);
+result<node::operation> send_instance(const context& ctx, const caller& by, const state_view& s,
+                                      const instance& i, const std::optional<instance_snapshot>& at,
+                                      const std::optional<remote_operation>& to,
+                                      bool with_snapshots);
 
 }  // namespace muster::workflows

@@ -2,7 +2,7 @@
 
 #include "actors/node/secrets.hpp"
 #include "actors/state/commands/lifecycle.hpp"
-#include "actors/workflows/volumes/volume_moments.hpp"
+#include "actors/workflows/volumes/stable_copy.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "schemas/projects.hpp"
 
@@ -46,8 +46,8 @@ std::string shift_of(const volume& v) {
   return {};
 }
 
-status take_volume(const context& ctx, const caller& by, volume v,
-                   const std::vector<volume_snapshot>& kept, const file_way& way) {
+status receive_volume_files(const context& ctx, const caller& by, volume v,
+                            const std::vector<volume_snapshot>& kept, const transfer_channel& way) {
   auto options = way.options;
   if (const auto first = shift_of(v); !first.empty()) options["first"] = first;
   std::erase_if(v.config, [](const auto& item) { return item.first.starts_with(owners_note); });
@@ -58,10 +58,10 @@ status take_volume(const context& ctx, const caller& by, volume v,
 }
 
 /// Sends a volume's files. A snapshot cannot change, so it is sent directly.
-status give_volume(const context& ctx, const caller& by, const volume& v, bool is_at_rest,
-                   volumes::places files, const file_way& way) {
+status send_volume_files(const context& ctx, const caller& by, const volume& v, bool is_at_rest,
+                         volumes::places files, const transfer_channel& way) {
   if (is_at_rest) return volumes::hand_out(files, way.options, way.talk);
-  const auto now = moment::take(ctx, by, v);
+  const auto now = stable_copy::take(ctx, by, v);
   if (!now) return now.error();
   files.back() = (*now)->files();
   return volumes::hand_out(files, way.options, way.talk);
@@ -77,25 +77,27 @@ node::operation operation_on(const context& ctx, const state_view& s, const volu
 }  // namespace
 
 result<node::operation> receive_volume(const context& ctx, const caller& by, const state_view& s,
-                                       const volume& v, const std::optional<other_end>& from,
+                                       const volume& v, const std::optional<remote_operation>& from,
                                        bool with_snapshots,
                                        const std::function<status(const string_map&)>& is_good) {
   auto o = operation_on(ctx, s, v, "Copying storage volume");
   o.who = by.who;  // the sender asks for the secrets again
-  return begin_taking(ctx, std::move(o), from, with_snapshots,
-                      [&ctx, by, v, is_good](const wire::offer& agreed, const file_way& way) {
-                        std::vector<volume_snapshot> kept;
-                        for (const auto& one : agreed.snapshots) {
-                          kept.push_back(arriving(v, one));
-                          if (auto good = is_good(kept.back().config); !good) return good;
-                        }
-                        return take_volume(ctx, by, v, kept, way);
-                      });
+  return begin_receiving(
+      ctx, std::move(o), from, with_snapshots,
+      [&ctx, by, v, is_good](const wire::offer& agreed, const transfer_channel& way) {
+        std::vector<volume_snapshot> kept;
+        for (const auto& one : agreed.snapshots) {
+          kept.push_back(arriving(v, one));
+          if (auto good = is_good(kept.back().config); !good) return good;
+        }
+        return receive_volume_files(ctx, by, v, kept, way);
+      });
 }
 
-result<node::operation> hand_out_volume(const context& ctx, const caller& by, const state_view& s,
-                                        const volume& v, const std::optional<volume_snapshot>& at,
-                                        const std::optional<other_end>& to, bool with_snapshots) {
+result<node::operation> send_volume(const context& ctx, const caller& by, const state_view& s,
+                                    const volume& v, const std::optional<volume_snapshot>& at,
+                                    const std::optional<remote_operation>& to,
+                                    bool with_snapshots) {
   const auto own = place_of(ctx, s, v);
   volumes::places files;
   wire::offer what;
@@ -105,10 +107,11 @@ result<node::operation> hand_out_volume(const context& ctx, const caller& by, co
       files.push_back({own.data_dir, own.pool, one.uuid});
     }
   files.push_back({own.data_dir, own.pool, at ? at->uuid : v.uuid});
-  return begin_giving(ctx, operation_on(ctx, s, v, "Migrating storage volume"), to, what,
-                      [&ctx, by, v, is_at_rest = at.has_value(), files](const file_way& way) {
-                        return give_volume(ctx, by, v, is_at_rest, files, way);
-                      });
+  return begin_sending(
+      ctx, operation_on(ctx, s, v, "Migrating storage volume"), to, what,
+      [&ctx, by, v, is_at_rest = at.has_value(), files](const transfer_channel& way) {
+        return send_volume_files(ctx, by, v, is_at_rest, files, way);
+      });
 }
 
 }  // namespace muster::workflows

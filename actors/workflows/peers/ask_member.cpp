@@ -39,7 +39,7 @@ bool read_rights(const std::string& header, requestor& who) {
   return true;
 }
 
-status told_by(const result<tls::http_response>& answer) {
+status status_of_response(const result<tls::http_response>& answer) {
   if (!answer) return answer.error();
   if (answer->status == 200) return ok();
   return fail(errc::unavailable, node::error_text(answer->body));
@@ -70,9 +70,9 @@ result<std::string> fetch_from_member(const context& ctx, const caller& by, cons
   ask.method = method;
   ask.target = path;
   ask.headers = headers_of_member(by);
-  const heard_while there(ctx.heard(), to.id(), [on = *way] { on->shutdown(); });
-  auto answer = tls::ask(**way, ask, {by.end_of(within), answer_bytes_max, {}});
-  if (auto told = told_by(answer); !told) return told.error();
+  const liveness_guard there(ctx.transfer_activity(), to.id(), [on = *way] { on->shutdown(); });
+  auto answer = tls::ask(**way, ask, {by.deadline_for(within), answer_bytes_max, {}});
+  if (auto reported = status_of_response(answer); !reported) return reported.error();
   return std::move(answer->body);
 }
 

@@ -20,7 +20,7 @@ bool read_rights(const std::string& header, requestor& who);
 
 /// Converts another member's response to a status.
 /// @errors errc::unavailable with that member's message
-status told_by(const result<tls::http_response>& answer);
+status status_of_response(const result<tls::http_response>& answer);
 
 /// Returns the error for a failed connection to a member: it is offline, or it is online and
 /// something else is wrong.

@@ -1,5 +1,5 @@
-#include "actors/workflows/at_once.hpp"
 #include "actors/workflows/context.hpp"
+#include "actors/workflows/parallel.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/codec/levels.hpp"
 
@@ -30,12 +30,12 @@ std::vector<std::optional<std::string>> context::ask_each(
   const auto ask = [&](std::size_t i) {
     auto way = server().way_to(all[i], deadline);
     if (!way) return;
-    tls::http_request wish;
-    wish.target = target(all[i]);
-    auto answer = way->ask(wish, {deadline, limits::answer_bytes_max, {}});
+    tls::http_request request;
+    request.target = target(all[i]);
+    auto answer = way->ask(request, {deadline, limits::answer_bytes_max, {}});
     if (answer && answer->status == 200) said[i] = std::move(answer->body);
   };
-  at_once(all.size(), askers_max, [&] { return ask; });
+  run_in_parallel(all.size(), askers_max, [&] { return ask; });
   return said;
 }
 
@@ -50,7 +50,7 @@ std::vector<std::string> context::ask_others(const state_view& s, const std::str
 
 /// A read index taken after the write covers it. In a large cluster the members are not asked
 /// individually: the leader knows what they have applied.
-void context::seen_everywhere() const {
+void context::wait_until_replicated() const {
   const auto now = server().now();
   if (!now || !(*now)->facts()->is_large()) return (void)ask_until_answered("/internal/current");
   const auto deadline = clock::now() + limits::seen_deadline;
@@ -67,8 +67,8 @@ bool context::wait_until_applied(log_index index) const {
   return now && (*now)->wait_until_applied(index, clock::now() + answer_within);
 }
 
-std::vector<std::string> context::networks_follow(const networks::follow_scope& scope) const {
-  auto here = std::async(std::launch::async, [&] { return follow_networks_here(scope); });
+std::vector<std::string> context::wait_for_networks(const networks::reconcile_scope& scope) const {
+  auto here = std::async(std::launch::async, [&] { return reconcile_local_networks(scope); });
   std::vector<std::string> silent;
   // Members of an earlier version do not support this request.
   if (server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::fourth)
@@ -129,14 +129,14 @@ bool context::ask_leader(const std::string& target, const std::function<bool()>&
   return true;
 }
 
-void context::roles_rest() const {
+void context::wait_for_stable_roles() const {
   const auto index = server().local_view()->applied();
   if (!ask_leader(
           "/internal/roles-rest?index=" + std::to_string(index.value),
           [&] { return wait_for_roles(index); }, clock::now() + rest_deadline))
     return;
   (void)server().wait_readable().ok();  // so that this member shows them too
-  seen_everywhere();
+  wait_until_replicated();
 }
 
 bool context::wait_for_roles(log_index index) const {

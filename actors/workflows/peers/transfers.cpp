@@ -13,7 +13,7 @@ namespace muster::workflows {
 namespace {
 
 /// Books `duration` of the kind's bandwidth, in the order of the calls, and returns when it begins.
-clock::time_point book_bandwidth(transfer_kind kind, clock::duration duration) {
+clock::time_point reserve_bandwidth(transfer_kind kind, clock::duration duration) {
   constexpr std::chrono::milliseconds catch_up_max{20};  // makes up for sleeping too long
   static std::mutex lock;
   static std::map<transfer_kind, clock::time_point> free_at;
@@ -52,7 +52,7 @@ void transfer_pace::wait_for(std::size_t bytes) {
   }
   if (limit_ == 0) return;
   std::this_thread::sleep_until(
-      book_bandwidth(kind_, std::chrono::nanoseconds(bytes * std::nano::den / limit_)));
+      reserve_bandwidth(kind_, std::chrono::nanoseconds(bytes * std::nano::den / limit_)));
 }
 
 }  // namespace muster::workflows

@@ -2,8 +2,8 @@
 
 #include "actors/host/hardware.hpp"
 #include "actors/keeper/pools/pool_places.hpp"
-#include "actors/workflows/machines/live_moves.hpp"
-#include "actors/workflows/placement/older_loads.hpp"
+#include "actors/workflows/placement/legacy_loads.hpp"
+#include "actors/workflows/vms/live_moves.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
@@ -20,7 +20,7 @@ namespace {
 
 /// Returns a pool's disk space. Space reserved for root counts as used. A pool that is not created
 /// here reports the data directory's disk.
-scheduler::room room_of(const std::string& data_dir, const std::string& pool) {
+scheduler::room pool_space_of(const std::string& data_dir, const std::string& pool) {
   std::error_code failed;
   auto disk = std::filesystem::space(keeper::pool_place(data_dir, pool), failed);
   if (failed) disk = std::filesystem::space(data_dir, failed);
@@ -30,13 +30,13 @@ scheduler::room room_of(const std::string& data_dir, const std::string& pool) {
 
 /// Returns the movable local instances, with their memory and their average CPU use since they
 /// started.
-std::vector<instance_use> movable_here(const context& ctx, const state_view& s) {
+std::vector<instance_use> movable_instances(const context& ctx, const state_view& s) {
   std::vector<instance_use> all;
   const auto now_ms = wall_ms();
   const auto self = ctx.server().self();
   for (const auto& i : s.referring<instance>(by_id(table::member, self))) {
-    const bool goes_live = wants_live_move(s, i) && check_live_move(ctx, i);
-    if (!goes_live && value_in(expand(s, i).config, "cluster.rebalance") != "restart") continue;
+    const bool moves_live = wants_live_move(s, i) && check_live_move(ctx, i);
+    if (!moves_live && value_in(expand(s, i).config, "cluster.rebalance") != "restart") continue;
     const auto use = ctx.driver().use_of(i.head.id);
     if (!use) continue;
     const auto ms = std::max<std::uint64_t>(now_ms - std::min(now_ms, use->started_ms), 1000);
@@ -61,9 +61,9 @@ member_load own_load(const context& ctx, bool with_movable) {
               static_cast<std::uint64_t>(std::lround(load))};
   own.memory = {memory.total, memory.used};
   const auto s = ctx.server().local_view();
-  if (with_movable) own.movable = movable_here(ctx, *s);
+  if (with_movable) own.movable = movable_instances(ctx, *s);
   for (const auto& pool : s->all<storage_pool>())
-    own.pools.push_back({pool.name, room_of(ctx.server().data_dir(), pool.name)});
+    own.pools.push_back({pool.name, pool_space_of(ctx.server().data_dir(), pool.name)});
   return own;
 }
 
@@ -72,8 +72,9 @@ std::vector<member_load> loads_of_all(const context& ctx, bool with_movable) {
   // Members that answer in the older format ignore `form`.
   const auto target =
       std::string("/internal/load?form=message") + (with_movable ? "&movable=1" : "");
-  for (const auto& told : ctx.ask_others(*ctx.server().local_view(), target)) {
-    auto one = told.starts_with('{') ? load_in_older_text(told) : decode_member_load(told);
+  for (const auto& reported : ctx.ask_others(*ctx.server().local_view(), target)) {
+    auto one =
+        reported.starts_with('{') ? parse_legacy_load(reported) : decode_member_load(reported);
     if (one) all.push_back(*std::move(one));
   }
   return all;

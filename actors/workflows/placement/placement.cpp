@@ -1,7 +1,7 @@
 #include "actors/workflows/placement/placement.hpp"
 
 #include "actors/host/personalities.hpp"
-#include "actors/instances/machines/qemu.hpp"
+#include "actors/instances/vms/qemu.hpp"
 #include "actors/link/tls/https_client.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/scheduler/scheduler_actor.hpp"
@@ -9,10 +9,10 @@
 #include "actors/state/commands/groups.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/images/image_updates.hpp"
-#include "actors/workflows/machines/abilities.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
 #include "actors/workflows/placement/placement_messages.hpp"
+#include "actors/workflows/vms/vm_support.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/units.hpp"
@@ -60,8 +60,8 @@ result<member> named_member(const state_view& s, const std::string& name, const 
 
 /// Asks the leader's scheduler.
 /// @errors errc::not_leader, errc::unavailable
-result<scheduler::placement> choose_at(const context& ctx, const member& leader,
-                                       const scheduler::placement_wish& what) {
+result<scheduler::placement> choose_on_leader(const context& ctx, const member& leader,
+                                              const scheduler::placement_wish& what) {
   const auto deadline = clock::now() + choice_time_max;
   auto stream = ctx.server().dial_member(leader.address, leader.fingerprint, deadline);
   if (!stream) return stream.error();
@@ -72,7 +72,7 @@ result<scheduler::placement> choose_at(const context& ctx, const member& leader,
   auto answer = tls::ask(**stream, ask, {deadline, 1u << 20, {}});
   if (!answer) return answer.error();
   if (answer->status == 404 || answer->status == 400)  // the leader runs another version
-    return choose_here(ctx, what, true);
+    return choose_locally(ctx, what, true);
   if (answer->status != 200) return fail(errc::not_leader, node::error_text(answer->body));
   return decode_placement(answer->body);
 }
@@ -88,9 +88,9 @@ result<scheduler::placement> choose(const context& ctx, const scheduler::placeme
       const auto id = (*running)->board().raft.leader;
       const auto leader = ctx.server().local_view()->row<member>({}, {id.value});
       if (id == ctx.server().self())
-        placed = choose_here(ctx, what);
+        placed = choose_locally(ctx, what);
       else if (leader)
-        placed = choose_at(ctx, *leader, what);
+        placed = choose_on_leader(ctx, *leader, what);
     }
     if (placed || clock::now() > until) return placed;
     std::this_thread::sleep_for(leader_poll_interval);
@@ -99,9 +99,9 @@ result<scheduler::placement> choose(const context& ctx, const scheduler::placeme
 
 /// Whether a client may name a member or a group in this project.
 status check_may_target(const state_view& s, const caller& by, project_id in) {
-  const auto bounds = s.row<project>({}, {in.value}).value_or(project{}).config;
-  if (by.is_bounded() && units::is_true(value_in(bounds, "restricted")) &&
-      value_in(bounds, "restricted.cluster.target") != "allow")
+  const auto restrictions = s.row<project>({}, {in.value}).value_or(project{}).config;
+  if (by.is_restricted() && units::is_true(value_in(restrictions, "restricted")) &&
+      value_in(restrictions, "restricted.cluster.target") != "allow")
     return fail(errc::forbidden, "This project doesn't allow cluster member targeting");
   return ok();
 }
@@ -142,7 +142,7 @@ result<std::optional<std::vector<member>>> members_with_volumes(const state_view
 
 /// Returns whether volumes of the same name on several members are all as good for the instance. A
 /// single instance that writes to its volume always gets that of the first member.
-bool may_use_any_namesake(const state_view& s, const instance& i) {
+bool are_volumes_interchangeable(const state_view& s, const instance& i) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return false;
   return i.config.contains(replica_of_key) ||
          std::ranges::none_of(expand(s, i).devices, [](const auto& named) {
@@ -153,38 +153,42 @@ bool may_use_any_namesake(const state_view& s, const instance& i) {
 }
 
 /// Restricts the placement to the members that have the instance's volumes.
-status heed_volumes(const context& ctx, const state_view& s, instance& what,
-                    scheduler::placement_wish& asked) {
+status filter_by_volumes(const context& ctx, const state_view& s, instance& what,
+                         scheduler::placement_wish& asked) {
   const auto all = members_with_volumes(s, what);
   if (!all || !*all) return all ? ok() : status(all.error());
   const auto online = ctx.online();
-  auto& bounds = asked.bounds;
+  auto& restrictions = asked.bounds;
   auto able = **all;
   std::erase_if(able, [&](const member& m) {
     return m.state != member_state::created || !online.contains(m.id()) ||
-           std::ranges::count(bounds.unsuitable, m.id()) != 0 ||
+           std::ranges::count(restrictions.unsuitable, m.id()) != 0 ||
            !scheduler::check_architecture(what, m).ok() ||
-           (!bounds.allowed_groups.empty() && !contains_any(m.groups, bounds.allowed_groups)) ||
-           (!bounds.group.empty() && !contains_any(m.groups, {bounds.group}));
+           (!restrictions.allowed_groups.empty() &&
+            !contains_any(m.groups, restrictions.allowed_groups)) ||
+           (!restrictions.group.empty() && !contains_any(m.groups, {restrictions.group}));
   });
   if (able.empty()) {
-    const auto suitable = std::ranges::find_if(
-        **all, [&](const member& m) { return std::ranges::count(bounds.unsuitable, m.id()) == 0; });
-    const auto& holder = suitable == (*all)->end() ? (*all)->front() : *suitable;
-    if (auto runs = scheduler::check_architecture(what, holder); !runs)
+    const auto suitable = std::ranges::find_if(**all, [&](const member& m) {
+      return std::ranges::count(restrictions.unsuitable, m.id()) == 0;
+    });
+    const auto& replica_member = suitable == (*all)->end() ? (*all)->front() : *suitable;
+    if (auto runs = scheduler::check_architecture(what, replica_member); !runs)
       return fail(errc::bad_request,
                   "The instance must run on the member that has its storage volumes. " +
                       runs.error().detail);
-    return fail(errc::bad_request, "The storage volumes of the instance are on \"" + holder.name +
+    return fail(errc::bad_request, "The storage volumes of the instance are on \"" +
+                                       replica_member.name +
                                        "\", which cannot take the instance now");
   }
   const bool is_scheduled = std::ranges::any_of(able, [](const member& m) {
     const auto mode = value_in(m.config, "scheduler.instance");
     return mode.empty() || mode == "all";
   });
-  if (able.size() > 1 && is_scheduled && may_use_any_namesake(s, what)) {
+  if (able.size() > 1 && is_scheduled && are_volumes_interchangeable(s, what)) {
     for (const auto& m : s.all<member>())
-      if (std::ranges::count(able, m.id(), &member::id) == 0) bounds.unsuitable.push_back(m.id());
+      if (std::ranges::count(able, m.id(), &member::id) == 0)
+        restrictions.unsuitable.push_back(m.id());
     return ok();
   }
   asked.target = able.front().id();
@@ -194,8 +198,8 @@ status heed_volumes(const context& ctx, const state_view& s, instance& what,
 
 }  // namespace
 
-result<scheduler::placement> choose_here(const context& ctx, scheduler::placement_wish what,
-                                         bool leader_cannot) {
+result<scheduler::placement> choose_locally(const context& ctx, scheduler::placement_wish what,
+                                            bool leader_cannot) {
   auto order = std::make_shared<scheduler::placement_order>();
   order->what = std::move(what);
   order->leader_cannot = leader_cannot;
@@ -206,7 +210,7 @@ result<scheduler::placement> choose_here(const context& ctx, scheduler::placemen
   return answer.get();
 }
 
-result<scheduler::placement> look_at_members(const context& ctx, scheduler::placement_wish what) {
+result<scheduler::placement> rank_members(const context& ctx, scheduler::placement_wish what) {
   what.only_look = true;
   auto seen = choose(ctx, what);
   if (seen) return seen;
@@ -226,10 +230,10 @@ result<strings> image_architectures_for(const context& ctx, const state_view& s,
     scheduler::placement_wish asked{i.head.project, i.name, scheduler::wish_of(s, i)};
     asked.bounds.architecture = configured;
     asked.bounds.group = target.starts_with("@") ? target.substr(1) : "";
-    auto seen = look_at_members(ctx, asked);
+    auto seen = rank_members(ctx, asked);
     if (seen && !seen->chosen && !configured.empty()) {  // no allowed member runs the default
       asked.bounds.architecture = configured = "";
-      seen = look_at_members(ctx, asked);
+      seen = rank_members(ctx, asked);
     }
     if (!seen) return seen.error();
     const auto with_volumes = members_with_volumes(s, i);
@@ -255,16 +259,17 @@ bool may_use(const state_view& s, const instance& i, const member& m) {
   return allowed.empty() || contains_any(m.groups, allowed);
 }
 
-result<member> choose_beside(const context& ctx, const caller& by, const state_view& s,
-                             instance what, const member& here, const place_wish& wish) {
-  if (wish.target.empty() && may_use(s, what, here) && is_supported_here(what.architecture) &&
-      (!is_machine(what) || instances::machines::check_qemu()))
+result<member> choose_for_local_files(const context& ctx, const caller& by, const state_view& s,
+                                      instance what, const member& here,
+                                      const placement_options& request) {
+  if (request.target.empty() && may_use(s, what, here) && is_supported_here(what.architecture) &&
+      (!is_machine(what) || instances::vms::check_qemu()))
     return here;
   what.owner = {};
-  return choose_member(ctx, by, s, what, wish);
+  return choose_member(ctx, by, s, what, request);
 }
 
-void give_up_choice(const context& ctx, const instance& what) {
+void release_reservation(const context& ctx, const instance& what) {
   scheduler::placement_wish gone;
   gone.project = what.head.project;
   gone.name = what.name;
@@ -273,28 +278,28 @@ void give_up_choice(const context& ctx, const instance& what) {
 }
 
 result<member> choose_member(const context& ctx, const caller& by, const state_view& s,
-                             instance& what, const place_wish& wish) {
+                             instance& what, const placement_options& request) {
   const auto note = [&](const char* key, const std::string& value) {
     what.config.erase(key);
     if (!value.empty()) what.config[key] = value;
   };
-  const auto& target = wish.target;
+  const auto& target = request.target;
   const bool is_group = target.starts_with("@");
   // Without an explicit target, an evacuated instance stays in the group that it was launched into.
-  const bool keeps_group = target.empty() && wish.reason == "evacuation";
+  const bool keeps_group = target.empty() && request.reason == "evacuation";
   const auto group = keeps_group ? value_in(what.config, group_key) : "";
-  note(group_key, is_group ? target.substr(1) : wish.made ? wish.made->group : group);
-  note(choice_key, wish.made ? wish.made->why : "");
-  auto bounds = scheduler::wish_of(s, what);
-  bounds.away_from = what.owner;
-  bounds.unsuitable = wish.unsuitable;
-  if (wish.made) return named_member(s, target, bounds.allowed_groups, what);
+  note(group_key, is_group ? target.substr(1) : request.made ? request.made->group : group);
+  note(choice_key, request.made ? request.made->why : "");
+  auto restrictions = scheduler::wish_of(s, what);
+  restrictions.away_from = what.owner;
+  restrictions.unsuitable = request.unsuitable;
+  if (request.made) return named_member(s, target, restrictions.allowed_groups, what);
   if (auto may = target.empty() ? ok() : check_may_target(s, by, what.head.project); !may)
     return may.error();
-  scheduler::placement_wish asked{what.head.project, what.name, bounds};
-  asked.only_look = wish.only_look;
+  scheduler::placement_wish asked{what.head.project, what.name, restrictions};
+  asked.only_look = request.only_look;
   if (!target.empty() && !is_group) {
-    auto named = named_member(s, target, bounds.allowed_groups, what);
+    auto named = named_member(s, target, restrictions.allowed_groups, what);
     note(choice_key, target + ": asked for by name");
     if (named && asked.only_look && !ctx.online().contains(named->id()))
       return fail(errc::unavailable, "Cluster member \"" + target + "\" is offline");
@@ -302,18 +307,19 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
     asked.target = named->id();
     asked.bounds.must_fit = false;
   }
-  if (auto good = check_group(s, bounds); !good) return good.error();
-  if (!asked.target && wish.reason == "new")
-    if (auto good = heed_volumes(ctx, s, what, asked); !good) return good.error();
+  if (auto good = check_group(s, restrictions); !good) return good.error();
+  if (!asked.target && request.reason == "new")
+    if (auto good = filter_by_volumes(ctx, s, what, asked); !good) return good.error();
   if (is_machine(what))
-    if (auto able = heed_abilities(ctx, s, asked); !able) return able.error();
-  if (auto able = heed_personalities(ctx, s, asked); !able) return able.error();
+    if (auto able = filter_by_vm_support(ctx, s, asked); !able) return able.error();
+  if (auto able = filter_by_personality(ctx, s, asked); !able) return able.error();
   const auto named = asked.target;
   // The scriptlet sees the candidates. The member that it sets becomes the target.
-  const auto set = ctx.choose_by_script(s, {what, asked, wish.reason, wish.source, wish.start});
+  const auto set =
+      ctx.choose_by_script(s, {what, asked, request.reason, request.source, request.start});
   if (!set) return set.error();
   if (*set) asked.target = *set;
-  if (named && bounds.takes.beside.empty()) return *s.row<member>({}, {named.value});
+  if (named && restrictions.takes.beside.empty()) return *s.row<member>({}, {named.value});
   auto placed = choose(ctx, asked);
   if (placed && !placed->chosen && !std::exchange(asked.bounds.emulating, {}).empty())
     placed = choose(ctx, asked);

@@ -5,19 +5,19 @@
 namespace muster::workflows {
 
 /// A choice that another member has made already.
-struct made_choice {
+struct prior_choice {
   std::string group;
   std::string why;
 };
 
 /// The options of a placement request.
-struct place_wish {
+struct placement_options {
   std::string target{};                 ///< a member, or "@GROUP"; empty: any
   std::string reason = "new";           ///< or relocation, evacuation
   bool only_look = false;               ///< dry run: nothing will be created
   std::string source = "{}";            ///< the instance's source as JSON, for a scriptlet
   bool start = false;                   ///< for a scriptlet
-  std::optional<made_choice> made{};    ///< the earlier choice that selected `target`
+  std::optional<prior_choice> made{};   ///< the earlier choice that selected `target`
   std::vector<member_id> unsuitable{};  ///< these members are not chosen
 };
 
@@ -43,21 +43,22 @@ constexpr const char* choice_key = "volatile.placement";     ///< the reason for
 /// @errors errc::forbidden, errc::not_found, errc::unavailable with the reason why each member was
 /// rejected
 result<member> choose_member(const context& ctx, const caller& by, const state_view& s,
-                             instance& what, const place_wish& wish);
+                             instance& what, const placement_options& request);
 /// Chooses a member for an instance whose files are on `here`. That is `here`, unless another
 /// member is requested or the project may not use `here`. Blocks.
 /// @errors see `choose_member`
-result<member> choose_beside(const context& ctx, const caller& by, const state_view& s,
-                             instance what, const member& here, const place_wish& wish);
+result<member> choose_for_local_files(const context& ctx, const caller& by, const state_view& s,
+                                      instance what, const member& here,
+                                      const placement_options& request);
 /// Releases the reservation for an instance that will not be created. Asks the leader once.
-void give_up_choice(const context& ctx, const instance& what);
+void release_reservation(const context& ctx, const instance& what);
 /// Ranks all members for the request without reserving anything.
 /// @errors errc::unavailable
-result<scheduler::placement> look_at_members(const context& ctx, scheduler::placement_wish what);
+result<scheduler::placement> rank_members(const context& ctx, scheduler::placement_wish what);
 /// Runs the request on this member's own scheduler.
 /// @errors errc::not_leader
-result<scheduler::placement> choose_here(const context& ctx, scheduler::placement_wish what,
-                                         bool leader_cannot = false);
+result<scheduler::placement> choose_locally(const context& ctx, scheduler::placement_wish what,
+                                            bool leader_cannot = false);
 
 /// Returns whether the instance's project may have instances on the member.
 bool may_use(const state_view& s, const instance& i, const member& m);

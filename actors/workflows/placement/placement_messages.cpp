@@ -37,7 +37,7 @@ MUSTER_FIELDS_OF(scheduler::verdict, FIELDS_verdict)
 MUSTER_FIELDS_OF(scheduler::pending, FIELDS_pending)
 MUSTER_FIELDS_OF(scheduler::placement, FIELDS_placement)
 MUSTER_FIELDS_OF(scheduler::room, FIELDS_room)
-MUSTER_FIELDS_OF(workflows::pool_room, FIELDS_pool_room)
+MUSTER_FIELDS_OF(workflows::pool_space, FIELDS_pool_room)
 MUSTER_FIELDS_OF(workflows::instance_use, FIELDS_instance_use)
 MUSTER_FIELDS_OF(workflows::member_load, FIELDS_member_load)
 }  // namespace muster::codec::detail
@@ -59,7 +59,7 @@ result<T> read(std::string_view bytes) {
 }  // namespace
 
 std::string encode(const scheduler::placement_wish& w) { return bytes_of<wire::PlacementWish>(w); }
-result<scheduler::placement_wish> decode_placement_wish(std::string_view bytes) {
+result<scheduler::placement_wish> decode_placement_request(std::string_view bytes) {
   return read<wire::PlacementWish, scheduler::placement_wish>(bytes);
 }
 

@@ -6,11 +6,11 @@
 namespace muster::workflows {
 
 std::string encode(const scheduler::placement_wish& w);
-result<scheduler::placement_wish> decode_placement_wish(std::string_view bytes);
+result<scheduler::placement_wish> decode_placement_request(std::string_view bytes);
 std::string encode(const scheduler::placement& p);
 result<scheduler::placement> decode_placement(std::string_view bytes);
 
-struct pool_room {
+struct pool_space {
   std::string name;
   scheduler::room space;
 };
@@ -25,7 +25,7 @@ struct member_load {
   member_id of;
   scheduler::room cpus;
   scheduler::room memory;
-  std::vector<pool_room> pools;
+  std::vector<pool_space> pools;
   std::vector<instance_use> movable;
 };
 std::string encode(const member_load& l);

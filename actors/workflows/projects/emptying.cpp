@@ -50,13 +50,13 @@ status may_empty(const context& ctx, const state_view& s, const project& p) {
   return ok();
 }
 
-using ender = status (*)(const context&, const caller&, const row_key&);
+using object_deleter = status (*)(const context&, const caller&, const row_key&);
 
 /// Deletes an object on the member that has its files, following it if it has moved.
 /// @param owner_now returns nothing if the object is deleted
-status end_at(const context& ctx, const caller& by, const row_key& key, const char* kind,
-              ender here,
-              const std::function<std::optional<member_id>(const state_view&)>& owner_now) {
+status delete_on_owner(
+    const context& ctx, const caller& by, const row_key& key, const char* kind, object_deleter here,
+    const std::function<std::optional<member_id>(const state_view&)>& owner_now) {
   constexpr int attempts_max = 5;
   for (int attempt = 1;; ++attempt) {
     const auto now = ctx.server().read(node::freshness::strict);
@@ -86,15 +86,15 @@ auto owner_of(const row_key& key) {
   };
 }
 
-status gone(const result<outcome>& done) {
+status ok_if_deleted(const result<outcome>& done) {
   return done || done.error().code == errc::not_found ? ok() : status(done.error());
 }
 
 status empty_records(const context& ctx, const caller& by, const state_view& s, project_id within) {
   const auto images = s.all<image>(within);
   for (const auto& i : images)
-    if (auto done = gone(ctx.submit(by, erase_object{key_of(i), {}})); !done) return done;
-  if (!images.empty()) await_dropped(ctx);
+    if (auto done = ok_if_deleted(ctx.submit(by, erase_object{key_of(i), {}})); !done) return done;
+  if (!images.empty()) await_file_deleted(ctx);
   for (const auto& one : s.all<profile>(within)) {
     auto empty = one;
     empty.description.clear();
@@ -102,8 +102,8 @@ status empty_records(const context& ctx, const caller& by, const state_view& s, 
     empty.devices.clear();
     // The default profile is deleted with the project. It is emptied here, or it would keep its
     // volumes in use.
-    auto done = gone(ctx.submit(by, one.name == default_project
-                                        ? command_body{replace_object{empty, one.head.modified}}
+    auto done = ok_if_deleted(ctx.submit(
+        by, one.name == default_project ? command_body{replace_object{empty, one.head.modified}}
                                         : command_body{erase_object{key_of(one), {}}}));
     if (!done) return done;
   }
@@ -111,11 +111,11 @@ status empty_records(const context& ctx, const caller& by, const state_view& s, 
 }
 
 /// Keeps the leader from replacing the replicas that are about to be deleted.
-status end_applications(const context& ctx, const caller& by, const state_view& s,
-                        project_id within) {
+status disable_applications(const context& ctx, const caller& by, const state_view& s,
+                            project_id within) {
   for (auto& one : s.all<profile>(within))
     if (one.config.erase(replica_count_key) != 0)
-      if (auto done = gone(ctx.submit(by, replace_object{one, one.head.modified})); !done)
+      if (auto done = ok_if_deleted(ctx.submit(by, replace_object{one, one.head.modified})); !done)
         return fail(errc::refused, "Application \"" + one.name + "\": " + done.error().detail);
   return ok();
 }
@@ -139,8 +139,8 @@ status empty_networks(const context& ctx, const caller& by, const state_view& s,
   for (const auto kind : {table::network_acl, table::address_set, table::network_zone})
     erase_all(kind);
   for (auto& step : steps)
-    if (auto done = gone(ctx.submit(by, std::move(step))); !done) return done;
-  ctx.rows().wait_until(
+    if (auto done = ok_if_deleted(ctx.submit(by, std::move(step))); !done) return done;
+  ctx.change_signal().wait_until(
       clock::now() + limits::parts_deadline, [&] {  // late members catch up by themselves
         const auto left = ctx.server().local_view()->all<leftover>();
         return std::none_of(left.begin(), left.end(), [&](const leftover& l) {
@@ -163,7 +163,7 @@ result<std::optional<Row>> own_row(const context& ctx, const row_key& key) {
 
 }  // namespace
 
-status end_instance(const context& ctx, const caller& by, const row_key& key) {
+status force_delete_instance(const context& ctx, const caller& by, const row_key& key) {
   const auto i = own_row<instance>(ctx, key);
   if (!i || !*i) return i ? ok() : status(i.error());
   if (auto may = check_protection(*ctx.server().local_view(), **i); !may) return may;
@@ -174,11 +174,11 @@ status end_instance(const context& ctx, const caller& by, const row_key& key) {
   const auto s = ctx.server().local_view();
   if (auto may = check_protection(*s, **left); !may) return may;
   const auto done = delete_instance(ctx, by, **left);
-  ctx.show_files_of(project_name(*s, key.project), state::path_of(*s, **left));
+  ctx.update_name_links(project_name(*s, key.project), state::path_of(*s, **left));
   return done || stopped ? done : stopped;
 }
 
-status end_volume(const context& ctx, const caller& by, const row_key& key) {
+status force_delete_volume(const context& ctx, const caller& by, const row_key& key) {
   const auto v = own_row<volume>(ctx, key);
   if (!v || !*v) return v ? ok() : status(v.error());
   return delete_volume(ctx, by, **v);
@@ -190,18 +190,19 @@ status empty_project(const context& ctx, const caller& by, const state_view& s, 
   const auto refused = [](const std::string& what, const status& why) {
     return fail(errc::refused, what + ": " + why.error().detail);
   };
-  if (auto ended = end_applications(ctx, by, s, within); !ended) return ended;
+  if (auto ended = disable_applications(ctx, by, s, within); !ended) return ended;
   // The second pass finds a replica whose creation was under way.
   for (int pass = 0; pass < 2; ++pass)
     for (const auto& i : ctx.server().local_view()->all<instance>(within))
-      if (auto done =
-              end_at(ctx, by, key_of(i), "instances", end_instance, owner_of<instance>(key_of(i)));
+      if (auto done = delete_on_owner(ctx, by, key_of(i), "instances", force_delete_instance,
+                                      owner_of<instance>(key_of(i)));
           !done)
         return refused("Instance \"" + i.name + "\"", done);
   if (auto done = empty_records(ctx, by, *ctx.server().local_view(), within); !done)
     return fail(errc::refused, done.error().detail);
   for (const auto& v : s.all<volume>(within))
-    if (auto done = end_at(ctx, by, key_of(v), "volumes", end_volume, owner_of<volume>(key_of(v)));
+    if (auto done = delete_on_owner(ctx, by, key_of(v), "volumes", force_delete_volume,
+                                    owner_of<volume>(key_of(v)));
         !done)
       return refused("Storage volume \"" + v.name + "\"", done);
   return empty_networks(ctx, by, s, within);

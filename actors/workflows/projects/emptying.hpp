@@ -9,8 +9,8 @@ namespace muster::workflows {
 status empty_project(const context& ctx, const caller& by, const state_view& s, const project& p);
 
 /// Deletes an instance of this member, even if it runs. Succeeds if it is already deleted.
-status end_instance(const context& ctx, const caller& by, const row_key& key);
+status force_delete_instance(const context& ctx, const caller& by, const row_key& key);
 /// Deletes a custom volume of this member. Succeeds if it is already deleted.
-status end_volume(const context& ctx, const caller& by, const row_key& key);
+status force_delete_volume(const context& ctx, const caller& by, const row_key& key);
 
 }  // namespace muster::workflows

@@ -25,7 +25,7 @@ std::mutex& confirmation_lock() {
 }  // namespace
 
 /// The record has a fixed size and is overwritten in place, so that idle replicas cause no fsync.
-status store_confirmation(const std::string& store, const instances::round_note& sync,
+status store_confirmation(const std::string& store, const instances::sync_manifest& sync,
                           std::uint64_t at_ms) {
   auto text = std::to_string(sync.of.generation) + " " + std::to_string(sync.number) + " " +
               std::to_string(at_ms);
@@ -39,15 +39,15 @@ status store_confirmation(const std::string& store, const instances::round_note&
   return fail(errc::unavailable, "Failed to write " + path + ": " + std::strerror(errno));
 }
 
-std::uint64_t confirmed_at_ms(const std::string& store, const instances::round_note& sync) {
+std::uint64_t confirmed_at_ms(const std::string& store, const instances::sync_manifest& sync) {
   const std::lock_guard guard(confirmation_lock());
   const auto text = storage::read_file(store + confirmation_file);
-  instances::round_number of;
+  instances::sync_number of;
   std::uint64_t at_ms = 0;
   std::istringstream fields(text ? *text : std::string{});
   const bool is_of_sync = (fields >> of.generation >> of.number >> at_ms) &&
-                          of == instances::round_number{sync.of.generation, sync.number};
-  return is_of_sync ? std::max(at_ms, sync.came_ms) : sync.came_ms;
+                          of == instances::sync_number{sync.of.generation, sync.number};
+  return is_of_sync ? std::max(at_ms, sync.received_ms) : sync.received_ms;
 }
 
 }  // namespace muster::workflows

@@ -29,7 +29,7 @@ std::string describe_kept_files(const std::string& data_dir, const std::string& 
 bool warn_of_kept_files(const context& ctx, const char* type, const std::string& text) {
   ctx.log("warning", std::string(type) + ": " + text);
   const auto raised = ctx.submit(
-      the_cluster("trash"), raise_warning{type, ctx.server().self(), {}, text, severity::high});
+      internal_caller("trash"), raise_warning{type, ctx.server().self(), {}, text, severity::high});
   if (!raised) ctx.log("warning", "Failed to store that warning: " + raised.error().detail);
   return raised.ok();
 }
@@ -70,7 +70,7 @@ void guard_kept_files(const context& ctx, std::optional<clock::time_point>& warn
     warned_at.reset();
     if (!state::is_raised(*me->view, kept_files_at_risk, me->self, {})) return;
     const auto settled =
-        ctx.submit(the_cluster("trash"), settle_warning{kept_files_at_risk, me->self, {}});
+        ctx.submit(internal_caller("trash"), settle_warning{kept_files_at_risk, me->self, {}});
     if (!settled) ctx.log("warning", "Failed to resolve a warning: " + settled.error().detail);
     return;
   }

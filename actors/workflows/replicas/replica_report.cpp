@@ -1,11 +1,11 @@
 #include "actors/workflows/replicas/replica_report.hpp"
 
 #include "actors/scheduler/architecture_rules.hpp"
-#include "actors/workflows/replicas/own_replicas.hpp"
-#include "actors/workflows/replicas/replica_board.hpp"
+#include "actors/workflows/replicas/outgoing_syncs.hpp"
+#include "actors/workflows/replicas/replica_tracker.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
-#include "schemas/replica_wish.hpp"
+#include "schemas/replica_policy.hpp"
 
 #include <algorithm>
 
@@ -26,17 +26,17 @@ std::string why_no_replica_member(const state_view& s, const instance& i) {
 
 }  // namespace
 
-std::vector<shown_replica> replicas_here(const context& ctx) {
+std::vector<shown_replica> local_replica_report(const context& ctx) {
   std::vector<shown_replica> all;
   const auto s = ctx.server().local_view();
   for (const auto& i : s->referring<instance>(by_id(table::member, ctx.server().self()))) {
-    const auto wish = replica_wish_of(*s, i);
-    if ((wish.count == 0 && i.holders.empty()) || awaits_promotion(i)) continue;
+    const auto request = replica_policy_of(*s, i);
+    if ((request.count == 0 && i.holders.empty()) || awaits_promotion(i)) continue;
     shown_replica one{
         key_of(i), i.name, project_name(*s, i.head.project),
-        "",        {},     static_cast<std::uint64_t>(interval_here(ctx, *s, i).count())};
+        "",        {},     static_cast<std::uint64_t>(effective_interval(ctx, *s, i).count())};
     const auto standings = ctx.replicas().find(i.head.id);
-    const auto why_not = ctx.replicas().why_not(i.head.id);
+    const auto why_not = ctx.replicas().sync_obstacle(i.head.id);
     for (const auto id : i.holders) {
       auto shown = one;
       shown.holder = s->row<member>({}, {id.value}).value_or(member{}).name;
@@ -52,8 +52,8 @@ std::vector<shown_replica> replicas_here(const context& ctx) {
       }
       all.push_back(std::move(shown));
     }
-    if (i.holders.size() >= wish.count) continue;
-    one.why = wish.barred_by.empty() ? why_no_replica_member(*s, i) : wish.barred_by;
+    if (i.holders.size() >= request.count) continue;
+    one.why = request.barred_by.empty() ? why_no_replica_member(*s, i) : request.barred_by;
     all.push_back(std::move(one));
   }
   return all;

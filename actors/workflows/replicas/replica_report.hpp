@@ -21,6 +21,6 @@ struct shown_replica {
     return age_ms ? *age_ms > intervals_most * interval_ms + slack_ms : !why.empty();
   }
 };
-std::vector<shown_replica> replicas_here(const context& ctx);
+std::vector<shown_replica> local_replica_report(const context& ctx);
 
 }  // namespace muster::workflows

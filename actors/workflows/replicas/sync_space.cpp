@@ -2,7 +2,7 @@
 
 #include "actors/instances/box/process.hpp"
 #include "actors/instances/trash.hpp"
-#include "actors/workflows/replicas/held_replicas.hpp"
+#include "actors/workflows/replicas/stored_replicas.hpp"
 #include "storage/disk/disk_room.hpp"
 
 #include <algorithm>
@@ -19,7 +19,7 @@ using reserved_bytes = std::shared_ptr<std::atomic<std::uint64_t>>;
 /// When each replica was last refused for lack of space.
 class space_refusals {
 public:
-  void note(const std::string& store, bool is_refused) {
+  void record(const std::string& store, bool is_refused) {
     const std::lock_guard guard(lock_);
     const auto name = store.substr(store.rfind('/') + 1);
     refused_.erase(name);
@@ -96,21 +96,22 @@ bool lacked_space_for(const std::string& store_name) {
   return refusals_for_space().is_recent(store_name);
 }
 
-result<space_reservation> space_reservation::take(const std::string& data_dir,
-                                                  const std::string& store, std::uint64_t bytes) {
+result<space_reservation> space_reservation::reserve(const std::string& data_dir,
+                                                     const std::string& store,
+                                                     std::uint64_t bytes) {
   constexpr std::chrono::minutes reclaim_time_max{10};
   space_reservation made;
   made.store_ = store;
   made.remaining_ = std::make_shared<std::atomic<std::uint64_t>>(bytes);
   auto missing = bytes == 0 ? 0 : try_to_reserve(store, made.remaining_);
-  if (missing == 0 && bytes != 0) refusals_for_space().note(store, false);
+  if (missing == 0 && bytes != 0) refusals_for_space().record(store, false);
   if (missing == 0) return made;
   if (auto reclaimed = instances::ended_well(instances::run_box(
           {"reclaim-trash", data_dir, store, std::to_string(missing)}, reclaim_time_max));
       !reclaimed)
     return reclaimed.error();
   missing = try_to_reserve(store, made.remaining_);
-  refusals_for_space().note(store, missing != 0);
+  refusals_for_space().record(store, missing != 0);
   if (missing == 0) return made;
   return first_sync_does_not_fit(data_dir, store, bytes, missing);
 }

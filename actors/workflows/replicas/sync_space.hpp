@@ -23,8 +23,8 @@ public:
   /// Reserves `bytes` on the disk of `store`, beside other reservations and the disk's reserve.
   /// Empties ordinary trash early if that makes them fit. Blocks.
   /// @errors errc::unavailable: they do not fit
-  static result<space_reservation> take(const std::string& data_dir, const std::string& store,
-                                        std::uint64_t bytes);
+  static result<space_reservation> reserve(const std::string& data_dir, const std::string& store,
+                                           std::uint64_t bytes);
   /// Counts received bytes against the reservation. @errors errc::unavailable: the disk is full
   status consume(std::size_t bytes);
 

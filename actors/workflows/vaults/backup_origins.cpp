@@ -42,7 +42,7 @@ bool has_same_origin(const found_backup& a, const found_backup& b) {
 }
 
 /// Returns the instance or the volumes that have the name now, as if they had just been saved.
-found_backups holders_of_name(const state_view& s, project_id home, const std::string& shown) {
+found_backups objects_with_name(const state_view& s, project_id home, const std::string& shown) {
   found_backups all;
   const auto add = [&](const std::string& origin, member_id owner) {
     saved_backup now;
@@ -73,9 +73,9 @@ std::string describe_candidates(const found_backups& all) {
 
 /// Returns one backup of each origin that has or had the name: its newest by `at_ms`. For an origin
 /// that has lost the name, backups under the name come first.
-found_backups candidates_for(const found_backups& objects, const found_backups& holders,
+found_backups candidates_for(const found_backups& objects, const found_backups& replica_members,
                              const std::string& shown, std::uint64_t at_ms) {
-  auto origins = holders;
+  auto origins = replica_members;
   const auto is_among = [](const found_backups& all, const found_backup& one) {
     return std::any_of(all.begin(), all.end(),
                        [&](auto& other) { return has_same_origin(one, other); });
@@ -84,11 +84,11 @@ found_backups candidates_for(const found_backups& objects, const found_backups& 
     if (one.shown == shown && !is_among(origins, one)) origins.push_back(one);
   found_backups candidates;
   for (const auto& origin : origins) {
-    const bool is_holder = origin.backup.id.empty();
+    const bool is_replica_member = origin.backup.id.empty();
     const found_backup* best = nullptr;
     for (const auto& one : objects)
       if (one.backup.time_ms <= at_ms && has_same_origin(origin, one) &&
-          (!best || (!is_holder && best->shown != shown && one.shown == shown)))
+          (!best || (!is_replica_member && best->shown != shown && one.shown == shown)))
         best = &one;
     if (best && !is_among(candidates, *best)) candidates.push_back(*best);
   }
@@ -124,19 +124,20 @@ result<found_backup> resolve_id(const std::vector<saved_backup>& all, const back
 }
 
 /// Chooses among the origins of one name. @errors errc::bad_request
-result<found_backup> choose_origin(found_backups candidates, const found_backups& holders,
+result<found_backup> choose_origin(found_backups candidates, const found_backups& replica_members,
                                    const std::string& shown, const std::string& member_name) {
   const auto is_there = [&](const found_backup& one) { return one.backup.owner == member_name; };
   const bool is_volume = below_project(shown).find('/') != std::string::npos;
   if (is_volume && std::any_of(candidates.begin(), candidates.end(), is_there))
     std::erase_if(candidates, [&](const found_backup& one) { return !is_there(one); });
   auto chosen = candidates.front();  // those that have the name now come first
-  const bool is_holder = std::any_of(holders.begin(), holders.end(),
-                                     [&](auto& one) { return has_same_origin(one, chosen); });
+  const bool is_replica_member =
+      std::any_of(replica_members.begin(), replica_members.end(),
+                  [&](auto& one) { return has_same_origin(one, chosen); });
   const bool is_on_one_member = std::all_of(candidates.begin(), candidates.end(), [&](auto& one) {
     return one.backup.owner == chosen.backup.owner;
   });
-  if (candidates.size() > 1 && (!is_holder || (is_volume && !is_on_one_member)))
+  if (candidates.size() > 1 && (!is_replica_member || (is_volume && !is_on_one_member)))
     return fail(errc::bad_request, "The name " + shown + " belongs to backups of different " +
                                        (is_volume ? "volumes" : "instances") +
                                        ". Choose one with " + describe_candidates(candidates));
@@ -144,7 +145,7 @@ result<found_backup> choose_origin(found_backups candidates, const found_backups
   if (!candidates.empty())
     chosen.remark = "Other instances or volumes have had the name " + shown +
                     " before: " + describe_candidates(candidates);
-  else if (!is_holder && !holders.empty())
+  else if (!is_replica_member && !replica_members.empty())
     chosen.remark = "This backup is of an earlier " + shown + ", not of the one that exists now";
   chosen.shown = shown;
   return chosen;
@@ -187,11 +188,11 @@ result<found_backup> resolve_backup(const state_view& s, const std::vector<saved
   }
   const auto shown = in + "/" + query.name;
   const auto objects = objects_in(*own);
-  const auto holders = holders_of_name(s, home, shown);
-  auto candidates = candidates_for(objects, holders, shown, query.at_ms);
+  const auto replica_members = objects_with_name(s, home, shown);
+  auto candidates = candidates_for(objects, replica_members, shown, query.at_ms);
   if (!candidates.empty())
-    return choose_origin(std::move(candidates), holders, shown, query.member);
-  if (!candidates_for(objects, holders, shown, UINT64_MAX).empty())
+    return choose_origin(std::move(candidates), replica_members, shown, query.member);
+  if (!candidates_for(objects, replica_members, shown, UINT64_MAX).empty())
     return fail(errc::not_found, "The vault has no backup of " + shown + " from " +
                                      minute_of(query.at_ms) + " or earlier: see muster vault list");
   for (const auto& one : objects_in(all)) {

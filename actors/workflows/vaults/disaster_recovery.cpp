@@ -1,7 +1,7 @@
 #include "actors/workflows/vaults/disaster_recovery.hpp"
 
 #include "actors/node/recovery/restore.hpp"
-#include "actors/workflows/stage.hpp"
+#include "actors/workflows/staging_directory.hpp"
 #include "actors/workflows/vaults/saving.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -22,10 +22,10 @@ std::string describe_member_key(const member_key& k) {
   return (k.where == table::network ? "network " : "pool ") + k.name + ": " + k.key + "=" + k.value;
 }
 
-void tell_member_keys(const vault_job& job, const std::vector<member_key>& keys) {
+void print_member_keys(const vault_job& job, const std::vector<member_key>& keys) {
   for (const auto& k : keys)
     if (!k.key.starts_with("volatile.") && k.key != public_tunnel_key && !k.value.empty())
-      job.tell(describe_member_key(k));
+      job.add_output(describe_member_key(k));
 }
 
 result<saved_backup> records_to_restore(std::vector<saved_backup> all, const vault& v,
@@ -53,25 +53,25 @@ status preview_recovery(const vault_job& job, const std::string& file, const std
                         const recovery_request& request) {
   const auto preview = node::preview_restore(scratch, file, request.member_name, request.keys);
   if (!preview) return preview.error();
-  job.tell("This server would become " + request.member_name + " of cluster " + records.cluster +
-           ", with the records of " + minute_of(records.time_ms));
-  tell_member_keys(job, preview->keys);
+  job.add_output("This server would become " + request.member_name + " of cluster " +
+                 records.cluster + ", with the records of " + minute_of(records.time_ms));
+  print_member_keys(job, preview->keys);
   for (const auto& object : preview->objects) {
     const auto b = std::find_if(all.begin(), all.end(), [&](const saved_backup& one) {
       return one.cluster == records.cluster && one.of == object.first &&
              one.time_ms <= request.at_ms;
     });
     if (b != all.end())
-      job.tell(object.second + " would be restored (as of " + minute_of(b->time_ms) + ")");
+      job.add_output(object.second + " would be restored (as of " + minute_of(b->time_ms) + ")");
     else if (!is_of_volume(object.first))
-      job.tell(object.second + " is not in this vault");
+      job.add_output(object.second + " is not in this vault");
   }
   return ok();
 }
 
 /// Shows this member's keys of pools and networks, and refuses if the request asks for others.
-status check_member_keys_in_force(const context& ctx, const vault_job& job,
-                                  const recovery_request& request) {
+status check_effective_member_keys(const context& ctx, const vault_job& job,
+                                   const recovery_request& request) {
   std::vector<member_key> own;
   each_spread(*ctx.server().local_view(), [&](const object& row) {
     const auto& parts = spread_of(row)->parts;
@@ -80,7 +80,7 @@ status check_member_keys_in_force(const context& ctx, const vault_job& job,
         own.push_back({table_of(row), std::string(name_of(row)), key, value});
     return true;
   });
-  tell_member_keys(job, own);
+  print_member_keys(job, own);
   for (const auto& k : request.keys)
     if (!k.value.empty() && k.key != "source.wipe" &&
         std::find(own.begin(), own.end(), k) == own.end())
@@ -108,9 +108,9 @@ public:
         v_(v),
         backups_(std::move(backups)),
         state_(ctx.server().local_view()) {
-    wish_.options.is_one_of_many = wish_.options.starts = true;
-    wish_.options.ignores_space = request.ignores_space;
-    wish_.options.is_dry_run = request.is_dry_run;
+    request_.options.is_one_of_many = request_.options.starts = true;
+    request_.options.ignores_space = request.ignores_space;
+    request_.options.is_dry_run = request.is_dry_run;
     std::erase_if(backups_, [&](const saved_backup& b) {
       return b.cluster != cluster_of(*state_) || b.time_ms > request.at_ms;
     });
@@ -137,12 +137,12 @@ private:
                                               const std::string& shown) const {
     for (const auto& b : backups_)
       if (b.of == origin) return &b;
-    if (!shown.empty()) job_.tell(shown + " is not in this vault");
+    if (!shown.empty()) job_.add_output(shown + " is not in this vault");
     return nullptr;
   }
 
   void add(const found_backup& found) {
-    auto request = request_for(found, wish_);
+    auto request = request_for(found, request_);
     if (!destinations_.insert(request.step).second) return;
     steps_.push_back({std::move(request),
                       state_->row<member>({}, {ctx_.server().self().value}).value_or(member{})});
@@ -160,7 +160,7 @@ private:
   const vault& v_;
   std::vector<saved_backup> backups_;
   const std::unique_ptr<state_view> state_;
-  way_back wish_;
+  restore_selection request_;
   std::set<std::string> destinations_;
   std::vector<restore_step> steps_;
 };
@@ -186,24 +186,25 @@ status restore_records(const context& ctx, const vault_job& job, const vault& gi
   const auto repo = job.open(given);
   const auto all = repo.list();
   const auto b = all ? records_to_restore(*all, given, request) : all.error();
-  const auto place = b ? stage::begin(ctx.server().data_dir()) : b.error();
+  const auto place = b ? staging_directory::begin(ctx.server().data_dir()) : b.error();
   if (!place) return place.error();
-  const auto& folder = (*place)->folder();
-  const auto file = folder + "/records/" + records_file_name;
-  if (auto done = repo.restore(b->id, {{}, {{"written", folder}}, {}, {}}, {}); !done) return done;
-  if (request.is_dry_run) return preview_recovery(job, file, folder, *all, *b, request);
+  const auto& directory = (*place)->folder();
+  const auto file = directory + "/records/" + records_file_name;
+  if (auto done = repo.restore(b->id, {{}, {{"written", directory}}, {}, {}}, {}); !done)
+    return done;
+  if (request.is_dry_run) return preview_recovery(job, file, directory, *all, *b, request);
   fault_point("vault.before_records");
   if (auto done = ctx.server().go_on_from(file, request.member_name, request.keys); !done)
     return done;
   fault_point("vault.after_records");
-  job.tell("the cluster's records of " + minute_of(b->time_ms) + " were restored; this server is " +
-           request.member_name);
+  job.add_output("the cluster's records of " + minute_of(b->time_ms) +
+                 " were restored; this server is " + request.member_name);
   return ok();
 }
 
 result<vault> relocate_vault(const context& ctx, const vault_job& job, vault own,
                              const vault& given) {
-  if (!is_resting(*ctx.server().local_view(), own)) return own;
+  if (!is_paused(*ctx.server().local_view(), own)) return own;
   auto next = own;
   next.config["to"] = value_in(given.config, "to");
   for (const auto& [name, secret] : given.secrets) next.secrets[name] = secret;
@@ -222,14 +223,14 @@ status restore_member(const context& ctx, const vault_job& job, const vault& v,
   for (const auto end = clock::now() + std::chrono::minutes(1);
        owes(*ctx.server().local_view(), ctx.server().self()) && clock::now() < end && job.check();)
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
-  if (auto same = check_member_keys_in_force(ctx, job, request); !same) return same;
+  if (auto same = check_effective_member_keys(ctx, job, request); !same) return same;
   const auto steps = member_losses(ctx, job, v, request, *std::move(all)).steps();
   auto done = run_restore_steps(ctx, job, v, steps, 0);
   if (!done || request.is_dry_run) return done;
   fault_point("vault.before_resume");
-  if (is_cluster_restored(ctx, v) && is_resting(*ctx.server().local_view(), v) &&
-      wake_vault(ctx, job.by(), v.head.id))
-    job.tell("everything was restored; vault " + v.name + " resumes its backups");
+  if (is_cluster_restored(ctx, v) && is_paused(*ctx.server().local_view(), v) &&
+      resume_vault(ctx, job.by(), v.head.id))
+    job.add_output("everything was restored; vault " + v.name + " resumes its backups");
   return ok();
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-#include "actors/workflows/vaults/way_back.hpp"
+#include "actors/workflows/vaults/restore_steps.hpp"
 
 /// Restores a lost cluster from a vault, member by member. All of it blocks, and can be repeated.
 namespace muster::workflows {

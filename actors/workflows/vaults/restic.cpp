@@ -1,8 +1,8 @@
 #include "actors/workflows/vaults/restic.hpp"
 
-#include "actors/instances/box/outside_program.hpp"
+#include "actors/instances/box/external_program.hpp"
 #include "actors/instances/box/process.hpp"
-#include "actors/instances/trees/restic_verb.hpp"
+#include "actors/instances/trees/restic_command.hpp"
 #include "actors/node/join_token.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -18,17 +18,17 @@ namespace muster::workflows {
 
 namespace {
 
-using restic_words = std::vector<std::string>;
+using restic_arguments = std::vector<std::string>;
 constexpr std::string_view no_repository = "Is there a repository at the following location?";
 
-std::chrono::seconds restic_silence_max() {
+std::chrono::seconds restic_idle_timeout() {
   constexpr std::uint64_t usual_s = 600;
   const char* const shorter = test_wish("MUSTER_TEST_VAULT_SILENCE_S");
   return std::chrono::seconds(shorter ? units::number(shorter).value_or(usual_s) : usual_s);
 }
 
 /// Returns the ssh command. If the vault has no key or known hosts, ssh uses root's.
-std::string ssh_command(const vault& v, const vault_place& at, instances::helper_wish& w) {
+std::string ssh_command(const vault& v, const vault_location& at, instances::helper_wish& w) {
   std::string line = "ssh -o BatchMode=yes -o ConnectTimeout=20 -o ServerAliveInterval=20";
   for (const auto& [secret, option] :
        {std::pair{ssh_key, " -o IdentitiesOnly=yes -i "}, {ssh_hosts, " -o UserKnownHostsFile="}}) {
@@ -50,7 +50,7 @@ std::string message_in(const std::string& line) {
 }
 
 /// Converts restic's error output to a message. Its first and last lines are the most informative.
-failure in_plain_words(const vault& v, failure why) {
+failure error_message_of(const vault& v, failure why) {
   constexpr std::size_t line_max = 300;
   const auto to = value_in(v.config, "to");
   const auto says = [&](std::string_view part) {
@@ -89,7 +89,7 @@ std::string tag_of(const std::string& name, std::string value) {
 }
 
 /// Returns whether restic has the option --sparse, which came with version 0.15.
-bool keeps_holes() {
+bool supports_sparse() {
   const auto help =
       instances::run_program({"restic", "restore", "--help"}, std::chrono::seconds(30));
   return help && help->find("--sparse") != std::string::npos;
@@ -105,9 +105,9 @@ std::string as_pattern(const std::string& path) {
   return pattern;
 }
 
-result<std::string> repository::run(restic_words words, instances::helper_wish w,
+result<std::string> repository::run(restic_arguments words, instances::helper_wish w,
                                     std::string* said) const {
-  const auto at = read_vault_place(value_in(of_.config, "to"));
+  const auto at = parse_vault_location(value_in(of_.config, "to"));
   if (!at) return at.error();
   const auto cache = data_dir_ + "/vault-cache";
   ::mkdir(cache.c_str(), 0700);
@@ -116,10 +116,10 @@ result<std::string> repository::run(restic_words words, instances::helper_wish w
                    {"RESTIC_CACHE_DIR", cache},
                    {"TMPDIR", cache},
                    {"TZ", "UTC"}};
-  if (at->by == vault_place::way::sftp) {
+  if (at->by == vault_location::backend::sftp) {
     w.environment["RESTIC_REPOSITORY"] = "sftp:" + at->login + ":" + at->path;
     words.push_back("--option=sftp.command=" + ssh_command(of_, *at, w));
-  } else if (at->by == vault_place::way::s3) {
+  } else if (at->by == vault_location::backend::s3) {
     w.environment["RESTIC_REPOSITORY"] = "s3:" + at->path;
     w.environment["AWS_ACCESS_KEY_ID"] = value_in(of_.secrets, s3_id);
     w.environment["AWS_SECRET_ACCESS_KEY"] = value_in(of_.secrets, s3_secret);
@@ -130,8 +130,8 @@ result<std::string> repository::run(restic_words words, instances::helper_wish w
       words.push_back(option + std::to_string(plan->bytes_per_second >> 10));
   words.insert(words.end(), {"--quiet", "--cleanup-cache"});
   w.command = std::move(words);
-  auto output = instances::ask_outside("restic", w, restic_silence_max(), goes_on_, said);
-  if (const auto wanted = !output && goes_on_ ? goes_on_() : ok(); !wanted) {
+  auto output = instances::external_output("restic", w, restic_idle_timeout(), keep_going_, said);
+  if (const auto wanted = !output && keep_going_ ? keep_going_() : ok(); !wanted) {
     // Only on this server can restic tell at once that the lock of the killed process is stale.
     w.command[0] = "unlock";
     std::erase_if(w.command, [](const std::string& word) {
@@ -139,11 +139,11 @@ result<std::string> repository::run(restic_words words, instances::helper_wish w
     });
     std::erase_if(w.options,
                   [](const auto& option) { return !option.first.starts_with("secret:"); });
-    (void)instances::ask_outside("restic", w, std::chrono::seconds(10), {})
+    (void)instances::external_output("restic", w, std::chrono::seconds(10), {})
         .ok();  // else the lock expires
     return wanted.error();
   }
-  return output ? std::move(output) : in_plain_words(of_, output.error());
+  return output ? std::move(output) : error_message_of(of_, output.error());
 }
 
 result<bool> repository::exists() const {
@@ -163,17 +163,17 @@ status repository::open() const {
 }
 
 saving_outcome repository::save(const instances::helper_wish& shown, const saved_backup& what,
-                                const restic_words& excluded) const {
-  restic_words words{"backup",
-                     ".",
-                     "--json",
-                     "--host=" + what.of,
-                     tag_of("name", what.shown),
-                     tag_of("member", what.owner),
-                     tag_of("cluster", what.cluster),
-                     tag_of("vault", of_.name),
-                     tag_of("of", of_.uuid),
-                     tag_of("volumes", std::to_string(what.volumes.size()))};
+                                const restic_arguments& excluded) const {
+  restic_arguments words{"backup",
+                         ".",
+                         "--json",
+                         "--host=" + what.of,
+                         tag_of("name", what.shown),
+                         tag_of("member", what.owner),
+                         tag_of("cluster", what.cluster),
+                         tag_of("vault", of_.name),
+                         tag_of("of", of_.uuid),
+                         tag_of("volumes", std::to_string(what.volumes.size()))};
   for (const auto& v : what.volumes) words.push_back(tag_of("volume", v.origin + "/" + v.shown));
   for (const auto& pattern : excluded)
     words.push_back(std::string("--exclude=") + instances::restic_files + pattern);
@@ -190,9 +190,9 @@ saving_outcome repository::save(const instances::helper_wish& shown, const saved
     done = run(words, shown, &said);
   const auto summary =
       said.substr(std::min(said.rfind("{\"message_type\":\"summary\""), said.size()));
-  if (const auto told = json_object::parse(summary)) {
-    out.id = told->text("snapshot_id");
-    out.bytes = static_cast<std::uint64_t>(told->number("data_added"));
+  if (const auto reported = json_object::parse(summary)) {
+    out.id = reported->text("snapshot_id");
+    out.bytes = static_cast<std::uint64_t>(reported->number("data_added"));
   }
   if (!done) out.error = done.error().detail;
   if (done && out.id.empty()) out.error = "restic did not report the id of the new backup";
@@ -202,15 +202,15 @@ saving_outcome repository::save(const instances::helper_wish& shown, const saved
 result<std::vector<saved_backup>> repository::list() const {
   const auto text = run({"snapshots", "--json", "--no-lock"});
   if (!text) return text.error();
-  const auto told = json_object::parse("{\"all\":" + *text + "}", text->size() + 16);
-  if (!told)
+  const auto reported = json_object::parse("{\"all\":" + *text + "}", text->size() + 16);
+  if (!reported)
     return fail(errc::unavailable,
-                "restic's list of snapshots cannot be read: " + told.error().detail);
+                "restic's list of snapshots cannot be read: " + reported.error().detail);
   std::vector<saved_backup> all;
-  for (const auto& one : told->objects("all").value_or(std::vector<json_object>{})) {
+  for (const auto& one : reported->objects("all").value_or(std::vector<json_object>{})) {
     string_map tags;
     std::vector<contained_volume> volumes;
-    for (const auto& tag : one.list("tags").value_or(restic_words{})) {
+    for (const auto& tag : one.list("tags").value_or(restic_arguments{})) {
       const auto equals = tag.find('=');
       if (equals == std::string::npos) continue;
       const auto value = text_rules::percent_decode(tag.substr(equals + 1), false).value_or("");
@@ -234,9 +234,9 @@ result<std::string> repository::read(const std::string& id, const std::string& f
 }
 
 status repository::restore(const std::string& id, instances::helper_wish into,
-                           const restic_words& only) const {
-  restic_words words{"restore", id, "--target=" + into.option("written", ".")};
-  if (keeps_holes()) words.emplace_back("--sparse");
+                           const restic_arguments& only) const {
+  restic_arguments words{"restore", id, "--target=" + into.option("written", ".")};
+  if (supports_sparse()) words.emplace_back("--sparse");
   into.options["sparse"] = "true";
   for (const auto& path : only) words.push_back("--include=" + as_pattern(path));
   // A lock keeps the data from being pruned during the restore. But the vault may be read-only or
@@ -280,10 +280,10 @@ status repository::remove_key(const std::string& id) const {
   return done ? ok() : status(done.error());
 }
 
-status repository::thin_out(const restic_words& flawed) const {
+status repository::prune(const restic_arguments& flawed) const {
   const auto plan = plan_of(of_);
   if (!plan) return plan.error();
-  restic_words words{"forget"};
+  restic_arguments words{"forget"};
   words.insert(words.end(), flawed.begin(), flawed.end());
   if (const auto gone = flawed.empty() ? std::string{} : run(words); !gone) return gone.error();
   words = {"forget", "--prune", "--group-by=host", tag_of("of", of_.uuid)};

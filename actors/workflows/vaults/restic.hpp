@@ -36,9 +36,9 @@ struct saving_outcome {
 
 class repository {
 public:
-  /// @param goes_on polled during work; an error aborts the work
-  repository(std::string data_dir, vault of, std::function<status()> goes_on = {})
-      : data_dir_(std::move(data_dir)), of_(std::move(of)), goes_on_(std::move(goes_on)) {}
+  /// @param keep_going polled during work; an error aborts the work
+  repository(std::string data_dir, vault of, std::function<status()> keep_going = {})
+      : data_dir_(std::move(data_dir)), of_(std::move(of)), keep_going_(std::move(keep_going)) {}
 
   /// Returns whether a repository is at the vault's location. A wrong key is an error.
   [[nodiscard]] result<bool> exists() const;
@@ -46,7 +46,7 @@ public:
   /// Checks that the repository exists and accepts the key. Removes the locks of dead processes.
   [[nodiscard]] status open() const;
   /// Creates a backup.
-  /// @param shown the files to save: see trees/restic_verb.hpp
+  /// @param shown the files to save: see trees/restic_command.hpp
   /// @param what the backup's metadata, without an id; time 0: now
   /// @param excluded patterns of paths in the backup
   [[nodiscard]] saving_outcome save(const instances::helper_wish& shown, const saved_backup& what,
@@ -66,7 +66,7 @@ public:
   [[nodiscard]] status remove_key(const std::string& id) const;
   /// Removes the `flawed` backups, then this vault's backups that `keep` does not retain, and frees
   /// their space.
-  [[nodiscard]] status thin_out(const std::vector<std::string>& flawed) const;
+  [[nodiscard]] status prune(const std::vector<std::string>& flawed) const;
 
 private:
   result<std::string> run(std::vector<std::string> words, instances::helper_wish w = {},
@@ -74,7 +74,7 @@ private:
 
   std::string data_dir_;
   vault of_;
-  std::function<status()> goes_on_;
+  std::function<status()> keep_going_;
 };
 
 /// Returns a restic pattern that matches only this path.

@@ -1,7 +1,7 @@
 #include "actors/workflows/vaults/restore_checks.hpp"
 
 #include "actors/state/volumes.hpp"
-#include "actors/workflows/recovery/take_up.hpp"
+#include "actors/workflows/recovery/recover_files.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/expanded.hpp"

@@ -3,8 +3,8 @@
 #include "actors/node/secrets.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
 #include "actors/state/commands/handlers.hpp"
-#include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/applications/exclusive_resources.hpp"
@@ -81,7 +81,7 @@ public:
   }
 
 private:
-  status try_out(const std::string& what, const object& row) {
+  status dry_run_create(const std::string& what, const object& row) {
     const auto made = state::handle(trial_, by_.who, create_object{row});
     if (made.done) return ok();
     const bool is_name_on_network = made.why.detail.find("DNS name") != std::string::npos;
@@ -106,7 +106,8 @@ private:
     plan_.in = saved_.in;
     if (!request_.project.empty()) plan_.in.name = request_.project;
     if (!trial_.find(table::project, {}, plan_.in.name)) {
-      if (auto made = try_out("project " + in_quotes(plan_.in.name), plan_.in); !made) return made;
+      if (auto made = dry_run_create("project " + in_quotes(plan_.in.name), plan_.in); !made)
+        return made;
       plan_.actions.push_back("create project " + plan_.in.name);
     }
     home_ = {trial_.find(table::project, {}, plan_.in.name).value_or(object_id{}).value};
@@ -115,7 +116,7 @@ private:
   }
 
   /// Decides about an instance that has the destination's name.
-  status plan_namesake(const instance& there, bool is_same) {
+  status plan_name_conflict(const instance& there, bool is_same) {
     const auto what = "Instance " + in_quotes(there.name);
     if (!is_copy_ || is_same)
       if (auto online = check_owner_online(ctx_, *state_, there.owner, what); !online)
@@ -150,7 +151,8 @@ private:
     plan_.starts = request_.starts && next.wanted != power::stopped;
     const auto copy_uuid = uuid_of_copy(next.uuid, plan_.in.name + "/" + next.name);
     if (const auto there = trial_.by_name<instance>(home_, next.name)) {
-      if (auto may = plan_namesake(*there, there->uuid == next.uuid || there->uuid == copy_uuid);
+      if (auto may =
+              plan_name_conflict(*there, there->uuid == next.uuid || there->uuid == copy_uuid);
           !may)
         return may;
       is_copy_ = there->uuid != next.uuid;
@@ -161,7 +163,7 @@ private:
             trial_.is_referred<instance>(by_uuid(copy_uuid)) ? node::make_uuid({0}) : copy_uuid;
       next.head.project = home_;
       std::erase_if(next.config, [](const auto& item) {
-        return state::note_in(item.first) == state::note::of_itself;
+        return state::volatile_scope_of(item.first) == state::volatile_scope::of_itself;
       });
       plan_.next = std::move(next);
     }
@@ -205,7 +207,7 @@ private:
     plan_.actions.push_back("create profile " + p.name);
     if (there) p.head = there->head;
     plan_.profiles.push_back(p);
-    if (!there) return try_out("profile " + in_quotes(p.name), p);
+    if (!there) return dry_run_create("profile " + in_quotes(p.name), p);
     trial_.put(p);
     return ok();
   }
@@ -308,7 +310,7 @@ private:
     return row;
   }
 
-  [[nodiscard]] std::optional<volume> namesake_of(const volume& row) const {
+  [[nodiscard]] std::optional<volume> volume_with_same_name(const volume& row) const {
     return state::find_volume(trial_, row.head.project, state::pool_name(trial_, row), row.owner,
                               row.name);
   }
@@ -318,14 +320,14 @@ private:
     plan_.volumes.push_back({v, row, pool});
     plan_.actions.push_back("restore volume " + pool + "/" + row.name);
     needed_[pool] += v.bytes;
-    return try_out("volume " + in_quotes(row.name), row);
+    return dry_run_create("volume " + in_quotes(row.name), row);
   }
 
   status plan_single_volume(const saved_volume& v) {
     auto row = row_for(v);
     if (!request_.name.empty()) row.name = request_.name;
     if (!is_copy_) row.head.created_ms = creation_of_origin(v.origin);
-    const auto there = namesake_of(row);
+    const auto there = volume_with_same_name(row);
     if (!there) return add_volume(v, row);
     plan_.is_complete = is_repeat_ && there->head.created_ms == row.head.created_ms;
     if (plan_.is_complete) return ok();
@@ -337,7 +339,7 @@ private:
   /// Returns the volume of the backup if it still exists, preferably on this member.
   [[nodiscard]] std::optional<volume> survivor_of(const saved_volume& v, const volume& row) const {
     if (v.origin.empty()) {  // earlier releases recorded only its name
-      auto there = namesake_of(row);
+      auto there = volume_with_same_name(row);
       const bool may_be_it = there && (there->head.created_ms <= request_.time_ms ||
                                        request_.is_one_of_many || plan_.has_record);
       return may_be_it ? there : std::nullopt;
@@ -394,7 +396,7 @@ private:
     }
     if (keeps_origin) row.head.created_ms = creation_of_origin(v.origin);
     constexpr std::size_t stem_max = 48;
-    for (int n = 1; namesake_of(row); ++n)
+    for (int n = 1; volume_with_same_name(row); ++n)
       row.name = v.row.name.substr(0, stem_max) + "-restored" + (n == 1 ? "" : std::to_string(n));
     if (keeps_origin && row.name != v.row.name)
       plan_.remarks.push_back("another volume has the name " + v.row.name +
@@ -415,7 +417,7 @@ private:
     add_side_effects(trial_, next, plan_.remarks);
     if (plan_.has_record) return ok();
     if (auto allowed = state::check_restrictions(trial_, nullptr, next); !allowed) return allowed;
-    return try_out("instance " + in_quotes(next.name), next);
+    return dry_run_create("instance " + in_quotes(next.name), next);
   }
 
   const context& ctx_;

@@ -98,9 +98,9 @@ status store_restore_step(const context& ctx, const caller& by, const vault& v,
   return stored ? ok() : status(stored.error());
 }
 
-void note_restore_failure(const context& ctx, const caller& by, const vault& v,
-                          const restore_request& request, const std::string& member_name,
-                          const std::string& error) {
+void record_restore_failure(const context& ctx, const caller& by, const vault& v,
+                            const restore_request& request, const std::string& member_name,
+                            const std::string& error) {
   if (is_outstanding(*ctx.server().local_view(), v, request.origin, request.step))
     (void)store_restore_step(ctx, by, v, request, member_name, error).ok();  // the user is told
 }

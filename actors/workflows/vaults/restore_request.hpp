@@ -42,9 +42,9 @@ status store_restore_step(const context& ctx, const caller& by, const vault& v,
                           const restore_request& request, const std::string& member_name,
                           const std::string& error = {});
 /// Adds the error to the stored step, unless another restore has completed that step meanwhile.
-void note_restore_failure(const context& ctx, const caller& by, const vault& v,
-                          const restore_request& request, const std::string& member_name,
-                          const std::string& error);
+void record_restore_failure(const context& ctx, const caller& by, const vault& v,
+                            const restore_request& request, const std::string& member_name,
+                            const std::string& error);
 status erase_restore_step(const context& ctx, const caller& by, const vault& v,
                           const restore_request& request);
 

@@ -2,7 +2,7 @@
 
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/instances/moves.hpp"
-#include "actors/workflows/stage.hpp"
+#include "actors/workflows/staging_directory.hpp"
 #include "actors/workflows/vaults/backup_origins.hpp"
 #include "actors/workflows/vaults/restore_plan.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
@@ -22,7 +22,7 @@ namespace muster::workflows {
 namespace {
 
 /// Frees the zero blocks of a disk that restic has written in small pieces.
-void dig_holes(const std::string& disk) {
+void punch_holes(const std::string& disk) {
   std::error_code none;
   if (std::filesystem::is_regular_file(std::filesystem::symlink_status(disk, none)))
     (void)instances::run_program({"fallocate", "--dig-holes", disk}, std::chrono::hours(1)).ok();
@@ -47,7 +47,7 @@ status delete_restore_journal(const context& ctx) {
 }
 
 /// Deletes the journal. Unless its instance is complete, its records are deleted first.
-status settle_restore_journal(const context& ctx, const caller& by) {
+status finish_restore_journal(const context& ctx, const caller& by) {
   const auto path = restore_journal(ctx);
   if (::access(path.c_str(), F_OK) != 0) return ok();
   const auto text = storage::read_file(path);
@@ -95,7 +95,7 @@ public:
     std::vector<std::string> paths;
     for (const auto& v : plan_.volumes) {
       const volumes::place place{ctx_.server().data_dir(), v.pool, v.row.uuid};
-      if (auto made = volumes::make(place, cluster_of(*now())); !made) return made;
+      if (auto made = volumes::make(place, cluster_of(*current_view())); !made) return made;
       auto held = volumes::volume_lock::take(place.directory());
       if (!held) return held.error();
       staged_.push_back({v.row, place, *std::move(held)});
@@ -103,7 +103,7 @@ public:
       paths.push_back("/" + v.from.folder());
     }
     if (plan_.next) {
-      auto begun = stage::begin(ctx_.server().data_dir(), plan_.root.pool);
+      auto begun = staging_directory::begin(ctx_.server().data_dir(), plan_.root.pool);
       if (!begun) return begun.error();
       stage_ = *std::move(begun);
       into_.what = plan_.root;
@@ -112,8 +112,9 @@ public:
     }
     if (auto done = repo.restore(id, into_, paths); !done) return done;
     for (const auto& one : staged_)
-      if (!one.row.content.empty()) dig_holes(volumes::disk_in(one.place));
-    if (plan_.next && is_machine(*plan_.next)) dig_holes(into_.option("root") + "/rootfs/root.img");
+      if (!one.row.content.empty()) punch_holes(volumes::disk_in(one.place));
+    if (plan_.next && is_machine(*plan_.next))
+      punch_holes(into_.option("root") + "/rootfs/root.img");
     fault_point("vault.after_files");
     return ok();
   }
@@ -121,7 +122,7 @@ public:
   status commit() {
     const auto held = lock_restore_journal();
     if (!held) return held.error();
-    auto done = settle_restore_journal(ctx_, by_.for_rollback());
+    auto done = finish_restore_journal(ctx_, by_.for_rollback());
     if (done) done = make_project();
     if (done && plan_.next) done = write_journal();
     if (done) done = make_volumes();
@@ -130,7 +131,7 @@ public:
     fault_point("vault.after_instance");
     release_volumes();
     if (done) return delete_restore_journal(ctx_);
-    (void)settle_restore_journal(ctx_, by_.for_rollback()).ok();  // else the next poll does
+    (void)finish_restore_journal(ctx_, by_.for_rollback()).ok();  // else the next poll does
     return done;
   }
 
@@ -142,7 +143,9 @@ private:
     bool is_submitted = false;  ///< its record was submitted
   };
 
-  [[nodiscard]] std::unique_ptr<state_view> now() const { return ctx_.server().local_view(); }
+  [[nodiscard]] std::unique_ptr<state_view> current_view() const {
+    return ctx_.server().local_view();
+  }
   /// Unlocks the volumes, and deletes the files of those that will get no record.
   void release_volumes() {
     for (const auto& one : staged_)
@@ -152,17 +155,17 @@ private:
   /// A restore on another member may have been quicker.
   template <class Row>
   status make_if_missing(const Row& row) {
-    const auto find = [&] { return now()->find(Row::where, row.head.project, row.name); };
+    const auto find = [&] { return current_view()->find(Row::where, row.head.project, row.name); };
     const auto made = find() ? outcome{} : ctx_.submit(by_, create_object{row});
     return made || find() ? ok() : status(made.error());
   }
 
   status make_project() {
     if (auto made = make_if_missing(plan_.in); !made) return made;
-    home_ = {now()->find(table::project, {}, plan_.in.name).value_or(object_id{}).value};
+    home_ = {current_view()->find(table::project, {}, plan_.in.name).value_or(object_id{}).value};
     for (auto p : plan_.profiles) {
-      p.head.project = home_of(*now(), home_, "profiles");
-      const auto there = now()->by_name<profile>(p.head.project, p.name);
+      p.head.project = home_of(*current_view(), home_, "profiles");
+      const auto there = current_view()->by_name<profile>(p.head.project, p.name);
       if (there && p.head.id && there->config.empty() && there->devices.empty()) {
         p.head = there->head;
         if (const auto set = ctx_.submit(by_, replace_object{p, p.head.modified}); !set)
@@ -185,7 +188,7 @@ private:
 
   status make_volumes() {
     for (auto& one : staged_) {
-      one.row.head.project = home_of(*now(), home_, "storage.volumes");
+      one.row.head.project = home_of(*current_view(), home_, "storage.volumes");
       one.is_submitted = true;
       if (auto made =
               make_filled(ctx_, by_, one.row, {}, [](const auto&, const auto&) { return ok(); });
@@ -199,16 +202,16 @@ private:
   status make_instance() {
     auto& next = *plan_.next;
     next.head.project = home_;
-    auto files = std::make_shared<instances::backup_wish>();
+    auto files = std::make_shared<instances::backup_request>();
     files->ready = into_.option("root");
-    const auto here = now()->row<member>({}, {next.owner.value}).value_or(member{});
+    const auto here = current_view()->row<member>({}, {next.owner.value}).value_or(member{});
     if (!plan_.has_record) return create_with_files(ctx_, by_, next, {}, {files}, here, false);
-    const instances::remake_wish filled{.what = {key_of(next), next.head.modified, next},
-                                        .how = instances::remake_wish::files::that_lie_ready,
-                                        .theirs = files};
+    const instances::remake_request filled{.what = {key_of(next), next.head.modified, next},
+                                           .how = instances::remake_request::files::that_lie_ready,
+                                           .theirs = files};
     return ctx_.order(
         by_, key_of(next),
-        instances::orders::remake{std::make_shared<const instances::remake_wish>(filled)});
+        instances::orders::remake{std::make_shared<const instances::remake_request>(filled)});
   }
 
   const context& ctx_;
@@ -216,7 +219,7 @@ private:
   restore_plan& plan_;
   project_id home_;
   std::vector<staged_volume> staged_;
-  std::shared_ptr<stage> stage_;
+  std::shared_ptr<staging_directory> stage_;
   instances::helper_wish into_;
 };
 
@@ -237,7 +240,7 @@ std::string finish_restore(const context& ctx, const caller& by, const restore_p
     text += (text.empty() ? "volume " : "; volume ") + v.row.name + " was restored";
   if (!plan.starts) return text;
   for (const auto& i : ctx.server().local_view()->referring<instance>(by_uuid(plan.next->uuid))) {
-    const auto runs = make_run(ctx, by, i);
+    const auto runs = ensure_running(ctx, by, i);
     text += runs ? "; the instance is running"
                  : "; the instance failed to start: " + runs.error().detail;
   }
@@ -246,8 +249,8 @@ std::string finish_restore(const context& ctx, const caller& by, const restore_p
 
 }  // namespace
 
-result<std::string> restore_here(const context& ctx, const vault_job& job, const vault& v,
-                                 const restore_request& request) {
+result<std::string> restore_locally(const context& ctx, const vault_job& job, const vault& v,
+                                    const restore_request& request) {
   if (auto settled = request.is_dry_run ? ok() : roll_back_interrupted_restore(ctx); !settled)
     return settled.error();
   const auto repo = job.open(v);
@@ -272,8 +275,8 @@ result<std::string> restore_here(const context& ctx, const vault_job& job, const
     if (done) done = job.check();
     if (done) done = work.commit();
     if (!done) {
-      note_restore_failure(ctx, job.by().for_rollback(), v, request, ctx.server().name(),
-                           done.error().detail);
+      record_restore_failure(ctx, job.by().for_rollback(), v, request, ctx.server().name(),
+                             done.error().detail);
       return done.error();
     }
   }
@@ -286,7 +289,7 @@ result<std::string> restore_here(const context& ctx, const vault_job& job, const
 status roll_back_interrupted_restore(const context& ctx) {
   if (::access(restore_journal(ctx).c_str(), F_OK) != 0) return ok();
   const auto held = lock_restore_journal();
-  return held ? settle_restore_journal(ctx, the_cluster("vault")) : held.error();
+  return held ? finish_restore_journal(ctx, internal_caller("vault")) : held.error();
 }
 
 }  // namespace muster::workflows

@@ -7,8 +7,8 @@ namespace muster::workflows {
 
 /// Plans the step and, unless it is a dry run, stores and executes it. An instance and its volumes
 /// are restored together or not at all. Blocks. Returns a report for the user.
-result<std::string> restore_here(const context& ctx, const vault_job& job, const vault& v,
-                                 const restore_request& request);
+result<std::string> restore_locally(const context& ctx, const vault_job& job, const vault& v,
+                                    const restore_request& request);
 /// Removes the records that a restore had created when this member was killed. Blocks.
 status roll_back_interrupted_restore(const context& ctx);
 

@@ -1,6 +1,6 @@
 #include "actors/workflows/vaults/saved_record.hpp"
 
-#include "actors/instances/machines/open_volumes.hpp"
+#include "actors/instances/vms/open_volumes.hpp"
 #include "actors/state/volumes.hpp"
 #include "schemas/attached_volumes.hpp"
 #include "schemas/basic/text_rules.hpp"
@@ -88,7 +88,7 @@ std::optional<saved_record> record_to_save(const state_view& s, const row_key& o
       r.profiles.push_back(*std::move(p));
   for (const auto& v : volumes_of(s, *i))
     r.volumes.push_back({v.pool, v.row, volume_origin(v.row)});
-  for (const auto& v : instances::machines::lingering_volumes(s, *i, data_dir))
+  for (const auto& v : instances::vms::lingering_volumes(s, *i, data_dir))
     r.volumes.push_back({v.pool, v.row, volume_origin(v.row)});
   return r;
 }

@@ -1,12 +1,12 @@
 #include "actors/workflows/vaults/saving.hpp"
 
-#include "actors/instances/machines/machine_driver.hpp"
 #include "actors/instances/replicas/replica_store.hpp"
+#include "actors/instances/vms/vm_driver.hpp"
 #include "actors/node/recovery/restore.hpp"
 #include "actors/state/volumes.hpp"
-#include "actors/workflows/stage.hpp"
+#include "actors/workflows/staging_directory.hpp"
 #include "actors/workflows/vaults/saved_record.hpp"
-#include "actors/workflows/volumes/volume_moments.hpp"
+#include "actors/workflows/volumes/stable_copy.hpp"
 #include "actors/workflows/volumes/volume_work.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -21,26 +21,26 @@ namespace muster::workflows {
 namespace {
 
 /// Stable copies of the files to save, and how they are exposed to restic.
-class kept_files {
+class stable_copies {
 public:
-  kept_files(const context& ctx, saved_record of) : record(std::move(of)), ctx_(ctx) {}
+  stable_copies(const context& ctx, saved_record of) : record(std::move(of)), ctx_(ctx) {}
 
   /// Containers that use the volumes are paused for the copy. VMs are not: QEMU copies their disks.
-  status take_own(const caller& by, const row_key& what) {
+  status capture_own(const caller& by, const row_key& what) {
     std::vector<row_key> still;
     if (record.it) still.push_back(what);
-    for (const auto& user : users_now())
+    for (const auto& user : current_users())
       if (std::find(still.begin(), still.end(), user) == still.end()) still.push_back(user);
     if (still.empty()) return copy_own(what, still);
     // The copy outlives the wait, in case the wait ends first.
-    const auto self = std::make_shared<kept_files>(*this);
+    const auto self = std::make_shared<stable_copies>(*this);
     auto done = ctx_.order(
         by, still.front(),
-        instances::orders::stand_still{[self, what, still] { return self->copy_own(what, still); },
-                                       {still.begin() + 1, still.end()},
-                                       std::ranges::any_of(record.volumes, [](const auto& v) {
-                                         return v.row.content.empty();
-                                       })});
+        instances::orders::run_frozen{[self, what, still] { return self->copy_own(what, still); },
+                                      {still.begin() + 1, still.end()},
+                                      std::ranges::any_of(record.volumes, [](const auto& v) {
+                                        return v.row.content.empty();
+                                      })});
     if (!done) return done;
     record = self->record;
     shown = self->shown;
@@ -48,7 +48,7 @@ public:
     return ok();
   }
 
-  status take_replica(const instance& i, std::uint64_t after_ms) {
+  status capture_replica(const instance& i, std::uint64_t after_ms) {
     const auto& data_dir = ctx_.server().data_dir();
     const auto c = instances::container_of(*ctx_.server().local_view(), i, data_dir);
     const auto to = stage_in(c.pool);
@@ -59,22 +59,22 @@ public:
                                     [](std::string_view) { return ok(); }));
         !copied)
       return copied;
-    const auto round = instances::load_round(*to, instances::round_name);
-    if (!round) return round.error();
-    if (round->instance != i.uuid || round->of != instances::file_line{i.generation, i.tree})
+    const auto sync = instances::load_sync_manifest(*to, instances::manifest_name);
+    if (!sync) return sync.error();
+    if (sync->instance != i.uuid || sync->of != instances::file_lineage{i.generation, i.tree})
       return fail(errc::unavailable,
                   "the replica is of an earlier state of the instance, whose files have since been "
                   "replaced");
-    if (round->came_ms <= after_ms)
+    if (sync->received_ms <= after_ms)
       return fail(errc::unavailable,
                   "the instance's member cannot back it up, and its replica has nothing new");
-    time_ms = round->came_ms;
+    time_ms = sync->received_ms;
     for (const auto& v : record.volumes)
       shown.options["show:" + v.folder()] =
           *to + "/" + std::to_string(v.row.head.id.value) + "/files";
-    if (round->layout == "overlay")
+    if (sync->layout == "overlay")
       if (auto there = ctx_.driver().bring_unpacked(c, c.id); !there) return there;
-    show_root(c, *to + "/0/files", round->layout == "overlay");
+    expose_root(c, *to + "/0/files", sync->layout == "overlay");
     return ok();
   }
 
@@ -83,7 +83,7 @@ public:
   std::uint64_t time_ms = 0;  ///< 0: now
 
 private:
-  [[nodiscard]] std::vector<row_key> users_now() const {
+  [[nodiscard]] std::vector<row_key> current_users() const {
     std::vector<row_key> all;
     for (const auto& v : record.volumes)
       for (const auto& user : running_users(ctx_, v.row)) all.push_back(user);
@@ -92,12 +92,12 @@ private:
 
   result<std::string> stage_in(const std::string& pool) {
     if (auto there = ctx_.driver().check_pool(pool); !there) return there.error();
-    const auto begun = stage::begin(ctx_.server().data_dir(), pool);
+    const auto begun = staging_directory::begin(ctx_.server().data_dir(), pool);
     if (!begun) return begun.error();
     return stages_.emplace_back(*begun)->folder();
   }
 
-  void show_root(const instances::container& c, const std::string& files, bool is_over_image) {
+  void expose_root(const instances::container& c, const std::string& files, bool is_over_image) {
     shown.options["show:rootfs"] = files;
     if (is_over_image)
       shown.options["below"] =
@@ -106,7 +106,7 @@ private:
 
   /// Volumes that the saved VM writes to. They are copied together with its root disk.
   struct vm_volumes {
-    instances::machines::volume_copies copies;
+    instances::vms::volume_copies copies;
     std::vector<volumes::volume_lock> locks;
   };
 
@@ -114,7 +114,7 @@ private:
     const auto from = place_of(ctx_, *ctx_.server().local_view(), v.row);
     auto held = volumes::volume_lock::take(from.directory());
     if (!held) return held.error();
-    for (const auto& user : users_now())
+    for (const auto& user : current_users())
       if (std::find(still.begin(), still.end(), user) == still.end())
         return fail(errc::changed, "another instance began to use its storage volume");
     const auto to = stage_in(v.pool);
@@ -126,8 +126,7 @@ private:
     ::mkdir(copy.c_str(), 0711);
     if (!writer) return volumes::copy_folder(from.files(), copy + "/files");
     if (!record.it || record.it->head.id != writer->id)
-      return instances::machines::copy_disks(*writer, {}, {},
-                                             {{from.directory(), copy + "/files"}});
+      return instances::vms::copy_disks(*writer, {}, {}, {{from.directory(), copy + "/files"}});
     later.copies.emplace_back(from.directory(), copy + "/files");
     later.locks.push_back(*std::move(held));
     return ok();
@@ -155,18 +154,18 @@ private:
     const auto to = stage_in(c.pool);
     if (!to) return to.error();
     auto kept = later.copies.empty() ? ctx_.driver().keep(c, "own", {}, *to)
-                                     : instances::machines::copy_disks(c, "own", *to, later.copies);
+                                     : instances::vms::copy_disks(c, "own", *to, later.copies);
     if (!kept) return kept;
-    show_root(c, instances::files_in(*to + "/own"), is_over_image);
+    expose_root(c, instances::files_in(*to + "/own"), is_over_image);
     return ok();
   }
 
   const context& ctx_;
-  std::vector<std::shared_ptr<stage>> stages_;
+  std::vector<std::shared_ptr<staging_directory>> stages_;
 };
 
 /// Returns a directory's inode number, or 0 if it does not exist.
-ino_t number_of_folder(const std::string& path) {
+ino_t inode_of_directory(const std::string& path) {
   struct stat about{};
   return ::stat(path.c_str(), &about) == 0 ? about.st_ino : 0;
 }
@@ -185,7 +184,7 @@ status check_wanted(const context& ctx, const vault& v, const row_key& what) {
 }
 
 /// Adds to the record what a restore needs for its plan: sizes, and the paths that are left out.
-void describe_files(kept_files& files, const vault_plan& plan) {
+void describe_files(stable_copies& files, const vault_plan& plan) {
   const auto bytes_of = [&](const std::string& option) {
     const auto directory = files.shown.option(option);
     return directory.empty() ? 0 : storage::allocated_bytes(directory);
@@ -216,9 +215,9 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   if (!i && it->owner != ctx.server().self())
     return fail(errc::changed,
                 "the instance or volume was moved to another member during the backup");
-  kept_files files(ctx, *std::move(record));
-  const auto kept = it->owner == ctx.server().self() ? files.take_own(job.by(), what)
-                                                     : files.take_replica(*i, after_ms);
+  stable_copies files(ctx, *std::move(record));
+  const auto kept = it->owner == ctx.server().self() ? files.capture_own(job.by(), what)
+                                                     : files.capture_replica(*i, after_ms);
   if (!kept) return kept.error();
   fault_point("vault.before_restic");
   describe_files(files, *plan);
@@ -226,7 +225,7 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   auto& beside = files.shown.options[std::string("text:") + project_file_name];
   for (const auto& one : all)
     if (one.key.project == what.project) beside += one.name + "\n";
-  const auto below = number_of_folder(files.shown.option("below"));
+  const auto below = inode_of_directory(files.shown.option("below"));
   const auto owner = s.row<member>({}, {it->owner.value}).value_or(member{}).name;
   const repository repo(ctx.server().data_dir(), v, [&] {
     const auto wanted = job.check();
@@ -235,7 +234,7 @@ result<saving_outcome> save_subject(const context& ctx, const vault_job& job, co
   saved_backup label{{}, files.time_ms, it->name, it->shown, owner, cluster_of(s), {}};
   if (i) label.volumes = files.record.contained();
   auto out = repo.save(files.shown, label, files.record.excluded_in_backup());
-  if (out.error.empty() && below != number_of_folder(files.shown.option("below")))
+  if (out.error.empty() && below != inode_of_directory(files.shown.option("below")))
     out.error = "the instance's image was deleted during the backup";
   return out;
 }
@@ -249,8 +248,8 @@ status write_records(const context& ctx, const std::string& file) {
 
 }  // namespace
 
-saving_outcome save_here(const context& ctx, const vault_job& job, const vault& v,
-                         const row_key& what, bool waits, std::uint64_t after_ms) {
+saving_outcome save_locally(const context& ctx, const vault_job& job, const vault& v,
+                            const row_key& what, bool waits, std::uint64_t after_ms) {
   static std::timed_mutex one_at_a_time;
   const std::unique_lock alone(one_at_a_time, std::chrono::hours(waits ? 12 : 0));
   if (!alone) return {.error = "the member is busy with another backup"};
@@ -259,13 +258,13 @@ saving_outcome save_here(const context& ctx, const vault_job& job, const vault& 
 }
 
 saving_outcome save_records(const context& ctx, const vault_job& job, const vault& v) {
-  const auto place = stage::begin(ctx.server().data_dir());
+  const auto place = staging_directory::begin(ctx.server().data_dir());
   if (!place) return {.error = place.error().detail};
-  const auto folder = (*place)->folder() + "/records";
-  ::mkdir(folder.c_str(), 0700);
-  if (const auto written = write_records(ctx, folder + "/" + records_file_name); !written)
+  const auto directory = (*place)->folder() + "/records";
+  ::mkdir(directory.c_str(), 0700);
+  if (const auto written = write_records(ctx, directory + "/" + records_file_name); !written)
     return {.error = written.error().detail};
-  return job.open(v).save({{}, {{"show:records", folder}}, {}, {}},
+  return job.open(v).save({{}, {{"show:records", directory}}, {}, {}},
                           {{},
                            0,
                            records_note,

@@ -13,8 +13,8 @@ inline constexpr const char* project_file_name = "project.txt";
 /// files or from a replica that it holds. One backup runs at a time.
 /// @param waits false: report busy instead of waiting
 /// @param after_ms a replica must be newer than this
-saving_outcome save_here(const context& ctx, const vault_job& job, const vault& v,
-                         const row_key& what, bool waits, std::uint64_t after_ms);
+saving_outcome save_locally(const context& ctx, const vault_job& job, const vault& v,
+                            const row_key& what, bool waits, std::uint64_t after_ms);
 /// Saves the cluster state, as the file that `muster backup` writes.
 saving_outcome save_records(const context& ctx, const vault_job& job, const vault& v);
 

@@ -99,8 +99,8 @@ result<std::vector<std::string>> expired_backups(const context& ctx, const vault
       if (auto noted = ctx.submit(job.by(), note_vault{since}); !noted) return noted.error();
     } else if (since.tried_ms + plan->expire_ms <= wall_ms()) {
       for (const auto& b : backups) ids.push_back(b.id);
-      job.tell("the backups of " + since.shown + " expire: it was deleted before " +
-               minute_of(since.tried_ms));
+      job.add_output("the backups of " + since.shown + " expire: it was deleted before " +
+                     minute_of(since.tried_ms));
     }
   }
   return ids;

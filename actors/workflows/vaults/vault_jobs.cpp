@@ -56,7 +56,7 @@ repository vault_job::open(const vault& v) const {
   return {ctx_.server().data_dir(), v, [this] { return check(); }};
 }
 
-void vault_job::tell(const std::string& lines) const {
+void vault_job::add_output(const std::string& lines) const {
   constexpr std::size_t lines_max = 1000;
   const std::lock_guard guard(lock_);
   std::istringstream text(lines);
@@ -83,7 +83,7 @@ void vault_job::publish() const {
   operation_->set_metadata(w.field("vault_progress", progress_).end_object().take());
 }
 
-std::size_t vault_job::cancel_here(object_id vault_id, const std::string& id) {
+std::size_t vault_job::cancel_local(object_id vault_id, const std::string& id) {
   auto& running = running_vault_jobs();
   const std::lock_guard guard(running.lock);
   std::size_t count = 0;
@@ -106,7 +106,7 @@ result<std::string> send_vault_work(const context& ctx, const caller& by, const 
 
 result<std::size_t> cancel_vault_jobs(const context& ctx, const caller& by, object_id vault_id,
                                       const std::string& id) {
-  auto count = vault_job::cancel_here(vault_id, id);
+  auto count = vault_job::cancel_local(vault_id, id);
   std::string failed;
   for (const auto& m : ctx.others_online(*ctx.server().local_view())) {
     const auto answer =

@@ -28,13 +28,13 @@ public:
   /// Returns the vault's repository. Its calls end when the job is cancelled.
   [[nodiscard]] repository open(const vault& v) const;
   /// Adds lines to the job's output.
-  void tell(const std::string& lines) const;
+  void add_output(const std::string& lines) const;
   /// Publishes the current step, as in "Saving default/web (2 of 5)".
   void progress(const std::string& step, std::size_t number, std::size_t count) const;
 
   /// Cancels this member's jobs on a vault: the job `id`, or all if that is empty. Returns their
   /// number.
-  static std::size_t cancel_here(object_id vault_id, const std::string& id);
+  static std::size_t cancel_local(object_id vault_id, const std::string& id);
 
 private:
   void publish() const;
@@ -55,7 +55,7 @@ private:
 result<std::string> send_vault_work(const context& ctx, const caller& by, const member& to,
                                     object_id vault_id, const string_map& parameters,
                                     clock::duration timeout);
-/// Cancels jobs as `vault_job::cancel_here` does, on all members that are online. Blocks.
+/// Cancels jobs as `vault_job::cancel_local` does, on all members that are online. Blocks.
 result<std::size_t> cancel_vault_jobs(const context& ctx, const caller& by, object_id vault_id,
                                       const std::string& id);
 /// Starts an operation that can be cancelled, and runs `work` in it. @errors errc::busy

@@ -1,8 +1,8 @@
 #include "actors/workflows/vaults/vault_runs.hpp"
 
 #include "actors/state/spreads/warnings.hpp"
-#include "actors/workflows/at_once.hpp"
-#include "actors/workflows/stage.hpp"
+#include "actors/workflows/parallel.hpp"
+#include "actors/workflows/staging_directory.hpp"
 #include "actors/workflows/vaults/restoring.hpp"
 #include "actors/workflows/vaults/saving.hpp"
 #include "actors/workflows/vaults/vault_expiry.hpp"
@@ -23,7 +23,7 @@ constexpr std::chrono::hours vault_work_max{60};
 constexpr std::size_t savers_at_once = 8;
 
 /// Returns the lock that a run or a check of the vault holds.
-std::timed_mutex& turn_of_vault(object_id id) {
+std::timed_mutex& vault_mutex(object_id id) {
   static std::mutex lock;
   static std::map<object_id, std::timed_mutex> all;
   const std::lock_guard guard(lock);
@@ -51,51 +51,51 @@ public:
   /// The cluster state is saved last, since it describes what the vault holds.
   status run() {
     if (const auto there = job_.open(v_).open(); !there) {
-      complain(there.error().detail);
+      record_problem(there.error().detail);
       return end();
     }
     const auto s = ctx_.server().local_view();
     for (const auto& name : missing_names(*s, plan_))
-      complain("there is no " + name + ": muster vault set " + v_.name +
-               " changes what the vault backs up");
+      record_problem("there is no " + name + ": muster vault set " + v_.name +
+                     " changes what the vault backs up");
     const auto all = subjects_of(*s, plan_);
     drop_outdated_notes(ctx_, by_, *s, v_, all);
     std::atomic<std::size_t> begun = 0;
     std::map<member_id, std::vector<vault_subject>> of_members;
     for (const auto& one : all) of_members[one.owner].push_back(one);
-    at_once(of_members.size(), savers_at_once, [&] {
+    run_in_parallel(of_members.size(), savers_at_once, [&] {
       return [&](std::size_t n) {
         for (const auto& one : std::next(of_members.begin(), static_cast<long>(n))->second) {
-          if (!leads(ctx_) || !job_.check()) return;
+          if (!is_leader_with_quorum(ctx_) || !job_.check()) return;
           job_.progress("Saving " + one.shown, ++begun, all.size());
           save(one);
         }
       };
     });
-    if (!leads(ctx_))
+    if (!is_leader_with_quorum(ctx_))
       return fail(
           errc::unknown_outcome,
           "the cluster leader has changed; the new leader continues the backup when it is due");
     if (const auto wanted = job_.check(); !wanted) {
-      complain(wanted.error().detail);
+      record_problem(wanted.error().detail);
       return end();
     }
     if (const auto records = note_in(*s, v_, records_note); !plan_.saves_records)
-      job_.tell("the cluster's records are not saved: the vault has records=false");
+      job_.add_output("the cluster's records are not saved: the vault has records=false");
     else if (!ctx_.server().is_clustered())
-      job_.tell(
+      job_.add_output(
           "pools, networks and trusted certificates are not saved: that requires a cluster, which "
           "may have a single member (muster init --address)");
     else if (has_saved_ || is_due(records))
-      note(records, records_note, ctx_.server().name(), ctx_.server().name(),
-           save_records(ctx_, job_, v_));
-    thin_out();
+      record_status(records, records_note, ctx_.server().name(), ctx_.server().name(),
+                    save_records(ctx_, job_, v_));
+    prune();
     return end();
   }
 
 private:
-  void complain(const std::string& text) {
-    job_.tell(text);
+  void record_problem(const std::string& text) {
+    job_.add_output(text);
     const std::lock_guard guard(lock_);
     complaints_.push_back(text);
   }
@@ -107,20 +107,20 @@ private:
            is_backup_due(plan_, n.tried_ms, began_ms_);
   }
 
-  [[nodiscard]] saving_outcome ask(const member& who, const row_key& what, bool waits,
-                                   std::uint64_t after_ms = 0) const {
+  [[nodiscard]] saving_outcome request_save(const member& who, const row_key& what, bool waits,
+                                            std::uint64_t after_ms = 0) const {
     if (who.id() != ctx_.server().self() && !ctx_.online().contains(who.id()))
       return {.error = "the member is offline"};
-    const auto said = ask_for_vault(
+    const auto said = request_vault_work(
         ctx_, job_, who, v_,
         {{what.where == table::volume ? "volume" : "instance", std::to_string(what.id.value)},
          {"home", std::to_string(what.project.value)},
          {"after", std::to_string(after_ms)},
          {"waits", waits ? "true" : ""}});
-    const auto told = said ? json_object::parse(*said) : said.error();
-    if (!told) return {.error = told.error().detail};
-    return {told->text("id"), static_cast<std::uint64_t>(told->number("bytes")),
-            static_cast<std::uint64_t>(told->number("time_ms")), told->text("error")};
+    const auto reported = said ? json_object::parse(*said) : said.error();
+    if (!reported) return {.error = reported.error().detail};
+    return {reported->text("id"), static_cast<std::uint64_t>(reported->number("bytes")),
+            static_cast<std::uint64_t>(reported->number("time_ms")), reported->text("error")};
   }
 
   /// Saves an object on its owner, else on a replica member, else on the owner once that is free.
@@ -136,29 +136,29 @@ private:
     }
     const auto* i = std::get_if<instance>(row.get());
     const auto owner = s->row<member>({}, {(i ? i->owner : one.owner).value}).value_or(member{});
-    const auto holders = i ? i->seeded : std::vector<member_id>{};
+    const auto replica_members = i ? i->seeded : std::vector<member_id>{};
     auto saver = owner.name;
-    auto out = ask(owner, one.key, holders.empty());
+    auto out = request_save(owner, one.key, replica_members.empty());
     const bool is_online = ctx_.online().contains(owner.id());
     const auto fresh_ms = is_online ? began_ms_ - std::min(plan_.every_ms, began_ms_) : 0;
-    for (const auto id : holders) {
-      const auto holder = s->row<member>({}, {id.value});
-      if (out.error.empty() || !holder || !job_.check()) continue;
+    for (const auto id : replica_members) {
+      const auto replica_member = s->row<member>({}, {id.value});
+      if (out.error.empty() || !replica_member || !job_.check()) continue;
       if (!out.id.empty()) n.flawed.push_back(out.id);
-      saver = holder->name;
-      out = ask(*holder, one.key, true, std::max(n.saved_ms, fresh_ms));
+      saver = replica_member->name;
+      out = request_save(*replica_member, one.key, true, std::max(n.saved_ms, fresh_ms));
     }
-    if (!out.error.empty() && !holders.empty() && is_online && job_.check()) {
+    if (!out.error.empty() && !replica_members.empty() && is_online && job_.check()) {
       if (!out.id.empty()) n.flawed.push_back(out.id);
       saver = owner.name;
-      out = ask(owner, one.key, true);
+      out = request_save(owner, one.key, true);
     }
     if (out.error.empty() || ctx_.server().local_view()->get(one.key))
-      note(std::move(n), one.shown, owner.name, saver, out);
+      record_status(std::move(n), one.shown, owner.name, saver, out);
   }
 
-  void note(vault_note n, const std::string& shown, const std::string& owner,
-            const std::string& saver, const saving_outcome& out) {
+  void record_status(vault_note n, const std::string& shown, const std::string& owner,
+                     const std::string& saver, const saving_outcome& out) {
     n.shown = shown;
     n.owner = owner;
     n.tried_ms = began_ms_;
@@ -168,26 +168,26 @@ private:
       n.saved_ms = out.time_ms;
       n.bytes = out.bytes;
       n.saved_by = saver;
-      job_.tell(shown + " is saved, by " + saver + ": " + std::to_string(out.bytes >> 10) +
-                " KiB are new");
+      job_.add_output(shown + " is saved, by " + saver + ": " + std::to_string(out.bytes >> 10) +
+                      " KiB are new");
     } else {
       if (!out.id.empty()) n.flawed.push_back(out.id);
-      complain(shown + " is not saved: " + n.error);
+      record_problem(shown + " is not saved: " + n.error);
     }
     if (const auto noted = ctx_.submit(by_, note_vault{n}); !noted)
-      complain(shown + " could not be recorded: " + noted.error().detail);
+      record_problem(shown + " could not be recorded: " + noted.error().detail);
   }
 
-  void thin_out() {
+  void prune() {
     auto notes = ctx_.server().local_view()->all<vault_note>(project_id{v_.head.id.value});
     std::erase_if(notes, [](const vault_note& n) { return n.flawed.empty(); });
     std::vector<std::string> flawed;
     for (const auto& n : notes) flawed.insert(flawed.end(), n.flawed.begin(), n.flawed.end());
-    const auto now = vault_now(ctx_, v_.head.id);  // the retention may have changed meanwhile
+    const auto now = current_vault(ctx_, v_.head.id);  // the retention may have changed meanwhile
     const auto expired = now ? expired_backups(ctx_, job_, *now) : now.error();
     if (expired) flawed.insert(flawed.end(), expired->begin(), expired->end());
-    const auto done = expired ? job_.open(*now).thin_out(flawed) : status(expired.error());
-    if (!done) return complain("failed to remove old backups: " + done.error().detail);
+    const auto done = expired ? job_.open(*now).prune(flawed) : status(expired.error());
+    if (!done) return record_problem("failed to remove old backups: " + done.error().detail);
     for (auto& n : notes) {
       n.flawed.clear();
       (void)ctx_.submit(by_, note_vault{n}).ok();
@@ -222,7 +222,8 @@ private:
 };
 
 /// Has the owner verify the newest backup, which also shows that the owner can read the vault.
-status have_checked(const context& ctx, const vault_job& job, const vault& v, const vault_note& n) {
+status request_check(const context& ctx, const vault_job& job, const vault& v,
+                     const vault_note& n) {
   const auto all = backups_in(ctx, job.open(v), v);
   if (!all) return all.error();
   const auto s = ctx.server().local_view();
@@ -237,7 +238,7 @@ status have_checked(const context& ctx, const vault_job& job, const vault& v, co
       s->only<cluster>().value_or(cluster{}).level < levels::sixth)
     who = s->row<member>({}, {ctx.server().self().value});
   job.progress("Checking " + n.shown, 1, 1);
-  const auto said = ask_for_vault(ctx, job, who.value_or(member{}), v, {{"check", it->id}});
+  const auto said = request_vault_work(ctx, job, who.value_or(member{}), v, {{"check", it->id}});
   return said ? ok() : status(said.error());
 }
 
@@ -247,7 +248,7 @@ void advise_on_records(const context& ctx, const state_view& s, const vault& v) 
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth ||
       is_exposed == state::is_raised(s, vault_holds_secrets, {}, key_of(v)))
     return;
-  warn_of_vault(ctx, the_cluster("vault"), v, vault_holds_secrets,
+  warn_of_vault(ctx, internal_caller("vault"), v, vault_holds_secrets,
                 is_exposed ? "Vault " + v.name +
                                  " saves the cluster's records, so its key reveals the secrets of "
                                  "all projects and vaults. Decide with: muster vault set " +
@@ -260,7 +261,7 @@ result<std::string> work_in_job(const context& ctx, const vault_job& job, const 
                                 const string_map& parameters) {
   const auto set = [&](const char* name) { return value_in(parameters, name); };
   if (parameters.contains("restore"))
-    return restore_here(ctx, job, v, restore_request_of(parameters));
+    return restore_locally(ctx, job, v, restore_request_of(parameters));
   if (parameters.contains("check")) {
     const auto whole = job.open(v).check(set("check"));
     return whole ? result<std::string>(std::string{}) : whole.error();
@@ -269,8 +270,8 @@ result<std::string> work_in_job(const context& ctx, const vault_job& job, const 
   const row_key what{is_volume ? table::volume : table::instance,
                      {units::number(set("home")).value_or(0)},
                      {units::number(set(is_volume ? "volume" : "instance")).value_or(0)}};
-  const auto out =
-      save_here(ctx, job, v, what, !set("waits").empty(), units::number(set("after")).value_or(0));
+  const auto out = save_locally(ctx, job, v, what, !set("waits").empty(),
+                                units::number(set("after")).value_or(0));
   json_writer w;
   w.begin_object().field("id", out.id).field("bytes", out.bytes).field("time_ms", out.time_ms);
   return w.field("error", out.error).end_object().take();
@@ -279,11 +280,11 @@ result<std::string> work_in_job(const context& ctx, const vault_job& job, const 
 /// Starts a run or a check, unless one is in progress for this vault.
 void begin_vault_work(const context& ctx, const vault& v, bool is_check,
                       const std::shared_ptr<std::atomic<bool>>& is_at) {
-  if (const std::unique_lock free(turn_of_vault(v.head.id), std::try_to_lock); !free) return;
+  if (const std::unique_lock free(vault_mutex(v.head.id), std::try_to_lock); !free) return;
   if (is_at->exchange(true)) return;
   auto o = ctx.new_operation((is_check ? "Checking vault " : "Saving to vault ") + v.name);
   o.is_due = true;
-  const auto begun = begin_vault_job(ctx, the_cluster("vault"), std::move(o), v.head.id,
+  const auto begun = begin_vault_job(ctx, internal_caller("vault"), std::move(o), v.head.id,
                                      [&ctx, id = v.head.id, is_check, is_at](const vault_job& job) {
                                        auto done = is_check ? check_vault(ctx, job, id)
                                                             : run_vault(ctx, job, id, false);
@@ -295,7 +296,7 @@ void begin_vault_work(const context& ctx, const vault& v, bool is_check,
 
 }  // namespace
 
-result<vault> vault_now(const context& ctx, object_id id) {
+result<vault> current_vault(const context& ctx, object_id id) {
   const auto now = ctx.server().read(node::freshness::strict);
   if (!now) return now.error();
   auto v = now->state->row<vault>({}, id);
@@ -305,16 +306,16 @@ result<vault> vault_now(const context& ctx, object_id id) {
 result<std::unique_lock<std::timed_mutex>> lock_vault(const vault_job& job, object_id id) {
   for (const auto end = clock::now() + vault_work_max; clock::now() < end;) {
     if (auto wanted = job.check(); !wanted) return wanted.error();
-    if (std::unique_lock held(turn_of_vault(id), std::chrono::milliseconds(200)); held) return held;
+    if (std::unique_lock held(vault_mutex(id), std::chrono::milliseconds(200)); held) return held;
   }
   return fail(errc::busy, "another run of the vault is in progress: see incus operation list");
 }
 
-status wake_vault(const context& ctx, const caller& by, object_id id) {
-  auto v = vault_now(ctx, id);
+status resume_vault(const context& ctx, const caller& by, object_id id) {
+  auto v = current_vault(ctx, id);
   if (!v) return v.error();
   const auto s = ctx.server().local_view();
-  if (!is_resting(*s, *v)) return ok();
+  if (!is_paused(*s, *v)) return ok();
   v->epoch = s->only<cluster>().value_or(cluster{}).epoch_counter;
   const auto done = ctx.submit(by, replace_object{*v, v->head.modified});
   return done ? ok() : status(done.error());
@@ -323,8 +324,8 @@ status wake_vault(const context& ctx, const caller& by, object_id id) {
 status run_vault(const context& ctx, const vault_job& job, object_id id, bool is_asked) {
   const auto alone = lock_vault(job, id);
   if (!alone) return alone.error();
-  if (auto awake = is_asked ? wake_vault(ctx, job.by(), id) : ok(); !awake) return awake;
-  const auto v = vault_now(ctx, id);
+  if (auto awake = is_asked ? resume_vault(ctx, job.by(), id) : ok(); !awake) return awake;
+  const auto v = current_vault(ctx, id);
   const auto plan = v ? plan_of(*v) : v.error();
   return plan ? vault_run(ctx, job, *v, *plan, is_asked).run() : plan.error();
 }
@@ -333,7 +334,7 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
   const auto alone = lock_vault(job, id);
   if (!alone) return alone.error();
   const auto& by = job.by();
-  const auto v = vault_now(ctx, id);
+  const auto v = current_vault(ctx, id);
   if (!v) return v.error();
   const auto s = ctx.server().local_view();
   auto notes = s->all<vault_note>(project_id{id.value});
@@ -349,7 +350,7 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
     (void)ctx.submit(by, note_vault{run}).ok();
     return fail(errc::not_found, "nothing was saved yet: muster vault run " + v->name);
   }
-  const auto whole = have_checked(ctx, job, *v, *next);
+  const auto whole = request_check(ctx, job, *v, *next);
   if (auto wanted = job.check(); !wanted) {
     (void)ctx.submit(by, note_vault{run}).ok();  // the schedule does not start it again at once
     return wanted;
@@ -363,7 +364,7 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
   }
   warn_of_vault(ctx, by, *v, vault_unrestorable, run.check_error);
   if (!whole) return fail(errc::refused, run.check_error);
-  job.tell(next->shown + " was read completely, and matches its digests");
+  job.add_output(next->shown + " was read completely, and matches its digests");
   return ok();
 }
 
@@ -377,35 +378,35 @@ result<std::vector<saved_backup>> backups_in(const context& ctx, const repositor
   return all;
 }
 
-result<std::string> ask_for_vault(const context& ctx, const vault_job& job, const member& who,
-                                  const vault& v, string_map parameters) {
+result<std::string> request_vault_work(const context& ctx, const vault_job& job, const member& who,
+                                       const vault& v, string_map parameters) {
   if (who.id() == ctx.server().self()) {
-    const auto now = vault_now(ctx, v.head.id);
+    const auto now = current_vault(ctx, v.head.id);
     return now ? work_in_job(ctx, job, *now, parameters) : now.error();
   }
   parameters["job"] = job.id();
   return send_vault_work(ctx, job.by(), who, v.head.id, parameters, vault_work_max);
 }
 
-result<std::string> work_for_vault(const context& ctx, const caller& by, object_id id,
-                                   const string_map& parameters) {
+result<std::string> serve_vault_work(const context& ctx, const caller& by, object_id id,
+                                     const string_map& parameters) {
   if (parameters.contains("cancel"))
-    return std::to_string(vault_job::cancel_here(id, parameters.at("cancel")));
+    return std::to_string(vault_job::cancel_local(id, parameters.at("cancel")));
   const vault_job job(ctx, by, id, value_in(parameters, "job"));
-  const auto v = vault_now(ctx, id);
+  const auto v = current_vault(ctx, id);
   return v ? work_in_job(ctx, job, *v, parameters) : v.error();
 }
 
-periodic_settings vault_keeper_of(const context& ctx, raft::stop_member stop) {
+periodic_settings make_vault_scheduler(const context& ctx, raft::stop_member stop) {
   using flags = std::map<object_id, std::shared_ptr<std::atomic<bool>>>;
   const auto look = [&ctx, at_work = flags{}, is_first = true]() mutable {
-    if (std::exchange(is_first, false)) drop_left_stages(ctx.server().data_dir());
+    if (std::exchange(is_first, false)) remove_abandoned_staging(ctx.server().data_dir());
     (void)roll_back_interrupted_restore(ctx).ok();  // without a quorum, the next poll does it
     const auto s = ctx.server().local_view();
-    for (const auto& v : leads(ctx) ? s->all<vault>() : std::vector<vault>{}) {
+    for (const auto& v : is_leader_with_quorum(ctx) ? s->all<vault>() : std::vector<vault>{}) {
       advise_on_records(ctx, *s, v);
       const auto plan = plan_of(v);
-      if (!plan || is_resting(*s, v)) continue;
+      if (!plan || is_paused(*s, v)) continue;
       auto& is_at = at_work[v.head.id];
       if (!is_at) is_at = std::make_shared<std::atomic<bool>>(false);
       const auto run = note_in(*s, v, run_note);

@@ -17,9 +17,9 @@ inline constexpr const char* vault_holds_secrets =
 /// @errors errc::busy after 60 hours; the job's cancellation
 result<std::unique_lock<std::timed_mutex>> lock_vault(const vault_job& job, object_id id);
 /// Reads the current record of a vault.
-result<vault> vault_now(const context& ctx, object_id id);
+result<vault> current_vault(const context& ctx, object_id id);
 /// Resumes a paused vault: see `vault::epoch`.
-status wake_vault(const context& ctx, const caller& by, object_id id);
+status resume_vault(const context& ctx, const caller& by, object_id id);
 /// Runs the vault's backups, after waiting for a run or check that is in progress. Blocks.
 /// @param is_asked true: save everything; false: only what was not yet saved in this period
 status run_vault(const context& ctx, const vault_job& job, object_id id, bool is_asked);
@@ -31,13 +31,13 @@ result<std::vector<saved_backup>> backups_in(const context& ctx, const repositor
 
 /// Has a member, possibly this one, do long work for a vault, and returns its answer. See
 /// http/resources/vaults/. Blocks.
-result<std::string> ask_for_vault(const context& ctx, const vault_job& job, const member& who,
-                                  const vault& v, string_map parameters);
-/// Serves `ask_for_vault` on the member that was asked.
-result<std::string> work_for_vault(const context& ctx, const caller& by, object_id id,
-                                   const string_map& parameters);
+result<std::string> request_vault_work(const context& ctx, const vault_job& job, const member& who,
+                                       const vault& v, string_map parameters);
+/// Serves `request_vault_work` on the member that was asked.
+result<std::string> serve_vault_work(const context& ctx, const caller& by, object_id id,
+                                     const string_map& parameters);
 
 /// Begins runs and checks when they are due.
-periodic_settings vault_keeper_of(const context& ctx, raft::stop_member stop);
+periodic_settings make_vault_scheduler(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows

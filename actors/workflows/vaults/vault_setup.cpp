@@ -38,13 +38,13 @@ std::string own_disk_warning(const context& ctx, const vault& v) {
 void omit_records_if_scoped(const context& ctx, const vault_job& job, vault& v) {
   if (!is_scoped(v) || v.config.contains("records")) return;
   if (ctx.server().local_view()->only<cluster>().value_or(cluster{}).level < levels::sixth) {
-    job.tell(
+    job.add_output(
         "Warning: until all members are upgraded, this vault also saves the cluster's records, "
         "with all its secrets");
     return;
   }
   v.config["records"] = "false";
-  job.tell(
+  job.add_output(
       "This vault is for part of the cluster, and does not save the cluster's records; "
       "records=true adds them");
 }
@@ -62,20 +62,20 @@ status open_or_create(const context& ctx, const vault_job& job, const vault& v,
   if (!*is_there && rule == new_repository::not_on_own_disk && !warning.empty())
     return fail(errc::conflict, "No repository was created: " + warning);
   if (auto made = *is_there ? ok() : repo.create(); !made) return made;
-  job.tell((*is_there ? "Opened the existing repository in " : "Created a new repository in ") +
-           to);
-  if (!warning.empty()) job.tell("Warning: " + warning);
+  job.add_output(
+      (*is_there ? "Opened the existing repository in " : "Created a new repository in ") + to);
+  if (!warning.empty()) job.add_output("Warning: " + warning);
   if (!*is_there) return ok();
   const auto all = repo.list();
   if (!all) return all.error();
   const auto own = cluster_of(*ctx.server().local_view());
   const auto others =
       std::count_if(all->begin(), all->end(), [&](auto& b) { return b.cluster != own; });
-  job.tell("Backups in it: " + std::to_string(all->size()) +
-           ", from other clusters: " + std::to_string(others));
+  job.add_output("Backups in it: " + std::to_string(all->size()) +
+                 ", from other clusters: " + std::to_string(others));
   if (value_in(v.config, "records") == "false" &&
       std::any_of(all->begin(), all->end(), [](auto& b) { return b.of == records_note; }))
-    job.tell(
+    job.add_output(
         "Warning: the repository already holds a cluster's records, and this key reveals them");
   return ok();
 }
@@ -90,7 +90,7 @@ status create_vault(const context& ctx, const vault_job& job, vault v, new_repos
   const auto made = ctx.submit(job.by(), create_object{v});
   if (!made) return made.error();
   auto begun = open_or_create(ctx, job, v, rule);
-  if (begun) return wake_vault(ctx, job.by(), made->id);
+  if (begun) return resume_vault(ctx, job.by(), made->id);
   (void)ctx.submit(job.by().for_rollback(), erase_object{{table::vault, {}, made->id}, {}}).ok();
   return begun;
 }
@@ -101,11 +101,11 @@ status change_vault(const context& ctx, const vault_job& job, const vault& old, 
   const auto before = plan_of(old);
   const auto after = plan_of(next);
   if (before && after && before->saves_records && !after->saves_records)
-    job.tell(
+    job.add_output(
         "Warning: records that were saved earlier stay in the repository; remove them with restic "
         "forget and restic prune");
   if (after && !after->saves_records && is_scoped(old) && !is_scoped(next) && !sets_records)
-    job.tell(
+    job.add_output(
         "Warning: the vault still has records=false; restoring the whole cluster needs "
         "records=true");
   const bool has_moved = value_in(next.config, "to") != value_in(old.config, "to");
@@ -114,7 +114,7 @@ status change_vault(const context& ctx, const vault_job& job, const vault& old, 
   const auto done = ctx.submit(job.by(), replace_object{next, old.head.modified});
   if (!done || !has_moved) return done ? ok() : status(done.error());
   if (const auto warning = own_disk_warning(ctx, next); !warning.empty())
-    job.tell("Warning: " + warning);
+    job.add_output("Warning: " + warning);
   // The new location may have none of the backups.
   for (auto n : ctx.server().local_view()->all<vault_note>(project_id{old.head.id.value})) {
     if (n.name.starts_with(restore_note_prefix)) continue;
@@ -127,7 +127,7 @@ status change_vault(const context& ctx, const vault_job& job, const vault& old, 
 /// The recorded key opens the repository at every moment.
 status rotate_vault_key(const context& ctx, const vault_job& job, object_id id, std::string key) {
   const auto alone = lock_vault(job, id);
-  auto v = alone ? vault_now(ctx, id) : alone.error();
+  auto v = alone ? current_vault(ctx, id) : alone.error();
   if (!v) return v.error();
   if (key.empty()) key = node::random_hex(random_key_bytes);
   for (const auto& other : ctx.server().local_view()->all<vault>())
@@ -149,7 +149,7 @@ status rotate_vault_key(const context& ctx, const vault_job& job, object_id id, 
                                           " --key), but the old one still opens the repository: " +
                                           removed.error().detail +
                                           ". Remove it with \"restic key remove " + *old_id + "\"");
-  job.tell("The key was replaced; the old one no longer opens the repository");
+  job.add_output("The key was replaced; the old one no longer opens the repository");
   return ok();
 }
 
@@ -166,15 +166,15 @@ status cancel_vault_work(const context& ctx, const vault_job& job, object_id id,
                   "The work is cancelled, but is still copying or committing files: see incus "
                   "operation list");
   }
-  job.tell(was_running ? "The vault's work was cancelled"
-                       : "No run, check or restore is in progress");
+  job.add_output(was_running ? "The vault's work was cancelled"
+                             : "No run, check or restore is in progress");
   if (!drops_steps) return ok();
   const auto now = ctx.server().read(node::freshness::strict);
   if (!now) return now.error();
   for (const auto& n : now->state->all<vault_note>(project_id{id.value})) {
     if (!n.name.starts_with(restore_note_prefix)) continue;
     if (auto gone = ctx.submit(job.by(), erase_object{key_of(n), {}}); !gone) return gone.error();
-    job.tell("The restore of " + n.shown + " is no longer outstanding");
+    job.add_output("The restore of " + n.shown + " is no longer outstanding");
   }
   return ok();
 }

@@ -2,7 +2,7 @@
 
 #include "actors/instances/trash.hpp"
 #include "actors/state/volumes.hpp"
-#include "actors/workflows/peers/parcel_post.hpp"
+#include "actors/workflows/peers/resumable_upload.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/basic/text_rules.hpp"
 #include "schemas/basic/units.hpp"
@@ -34,8 +34,8 @@ std::set<object_id> departed_volumes(const std::string& data_dir, const acting_m
 status send_backup_file(const context& ctx, const state_view& s, const volume& v, const member& to,
                         const std::string& path, const volume_backup& as) {
   constexpr std::size_t part_bytes = 1U << 20;
-  const auto post = parcel_post::begin(
-      ctx, the_cluster("backups"), to,
+  const auto post = resumable_upload::begin(
+      ctx, internal_caller("backups"), to,
       "/internal/arrivals/volume-backups/" + std::to_string(v.head.id.value) + "?home=" +
           std::to_string(v.head.project.value) + "&name=" + text_rules::percent_encode(as.name) +
           "&expires=" + std::to_string(as.expires_ms) + (as.volume_only ? "&volume_only=1" : ""),
@@ -43,10 +43,10 @@ status send_backup_file(const context& ctx, const state_view& s, const volume& v
   std::ifstream file(path, std::ios::binary);
   std::string part(part_bytes, '\0');
   while (file.read(part.data(), part_bytes) || file.gcount() > 0)
-    if (auto sent = post->take({part.data(), static_cast<std::size_t>(file.gcount())}); !sent)
+    if (auto sent = post->write({part.data(), static_cast<std::size_t>(file.gcount())}); !sent)
       return sent;
   if (!file.eof()) return fail(errc::refused, "Cannot read " + path);
-  return post->take({});
+  return post->write({});
 }
 
 }  // namespace
@@ -64,10 +64,10 @@ status hand_over_volume_backups(const context& ctx) {
     const auto to =
         departed.contains(v.head.id) ? me->view->row<member>({}, {v.owner.value}) : std::nullopt;
     if (!to || !ctx.online().contains(v.owner)) continue;
-    const auto folder = backups_of(ctx, *me->view, v);
-    for (const auto& one : backups_in(folder)) {
-      const auto path = folder + "/" + one.name;
-      if (!look_at_backup(folder, one.name)) continue;  // it is still being written
+    const auto directory = backups_of(ctx, *me->view, v);
+    for (const auto& one : backups_in(directory)) {
+      const auto path = directory + "/" + one.name;
+      if (!inspect_backup(directory, one.name)) continue;  // it is still being written
       auto done = send_backup_file(ctx, *me->view, v, *to, path, one);
       if (done) done = instances::move_backup_to_trash(data_dir, path);
       if (!done && first_error)

@@ -19,8 +19,9 @@ std::string target_of(const arrival& what) {
   return "/internal/arrivals/volumes/" + text_rules::percent_encode(what.pool) + "?uuids=" + all;
 }
 
-result<tls::http_response> ask_about(const context& ctx, const caller& by, const arrival& what,
-                                     const std::string& method, const std::string& more) {
+result<tls::http_response> request_about_arrival(const context& ctx, const caller& by,
+                                                 const arrival& what, const std::string& method,
+                                                 const std::string& more) {
   const auto deadline = clock::now() + limits::forward_deadline;
   const auto way = ctx.server().dial_member(what.at.address, what.at.fingerprint, deadline);
   if (!way) return way.error();
@@ -31,13 +32,13 @@ result<tls::http_response> ask_about(const context& ctx, const caller& by, const
   return tls::ask(**way, ask, {deadline, 1u << 20, {}});
 }
 
-status ask_for_files(const context& ctx, const caller& by, const arrival& what,
+status confirm_files(const context& ctx, const caller& by, const arrival& what,
                      const std::string& method) {
-  const auto told = ask_about(ctx, by, what, method);
-  if (told && (told->status == 200 || told->status == 501)) return ok();
-  return fail(errc::unavailable, "Cluster member \"" + what.at.name +
-                                     "\" has not confirmed that it has the files: " +
-                                     (told ? node::error_text(told->body) : told.error().detail));
+  const auto reported = request_about_arrival(ctx, by, what, method);
+  if (reported && (reported->status == 200 || reported->status == 501)) return ok();
+  return fail(errc::unavailable,
+              "Cluster member \"" + what.at.name + "\" has not confirmed that it has the files: " +
+                  (reported ? node::error_text(reported->body) : reported.error().detail));
 }
 
 }  // namespace muster::workflows

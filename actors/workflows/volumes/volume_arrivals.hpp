@@ -18,12 +18,13 @@ struct arrival {
 };
 /// Returns the path and query of requests about these files.
 std::string target_of(const arrival& what);
-result<tls::http_response> ask_about(const context& ctx, const caller& by, const arrival& what,
-                                     const std::string& method, const std::string& more = {});
+result<tls::http_response> request_about_arrival(const context& ctx, const caller& by,
+                                                 const arrival& what, const std::string& method,
+                                                 const std::string& more = {});
 /// Checks that the member has the files. Earlier versions do not support this request.
 /// @param method GET only checks; POST also keeps the files until their record exists
 /// @errors errc::unavailable
-status ask_for_files(const context& ctx, const caller& by, const arrival& what,
+status confirm_files(const context& ctx, const caller& by, const arrival& what,
                      const std::string& method);
 
 }  // namespace muster::workflows

@@ -3,7 +3,7 @@
 #include "actors/instances/trash.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/volumes.hpp"
-#include "actors/workflows/volumes/volume_moments.hpp"
+#include "actors/workflows/volumes/stable_copy.hpp"
 #include "schemas/projects.hpp"
 #include "schemas/relations/identities.hpp"
 #include "storage/disk/folder_use.hpp"
@@ -32,26 +32,26 @@ failure name_taken(const std::string& name) {
 }
 
 /// Returns a creation error with the reason from errno.
-failure not_made(const fs::path& path) {
+failure backup_creation_failure(const fs::path& path) {
   return fail(errc::unavailable, "cannot create " + path.string() + ": " + std::strerror(errno));
 }
 
 /// Takes the lock for naming backups, and for creating or removing the directory of unfinished
 /// backups.
-std::unique_lock<std::mutex> hold_names() {
+std::unique_lock<std::mutex> lock_backup_names() {
   static std::mutex names;
   return std::unique_lock(names);
 }
 
 /// Reserves the backup's name before the work begins. Returns the open file.
-result<int> take_name(const std::string& folder, const std::string& name) {
-  const auto held = hold_names();
-  const auto path = folder + unfinished_name + "/" + name;
+result<int> reserve_name(const std::string& directory, const std::string& name) {
+  const auto held = lock_backup_names();
+  const auto path = directory + unfinished_name + "/" + name;
   std::error_code failed;
-  if (look_at_backup(folder, name) || fs::exists(path, failed)) return name_taken(name);
-  fs::create_directories(folder + unfinished_name, failed);
+  if (inspect_backup(directory, name) || fs::exists(path, failed)) return name_taken(name);
+  fs::create_directories(directory + unfinished_name, failed);
   const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-  return fd < 0 ? result<int>(not_made(path)) : fd;
+  return fd < 0 ? result<int>(backup_creation_failure(path)) : fd;
 }
 
 /// Records the backup's properties in its mode and modification time, and syncs it.
@@ -59,7 +59,7 @@ status finish_backup(storage::steady_file& file, const volume_backup& as) {
   const timespec ends[2]{{0, UTIME_OMIT}, {static_cast<time_t>(as.expires_ms / 1000), 0}};
   const mode_t mode = (as.volume_only ? 0600 : 0400) | (as.expires_ms != 0 ? ends_by_time : 0);
   if (::fchmod(file.fd(), mode) != 0 || ::futimens(file.fd(), ends) != 0)
-    return not_made(file.path());
+    return backup_creation_failure(file.path());
   return file.sync();
 }
 
@@ -70,7 +70,7 @@ status write_backup(const context& ctx, const caller& by, const packed_volume& w
   storage::steady_file file(path, fd);
   const auto use = storage::folder_use::begin();
   if (!use) return use.error();
-  const auto now = moment::take(ctx, by, what.of);
+  const auto now = stable_copy::take(ctx, by, what.of);
   if (!now) return now.error();
   auto files = what.files;
   files.front() = (*now)->files();
@@ -80,39 +80,39 @@ status write_backup(const context& ctx, const caller& by, const packed_volume& w
 }
 
 /// Syncs the directory and its ancestors, so that a file in it survives a power cut.
-status sync_names(const std::string& data_dir, fs::path folder) {
-  for (; folder.string().size() >= data_dir.size(); folder = folder.parent_path())
-    if (auto synced = storage::sync_directory(folder); !synced) return synced;
+status sync_names(const std::string& data_dir, fs::path directory) {
+  for (; directory.string().size() >= data_dir.size(); directory = directory.parent_path())
+    if (auto synced = storage::sync_directory(directory); !synced) return synced;
   return ok();
 }
 
 /// Gives the backup its name once `write` has completed the file.
-status store_backup(const context& ctx, const std::string& folder, const volume_backup& as,
+status store_backup(const context& ctx, const std::string& directory, const volume_backup& as,
                     const std::function<status(const std::string& path, int fd)>& write) {
-  const auto unfinished = folder + unfinished_name + "/" + as.name;
-  const auto fd = take_name(folder, as.name);
+  const auto unfinished = directory + unfinished_name + "/" + as.name;
+  const auto fd = reserve_name(directory, as.name);
   if (!fd) return fd.error();
   auto done = write(unfinished, *fd);
   {
-    const auto held = hold_names();
+    const auto held = lock_backup_names();
     std::error_code failed;
-    fs::create_directories(folder, failed);
-    if (done && ::rename(unfinished.c_str(), (folder + "/" + as.name).c_str()) != 0)
-      done = not_made(as.name);
+    fs::create_directories(directory, failed);
+    if (done && ::rename(unfinished.c_str(), (directory + "/" + as.name).c_str()) != 0)
+      done = backup_creation_failure(as.name);
     ::unlink(unfinished.c_str());
-    ::rmdir((folder + unfinished_name).c_str());
+    ::rmdir((directory + unfinished_name).c_str());
   }
-  if (done) done = sync_names(ctx.server().data_dir(), folder);
-  show_backup_names(ctx);
+  if (done) done = sync_names(ctx.server().data_dir(), directory);
+  update_backup_links(ctx);
   return done;
 }
 
 /// Returns whether the backups can be this volume's. Its id may have been another's, but no backup
 /// is older than its volume.
-bool can_be_of(const volume& v, const std::string& folder) {
+bool may_belong_to(const volume& v, const std::string& directory) {
   std::error_code none;
-  for (const auto& entry : fs::directory_iterator(folder, none))
-    if (const auto f = look_at_backup(folder, entry.path().filename());
+  for (const auto& entry : fs::directory_iterator(directory, none))
+    if (const auto f = inspect_backup(directory, entry.path().filename());
         f && f->made_ms < v.head.created_ms / 1000 * 1000)
       return false;
   return true;
@@ -125,7 +125,7 @@ std::string backups_in_cluster(const context& ctx, const std::string& cluster, c
   const auto before = above + std::to_string(v.head.id.value);  // the path in earlier versions
   const auto own = before + "-" + std::to_string(v.head.created_ms);
   std::error_code none;
-  if (fs::exists(before, none) && !fs::exists(own, none) && can_be_of(v, before))
+  if (fs::exists(before, none) && !fs::exists(own, none) && may_belong_to(v, before))
     fs::rename(before, own, none);
   return own;
 }
@@ -136,8 +136,8 @@ std::string backups_of(const context& ctx, const state_view& s, const volume& v)
   return backups_in_cluster(ctx, cluster_of(s), v);
 }
 
-void take_up_backups(const context& ctx, const state_view& s, const std::string& cluster,
-                     const volume& was, const volume& now) {
+void adopt_backups(const context& ctx, const state_view& s, const std::string& cluster,
+                   const volume& was, const volume& now) {
   const auto from = backups_in_cluster(ctx, cluster, was);
   const auto to = backups_of(ctx, s, now);
   std::error_code none;
@@ -146,9 +146,9 @@ void take_up_backups(const context& ctx, const state_view& s, const std::string&
   if (fs::exists(from, none) && !fs::exists(to, none)) fs::rename(from, to, none);
 }
 
-std::optional<volume_backup> look_at_backup(const std::string& folder, const std::string& name) {
+std::optional<volume_backup> inspect_backup(const std::string& directory, const std::string& name) {
   struct stat about{};
-  if (::lstat((folder + "/" + name).c_str(), &about) != 0 || !S_ISREG(about.st_mode)) return {};
+  if (::lstat((directory + "/" + name).c_str(), &about) != 0 || !S_ISREG(about.st_mode)) return {};
   volume_backup f{name, static_cast<std::uint64_t>(about.st_ctim.tv_sec) * 1000};
   const bool is_later = about.st_mtim.tv_sec > about.st_ctim.tv_sec;  // by earlier versions
   if (is_later || (about.st_mode & ends_by_time) != 0)
@@ -157,44 +157,45 @@ std::optional<volume_backup> look_at_backup(const std::string& folder, const std
   return f;
 }
 
-std::vector<volume_backup> backups_in(const std::string& folder) {
+std::vector<volume_backup> backups_in(const std::string& directory) {
   std::vector<volume_backup> all;
   std::error_code none;
-  for (const auto& place : {folder, folder + unfinished_name})
+  for (const auto& place : {directory, directory + unfinished_name})
     for (const auto& entry : fs::directory_iterator(place, none))
-      if (const auto f = look_at_backup(place, entry.path().filename())) all.push_back(*f);
+      if (const auto f = inspect_backup(place, entry.path().filename())) all.push_back(*f);
   std::sort(all.begin(), all.end(),
             [](const volume_backup& x, const volume_backup& y) { return x.name < y.name; });
   return all;
 }
 
 status make_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
-                          const std::string& folder, const volume_backup& as) {
-  return store_backup(ctx, folder, as, [&](const std::string& path, int fd) {
+                          const std::string& directory, const volume_backup& as) {
+  return store_backup(ctx, directory, as, [&](const std::string& path, int fd) {
     return write_backup(ctx, by, what, path, fd, as);
   });
 }
 
-status receive_volume_backup(const context& ctx, const std::string& folder, const volume_backup& as,
-                             const instances::part_source& read) {
-  return store_backup(ctx, folder, as, [&](const std::string& path, int fd) {
+status receive_volume_backup(const context& ctx, const std::string& directory,
+                             const volume_backup& as, const instances::part_source& read) {
+  return store_backup(ctx, directory, as, [&](const std::string& path, int fd) {
     storage::steady_file file(path, fd);
     const auto received = read([&](std::string_view part) { return file.append(part); });
     return received ? finish_backup(file, as) : received;
   });
 }
 
-status rename_volume_backup(const std::string& folder, const std::string& name,
+status rename_volume_backup(const std::string& directory, const std::string& name,
                             const std::string& next) {
   {
-    const auto held = hold_names();
-    const auto all = backups_in(folder);
-    const auto path = folder + "/" + next;
+    const auto held = lock_backup_names();
+    const auto all = backups_in(directory);
+    const auto path = directory + "/" + next;
     if (std::any_of(all.begin(), all.end(), [&](const volume_backup& f) { return f.name == next; }))
       return name_taken(next);
-    if (::rename((folder + "/" + name).c_str(), path.c_str()) != 0) return not_made(path);
+    if (::rename((directory + "/" + name).c_str(), path.c_str()) != 0)
+      return backup_creation_failure(path);
   }
-  return storage::sync_directory(folder);
+  return storage::sync_directory(directory);
 }
 
 void drop_unfinished_backups(const context& ctx) {
@@ -209,16 +210,16 @@ void drop_expired_backups(const context& ctx) {
   const auto& data_dir = ctx.server().data_dir();
   const auto now = storage::settled_ms(data_dir);
   for (const auto& v : s->referring<volume>(by_id(table::member, ctx.server().self()))) {
-    const auto folder = backups_of(ctx, *s, v);
-    for (const auto& f : backups_in(folder))
+    const auto directory = backups_of(ctx, *s, v);
+    for (const auto& f : backups_in(directory))
       if (f.expires_ms != 0 && f.expires_ms <= now)
-        (void)instances::move_backup_to_trash(data_dir, folder + "/" + f.name).ok();
+        (void)instances::move_backup_to_trash(data_dir, directory + "/" + f.name).ok();
   }
-  show_backup_names(ctx);
+  update_backup_links(ctx);
 }
 
 /// The links are created beside the clusters' directories, which are named by uuid.
-void show_backup_names(const context& ctx) {
+void update_backup_links(const context& ctx) {
   static std::mutex one_at_a_time;
   const std::lock_guard guard(one_at_a_time);
   const auto s = ctx.server().local_view();
@@ -226,10 +227,10 @@ void show_backup_names(const context& ctx) {
   std::map<fs::path, fs::path> wanted;
   std::error_code none;
   for (const auto& v : s->referring<volume>(by_id(table::member, ctx.server().self())))
-    if (const fs::path folder = backups_of(ctx, *s, v);
-        fs::exists(folder, none) && !fs::is_empty(folder, none))
+    if (const fs::path directory = backups_of(ctx, *s, v);
+        fs::exists(directory, none) && !fs::is_empty(directory, none))
       wanted[above / state::pool_name(*s, v) / (project_name(*s, v.head.project) + "_" + v.name)] =
-          ".." / folder.lexically_relative(above);
+          ".." / directory.lexically_relative(above);
   for (const auto& pool : fs::directory_iterator(above, none)) {
     for (const auto& entry : fs::directory_iterator(pool.path(), none)) {
       const auto at = wanted.find(entry.path());

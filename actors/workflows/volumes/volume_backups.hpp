@@ -23,27 +23,27 @@ struct packed_volume {
 
 /// Returns the directory of a volume's backups on its member.
 std::string backups_of(const context& ctx, const state_view& s, const volume& v);
-std::optional<volume_backup> look_at_backup(const std::string& folder, const std::string& name);
+std::optional<volume_backup> inspect_backup(const std::string& directory, const std::string& name);
 /// Lists the backups by name, including those being created.
-std::vector<volume_backup> backups_in(const std::string& folder);
+std::vector<volume_backup> backups_in(const std::string& directory);
 /// Deletes unfinished backups. Call it at startup, when none is being created.
 void drop_unfinished_backups(const context& ctx);
 /// Deletes this member's expired backups.
 void drop_expired_backups(const context& ctx);
 /// Makes the backups visible to users as backups/custom/POOL/PROJECT_VOLUME.
-void show_backup_names(const context& ctx);
+void update_backup_links(const context& ctx);
 /// Creates a backup, which appears under its name once it is complete. Blocks.
 status make_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
-                          const std::string& folder, const volume_backup& as);
+                          const std::string& directory, const volume_backup& as);
 /// Stores a backup that another member sends. Blocks. @errors errc::conflict: the name is taken
-status receive_volume_backup(const context& ctx, const std::string& folder, const volume_backup& as,
-                             const instances::part_source& read);
+status receive_volume_backup(const context& ctx, const std::string& directory,
+                             const volume_backup& as, const instances::part_source& read);
 /// Renames a backup.
 /// @errors errc::conflict: another backup has that name, or is being created under it
-status rename_volume_backup(const std::string& folder, const std::string& name,
+status rename_volume_backup(const std::string& directory, const std::string& name,
                             const std::string& next);
 /// Transfers the backups that the volume `was` had in `cluster` to its replacement `now`.
-void take_up_backups(const context& ctx, const state_view& s, const std::string& cluster,
-                     const volume& was, const volume& now);
+void adopt_backups(const context& ctx, const state_view& s, const std::string& cluster,
+                   const volume& was, const volume& now);
 
 }  // namespace muster::workflows

@@ -2,13 +2,13 @@
 
 #include "actors/instances/files/file_server.hpp"
 #include "actors/instances/lost/lost.hpp"
-#include "actors/instances/machines/open_volumes.hpp"
 #include "actors/instances/trash.hpp"
+#include "actors/instances/vms/open_volumes.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/volumes/volume_upkeep.hpp"
+#include "actors/workflows/volumes/stable_copy.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
-#include "actors/workflows/volumes/volume_moments.hpp"
 #include "schemas/basic/fault_point.hpp"
 #include "schemas/basic/units.hpp"
 
@@ -29,7 +29,7 @@ volumes::places places_of(const context& ctx, const std::string& pool,
 
 std::string cluster_of(const state_view& s) { return s.only<cluster>().value_or(cluster{}).uuid; }
 
-void note_volume(const context& ctx, const row_key& v) {
+void write_volume_record(const context& ctx, const row_key& v) {
   const auto now = ctx.server().local_view();
   const auto row = now->row<volume>(v.project, v.id);
   log_index noted;
@@ -41,7 +41,7 @@ namespace {
 /// Covers the VMs whose configuration no longer names the volume.
 status check_closed(const context& ctx, const volume& v) {
   const auto s = ctx.server().local_view();
-  if (instances::machines::vms_with_open(*s, v, ctx.server().data_dir()).empty()) return ok();
+  if (instances::vms::vms_with_open(*s, v, ctx.server().data_dir()).empty()) return ok();
   return fail(errc::bad_request,
               "The storage volume is still in use by a running virtual machine, which changes to "
               "its new disk source at its next start: restart it first");
@@ -49,7 +49,7 @@ status check_closed(const context& ctx, const volume& v) {
 
 }  // namespace
 
-result<volumes::volume_lock> take_at_rest(const context& ctx, const volume& v) {
+result<volumes::volume_lock> lock_unused_volume(const context& ctx, const volume& v) {
   auto held = volumes::take_at_rest([&ctx] { return ctx.server().local_view(); },
                                     [&ctx](object_id id) { return ctx.driver().pid_of(id) != 0; },
                                     ctx.server().data_dir(), v);
@@ -57,8 +57,8 @@ result<volumes::volume_lock> take_at_rest(const context& ctx, const volume& v) {
   return held;
 }
 
-result<volumes::volume_lock> take_to_replace(const context& ctx, const volume& v) {
-  auto rests = take_at_rest(ctx, v);
+result<volumes::volume_lock> lock_for_replacement(const context& ctx, const volume& v) {
+  auto rests = lock_unused_volume(ctx, v);
   if (!rests) return rests;
   const auto directory = place_of(ctx, *ctx.server().local_view(), v).directory();
   if (auto ended = instances::end_file_servers(directory); !ended) return ended.error();
@@ -80,7 +80,7 @@ result<int> begin_file_session(const context& ctx, const volume& v) {
   return fail(errc::busy, "The storage volume is being copied, moved or restored; try again");
 }
 
-void hold_to_size(const context& ctx, const row_key& v) {
+void enforce_size(const context& ctx, const row_key& v) {
   const auto now = [&ctx] { return ctx.server().local_view(); };
   (void)volumes::hold_to_size(now, ctx.server().data_dir(), v).ok();
 }
@@ -89,9 +89,9 @@ namespace {
 
 /// Handles the result of committing the record of new files. Without a record the files are
 /// deleted, unless the commit may still succeed.
-status settle(const context& ctx, const result<outcome>& done, const row_key& v,
-              const volumes::places& made) {
-  if (done) note_volume(ctx, v);
+status handle_commit_result(const context& ctx, const result<outcome>& done, const row_key& v,
+                            const volumes::places& made) {
+  if (done) write_volume_record(ctx, v);
   if (done) return ok();
   if (done.error().code != errc::unknown_outcome)
     for (const auto& one : made) (void)volumes::remove_unrecorded(one).ok();  // retried later
@@ -129,7 +129,7 @@ row_key new_key(const volume& v, const result<outcome>& made) {
 namespace {
 
 /// Sets the owner and mode of the volume's directory from its `initial.` keys.
-status own_folder(const volumes::place& at, const string_map& config) {
+status set_initial_owner(const volumes::place& at, const string_map& config) {
   const auto number = [&](const char* key, int base, std::uint32_t otherwise) {
     const auto text = value_in(config, key);
     std::uint32_t n = 0;
@@ -154,13 +154,13 @@ status make_volume(const context& ctx, const caller& by, const volume& v) {
     return item.first.starts_with("initial.");
   });
   status filled = ok();
-  if (v.content.empty() && is_owned) filled = own_folder(place, v.config);
+  if (v.content.empty() && is_owned) filled = set_initial_owner(place, v.config);
   if (v.content == "block")
     filled = volumes::grow_disk(place, units::bytes(value_in(v.config, "size")).value_or(0));
   fault_point("volume.before_record");
   const auto done = filled ? ctx.submit(by, create_object{v}) : result<outcome>(filled.error());
-  if (done) hold_to_size(ctx, new_key(v, done));
-  return settle(ctx, done, new_key(v, done), {place});
+  if (done) enforce_size(ctx, new_key(v, done));
+  return handle_commit_result(ctx, done, new_key(v, done), {place});
 }
 
 status make_filled(const context& ctx, const caller& by, const volume& v,
@@ -178,7 +178,7 @@ status make_filled(const context& ctx, const caller& by, const volume& v,
   fault_point("volume.before_filled");
   std::optional<volumes::volume_lock> held;
   if (filled && old) {
-    auto rests = take_to_replace(ctx, *old);
+    auto rests = lock_for_replacement(ctx, *old);
     if (rests)
       held.emplace(*std::move(rests));
     else
@@ -186,7 +186,7 @@ status make_filled(const context& ctx, const caller& by, const volume& v,
   }
   const auto replaced = old ? files_of(ctx, *now, *old) : volumes::places{};
   const auto done = filled ? ctx.submit(by, made) : result<outcome>(filled.error());
-  const auto settled = settle(ctx, done, new_key(v, done), to);
+  const auto settled = handle_commit_result(ctx, done, new_key(v, done), to);
   if (settled)
     for (const auto& one : replaced) (void)volumes::throw_replaced(one).ok();  // retried later
   return settled;
@@ -198,10 +198,11 @@ status snapshot_volume(const context& ctx, const caller& by, const volume& v,
   const auto from = place_of(ctx, *now, v);
   const volumes::place to{from.data_dir, from.pool, made.uuid};
   if (auto there = ctx.driver().check_pool(from.pool); !there) return there;
-  const auto copied = copy_now(ctx, by, v, to);
+  const auto copied = copy_consistently(ctx, by, v, to);
   fault_point("volume.before_snapshot");
-  return settle(ctx, copied ? record_snapshot(ctx, by, v, made) : result<outcome>(copied.error()),
-                key_of(v), {to});
+  return handle_commit_result(
+      ctx, copied ? record_snapshot(ctx, by, v, made) : result<outcome>(copied.error()), key_of(v),
+      {to});
 }
 
 /// Copies the snapshot's files to a new directory, commits one log entry, then discards the old
@@ -214,14 +215,14 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
   next.uuid = node::make_uuid({0});
   const auto place = place_of(ctx, *now, next);
   if (auto there = ctx.driver().check_pool(old.pool); !there) return there;
-  const auto rests = take_to_replace(ctx, v);
+  const auto rests = lock_for_replacement(ctx, v);
   if (!rests) return rests.error();
   const auto copied = volumes::copy({old.data_dir, old.pool, from.uuid}, place, cluster_of(*now));
   fault_point("volume.before_restore");
-  auto done = settle(ctx,
-                     copied ? ctx.submit(by, replace_object{next, v.head.modified})
-                            : result<outcome>(copied.error()),
-                     key_of(v), {place});
+  auto done = handle_commit_result(ctx,
+                                   copied ? ctx.submit(by, replace_object{next, v.head.modified})
+                                          : result<outcome>(copied.error()),
+                                   key_of(v), {place});
   if (done) (void)volumes::throw_replaced(old).ok();
   return done;
 }
@@ -232,12 +233,12 @@ status delete_volume(const context& ctx, const caller& by, const volume& v) {
   // For a volume that a device names, the state machine gives the usual refusal.
   if (auto closed = state::users_of_volume(*s, v).empty() ? check_closed(ctx, v) : ok(); !closed)
     return closed;
-  note_volume(ctx, key_of(v));
+  write_volume_record(ctx, key_of(v));
   const auto done = ctx.submit(by, erase_object{key_of(v), {}});
   if (!done) return done.error();
   (void)instances::end_file_servers(files.front().directory()).ok();  // they would write to trash
   (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups_of(ctx, *s, v)).ok();
-  show_backup_names(ctx);
+  update_backup_links(ctx);
   for (const auto& place : files) (void)volumes::move_to_trash(place).ok();  // retried later
   return ok();
 }

@@ -16,17 +16,17 @@ volumes::places places_of(const context& ctx, const std::string& pool,
 std::string cluster_of(const state_view& s);
 /// Writes the volume's current record beside its files, so that it can be recovered if the record
 /// is lost.
-void note_volume(const context& ctx, const row_key& v);
+void write_volume_record(const context& ctx, const row_key& v);
 /// See volumes::take_at_rest.
-result<volumes::volume_lock> take_at_rest(const context& ctx, const volume& v);
-/// Like `take_at_rest`, but also ends the file sessions, because the files will be replaced or
-/// moved.
-result<volumes::volume_lock> take_to_replace(const context& ctx, const volume& v);
+result<volumes::volume_lock> lock_unused_volume(const context& ctx, const volume& v);
+/// Like `lock_unused_volume`, but also ends the file sessions, because the files will be replaced
+/// or moved.
+result<volumes::volume_lock> lock_for_replacement(const context& ctx, const volume& v);
 /// Opens an SFTP connection to the volume's files.
 /// @errors errc::busy: an operation is working on the whole volume
 result<int> begin_file_session(const context& ctx, const volume& v);
 /// Enforces the volume's size limit, or raises a warning if that is not possible.
-void hold_to_size(const context& ctx, const row_key& v);
+void enforce_size(const context& ctx, const row_key& v);
 
 /// Creates an empty volume. A failure leaves nothing behind. Blocks, as do all functions below.
 status make_volume(const context& ctx, const caller& by, const volume& v);

@@ -6,7 +6,7 @@
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/internal/arrivals.hpp"
 #include "http/resources/resources.hpp"
-#include "http/resources/wishes/instance_wishes.hpp"
+#include "http/resources/validation/instance_validation.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/quotes.hpp"
 #include "schemas/basic/units.hpp"
@@ -19,7 +19,7 @@ namespace {
 
 /// An application's replicas are in the project of its profile, so other projects that share the
 /// profile do not see it.
-result<profile> application_asked(const state_view& s, const request& r) {
+result<profile> requested_application(const state_view& s, const request& r) {
   const auto& name = r.found.at("name");
   auto p = s.by_name<profile>(api::project_of(s, r, ""), name);
   if (p && workflows::settings_of(*p)) return *std::move(p);
@@ -54,13 +54,14 @@ response change_application(api& a, const request& r) {
   if (number < 0 || (number != 0 && action != "undo"))
     return error(400, R"(Only "undo" takes a revision, which is a positive number)");
   const auto how = [action, number](const request& q, const state_view& s) -> api::change {
-    const auto p = application_asked(s, q);
+    const auto p = requested_application(s, q);
     if (!p) return error(p.error());
     if (s.only<cluster>().value_or(cluster{}).level < levels::sixth)
       return error(
           400, "Members of an earlier release do not support revisions: upgrade all members first");
-    auto next =
-        action == "undo" ? workflows::undone(s, *p, static_cast<std::uint64_t>(number)) : *p;
+    auto next = action == "undo"
+                    ? workflows::rolled_back_profile(s, *p, static_cast<std::uint64_t>(number))
+                    : *p;
     if (!next) return error(next.error());
     if (action == "restart") next->config[restarted_key] = render::time(wall_ms());
     if (auto good = check_profile(s, &*p, *next); !good) return error(good.error());
@@ -119,7 +120,7 @@ void add_application_routes(router& routes, api& a) {
   routes.add("GET", "/1.0/applications", a.reading(list_applications));
   routes.add("GET", "/1.0/applications/{name}",
              a.reading([](const request& r, const captures&, const state_view& s) {
-               const auto p = application_asked(s, r);
+               const auto p = requested_application(s, r);
                return p ? sync(application_json(s, *p)) : error(p.error());
              }));
   routes.add(
@@ -131,7 +132,7 @@ void add_application_routes(router& routes, api& a) {
     const row_key key{table::instance,
                       {units::number(r.parameter("home")).value_or(0)},
                       {units::number(c.at("id")).value_or(0)}};
-    return answer_of(workflows::settle_replica(a.work(), a.for_whom(r), key));
+    return answer_of(workflows::reconcile_replica(a.work(), a.for_whom(r), key));
   });
   routes.add("GET", "/internal/applications/{id}/log",
              [&a](const request& r, const captures&) { return export_log(a, r); });

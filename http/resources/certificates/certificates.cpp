@@ -88,7 +88,7 @@ status check_projects_now(api& a, bool is_restricted, const std::vector<std::str
 /// Trust that was given, changed or taken counts on every member when its change is answered.
 response in_force(api& a, const result<outcome>& done, response answer) {
   if (!done) return error(done.error());
-  a.work().seen_everywhere();
+  a.work().wait_until_replicated();
   return answer;
 }
 

@@ -89,7 +89,7 @@ response join(api& a, const json_object& body) {
         auto joined = n.join(intent);
         if (joined) {
           h.set_metadata(await_own_parts(a));
-          a.work().roles_rest();
+          a.work().wait_for_stable_roles();
         }
         if (!joined && !n.is_clustered()) (void)a.addresses().set(before).ok();
         return joined;

@@ -9,7 +9,7 @@ namespace muster::http {
 
 namespace {
 
-response turn_by_request(api& a, const request& r) {
+response change_member_state(api& a, const request& r) {
   auto body = json_object::parse(r.body);
   if (!body) return error(body.error());
   const auto action = body->text("action");
@@ -36,7 +36,7 @@ response turn_by_request(api& a, const request& r) {
 
 void add_evacuation_routes(router& routes, api& a) {
   routes.add("POST", "/1.0/cluster/members/{name}/state",
-             [&a](const request& r, const captures&) { return turn_by_request(a, r); });
+             [&a](const request& r, const captures&) { return change_member_state(a, r); });
 }
 
 }  // namespace muster::http

@@ -86,7 +86,7 @@ response remove(api& a, const request& r, const std::string& name) {
   if (!done) return error(done.error());
   fault_point("removal.after_write");
   see_out(a, *m);
-  if (m->id() != a.server().self()) a.work().roles_rest();
+  if (m->id() != a.server().self()) a.work().wait_for_stable_roles();
   return empty_sync();
 }
 

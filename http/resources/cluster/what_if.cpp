@@ -1,6 +1,6 @@
 #include "actors/scheduler/what_if.hpp"
 
-#include "actors/fence/marks.hpp"
+#include "actors/fence/healing_conditions.hpp"
 #include "actors/scheduler/wishes.hpp"
 #include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/members/evacuation_planner.hpp"

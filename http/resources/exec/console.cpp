@@ -4,8 +4,8 @@
 #include "http/resources/files/logs.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
-#include "http/resources/machines/screens.hpp"
 #include "http/resources/resources.hpp"
+#include "http/resources/vms/screens.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/projects.hpp"
 
@@ -31,7 +31,7 @@ std::string channels_json(const exec_session& of) {
 
 /// Ensures that the console is free, since it has one client at a time.
 /// @param by_force disconnects the current client
-status make_way(api& a, const std::string& instance, bool by_force) {
+status take_over_console(api& a, const std::string& instance, bool by_force) {
   auto& all = a.server().ops();
   for (const auto& o : all.list()) {
     const auto of = o.resources.find("instances");
@@ -59,7 +59,7 @@ response begin_console(api& a, const request& r, const state_view& s, const inst
   const auto session = std::make_shared<exec_session>(true);
   auto o = a.new_operation(showing, project_name(s, i.head.project));
   const auto url = instance_json::url(s, i);
-  if (auto free = make_way(a, url, body.flag("force")); !free) return error(free.error());
+  if (auto free = take_over_console(a, url, body.flag("force")); !free) return error(free.error());
   o.resources = {{"containers", {url}}, {"instances", {url}}};
   o.kind = node::op_class::websocket;
   o.who = api::requestor_of(r);
@@ -72,7 +72,7 @@ response begin_console(api& a, const request& r, const state_view& s, const inst
       std::move(o),
       [&a, session, columns, rows,
        c = instances::container_of(s, i, a.server().data_dir())](node::operations::handle& h) {
-        instances::exec_wish what;
+        instances::exec_spec what;
         what.with_terminal = what.is_console = true;
         const auto code = session->run(a.driver(), c, what, columns, rows);
         a.execs().remove(h.uuid());
@@ -102,7 +102,7 @@ response show_log(api& a, const request& r) {
     if (r.parameter("type") == "vga") {
       if (!is_machine(i)) return error(400, no_screen);
       if (a.driver().pid_of(i.head.id) == 0) return error(400, "Instance is not running");
-      return show_picture(a, i);
+      return show_screenshot(a, i);
     }
     response out;
     out.content_type = "application/octet-stream";
@@ -112,7 +112,7 @@ response show_log(api& a, const request& r) {
   });
 }
 
-response forget_log(api& a, const request& r) {
+response clear_console_log(api& a, const request& r) {
   return at_owner(a, r, nobody_here, [&](const state_view&, const instance& i) {
     for (const char* file : {console_log_before, console_log}) clear_log(a, i, file);
     if (!is_application(i.config)) return empty_sync();
@@ -129,7 +129,7 @@ void add_console_routes(router& routes, api& a) {
              [&a](const request& r, const captures&) { return open_console(a, r); });
   routes.add("GET", console, [&a](const request& r, const captures&) { return show_log(a, r); });
   routes.add("DELETE", console,
-             [&a](const request& r, const captures&) { return forget_log(a, r); });
+             [&a](const request& r, const captures&) { return clear_console_log(a, r); });
 }
 
 }  // namespace muster::http

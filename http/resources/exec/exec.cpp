@@ -1,12 +1,12 @@
-#include "actors/instances/machines/agent_calls.hpp"
+#include "actors/instances/vms/agent_calls.hpp"
 #include "actors/node/secrets.hpp"
-#include "actors/workflows/migration/lines.hpp"
+#include "actors/workflows/migration/connections.hpp"
 #include "actors/workflows/peers/ask_member.hpp"
 #include "http/resources/exec/exec_recorded.hpp"
 #include "http/resources/exec/exec_session.hpp"
 #include "http/resources/instances/instance_json.hpp"
-#include "http/resources/machines/screens.hpp"
 #include "http/resources/resources.hpp"
+#include "http/resources/vms/screens.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/projects.hpp"
 
@@ -21,7 +21,7 @@ namespace {
 constexpr unsigned id_max = 0xfffffffe;  // -1 means "as it is"
 
 struct exec_request {
-  instances::exec_wish what;
+  instances::exec_spec what;
   bool is_interactive = false;
   bool with_websockets = false;
   bool is_recorded = false;
@@ -30,7 +30,7 @@ struct exec_request {
 };
 
 /// What a zero byte would cut off, or what is no variable.
-status check_words(const instances::exec_wish& what) {
+status check_words(const instances::exec_spec& what) {
   const auto has_zero = [](const std::string& text) {
     return text.find('\0') != std::string::npos;
   };
@@ -44,7 +44,7 @@ status check_words(const instances::exec_wish& what) {
 }
 
 /// As Incus: only root has a home that is known.
-void complete(instances::exec_wish& what, const instance& in) {
+void complete(instances::exec_spec& what, const instance& in) {
   auto& all = what.environment;
   all.try_emplace("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
   if (what.uid == 0) {
@@ -168,9 +168,9 @@ response start_exec(api& a, const request& r, const std::string& name) {
   if (a.driver().pid_of(i->head.id) == 0) return error(400, "Instance is not running");
   const auto c = instances::container_of(s, *i, a.server().data_dir());
   if (c.is_machine)
-    if (auto there = instances::machines::check_agent(c); !there) return error(there.error());
+    if (auto there = instances::vms::check_agent(c); !there) return error(there.error());
   if (!c.is_machine && !a.driver().fits(c))  // the command shall see what was changed before it
-    (void)a.order(r, key_of(*i), instances::orders::fit{}).ok();
+    (void)a.order(r, key_of(*i), instances::orders::apply_devices{}).ok();
   constexpr std::string_view prefix = "environment.";
   for (const auto& [key, value] : c.config)
     if (key.starts_with(prefix))
@@ -228,11 +228,11 @@ response recorded_output(api& a, const request& r, const state_view& s, const ca
 upgrade_answer api::open_operation(const request& r) {
   upgrade_answer answer;
   const auto& uuid = r.segments[2];
-  if (const auto both = work().meeting_places().find(uuid)) {
+  if (const auto both = work().open_migrations().find(uuid)) {
     auto name = both->claim(r.parameter("secret"));
     if (name)
       answer.take_stream = [both, name = *name](std::shared_ptr<tls::stream> stream) {
-        both->come(name, std::move(stream));
+        both->add_connection(name, std::move(stream));
       };
     else
       answer.refusal = error(name.error());

@@ -54,7 +54,7 @@ bool carry(int& from, recording& to) {
 }  // namespace
 
 result<int> exec_recorded(const instances::instance_driver& driver, const instances::container& c,
-                          const instances::exec_wish& what, const std::string& directory,
+                          const instances::exec_spec& what, const std::string& directory,
                           const std::vector<std::string>& files) {
   std::error_code failed;
   std::filesystem::create_directories(directory, failed);
@@ -65,7 +65,7 @@ result<int> exec_recorded(const instances::instance_driver& driver, const instan
     return fail(errc::refused, "the output of the command cannot be stored");
   auto p = instances::begin_exec(driver, c, what, 0, 0);
   if (!p) return p.error();
-  p->close_in();
+  p->close_stdin();
   // Who is left behind may keep the output open: the end of the command is the end.
   constexpr auto rest_time_max = std::chrono::seconds(2);
   auto ends_by = std::chrono::steady_clock::time_point::max();

@@ -205,7 +205,7 @@ bool exec_session::carry(instances::exec_process& p) {
     ::close(p.err);
     p.err = -1;
   }
-  if (fds[2].revents && !write_input(p)) p.close_in();
+  if (fds[2].revents && !write_input(p)) p.close_stdin();
   if (fds[3].revents) ended_at_ = std::chrono::steady_clock::now();
   if (!had_ended) return true;  // what it said last may have come behind the look at its output
   const bool said_all = !fds[0].revents && !fds[1].revents && !out_waits && !err_waits;
@@ -231,7 +231,7 @@ void exec_session::close_all() {
 }
 
 result<int> exec_session::run(const instances::instance_driver& driver,
-                              const instances::container& c, const instances::exec_wish& what,
+                              const instances::container& c, const instances::exec_spec& what,
                               unsigned columns, unsigned rows) {
   {
     std::unique_lock guard(lock_);

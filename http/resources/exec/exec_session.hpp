@@ -34,7 +34,7 @@ public:
   /// code.
   /// @errors errc::bad_request if the client does not connect.
   result<int> run(const instances::instance_driver& driver, const instances::container& c,
-                  const instances::exec_wish& what, unsigned columns, unsigned rows);
+                  const instances::exec_spec& what, unsigned columns, unsigned rows);
 
 private:
   [[nodiscard]] bool is_ready() const;

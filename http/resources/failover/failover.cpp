@@ -1,6 +1,6 @@
 #include "actors/workflows/failover/gathering.hpp"
 #include "actors/workflows/members/healing.hpp"
-#include "actors/workflows/replicas/own_replicas.hpp"
+#include "actors/workflows/replicas/outgoing_syncs.hpp"
 #include "http/resources/failover/failover_json.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/units.hpp"
@@ -31,10 +31,10 @@ response show_failover_facts(api& a, const request& r) {
   if (!replicas || !starts) return error(replicas ? starts.error() : replicas.error());
   response out;
   out.body =
-      failover::answer_question(a.work(), {*replicas,
-                                           *starts,
-                                           !r.parameter("vms").empty(),
-                                           {units::number(r.parameter("member")).value_or(0)}});
+      failover::answer_fact_request(a.work(), {*replicas,
+                                               *starts,
+                                               !r.parameter("vms").empty(),
+                                               {units::number(r.parameter("member")).value_or(0)}});
   return out;
 }
 
@@ -77,11 +77,11 @@ response begin_sync(api& a, const request& r, const state_view& s, const instanc
     return error(400, "Instance \"" + i.name +
                           "\" has no replicas. Set cluster.replicas, and see: muster replica list");
   if (auto there = a.passed_to_owner(r, s, i)) return *std::move(there);
-  return api::begun(a.work().begin(workflows::operation_about(a.work(), s, i, "Syncing replicas"),
-                                   [&a, key = key_of(i), only](node::operations::handle&) {
-                                     return workflows::sync_now(
-                                         a.work(), key, only ? std::optional(only) : std::nullopt);
-                                   }));
+  return api::begun(a.work().begin(
+      workflows::instance_operation(a.work(), s, i, "Syncing replicas"),
+      [&a, key = key_of(i), only](node::operations::handle&) {
+        return workflows::sync_now(a.work(), key, only ? std::optional(only) : std::nullopt);
+      }));
 }
 
 response change_replica(api& a, const request& r) {

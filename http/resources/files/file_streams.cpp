@@ -14,10 +14,10 @@ namespace muster::http {
 
 namespace {
 
-using stream_or_not = result<std::shared_ptr<tls::stream>>;
+using stream_result = result<std::shared_ptr<tls::stream>>;
 
 /// Extracts the error of a member that refused the stream.
-failure told_by(const failure& why) {
+failure refusal_of(const failure& why) {
   constexpr std::string_view before = "refused with ";
   const std::string_view text = why.detail;
   if (!text.starts_with(before)) return why;
@@ -35,7 +35,7 @@ failure told_by(const failure& why) {
 
 /// Opens the stream on the member that has the files.
 /// @param for_whom the client; none: this member, which has already checked the request
-stream_or_not dial_there(api& a, const state_view& s, member_id there, const std::string& target,
+stream_result dial_owner(api& a, const state_view& s, member_id there, const std::string& target,
                          const std::optional<workflows::caller>& for_whom) {
   const auto owner = s.row<member>({}, {there.value});
   if (!owner)
@@ -48,17 +48,17 @@ stream_or_not dial_there(api& a, const state_view& s, member_id there, const std
   ask.target = target;
   if (for_whom) ask.headers = workflows::forwarded_headers(*for_whom);
   auto up = tls::upgrade(**stream, ask, "sftp", clock::now() + limits::forward_deadline);
-  return up ? stream : stream_or_not(told_by(up.error()));
+  return up ? stream : stream_result(refusal_of(up.error()));
 }
 
 /// Returns whether another member forwarded the request. Such a request is not forwarded again.
-bool is_passed_on(const api& a, const request& r) {
+bool is_forwarded(const api& a, const request& r) {
   return a.is_of_member(r) && r.way && r.way->row->path.ends_with("/sftp");
 }
 
 }  // namespace
 
-stream_or_not dial_volume(api& a, const request& r, const state_view& s) {
+stream_result dial_volume(api& a, const request& r, const state_view& s) {
   const auto v = volume_asked(s, r);
   if (!v) return v.error();
   if (!v->content.empty())
@@ -68,10 +68,10 @@ stream_or_not dial_volume(api& a, const request& r, const state_view& s) {
     if (!fd) return fd.error();
     return std::make_shared<tls::stream>(*fd, nullptr);
   }
-  if (is_passed_on(a, r))
+  if (is_forwarded(a, r))
     return fail(errc::unavailable, "members disagree about where the volume is; try again");
   const auto owner = s.row<member>({}, {v->owner.value});
-  return dial_there(a, s, v->owner,
+  return dial_owner(a, s, v->owner,
                     "/1.0/storage-pools/" + percent_encode(r.found.at("pool")) +
                         "/volumes/custom/" + percent_encode(v->name) +
                         "/sftp?project=" + percent_encode(project_name(s, v->head.project)) +
@@ -79,16 +79,16 @@ stream_or_not dial_volume(api& a, const request& r, const state_view& s) {
                     a.for_whom(r));
 }
 
-stream_or_not api::dial_files(const request& r, const state_view& s, const instance& i,
+stream_result api::dial_files(const request& r, const state_view& s, const instance& i,
                               access rights) {
   if (i.owner == node_.self()) {
     auto fd = driver().files(instances::container_of(s, i, node_.data_dir()));
     if (!fd) return fd.error();
     return std::make_shared<tls::stream>(*fd, nullptr);
   }
-  if (is_passed_on(*this, r))
+  if (is_forwarded(*this, r))
     return fail(errc::unavailable, "members disagree about where the instance is; try again");
-  return dial_there(*this, s, i.owner,
+  return dial_owner(*this, s, i.owner,
                     "/1.0/instances/" + percent_encode(i.name) +
                         "/sftp?project=" + percent_encode(project_name(s, i.head.project)),
                     rights == access::member ? std::nullopt : std::optional(for_whom(r)));
@@ -103,7 +103,7 @@ upgrade_answer api::open_files(const request& r) {
     return answer;
   }
   const auto& s = *state->state;
-  const auto dial = [&]() -> stream_or_not {
+  const auto dial = [&]() -> stream_result {
     if (r.found.contains("pool")) return dial_volume(*this, r, s);
     const auto i = s.by_name<instance>(project_of(s, r, ""), r.found.at("name"));
     if (!i) return fail(errc::not_found, "Instance not found");

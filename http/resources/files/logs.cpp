@@ -1,7 +1,7 @@
 #include "http/resources/files/logs.hpp"
 
 #include "actors/instances/container.hpp"
-#include "actors/instances/machines/machine_files.hpp"
+#include "actors/instances/vms/vm_files.hpp"
 #include "actors/workflows/failover/promotion.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
@@ -21,7 +21,7 @@ constexpr std::array shown_logs{"console.log", "lxc.log", "qemu.log"};
 
 storage::descriptor open_log(api& a, const instance& i, const std::string& file, int how) {
   const auto path = instances::container_directory(a.server().data_dir(), i.head.id) +
-                    (file == "qemu.log" ? instances::machines::run_name : "") + "/" + file;
+                    (file == "qemu.log" ? instances::vms::run_name : "") + "/" + file;
   return storage::descriptor(::open(path.c_str(), how | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
 }
 

@@ -19,7 +19,7 @@ namespace muster::http {
 namespace {
 
 /// Returns the process's PID namespace and its ancestors: containers may be nested.
-std::vector<ino_t> spaces_of(pid_t pid) {
+std::vector<ino_t> pid_namespaces_of(pid_t pid) {
   constexpr std::size_t depth_max = 32;
   std::vector<ino_t> all;
   int fd = ::open(("/proc/" + std::to_string(pid) + "/ns/pid").c_str(), O_RDONLY | O_CLOEXEC);
@@ -35,7 +35,7 @@ std::vector<ino_t> spaces_of(pid_t pid) {
 }
 
 std::optional<instance> instance_of(const workflows::context& ctx, const state_view& s, pid_t pid) {
-  const auto around = spaces_of(pid);
+  const auto around = pid_namespaces_of(pid);
   for (auto& i : s.referring<instance>(by_id(table::member, ctx.server().self()))) {
     const auto init = is_machine(i) ? 0 : ctx.driver().pid_of(i.head.id);
     struct stat about{};
@@ -71,7 +71,8 @@ bool is_shown(const std::string& key) {
   return key.starts_with("user.") || key.starts_with("cloud-init.");
 }
 
-response show_itself(const workflows::context& ctx, const state_view& s, const instance& i) {
+response show_guest_instance(const workflows::context& ctx, const state_view& s,
+                             const instance& i) {
   const auto c = s.only<cluster>();
   json_writer w;
   w.begin_object().field("api_version", "1.0").field("instance_type", i.type);
@@ -107,7 +108,7 @@ response show_metadata(const instance& i, const expanded& all) {
 }  // namespace
 
 std::string guest_group_of(const peer_info& peer) {
-  const auto spaces = spaces_of(peer.pid);  // the last is the host's
+  const auto spaces = pid_namespaces_of(peer.pid);  // the last is the host's
   return spaces.size() < 2 ? "" : std::to_string(spaces[spaces.size() - 2]);
 }
 
@@ -132,7 +133,7 @@ response answer_guest(const workflows::context& ctx, const request& r) {
   const auto what = r.segments.size() > 1 ? r.segments[1] : std::string{};
   const auto key = r.segments.size() > 2 ? r.segments[2] : std::string{};
   if (r.segments[0] != "1.0" || r.segments.size() > 3) return refused(404, "not found");
-  if (what.empty()) return show_itself(ctx, *s, *i);
+  if (what.empty()) return show_guest_instance(ctx, *s, *i);
   if (what == "config") return show_config(all.config, key);
   if (what == "devices" && key.empty()) return show_devices(all.devices);
   if (what == "meta-data" && key.empty()) return show_metadata(*i, all);

@@ -11,7 +11,7 @@ namespace muster::http {
 namespace {
 
 response show_copies(api& a, const state_view& s) {
-  const auto coming = workflows::all_coming(a.work(), s);
+  const auto coming = workflows::all_transfer_progress(a.work(), s);
   const auto online = a.online();
   const auto members = s.all<member>();
   json_writer w;
@@ -67,7 +67,7 @@ response check_here(api& a, const std::string& fingerprint) {
 
 /// Answered when all that was to be dropped here is.
 response tell_of_drops(api& a) {
-  return workflows::await_own_drops(a.work())
+  return workflows::await_local_deletions(a.work())
              ? text_answer(200, {})
              : text_answer(503, "image files are still being deleted");
 }
@@ -76,7 +76,7 @@ response tell_of_drops(api& a) {
 
 void add_image_copy_routes(router& routes, api& a) {
   routes.add("GET", "/internal/images/coming", [&a](const request&, const captures&) {
-    return text_answer(200, workflows::coming_json(a.work()));
+    return text_answer(200, workflows::incoming_transfers_json(a.work()));
   });
   routes.add("GET", "/internal/images/dropped",
              [&a](const request&, const captures&) { return tell_of_drops(a); });

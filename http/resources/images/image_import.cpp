@@ -6,8 +6,8 @@
 #include "actors/workflows/images/image_body.hpp"
 #include "actors/workflows/images/image_pull.hpp"
 #include "actors/workflows/images/remote/registry.hpp"
-#include "http/resources/instances/places.hpp"
 #include "http/resources/instances/sources.hpp"
+#include "http/resources/instances/targets.hpp"
 #include "http/resources/resources.hpp"
 #include "http/routing/body_fields.hpp"
 #include "schemas/applications.hpp"
@@ -50,8 +50,8 @@ result<std::vector<std::string>> values_of(const request& r, const std::string& 
   return all;
 }
 
-result<workflows::image_wish> wish_in_headers(const request& r) {
-  workflows::image_wish w;
+result<workflows::image_request> wish_in_headers(const request& r) {
+  workflows::image_request w;
   w.fingerprint = r.header("x-incus-fingerprint");
   w.filename = r.header("x-incus-filename");
   w.is_public = units::is_true(r.header("x-incus-public"));
@@ -77,7 +77,7 @@ status check_image_profiles(const state_view& s, const request& r,
   return ok();
 }
 
-status check_image_wish(const state_view& s, const request& r, workflows::image_wish& w) {
+status check_image_wish(const state_view& s, const request& r, workflows::image_request& w) {
   w.project = api::project_of(s, r, "images");
   if (!w.project) return fail(errc::not_found, "Project not found");
   if (w.profiles.empty()) w.profiles = {"default"};
@@ -87,8 +87,8 @@ status check_image_wish(const state_view& s, const request& r, workflows::image_
   return check_image_profiles(s, r, w.profiles);
 }
 
-result<workflows::image_wish> read_image_wish(const json_object& body) {
-  workflows::image_wish w;
+result<workflows::image_request> read_image_wish(const json_object& body) {
+  workflows::image_request w;
   w.filename = body.text("filename");
   w.is_public = body.flag("public");
   w.auto_update = body.flag("auto_update");
@@ -117,9 +117,9 @@ response upload_image(api& a, const request& r) {
   if (!begun) return error(begun.error());
   const std::shared_ptr<storage::image_upload> file = *std::move(begun);
   workflows::image_body body(r.header("content-type"), *file);
-  if (auto read = r.read_body([&](std::string_view part) { return body.take(part); }); !read)
+  if (auto read = r.read_body([&](std::string_view part) { return body.write(part); }); !read)
     return error(read.error());
-  if (auto whole = body.end(); !whole) return error(whole.error());
+  if (auto whole = body.finish(); !whole) return error(whole.error());
   if (!body.file_name().empty()) wish->filename = body.file_name();
   return a.start_operation(
       a.new_operation("Downloading image", api::project_asked(r)),
@@ -155,8 +155,8 @@ struct publishing {
 };
 
 status publish(const workflows::context& ctx, const workflows::caller& by, const row_key& of,
-               workflows::image_wish w, const std::shared_ptr<publishing>& coming,
-               const std::shared_ptr<const instances::publish_wish>& how,
+               workflows::image_request w, const std::shared_ptr<publishing>& coming,
+               const std::shared_ptr<const instances::publish_request>& how,
                node::operations::handle& h) {
   const auto packed = ctx.order(by, of, instances::orders::publish{how});
   coming->is_given_up = true;  // what has not come by now comes no more
@@ -183,7 +183,7 @@ response publish_instance(api& a, const request& r, const json_object& body) {
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
   if (auto good = check_image_wish(s, r, *wish); !good) return error(good.error());
   wish->properties.merge(properties_of_application(i->config));
-  auto how = std::make_shared<instances::publish_wish>();
+  auto how = std::make_shared<instances::publish_request>();
   if (type == "snapshot") {
     const auto at = s.by_name<instance_snapshot>({i->head.id.value},
                                                  name.substr(std::min(slash + 1, name.size())));
@@ -211,13 +211,13 @@ response publish_instance(api& a, const request& r, const json_object& body) {
 }
 
 response pull_of_registry(api& a, const request& r, const json_object& body,
-                          const workflows::image_quest& quest, workflows::image_wish w) {
-  if (auto there = passed_to_leader(a, r)) return *std::move(there);
+                          const workflows::image_query& quest, workflows::image_request w) {
+  if (auto there = forward_to_leader(a, r)) return *std::move(there);
   if (!body.has("profiles")) w.profiles = {"default"};
   if (auto good = check_image_wish(*a.server().local_view(), r, w); !good)
     return error(good.error());
   const auto by = a.for_whom(r);
-  w.is_trusted = !by.is_bounded();
+  w.is_trusted = !by.is_restricted();
   w.properties = body.map("properties").value_or(string_map{});
   auto o = a.new_operation("Downloading image", api::project_asked(r));
   o.may_cancel = true;
@@ -230,9 +230,9 @@ response pull_of_registry(api& a, const request& r, const json_object& body,
 response pull_image(api& a, const request& r, const json_object& body) {
   auto wish = read_image_wish(body);
   if (!wish) return error(wish.error());
-  const auto quest = quest_of(a, r, body.object("source"));
+  const auto quest = image_query_of(a, r, body.object("source"));
   if (!quest) return error(quest.error());
-  if (workflows::is_of_registry(quest->from)) return pull_of_registry(a, r, body, *quest, *wish);
+  if (workflows::is_from_registry(quest->from)) return pull_of_registry(a, r, body, *quest, *wish);
   auto from = workflows::find_remote_image(*quest);
   if (!from) return error(from.error());
   auto now = a.server().read(node::freshness::usual);
@@ -245,7 +245,7 @@ response pull_image(api& a, const request& r, const json_object& body) {
   wish->filename = from->what.filename;
   wish->origin = from->what.origin;
   const auto by = a.for_whom(r);
-  wish->is_trusted = !by.is_bounded();
+  wish->is_trusted = !by.is_restricted();
   wish->properties = body.map("properties").value_or(string_map{});
   for (const auto& [key, value] : from->what.properties) wish->properties.try_emplace(key, value);
   auto o = a.new_operation("Downloading image", api::project_asked(r));

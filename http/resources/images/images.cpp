@@ -86,7 +86,7 @@ response delete_image(api& a, const request& r, const std::string& name) {
                            [&a, r, key = key_of(*i)](node::operations::handle&) -> status {
                              auto done = a.submit(r, erase_object{key, {}});
                              if (!done) return done.error();
-                             workflows::await_dropped(a.work());
+                             workflows::await_file_deleted(a.work());
                              return ok();
                            });
 }

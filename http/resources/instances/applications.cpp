@@ -5,8 +5,8 @@
 #include "actors/workflows/images/remote/registry.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
-#include "http/resources/instances/places.hpp"
 #include "http/resources/instances/sources.hpp"
+#include "http/resources/instances/targets.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/projects.hpp"
 
@@ -16,7 +16,7 @@ namespace {
 
 /// Pulls the image for the first of the architectures for which the registry has it.
 result<image> pull_first_available(api& a, const workflows::caller& by,
-                                   workflows::image_quest quest,
+                                   workflows::image_query quest,
                                    const std::vector<std::string>& architectures, project_id where,
                                    node::operations::handle& h) {
   result<image> pulled = fail(errc::not_found, "Image not found");
@@ -30,14 +30,14 @@ result<image> pull_first_available(api& a, const workflows::caller& by,
 
 }  // namespace
 
-std::optional<response> create_of_registry(api& a, const request& r, const state_view& s,
-                                           const json_object& body, wish_reader read) {
+std::optional<response> create_from_registry(api& a, const request& r, const state_view& s,
+                                             const json_object& body, instance_builder read) {
   if (body.object("source").text("protocol") != "oci") return std::nullopt;
-  auto quest = quest_of(a, r, body.object("source"));
+  auto quest = image_query_of(a, r, body.object("source"));
   if (!quest) return error(quest.error());
-  quest->of_machine = quest->of_machine || body.text("type") == machine_type;
+  quest->of_vm = quest->of_vm || body.text("type") == machine_type;
   const auto where = api::project_of(s, r, "images");
-  const auto asked = place_asked(a, r);
+  const auto asked = requested_placement(a, r);
   if (!where || asked.only_look) return std::nullopt;
   image unknown;  // validates the request before the pull
   unknown.properties["type"] = "oci";
@@ -45,9 +45,9 @@ std::optional<response> create_of_registry(api& a, const request& r, const state
   if (!first) return error(first.error());
   const auto architectures = workflows::image_architectures_for(a.work(), s, *first, asked.target);
   if (!architectures) return error(architectures.error());
-  if (workflows::kept_image(s, where, quest->from, quest->of_machine, architectures->front()))
+  if (workflows::find_cached_image(s, where, quest->from, quest->of_vm, architectures->front()))
     return std::nullopt;
-  if (auto there = passed_to_leader(a, r)) return there;
+  if (auto there = forward_to_leader(a, r)) return there;
   if (s.find(table::instance, first->head.project, first->name))
     return error(409, "Instance \"" + first->name + "\" already exists");
   auto o = a.new_operation("Creating instance", project_name(s, first->head.project));

@@ -52,9 +52,9 @@ std::string backup_config_of(const state_view& s, const instance& i, bool with_s
   return w.end_array().end_object().take();
 }
 
-std::shared_ptr<instances::backup_wish> backup_wish_of(const state_view& s, const instance& i,
-                                                       const backup& made) {
-  auto wish = std::make_shared<instances::backup_wish>();
+std::shared_ptr<instances::backup_request> backup_wish_of(const state_view& s, const instance& i,
+                                                          const backup& made) {
+  auto wish = std::make_shared<instances::backup_request>();
   std::vector<std::string> names;
   if (!made.instance_only)
     for (const auto& one : s.all<instance_snapshot>(within(i))) {
@@ -93,10 +93,11 @@ response create_backup(api& a, const request& r) {
     if (auto may = state::check_restrictions(s, nullptr, made); !may) return error(may.error());
     auto wish = backup_wish_of(s, i, made);
     wish->compression = *std::move(compression);
-    return begin_about(a, s, i, "Backing up instance", "backups", state::path_of(s, made),
-                       [&a, r, i, made, wish = std::move(wish)] {
-                         return a.order(r, key_of(i), orders::back_up{wish, made});
-                       });
+    return begin_instance_operation(a, s, i, "Backing up instance", "backups",
+                                    state::path_of(s, made),
+                                    [&a, r, i, made, wish = std::move(wish)] {
+                                      return a.order(r, key_of(i), orders::back_up{wish, made});
+                                    });
   });
 }
 
@@ -124,11 +125,12 @@ response rename_backup(api& a, const request& r) {
   return at_owner(a, r, no_backup, [&](const state_view& s, const instance& i) {
     const auto one = s.by_name<backup>(within(i), r.found.at("backup"));
     if (!one) return error(404, no_backup);
-    return begin_about(a, s, i, "Renaming instance backup", "backups", state::path_of(s, *one),
-                       [&a, r, key = key_of(*one), name = body->text("name")] {
-                         auto done = a.submit(r, rename_object{key, name});
-                         return done ? ok() : status(done.error());
-                       });
+    return begin_instance_operation(a, s, i, "Renaming instance backup", "backups",
+                                    state::path_of(s, *one),
+                                    [&a, r, key = key_of(*one), name = body->text("name")] {
+                                      auto done = a.submit(r, rename_object{key, name});
+                                      return done ? ok() : status(done.error());
+                                    });
   });
 }
 
@@ -136,12 +138,12 @@ response delete_backup(api& a, const request& r) {
   return at_owner(a, r, no_backup, [&](const state_view& s, const instance& i) {
     const auto one = s.by_name<backup>(within(i), r.found.at("backup"));
     if (!one) return error(404, no_backup);
-    return begin_about(a, s, i, "Removing instance backup", "backups", state::path_of(s, *one),
-                       [&a, r, i, one = *one] {
-                         auto done = a.submit(r, erase_object{key_of(one), {}});
-                         return done ? a.order(r, key_of(i), orders::drop_kept{one})
-                                     : status(done.error());
-                       });
+    return begin_instance_operation(a, s, i, "Removing instance backup", "backups",
+                                    state::path_of(s, *one), [&a, r, i, one = *one] {
+                                      auto done = a.submit(r, erase_object{key_of(one), {}});
+                                      return done ? a.order(r, key_of(i), orders::delete_files{one})
+                                                  : status(done.error());
+                                    });
   });
 }
 

@@ -1,16 +1,16 @@
 #include "actors/workflows/instances/copies.hpp"
 
 #include "actors/node/secrets.hpp"
-#include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/workflows/instances/moves.hpp"
 #include "actors/workflows/instances/remakes.hpp"
 #include "http/resources/instances/copies.hpp"
 #include "http/resources/instances/instance_json.hpp"
-#include "http/resources/instances/places.hpp"
 #include "http/resources/instances/rebuild.hpp"
 #include "http/resources/instances/requests.hpp"
-#include "http/resources/wishes/instance_wishes.hpp"
+#include "http/resources/instances/targets.hpp"
+#include "http/resources/validation/instance_validation.hpp"
 #include "schemas/projects.hpp"
 
 /// New instances from others, or from their snapshots.
@@ -24,7 +24,7 @@ result<workflows::copy_source> find_source(api& a, const state_view& s, const re
   const auto slash = std::min(path.find('/'), path.size());
   const auto project = source.text("project");
   const auto home = project.empty() ? result<project_id>(api::project_of(s, r, ""))
-                                    : seen_project(a, r, s, project);
+                                    : visible_project(a, r, s, project);
   if (!home) return home.error();
   const auto of = s.by_name<instance>(*home, path.substr(0, slash));
   if (!of) return fail(errc::not_found, "Instance not found");
@@ -59,10 +59,10 @@ result<instance> read_copy(const state_view& s, const request& r, const json_obj
   i.description = body.text("description", like.description);
   i.ephemeral = body.flag("ephemeral", like.ephemeral);
   for (auto& [key, value] : body.map("config").value_or(string_map{})) i.config[key] = value;
-  if (auto good = settle_notes(like.config, i.config, false); !good) return good.error();
+  if (auto good = keep_volatile_keys(like.config, i.config, false); !good) return good.error();
   std::erase_if(i.config, [](const auto& item) {
     return item.first.starts_with("volatile.") &&
-           state::note_in(item.first) != state::note::of_files;
+           state::volatile_scope_of(item.first) != state::volatile_scope::of_files;
   });
   for (auto& [name, device] : body.devices("devices").value_or(device_map{}))
     i.devices[name] = device;
@@ -72,7 +72,7 @@ result<instance> read_copy(const state_view& s, const request& r, const json_obj
   if (auto good = check_instance(s, nullptr, i); !good) return good.error();
   if (auto there = workflows::check_pool_on(s, i, i.owner); !there) return there.error();
   if (auto may = state::check_restrictions(s, nullptr, i); !may) return may.error();
-  workflows::note_due_templates(s, i, "copy");
+  workflows::record_due_templates(s, i, "copy");
   return i;
 }
 
@@ -95,7 +95,8 @@ response copy_instance(api& a, const request& r, const json_object& body) {
     return error(409, "Instance \"" + i->name + "\" already exists");
   const auto here = s.row<member>({}, {from->of.owner.value}).value_or(member{});
   const auto by = a.for_whom(r);
-  const auto to = workflows::choose_beside(a.work(), by, s, *i, here, place_asked(a, r));
+  const auto to =
+      workflows::choose_for_local_files(a.work(), by, s, *i, here, requested_placement(a, r));
   if (!to) return error(to.error());
   if (to->id() != from->of.owner)
     if (auto may = workflows::check_move(s, *i, *to); !may) return error(may.error());

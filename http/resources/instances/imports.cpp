@@ -6,9 +6,9 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "http/resources/instances/instance_json.hpp"
-#include "http/resources/instances/places.hpp"
 #include "http/resources/instances/requests.hpp"
-#include "http/resources/wishes/instance_wishes.hpp"
+#include "http/resources/instances/targets.hpp"
+#include "http/resources/validation/instance_validation.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
@@ -99,7 +99,7 @@ result<instance> read_instance(const state_view& s, const request& r, const json
 
 /// Names of folders in the file come from its index.
 status add_snapshots(const json_object& config, const instance& i, std::vector<object>& kept,
-                     instances::backup_wish& files) {
+                     instances::backup_request& files) {
   for (const auto& from : config.objects("snapshots").value_or(std::vector<json_object>{})) {
     instance_snapshot one;
     one.home = i.head.project;
@@ -124,12 +124,12 @@ status add_snapshots(const json_object& config, const instance& i, std::vector<o
 
 /// Another import of the same backup may have taken its uuid meanwhile.
 status create_imported(const workflows::context& ctx, const workflows::caller& by, instance i,
-                       const std::vector<object>& kept, instances::backup_wish files,
+                       const std::vector<object>& kept, instances::backup_request files,
                        const member& to) {
   for (bool is_first = true;; is_first = false) {
     files.snapshots.back().second = i.tree;
     auto done = workflows::create_with_files(
-        ctx, by, i, kept, {std::make_shared<const instances::backup_wish>(files)}, to, false);
+        ctx, by, i, kept, {std::make_shared<const instances::backup_request>(files)}, to, false);
     if (done || !is_first || done.error().code != errc::changed ||
         !ctx.server().local_view()->is_referred<instance>(by_uuid(i.uuid)))
       return done;
@@ -160,7 +160,7 @@ response import_instance(api& a, const request& asked) {
   auto i = read_instance(s, r, config.object(config.has("instance") ? "instance" : "container"));
   if (!i) return error(i.error());
   read_volume_notes(config.object("volume"), i->config);
-  instances::backup_wish files;
+  instances::backup_request files;
   std::vector<object> kept;
   files.file = file->path();
   if (auto good = add_snapshots(config, *i, kept, files); !good) return error(good.error());
@@ -168,7 +168,8 @@ response import_instance(api& a, const request& asked) {
   // Its files are here; another member gets them only if somebody wants that.
   const auto by = a.for_whom(r);
   const auto here = s.row<member>({}, {a.server().self().value}).value_or(member{});
-  const auto to = workflows::choose_beside(a.work(), by, s, *i, here, place_asked(a, r));
+  const auto to =
+      workflows::choose_for_local_files(a.work(), by, s, *i, here, requested_placement(a, r));
   if (!to) return error(to.error());
   i->owner = a.server().self();
   if (auto there = workflows::check_pool_on(s, *i, i->owner); !there) return error(there.error());

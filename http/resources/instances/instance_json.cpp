@@ -7,11 +7,11 @@
 #include "actors/instances/limits/disk_size.hpp"
 #include "actors/instances/limits/limits_core.hpp"
 #include "actors/state/commands/lifecycle.hpp"
-#include "actors/state/restrictions/notes.hpp"
-#include "actors/workflows/at_once.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
+#include "actors/workflows/parallel.hpp"
 #include "http/config/instance_keys.hpp"
-#include "http/resources/instances/kept_interfaces.hpp"
-#include "http/resources/machines/guest_state.hpp"
+#include "http/resources/instances/interface_cache.hpp"
+#include "http/resources/vms/guest_state.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
@@ -66,7 +66,7 @@ std::string network_of(const instances::container& box, const instances::usage& 
     }
     return w.end_object().take();
   };
-  static kept_interfaces kept;
+  static interface_cache kept;
   return is_listed && use.cpu_ns != 0 ? kept.of(box.id, use, nics, look) : look();
 }
 
@@ -188,7 +188,7 @@ std::string state(const state_view& s, const instance& row,
   json_writer w;
   w.begin_object().field("status", status.text).field("status_code", status.code);
   const auto box = instances::container_of(s, row, data_dir);
-  if (box.is_machine) return write_machine_state(w, box, use), w.end_object().take();
+  if (box.is_machine) return write_vm_state(w, box, use), w.end_object().take();
   w.key("disk").begin_object();
   for (const auto& [name, held] : instances::disk_uses(box, expand(s, row).devices))
     w.key(name).begin_object().field("usage", held.used).field("total", held.most).end_object();
@@ -217,7 +217,7 @@ std::map<object_id, std::string> states(api& a, const std::vector<instance>& row
   std::vector<std::string> found(rows.size());
   // Each thread ends in the network of a container.
   const auto threads = std::min<std::size_t>(workflows::cpus(), rows.size() / worth_a_thread + 1);
-  workflows::at_once(rows.size(), threads, [&] {
+  workflows::run_in_parallel(rows.size(), threads, [&] {
     return [&, s = std::shared_ptr(a.server().local_view())](std::size_t i) {
       const bool is_stopped = rows[i].status == instance_status::stopped;
       found[i] = state(*s, rows[i], is_stopped ? std::nullopt : a.driver().use_of(rows[i].head.id),
@@ -232,8 +232,9 @@ std::map<object_id, std::string> states(api& a, const std::vector<instance>& row
 /// Without what the server notes: a start is no change that somebody else has made.
 std::string writable(const instance& row) {
   auto config = row.config;
-  std::erase_if(config,
-                [](const auto& item) { return state::note_in(item.first) != state::note::none; });
+  std::erase_if(config, [](const auto& item) {
+    return state::volatile_scope_of(item.first) != state::volatile_scope::none;
+  });
   json_writer w;
   w.begin_object().field("architecture", row.architecture).field("config", config);
   w.field("devices", row.devices).field("ephemeral", row.ephemeral).field("profiles", row.profiles);

@@ -1,5 +1,5 @@
 #include "actors/node/join_token.hpp"
-#include "actors/workflows/at_once.hpp"
+#include "actors/workflows/parallel.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/resources.hpp"
@@ -64,8 +64,9 @@ response change_state(api& a, const request& r, const std::string& name) {
     return error(403, "Cluster member is evacuated");
   if (auto there = a.passed_to_owner(r, s, *i)) return *std::move(there);
   if (wanted == "start" && i->status == instance_status::frozen) act->what = orders::unfreeze{};
-  return begin_about(a, s, *i, act->description, "", "",
-                     [&a, r, key = key_of(*i), what = act->what] { return a.order(r, key, what); });
+  return begin_instance_operation(
+      a, s, *i, act->description, "", "",
+      [&a, r, key = key_of(*i), what = act->what] { return a.order(r, key, what); });
 }
 
 /// It is so already.
@@ -88,7 +89,7 @@ status change_own_states(api& a, const request& r, const orders::any& what) {
   if (me && !allows_starts(*me) && !rows.empty() && !std::holds_alternative<orders::stop>(what))
     return fail(errc::forbidden, "Cluster member \"" + me->name + "\" is evacuated");
   std::vector<status> ends(rows.size(), ok());
-  workflows::at_once(rows.size(), threads_max, [&] {
+  workflows::run_in_parallel(rows.size(), threads_max, [&] {
     return [&](std::size_t n) { ends[n] = a.order(r, key_of(rows[n]), what); };
   });
   std::string failed;
@@ -129,7 +130,7 @@ response change_all_states(api& a, const request& r) {
         const auto others = a.work().others_online(*a.server().local_view());
         std::vector<response> said(others.size());
         auto there = std::async(std::launch::async, [&] {
-          workflows::at_once(others.size(), others.size(), [&] {
+          workflows::run_in_parallel(others.size(), others.size(), [&] {
             return
                 [&](std::size_t n) { said[n] = a.forward(*r, others[n], limits::order_time_max); };
           });

@@ -1,10 +1,10 @@
-#include "actors/instances/machines/hardware.hpp"
+#include "actors/instances/vms/hardware.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/scheduler/architecture_rules.hpp"
-#include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
-#include "actors/workflows/at_once.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/workflows/instances/creation.hpp"
+#include "actors/workflows/parallel.hpp"
 #include "actors/workflows/placement/image_architectures.hpp"
 #include "http/config/instance_keys.hpp"
 #include "http/message/when_answered.hpp"
@@ -13,15 +13,15 @@
 #include "http/resources/instances/imports.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/moves.hpp"
-#include "http/resources/instances/places.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/snapshots.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
 #include "http/resources/instances/sources.hpp"
-#include "http/resources/machines/guest_state.hpp"
+#include "http/resources/instances/targets.hpp"
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
-#include "http/resources/wishes/instance_wishes.hpp"
+#include "http/resources/validation/instance_validation.hpp"
+#include "http/resources/vms/guest_state.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/expanded.hpp"
@@ -89,7 +89,7 @@ string_map take_notes(string_map& config) {
   string_map kept;
   std::erase_if(config, [&](const auto& item) {
     if (!item.first.starts_with("volatile.")) return false;
-    if (state::means_the_same_elsewhere(item.first)) kept.insert(item);
+    if (state::is_portable_key(item.first)) kept.insert(item);
     return true;
   });
   return kept;
@@ -146,7 +146,7 @@ result<instance> read_wish(api& a, const state_view& s, const request& r, const 
   i.head.project = api::project_of(s, r, "");
   if (!i.head.project) return fail(errc::not_found, "Project not found");
   if (auto good = check_identity(s, i, i.config); !good) return good.error();
-  if (auto good = settle_notes({}, i.config, false); !good) return good.error();
+  if (auto good = keep_volatile_keys({}, i.config, false); !good) return good.error();
   auto from = pulled ? *pulled : resolve_image(a, r, s, source, type == machine_type, [&] {
     return architectures_asked(a, s, r, body, i, type);
   });
@@ -163,8 +163,8 @@ result<instance> read_wish(api& a, const state_view& s, const request& r, const 
   note_initial_keys(s, i);
   i.architecture = from->architecture;
   for (const auto& [key, value] : from->properties) i.config["image." + key] = value;
-  take_from_image(s, i);
-  workflows::note_due_templates(s, i, "create");
+  copy_image_layer(s, i);
+  workflows::record_due_templates(s, i, "create");
   if (i.name.empty()) i.name = "instance-" + node::random_hex(4);
   i.uuid = node::make_uuid({0});
   return i;
@@ -195,7 +195,7 @@ response create_instance(api& a, const request& r) {
   const auto& s = *state->state;
   if (const auto there = find_refreshed(s, r, *body))
     return refresh_from_server(a, r, s, *there, *body);
-  if (auto pulls = create_of_registry(a, r, s, *body, [&a, r, body = *body](auto& now, auto& of) {
+  if (auto pulls = create_from_registry(a, r, s, *body, [&a, r, body = *body](auto& now, auto& of) {
         return read_wish(a, now, r, body, &of);
       }))
     return *std::move(pulls);
@@ -204,7 +204,7 @@ response create_instance(api& a, const request& r) {
   if (s.find(table::instance, wish->head.project, wish->name))
     return error(409, "Instance \"" + wish->name + "\" already exists");
   const auto by = a.for_whom(r);
-  const auto asked = place_asked(a, r);
+  const auto asked = requested_placement(a, r);
   auto target = workflows::choose_member(a.work(), by, s, *wish, asked);
   if (!target) return error(target.error());
   if (asked.only_look) {
@@ -215,9 +215,9 @@ response create_instance(api& a, const request& r) {
   }
   if (target->id() != a.server().self()) {
     auto there = r;
-    pass_choice_on(there, *wish, *target);
+    forward_choice(there, *wish, *target);
     auto answer = a.forward(there, *target);
-    if (answer.status >= 400) workflows::give_up_choice(a.work(), *wish);
+    if (answer.status >= 400) workflows::release_reservation(a.work(), *wish);
     return answer;
   }
   if (auto there = workflows::check_pool_on(s, *wish, target->id()); !there)
@@ -228,7 +228,7 @@ response create_instance(api& a, const request& r) {
   o.resources["instances"] = {instance_json::url(s, *wish)};
   if (body->object("source").text("type") == "migration")
     return receive_instance(a, r, *std::move(wish), *body, std::move(o));
-  const auto bring_image = bringer_of(a, r, body->object("source"), *wish);
+  const auto bring_image = image_source_of(a, r, body->object("source"), *wish);
   if (!bring_image) return error(bring_image.error());
   return a.start_operation(std::move(o), [&a, by, i = *wish, start = body->flag("start"),
                                           bring = *bring_image](node::operations::handle& h) {
@@ -340,7 +340,7 @@ response list_instances(api& a, const request& r, const state_view& s) {
   };
   constexpr std::size_t worth_threads = 500;
   if (rows.size() >= worth_threads)
-    workflows::at_once(rows.size(), workflows::cpus(), [&] { return show; });
+    workflows::run_in_parallel(rows.size(), workflows::cpus(), [&] { return show; });
   else
     for (std::size_t n = 0; n < rows.size(); ++n) show(n);
   return list_answer(r, recursion_of(r) == 0 ? urls_of(r, s, rows) : std::vector<std::string>{},
@@ -400,7 +400,7 @@ status check_unchanged(const request& r, const instance& now, std::optional<stri
 
 /// Files stay where they are when a configuration changes.
 status check_root_stays(const state_view& s, const instance& now, const instance& next) {
-  using instances::machines::root_bytes_of;
+  using instances::vms::root_bytes_of;
   if (is_machine(now) &&
       root_bytes_of(expand(s, next).devices) < root_bytes_of(expand(s, now).devices))
     return fail(errc::bad_request, "The root disk of a virtual machine cannot be shrunk");
@@ -437,7 +437,7 @@ result<instance> merged(const state_view& s, const request& r, const instance& n
     if (auto good = check_identity(s, now, i.config); !good) return good.error();
   drop_shown_only(i.config);
   drop_inherited(s, now, i.config);
-  if (auto good = settle_notes(now.config, i.config, !is_whole); !good) return good.error();
+  if (auto good = keep_volatile_keys(now.config, i.config, !is_whole); !good) return good.error();
   i.description = body.text("description", is_whole ? "" : i.description);
   i.ephemeral = body.flag("ephemeral", !is_whole && i.ephemeral);
   if (auto profiles = body.list("profiles"); profiles || is_whole)
@@ -452,8 +452,7 @@ result<instance> merged(const state_view& s, const request& r, const instance& n
 std::string what_waits(api& a, const state_view& s, const instance& before, const instance& after) {
   auto keys = keys_that_wait(expand(s, before).config, expand(s, after).config);
   if (is_machine(after))
-    for (auto& key :
-         device_keys_that_wait(instances::container_of(s, after, a.server().data_dir())))
+    for (auto& key : pending_device_keys(instances::container_of(s, after, a.server().data_dir())))
       keys.push_back(std::move(key));
   if (keys.empty()) return {};
   json_writer w;
@@ -473,7 +472,7 @@ response change_running(api& a, const request& r, const json_object& body) {
     auto done = a.submit(r, replace_object{*next, there->head.modified});
     if (!done && done.error().code == errc::changed && attempt < attempts_max) continue;
     if (!done) return error(done.error());
-    const auto held = workflows::reach_running(a.work(), a.for_whom(r), *there, *next);
+    const auto held = workflows::apply_to_running_instance(a.work(), a.for_whom(r), *there, *next);
     if (!held) return error(held.error());
     return waits.empty() ? empty_sync() : sync(waits);
   }
@@ -510,7 +509,7 @@ response update_instance(api& a, const request& r, const state_view& s, const in
         auto done = a.submit(r, replace_object{i, expected});
         if (!done) return done.error();
         if (!waits.empty()) h.set_metadata(waits);
-        return workflows::reach_running(a.work(), a.for_whom(r), before, i);
+        return workflows::apply_to_running_instance(a.work(), a.for_whom(r), before, i);
       });
 }
 
@@ -537,16 +536,16 @@ response rename_instance(api& a, const request& r, const state_view& s, const in
   return a.start_operation(std::move(o),
                            [&a, r, key = key_of(i), next, in](node::operations::handle&) -> status {
                              auto done = a.submit(r, rename_object{key, next});
-                             a.work().show_files_of(in, "/1.0/instances/" + next);
+                             a.work().update_name_links(in, "/1.0/instances/" + next);
                              return done ? ok() : status(done.error());
                            });
 }
 
 response delete_instance(api& a, const request& r, const state_view& s, const instance& i) {
   if (auto may = workflows::check_deletion(a.work(), s, i); !may) return error(may.error());
-  return begin_about(a, s, i, "Deleting instance", "", "", [&a, by = a.for_whom(r), i] {
-    return workflows::delete_instance(a.work(), by, i);
-  });
+  return begin_instance_operation(
+      a, s, i, "Deleting instance", "", "",
+      [&a, by = a.for_whom(r), i] { return workflows::delete_instance(a.work(), by, i); });
 }
 
 response change_instance(api& a, const request& r, const std::string& name) {
@@ -562,7 +561,7 @@ response change_instance(api& a, const request& r, const std::string& name) {
   // An operation updates the instance's record file when it ends. A PATCH has none.
   return when_answered(update_instance(a, r, s, *i),
                        [&a, in = project_name(s, i->head.project), name](const response&) {
-                         a.work().show_files_of(in, "/1.0/instances/" + name);
+                         a.work().update_name_links(in, "/1.0/instances/" + name);
                        });
 }
 

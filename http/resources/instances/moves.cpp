@@ -2,14 +2,14 @@
 
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/workflows/instances/remakes.hpp"
-#include "actors/workflows/machines/live_moves.hpp"
-#include "actors/workflows/replicas/own_replicas.hpp"
+#include "actors/workflows/replicas/outgoing_syncs.hpp"
+#include "actors/workflows/vms/live_moves.hpp"
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/instances/moves.hpp"
-#include "http/resources/instances/places.hpp"
 #include "http/resources/instances/requests.hpp"
+#include "http/resources/instances/targets.hpp"
 #include "http/resources/migration/migration.hpp"
-#include "http/resources/wishes/instance_wishes.hpp"
+#include "http/resources/validation/instance_validation.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 
@@ -31,7 +31,7 @@ result<instance> read_moved(api& a, const request& r, const state_view& s, const
                             const json_object& body) {
   auto next = i;
   if (const auto name = body.text("project"); !name.empty()) {
-    const auto in = seen_project(a, r, s, name);
+    const auto in = visible_project(a, r, s, name);
     if (!in) return in.error();
     next.head.project = *in;
   }
@@ -72,12 +72,12 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
                             const json_object& body) {
   const bool stays = !r.parameter("target").empty() || !body.text("pool").empty() ||
                      !body.text("project").empty() || !body.text("name").empty();
-  if (!body.object("target").names().empty() || !stays) return hand_out_instance(a, r, s, i, body);
+  if (!body.object("target").names().empty() || !stays) return send_instance(a, r, s, i, body);
   const bool runs = i.wanted != power::stopped || a.driver().pid_of(i.head.id) != 0;
   if (runs && !body.flag("live") && !body.flag("refresh"))
     return error(400, "Instance must be stopped to be moved statelessly");
   const auto check_way =
-      workflows::wants_live_move(s, i) ? workflows::check_live_move : workflows::check_rounds;
+      workflows::wants_live_move(s, i) ? workflows::check_live_move : workflows::check_can_sync;
   if (const auto may = runs ? check_way(a.work(), i) : ok(); !may)
     return error(400, "The instance cannot be moved while it runs, as " + may.error().detail +
                           ": stop it first");
@@ -94,7 +94,7 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
   const auto by = a.for_whom(r);
   std::optional<member> to;
   if (has_target) {
-    auto asked = place_asked(a, r);
+    auto asked = requested_placement(a, r);
     asked.reason = "relocation";
     auto found = workflows::choose_member(a.work(), by, s, chosen, asked);
     if (!found) return error(found.error());
@@ -109,14 +109,15 @@ response move_instance_from(api& a, const request& r, const state_view& s, const
     return error(403,
                  "This project isn't allowed to use this cluster member: name one by --target");
   }
-  return begin_about(a, s, i, "Migrating instance", "", "",
-                     [&a, by, i, wish, to, runs, notes = choice_in(chosen)] {
-                       if (runs)
-                         return workflows::relocate_or_stay(
-                             a.work(), by, i, *to, workflows::start_after_move::at_once,
-                             {.is_live_only = true, .is_aimed_by_user = true});
-                       return workflows::remake_and_move(a.work(), by, i, wish, to, notes);
-                     });
+  return begin_instance_operation(
+      a, s, i, "Migrating instance", "", "",
+      [&a, by, i, wish, to, runs, notes = choice_in(chosen)] {
+        if (runs)
+          return workflows::relocate_or_stay(a.work(), by, i, *to,
+                                             workflows::start_after_move::at_once,
+                                             {.is_live_only = true, .is_aimed_by_user = true});
+        return workflows::remake_and_move(a.work(), by, i, wish, to, notes);
+      });
 }
 
 }  // namespace muster::http

@@ -34,7 +34,7 @@ response rebuild_instance(api& a, const request& r) {
   if (!body) return error(body.error());
   return at_owner(a, r, "Instance not found", [&](const state_view& s, const instance& i) {
     if (i.wanted != power::stopped) return error(400, "Instance must be stopped to be rebuilt");
-    if (workflows::application_keeping(s, i))
+    if (workflows::application_managing(s, i))
       return error(400, "Cannot rebuild \"" + i.name +
                             "\": it is a replica of an application. Set "
                             "application.image in the application's profile instead, and start "
@@ -54,14 +54,14 @@ response rebuild_instance(api& a, const request& r) {
     string_map properties;
     for (const auto& [key, value] : from->properties) properties["image." + key] = value;
     auto next = i;
-    give_back_to_image(next.config);
+    remove_image_layer_copies(next.config);
     next = workflows::with_image(next, from->fingerprint, from->architecture, properties);
     if (auto runs = scheduler::check_architecture_of_owner(s, next); !runs)
       return error(runs.error());
-    take_from_image(s, next);
+    copy_image_layer(s, next);
     note_carried_volumes(i, next);
-    workflows::note_due_templates(s, next, "create");
-    const auto bring_image = bringer_of(a, r, source, next);
+    workflows::record_due_templates(s, next, "create");
+    const auto bring_image = image_source_of(a, r, source, next);
     if (!bring_image) return error(bring_image.error());
     auto o = a.new_operation("Rebuilding instance", project_name(s, i.head.project));
     o.resources["instances"] = {instance_json::url(s, i)};
@@ -102,7 +102,7 @@ response take_refresh(api& a, const request& r) {
   const auto about = refresh_in(a, r);
   if (!about) return error(about.error());
   return a.parcels().take(r, [&](const body_reader& read) {
-    return answer_of(workflows::take_refresh(a.work(), *about, layout_in(r), read));
+    return answer_of(workflows::receive_refresh(a.work(), *about, layout_in(r), read));
   });
 }
 
@@ -128,10 +128,10 @@ response refresh_instance(api& a, const request& r, const state_view& s, const i
       !s.all<instance_snapshot>(workflows::within(i)).empty())
     return error(400,
                  "The instance's snapshots are based on another image: refresh the snapshots, too");
-  return begin_about(a, s, i, "Refreshing instance", "", "",
-                     [&a, by = a.for_whom(r), i, from, with_snapshots] {
-                       return workflows::refresh_instance(a.work(), by, i, from, with_snapshots);
-                     });
+  return begin_instance_operation(
+      a, s, i, "Refreshing instance", "", "", [&a, by = a.for_whom(r), i, from, with_snapshots] {
+        return workflows::refresh_instance(a.work(), by, i, from, with_snapshots);
+      });
 }
 
 void add_rebuild_routes(router& routes, api& a) {

@@ -29,15 +29,16 @@ response at_owner(api& a, const request& r, const char* no_instance, const owner
   return then(s, *i);
 }
 
-response begin_about(api& a, const state_view& s, const instance& i, const char* description,
-                     const char* kind, std::string url, std::function<status()> work) {
+response begin_instance_operation(api& a, const state_view& s, const instance& i,
+                                  const char* description, const char* kind, std::string url,
+                                  std::function<status()> work) {
   return a.start_operation(
-      workflows::operation_about(a.work(), s, i, description, kind, std::move(url)),
+      workflows::instance_operation(a.work(), s, i, description, kind, std::move(url)),
       [work = std::move(work)](node::operations::handle&) { return work(); });
 }
 
-result<project_id> seen_project(api& a, const request& r, const state_view& s,
-                                const std::string& name) {
+result<project_id> visible_project(api& a, const request& r, const state_view& s,
+                                   const std::string& name) {
   if (!a.caller_of(r).sees(name)) return fail(errc::forbidden, "not authorized");
   const auto id = s.find(table::project, {}, name);
   if (!id) return fail(errc::not_found, "Project not found");

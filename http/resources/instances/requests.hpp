@@ -12,8 +12,8 @@ result<std::uint64_t> expiry_in(const json_object& body, const std::string& span
 /// Sets a snapshot's expiry as `expiry_in` does. Also keeps the original text, so that users read
 /// back what they wrote.
 template <class Snapshot>
-status take_expiry(const state_view& s, const json_object& body, const std::string& span,
-                   Snapshot& of) {
+status apply_expiry(const state_view& s, const json_object& body, const std::string& span,
+                    Snapshot& of) {
   const auto ms = expiry_in(body, span);
   if (!ms) return ms.error();
   of.expires_ms = *ms;
@@ -23,7 +23,7 @@ status take_expiry(const state_view& s, const json_object& body, const std::stri
   return ok();
 }
 /// Returns how long manually created snapshots are kept.
-inline std::string span_of_taken(const string_map& config) {
+inline std::string manual_snapshot_lifetime(const string_map& config) {
   const auto own = value_in(config, "snapshots.expiry.manual");
   return own.empty() ? value_in(config, "snapshots.expiry") : own;
 }
@@ -39,12 +39,13 @@ using owner_handler = std::function<response(const state_view&, const instance&)
 response at_owner(api& a, const request& r, const char* no_instance, const owner_handler& then);
 
 /// Starts an operation whose resources are the instance, and `url` as a resource of type `kind`.
-response begin_about(api& a, const state_view& s, const instance& i, const char* description,
-                     const char* kind, std::string url, std::function<status()> work);
+response begin_instance_operation(api& a, const state_view& s, const instance& i,
+                                  const char* description, const char* kind, std::string url,
+                                  std::function<status()> work);
 
 /// Returns the project's id if the client may see the project.
 /// @errors errc::not_found, errc::forbidden
-result<project_id> seen_project(api& a, const request& r, const state_view& s,
-                                const std::string& name);
+result<project_id> visible_project(api& a, const request& r, const state_view& s,
+                                   const std::string& name);
 
 }  // namespace muster::http

@@ -3,8 +3,8 @@
 #include "actors/instances/trees/snapshot_names.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/state/commands/lifecycle.hpp"
-#include "actors/state/restrictions/notes.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules/rules.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "http/resources/instances/instance_json.hpp"
@@ -12,7 +12,7 @@
 #include "http/resources/instances/snapshots_json.hpp"
 #include "http/resources/migration/migration.hpp"
 #include "http/resources/resources.hpp"
-#include "http/resources/wishes/instance_wishes.hpp"
+#include "http/resources/validation/instance_validation.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
@@ -44,7 +44,8 @@ result<instance_snapshot> read_snapshot(const state_view& s, const instance& i,
   if (body.flag("stateful"))
     return fail(errc::bad_request,
                 "Stateful snapshots are not supported: leave out --stateful to keep the files");
-  if (auto good = take_expiry(s, body, span_of_taken(config), made); !good) return good.error();
+  if (auto good = apply_expiry(s, body, manual_snapshot_lifetime(config), made); !good)
+    return good.error();
   if (auto good = body.good(); !good) return good.error();
   if (made.name.empty()) {
     std::vector<std::string> taken;
@@ -68,10 +69,10 @@ response create_snapshot(api& a, const request& r) {
     auto made = read_snapshot(s, i, *body);
     if (!made) return error(made.error());
     auto url = state::path_of(s, *made);
-    return begin_about(a, s, i, "Snapshotting instance", "instances_snapshots", std::move(url),
-                       [&a, r, i, made = *std::move(made)] {
-                         return a.order(r, key_of(i), orders::snapshot{made});
-                       });
+    return begin_instance_operation(a, s, i, "Snapshotting instance", "instances_snapshots",
+                                    std::move(url), [&a, r, i, made = *std::move(made)] {
+                                      return a.order(r, key_of(i), orders::snapshot{made});
+                                    });
   });
 }
 
@@ -118,7 +119,8 @@ status set_expiry(api& a, const request& r, const instance_snapshot& wanted, log
 status drop_snapshot(api& a, const request& r, const instance& i, const instance_snapshot& one) {
   auto done = a.submit(r, erase_object{key_of(one), {}});
   if (!done) return done.error();
-  (void)a.order(r, key_of(i), orders::drop_kept{one}).ok();  // else whoever has its files does so
+  (void)a.order(r, key_of(i), orders::delete_files{one})
+      .ok();  // else whoever has its files does so
   return ok();
 }
 
@@ -130,8 +132,8 @@ response change_snapshot(api& a, const request& r) {
     if (!one) return no_snapshot();
     auto url = state::path_of(s, *one);
     const auto begin = [&](const char* description, std::function<status()> work) {
-      return begin_about(a, s, i, description, "instances_snapshots", std::move(url),
-                         std::move(work));
+      return begin_instance_operation(a, s, i, description, "instances_snapshots", std::move(url),
+                                      std::move(work));
     };
     const auto write = [&a, r](command_body what) -> status {
       auto done = a.submit(r, std::move(what));
@@ -141,20 +143,19 @@ response change_snapshot(api& a, const request& r) {
       return begin("Deleting snapshot",
                    [&a, r, i, one = *one] { return drop_snapshot(a, r, i, one); });
     if (r.method == "POST") {
-      if (body->flag("migration")) return hand_out_instance(a, r, s, i, *body, one);
+      if (body->flag("migration")) return send_instance(a, r, s, i, *body, one);
       const auto name = body->text("name");
       if (find_snapshot(s, i, name))
         return error(409, "Name \"" + i.name + "/" + name + "\" already in use");
-      return begin("Renaming snapshot", [write, key = key_of(*one), name] {
-        return write(rename_object{key, name});
-      });
+      return begin("Renaming snapshot",
+                   [write, key = key_of(*one), name] { return write(rename_object{key, name}); });
     }
     if (auto match = check_etag(r, [&] { return snapshots_json::writable(shown_expiry(*one)); });
         !match)
       return error(match.error());
     const auto expected = r.header("if-match").empty() ? log_index{} : one->head.modified;
     if (body->has("expires_at"))
-      if (auto good = take_expiry(s, *body, "", *one); !good) return error(good.error());
+      if (auto good = apply_expiry(s, *body, "", *one); !good) return error(good.error());
     return begin("Updating snapshot",
                  [&a, r, next = *one, expected] { return set_expiry(a, r, next, expected); });
   });
@@ -172,7 +173,7 @@ response restore_instance_from(api& a, const request& r, const state_view& s, co
   if (auto good = check_instance(s, &i, next); !good) return error(good.error());
   if (auto may = state::check_wish(s, api::requestor_of(r), &now, next); !may)
     return error(may.error());
-  return begin_about(
+  return begin_instance_operation(
       a, s, i, "Restoring snapshot", "instances_snapshots", {},
       [&a, r, i, from = *from] { return a.order(r, key_of(i), orders::restore{from}); });
 }

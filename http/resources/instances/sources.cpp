@@ -10,9 +10,9 @@ namespace muster::http {
 namespace {
 
 result<image> ask_image_server(api& a, const request& r, const state_view& s,
-                               const workflows::image_quest& quest) {
+                               const workflows::image_query& quest) {
   const auto where = api::project_of(s, r, "images");
-  if (workflows::is_of_registry(quest.from)) {
+  if (workflows::is_from_registry(quest.from)) {
     node::operations::handle of_none(a.server().ops(), "");
     return workflows::pull_for_instance(a.work(), a.for_whom(r), quest, where, of_none);
   }
@@ -26,13 +26,13 @@ result<image> ask_image_server(api& a, const request& r, const state_view& s,
 /// Returns the image for the first architecture that has one, in the cache or on the server. A
 /// server that has failed is not asked again for the other architectures.
 result<image> resolve_remote_image(api& a, const request& r, const state_view& s,
-                                   workflows::image_quest quest,
+                                   workflows::image_query quest,
                                    const std::vector<std::string>& architectures) {
   const auto where = api::project_of(s, r, "images");
   result<image> found = fail(errc::not_found, "Image not found");
   for (const auto& architecture : architectures) {
     quest.architecture = architecture;
-    if (auto kept = workflows::kept_image(s, where, quest.from, quest.of_machine, architecture))
+    if (auto kept = workflows::find_cached_image(s, where, quest.from, quest.of_vm, architecture))
       return *std::move(kept);
     if (found.error().code == errc::not_found) found = ask_image_server(a, r, s, quest);
     if (found) break;
@@ -43,7 +43,7 @@ result<image> resolve_remote_image(api& a, const request& r, const state_view& s
 }  // namespace
 
 result<image> resolve_image(api& a, const request& r, const state_view& s,
-                            const json_object& source, bool of_machine,
+                            const json_object& source, bool of_vm,
                             const architecture_source& wanted_architectures) {
   const auto where = api::project_of(s, r, "images");
   if (const auto type = source.text("type"); type == "none" || type == "migration") {
@@ -51,7 +51,7 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
     if (!architectures) return architectures.error();
     image empty;
     empty.architecture = architectures->front();
-    if (of_machine) empty.type = machine_type;
+    if (of_vm) empty.type = machine_type;
     return empty;
   }
   if (const auto type = source.text("type"); type != "image" && !type.empty())
@@ -60,9 +60,9 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
   auto wanted = source.text("fingerprint");
   if (names_server(source)) {
     if (auto known = s.by_name<image>(where, wanted)) return *std::move(known);
-    auto quest = quest_of(a, r, source);
+    auto quest = image_query_of(a, r, source);
     if (!quest) return quest.error();
-    quest->of_machine = of_machine;
+    quest->of_vm = of_vm;
     const auto architectures = wanted_architectures();
     if (!architectures) return architectures.error();
     return resolve_remote_image(a, r, s, *std::move(quest), *architectures);
@@ -86,24 +86,24 @@ status check_image_type(const image& from, const instance& i) {
 
 bool names_server(const json_object& source) { return !source.text("server").empty(); }
 
-result<workflows::image_quest> quest_of(api& a, const request& r, const json_object& source) {
-  auto quest = workflows::read_quest(source);
+result<workflows::image_query> image_query_of(api& a, const request& r, const json_object& source) {
+  auto quest = workflows::parse_image_query(source);
   if (quest)
-    workflows::fill_in(a.work(), a.for_whom(r), api::project_of(*a.server().local_view(), r, ""),
-                       *quest);
+    workflows::apply_image_defaults(a.work(), a.for_whom(r),
+                                    api::project_of(*a.server().local_view(), r, ""), *quest);
   return quest;
 }
 
-result<workflows::image_bringer> bringer_of(api& a, const request& r, const json_object& source,
-                                            const instance& i) {
+result<workflows::image_source> image_source_of(api& a, const request& r, const json_object& source,
+                                                const instance& i) {
   if (!names_server(source) || i.image_fingerprint.empty())  // the order to create fetches it
-    return workflows::image_bringer{};
-  auto quest = quest_of(a, r, source);
+    return workflows::image_source{};
+  auto quest = image_query_of(a, r, source);
   if (!quest) return quest.error();
-  quest->of_machine = is_machine(i);
+  quest->of_vm = is_machine(i);
   quest->architecture = i.architecture;
-  return workflows::image_bringer([&a, by = a.for_whom(r), quest = *quest, in = i.head.project,
-                                   wanted = i.image_fingerprint](node::operations::handle& h) {
+  return workflows::image_source([&a, by = a.for_whom(r), quest = *quest, in = i.head.project,
+                                  wanted = i.image_fingerprint](node::operations::handle& h) {
     return workflows::ensure_image(a.work(), by, quest, in, wanted, h);
   });
 }

@@ -12,7 +12,7 @@ using architecture_source = std::function<result<std::vector<std::string>>()>;
 /// Returns the image that a request's "source" names, or an empty image for source types without
 /// one.
 result<image> resolve_image(api& a, const request& r, const state_view& s,
-                            const json_object& source, bool of_machine,
+                            const json_object& source, bool of_vm,
                             const architecture_source& wanted_architectures);
 /// Checks that the image suits the instance's type.
 /// @errors errc::bad_request
@@ -20,9 +20,9 @@ status check_image_type(const image& from, const instance& i);
 bool names_server(const json_object& source);
 /// Parses the image request in a source, and decides whether the client may name this host as the
 /// server.
-result<workflows::image_quest> quest_of(api& a, const request& r, const json_object& source);
+result<workflows::image_query> image_query_of(api& a, const request& r, const json_object& source);
 /// Returns the function that fetches an instance's image; empty if the cluster has the image.
-result<workflows::image_bringer> bringer_of(api& a, const request& r, const json_object& source,
-                                            const instance& i);
+result<workflows::image_source> image_source_of(api& a, const request& r, const json_object& source,
+                                                const instance& i);
 
 }  // namespace muster::http

@@ -26,32 +26,32 @@ result<instance> arriving_in(api& a, const request& r) {
   return i;
 }
 
-response look_at_arrival(api& a, const request& r) {
+response show_arrival(api& a, const request& r) {
   const auto i = arriving_in(a, r);
   if (!i) return error(i.error());
-  return answer_of(r.parameter("came").empty() ? workflows::bring_image_of(a.work(), *i)
+  return answer_of(r.parameter("came").empty() ? workflows::ensure_local_image(a.work(), *i)
                                                : workflows::check_arrived_files(a.work(), *i));
 }
 
-response take_files(api& a, const request& r) {
+response receive_files(api& a, const request& r) {
   const auto i = arriving_in(a, r);
   if (!i) return error(i.error());
   const bool is_image = !r.parameter("image").empty();
   if (i->owner == a.server().self() && !is_image)
     return error(409, "The instance is already on this member");
   return a.parcels().take(r, [&](const body_reader& read) {
-    return answer_of(workflows::take_files(a.work(), *i, layout_in(r), is_image, read));
+    return answer_of(workflows::receive_files(a.work(), *i, layout_in(r), is_image, read));
   });
 }
 
-response take_over(api& a, const request& r) {
+response complete_arrival(api& a, const request& r) {
   const auto i = arriving_in(a, r);
   if (!i) return error(i.error());
   return answer_of(
-      workflows::take_over(a.work(), a.for_whom(r), *i, !r.parameter("start").empty()));
+      workflows::complete_arrival(a.work(), a.for_whom(r), *i, !r.parameter("start").empty()));
 }
 
-response send_away(api& a, const request& r) {
+response relocate_instance(api& a, const request& r) {
   const auto i = arrival_in(a, r);
   if (!i) return error(i.error());
   const auto to = a.server().local_view()->by_name<member>({}, r.parameter("to"));
@@ -69,10 +69,10 @@ void add_travel_routes(router& routes, api& a) {
     routes.add(method, path,
                [&a, answer](const request& r, const captures&) { return answer(a, r); });
   };
-  add("POST", "/internal/departures/{id}", send_away);
-  add("GET", "/internal/arrivals/{id}", look_at_arrival);
-  add("PUT", "/internal/arrivals/{id}", take_files);
-  add("POST", "/internal/arrivals/{id}", take_over);
+  add("POST", "/internal/departures/{id}", relocate_instance);
+  add("GET", "/internal/arrivals/{id}", show_arrival);
+  add("PUT", "/internal/arrivals/{id}", receive_files);
+  add("POST", "/internal/arrivals/{id}", complete_arrival);
   routes.add("GET", "/internal/parcels/{id}",
              [&a](const request& r, const captures&) { return a.parcels().progress(r); });
 }

@@ -93,7 +93,7 @@ response show_status(api& a) {
   w.field("excluded", a.server().identity().exclusion().value_or(failure{}).detail);
   w.field("incarnation", std::to_string((*r)->who().started.value));
   w.field("address", a.server().address());
-  w.field("runs_for", node::why_to_run(*view, a.server().self()));
+  w.field("runs_for", node::reason_to_run(*view, a.server().self()));
   w.field("voters", static_cast<std::uint64_t>(raft.members.voters.size()));
   show_snapshots(w.key("snapshots"));
   const auto online = a.online();
@@ -237,13 +237,13 @@ void add_internal_routes(router& routes, api& a) {
       return answer_of(end(a.work(), a.for_whom(r), {of, {*home}, {*id}}));
     });
   };
-  add_end("/internal/instances/{id}", table::instance, workflows::end_instance);
-  add_end("/internal/volumes/{id}", table::volume, workflows::end_volume);
+  add_end("/internal/instances/{id}", table::instance, workflows::force_delete_instance);
+  add_end("/internal/volumes/{id}", table::volume, workflows::force_delete_volume);
   routes.add("PUT", "/internal/shutdown", [&a](const request& r, const captures&) {
     if (a.server().is_clustered()) {
       workflows::evacuate_at_shutdown(a.work(), a.for_whom(r));
       a.server().hand_over();
-      a.work().roles_rest();
+      a.work().wait_for_stable_roles();
     }
     const auto ended = a.shut_down();
     return ended ? empty_sync() : error(ended.error());

@@ -1,8 +1,8 @@
 #include "actors/workflows/placement/placement.hpp"
 
 #include "actors/workflows/members/rebalancing.hpp"
+#include "actors/workflows/placement/legacy_loads.hpp"
 #include "actors/workflows/placement/loads.hpp"
-#include "actors/workflows/placement/older_loads.hpp"
 #include "http/resources/resources.hpp"
 
 /// Internal placement routes, for members and the muster command.
@@ -18,11 +18,11 @@ response bytes_of(std::string message) {
 }
 
 response choose_for(api& a, const request& r) {
-  auto what = workflows::decode_placement_wish(r.body);
+  auto what = workflows::decode_placement_request(r.body);
   if (!what)
     return error(404,
                  "the placement request cannot be decoded: the members may run different versions");
-  const auto placed = workflows::choose_here(a.work(), *std::move(what));
+  const auto placed = workflows::choose_locally(a.work(), *std::move(what));
   return placed ? bytes_of(workflows::encode(*placed)) : error(placed.error());
 }
 
@@ -52,7 +52,7 @@ void add_placement_routes(router& routes, api& a) {
              [&a](const request& r, const captures&) { return choose_for(a, r); });
   routes.add("GET", "/internal/load", [&a](const request& r, const captures&) {
     const auto own = workflows::own_load(a.work(), !r.parameter("movable").empty());
-    return bytes_of(r.parameter("form").empty() ? workflows::older_text_of(own)
+    return bytes_of(r.parameter("form").empty() ? workflows::legacy_text_of(own)
                                                 : workflows::encode(own));
   });
   routes.add("GET", "/internal/balance",

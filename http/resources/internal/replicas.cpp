@@ -1,5 +1,5 @@
 #include "actors/workflows/instances/moves.hpp"
-#include "actors/workflows/replicas/held_replicas.hpp"
+#include "actors/workflows/replicas/stored_replicas.hpp"
 #include "http/resources/internal/arrivals.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/travel/incoming_parcels.hpp"
@@ -40,13 +40,14 @@ response show_replica(api& a, const request& r) {
   return out;
 }
 
-response take_round(api& a, const request& r) {
+response receive_sync(api& a, const request& r) {
   const auto i = arrival_in(a, r);
   if (!i) return error(i.error());
   if (!is_from_owner(a, r, *i)) return error(409, "The instance belongs to another member now");
   const workflows::announced_sync announced{number_in(r, "needs"), reported_age_ms(r)};
   return a.parcels().take(r, [&](const body_reader& read) {
-    return answer_of(workflows::take_replica(a.work(), *i, r.parameter("pool"), announced, read));
+    return answer_of(
+        workflows::receive_replica_sync(a.work(), *i, r.parameter("pool"), announced, read));
   });
 }
 
@@ -75,7 +76,7 @@ void add_replica_routes(router& routes, api& a) {
                [&a, answer](const request& r, const captures&) { return answer(a, r); });
   };
   add("GET", show_replica);
-  add("PUT", take_round);
+  add("PUT", receive_sync);
   add("POST", open_replica);
 }
 

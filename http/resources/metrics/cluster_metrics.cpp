@@ -108,7 +108,7 @@ void write_log(metric_page& page, node::runtime& r, const state_view& s) {
 /// Of instances that run here.
 void write_replicas(metric_page& page, api& a, const std::string& only_project) {
   constexpr double second_ms = 1000;
-  auto all = workflows::replicas_here(a.work());
+  auto all = workflows::local_replica_report(a.work());
   if (!only_project.empty())
     std::erase_if(all, [&](const auto& r) { return r.project != only_project; });
   page.begin({"muster_replica_age_seconds", gauge,

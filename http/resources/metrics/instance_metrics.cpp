@@ -91,7 +91,7 @@ void add_old(std::map<std::string, disk_use>& all, const std::string& text,
 }
 
 sample sample_of(const std::string& data_dir, const instance& i, const instances::usage& use) {
-  const instances::container_groups groups(data_dir, i.head.id);
+  const instances::container_cgroups groups(data_dir, i.head.id);
   const auto text = [&](const char* file) { return groups.text(file); };
   sample now;
   now.use = use;

@@ -12,29 +12,29 @@ namespace {
 constexpr const char* none_runs =
     "Containers cannot be moved while they run: stop it first, or copy it with --stateless";
 
-constexpr const char* no_machines =
+constexpr const char* no_vms =
     "Virtual machines cannot be migrated between separate servers yet: use incus export and incus "
     "import, or muster adopt";
 
-using end = std::optional<workflows::other_end>;
+using remote_end = std::optional<workflows::remote_operation>;
 
-result<end> end_in(api& a, const request& r, const json_object& of) {
-  const bool is_near =
-      workflows::may_be_near(a.work(), !a.for_whom(r).is_bounded(), of.text("operation"));
-  auto there = workflows::read_other_end(of, is_near);
-  return there ? result<end>(*std::move(there)) : result<end>(there.error());
+result<remote_end> remote_end_in(api& a, const request& r, const json_object& of) {
+  const bool is_near = workflows::may_be_local_server(a.work(), !a.for_whom(r).is_restricted(),
+                                                      of.text("operation"));
+  auto there = workflows::parse_remote_operation(of, is_near);
+  return there ? result<remote_end>(*std::move(there)) : result<remote_end>(there.error());
 }
 
 /// Returns the source to pull from; none in push mode, where the source connects.
-result<end> source_in(api& a, const request& r, const json_object& source) {
+result<remote_end> source_in(api& a, const request& r, const json_object& source) {
   const auto mode = source.text("mode", "pull");
-  if (mode == "push") return end{};
-  if (mode == "pull") return end_in(a, r, source);
+  if (mode == "push") return remote_end{};
+  if (mode == "pull") return remote_end_in(a, r, source);
   return fail(errc::not_implemented, "Mode \"" + mode + "\" not implemented");
 }
 
-result<end> target_in(api& a, const request& r, const json_object& target) {
-  return target.names().empty() ? result<end>(end{}) : end_in(a, r, target);
+result<remote_end> target_in(api& a, const request& r, const json_object& target) {
+  return target.names().empty() ? result<remote_end>(remote_end{}) : remote_end_in(a, r, target);
 }
 
 }  // namespace
@@ -42,25 +42,26 @@ result<end> target_in(api& a, const request& r, const json_object& target) {
 response receive_instance(api& a, const request& r, const instance& i, const json_object& body,
                           node::operation o) {
   const auto source = body.object("source");
-  if (is_machine(i)) return error(400, no_machines);
+  if (is_machine(i)) return error(400, no_vms);
   if (source.flag("live")) return error(400, none_runs);
   const auto from = source_in(a, r, source);
   if (!from) return error(from.error());
   if (!*from) o.who = api::requestor_of(r);  // the sender asks for the secrets again
-  const auto receive = i.head.id ? workflows::receive_again : workflows::receive_instance;
+  const auto receive =
+      i.head.id ? workflows::receive_instance_refresh : workflows::receive_instance;
   return api::begun(
       receive(a.work(), a.for_whom(r), i, std::move(o), *from, !source.flag("instance_only")));
 }
 
-response hand_out_instance(api& a, const request& r, const state_view& s, const instance& i,
-                           const json_object& body, const std::optional<instance_snapshot>& at) {
-  if (is_machine(i)) return error(400, no_machines);
+response send_instance(api& a, const request& r, const state_view& s, const instance& i,
+                       const json_object& body, const std::optional<instance_snapshot>& at) {
+  if (is_machine(i)) return error(400, no_vms);
   const bool runs = a.driver().pid_of(i.head.id) != 0;
   if (runs && !at && body.flag("live")) return error(400, none_runs);
   const auto to = target_in(a, r, body.object("target"));
   if (!to) return error(to.error());
-  return api::begun(workflows::hand_out_instance(a.work(), a.for_whom(r), s, i, at, *to,
-                                                 !body.flag("instance_only")));
+  return api::begun(workflows::send_instance(a.work(), a.for_whom(r), s, i, at, *to,
+                                             !body.flag("instance_only")));
 }
 
 response receive_volume(api& a, const request& r, const state_view& s, const volume& v,
@@ -73,12 +74,12 @@ response receive_volume(api& a, const request& r, const state_view& s, const vol
       [](const string_map& config) { return check_volume_config(config); }));
 }
 
-response hand_out_volume(api& a, const request& r, const state_view& s, const volume& v,
-                         const json_object& body, const std::optional<volume_snapshot>& at) {
+response send_volume(api& a, const request& r, const state_view& s, const volume& v,
+                     const json_object& body, const std::optional<volume_snapshot>& at) {
   const auto to = target_in(a, r, body.object("target"));
   if (!to) return error(to.error());
-  return api::begun(workflows::hand_out_volume(a.work(), a.for_whom(r), s, v, at, *to,
-                                               !body.flag("volume_only")));
+  return api::begun(
+      workflows::send_volume(a.work(), a.for_whom(r), s, v, at, *to, !body.flag("volume_only")));
 }
 
 }  // namespace muster::http

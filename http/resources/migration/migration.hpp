@@ -11,14 +11,14 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
                           node::operation o);
 /// Handles `{"migration": true}` without a target member: sends the files of the instance, or of
 /// one of its snapshots, to another server.
-response hand_out_instance(api& a, const request& r, const state_view& s, const instance& i,
-                           const json_object& body,
-                           const std::optional<instance_snapshot>& at = std::nullopt);
+response send_instance(api& a, const request& r, const state_view& s, const instance& i,
+                       const json_object& body,
+                       const std::optional<instance_snapshot>& at = std::nullopt);
 /// Receives the new volume `v` from another server.
 response receive_volume(api& a, const request& r, const state_view& s, const volume& v,
                         const json_object& body);
-response hand_out_volume(api& a, const request& r, const state_view& s, const volume& v,
-                         const json_object& body,
-                         const std::optional<volume_snapshot>& at = std::nullopt);
+response send_volume(api& a, const request& r, const state_view& s, const volume& v,
+                     const json_object& body,
+                     const std::optional<volume_snapshot>& at = std::nullopt);
 
 }  // namespace muster::http

@@ -32,7 +32,7 @@ void write_rules(json_writer& w, const char* name, const std::vector<acl_rule>& 
 }
 
 /// Removes the blanks around commas, so that rules that differ only in them are equal.
-std::string joined_words(const std::string& list) {
+std::string without_blanks(const std::string& list) {
   std::string all;
   for (const auto& one : units::words(list)) all += (all.empty() ? "" : ",") + one;
   return all;
@@ -44,7 +44,7 @@ std::vector<acl_rule> read_rules(const json_object& body, const char* name) {
     acl_rule r;
     for (const auto& [field, value] : rule_fields) r.*value = one.text(field);
     for (auto* list : {&r.source, &r.destination, &r.source_port, &r.destination_port})
-      *list = joined_words(*list);
+      *list = without_blanks(*list);
     if (r.state.empty()) r.state = "enabled";
     all.push_back(std::move(r));
   }
@@ -59,13 +59,13 @@ void write_users(json_writer& w, const state_view& s, const std::vector<object>&
   w.field("used_by", who.seen_of(std::move(urls))).field("project", project_name(s, home));
 }
 
-result<object_place> place_of_rules(const state_view& s, const request& r) {
-  return place_in_project(s, r, "networks");
+result<object_scope> scope_of_rules(const state_view& s, const request& r) {
+  return scope_in_project(s, r, "networks");
 }
 
 const object_kind<network_acl> acl_kind{
     .title = "Network ACL",
-    .place = place_of_rules,
+    .place = scope_of_rules,
     .write =
         [](json_writer& w, const network_acl& acl) {
           write_rules(w, "ingress", acl.ingress);
@@ -83,7 +83,7 @@ const object_kind<network_acl> acl_kind{
 
 const object_kind<address_set> set_kind{
     .title = "Network address set",
-    .place = place_of_rules,
+    .place = scope_of_rules,
     .write = [](json_writer& w, const address_set& set) { w.field("addresses", set.addresses); },
     .read =
         [](const json_object& body, address_set& set) {
@@ -97,11 +97,11 @@ const object_kind<address_set> set_kind{
 /// Returns an ACL's log.
 /// @param is_whole includes the lines of other members
 response show_log(api& a, const request& r, const state_view& s, bool is_whole) {
-  const auto at = place_of_rules(s, r);
+  const auto at = scope_of_rules(s, r);
   const auto name = r.found.at("name");
   if (!at || !s.find(table::network_acl, at->within, name))
     return error(404, "Network ACL not found");
-  auto text = networks::logged_for(a.server().data_dir(), at->within, name);
+  auto text = networks::read_acl_log(a.server().data_dir(), at->within, name);
   if (is_whole)
     for (const auto& more :
          a.work().ask_others(s, "/internal/network-acls/" + percent_encode(name) +

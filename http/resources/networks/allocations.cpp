@@ -3,7 +3,7 @@
 #include "http/resources/resources.hpp"
 #include "http/resources/spreads/leases.hpp"
 #include "schemas/expanded.hpp"
-#include "schemas/network_places.hpp"
+#include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 
 #include <set>
@@ -37,7 +37,8 @@ string_map users_by_hwaddr(const state_view& s, const network& n) {
   const auto look = [&](const instance& i) {
     for (const auto& nic :
          instances::nics_of(s, expand(s, i).devices, i.uuid, i.owner, i.head.project))
-      if (nic.link == place_name(n)) all[text_rules::lower(nic.hwaddr)] = state::path_of(s, i);
+      if (nic.link == local_network_name(n))
+        all[text_rules::lower(nic.hwaddr)] = state::path_of(s, i);
   };
   each_user_of(s, {table::network, n.name}, look);
   each_user_of(s, by_link(n.name), look);

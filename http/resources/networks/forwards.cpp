@@ -7,7 +7,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/network_kinds.hpp"
-#include "schemas/network_places.hpp"
+#include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 
 /// Network forwards and load balancers: external addresses that lead to instances.
@@ -17,7 +17,7 @@ namespace {
 
 /// Restricted clients get here only for projects with networks of their own. These may also use the
 /// shared networks, whose forwards are not theirs to see.
-result<object_place> place_of_network(const state_view& s, const request& r) {
+result<object_scope> scope_of_network(const state_view& s, const request& r) {
   const auto n = find_network(s, api::project_of(s, r, ""), r.found.at("name"));
   const auto may = api::access_of(r);
   const bool is_restricted = may != access::full && may != access::member;
@@ -26,13 +26,13 @@ result<object_place> place_of_network(const state_view& s, const request& r) {
     return fail(
         errc::forbidden,
         "Restricted clients can use forwards and load balancers once all members are upgraded");
-  return object_place{{n->head.id.value}, n->head.project};
+  return object_scope{{n->head.id.value}, n->head.project};
 }
 
 /// Writes the online members that answer for the listen address.
-void write_holders(json_writer& w, const state_view& s, const std::string& listen) {
+void write_serving_members(json_writer& w, const state_view& s, const std::string& listen) {
   const auto address = net::address::parse(listen);
-  w.field("held_by", address ? state::holders_of(state::member_hosts(s), *address)
+  w.field("held_by", address ? state::members_serving(state::member_hosts(s), *address)
                              : std::vector<std::string>{});
 }
 
@@ -54,7 +54,7 @@ void read_ports(const json_object& body, network_forward& f) {
 }
 
 /// A forward on a bridge belongs to one member: the target, or else the member that was asked.
-status settle_forward(api& a, const request& r, const state_view& s, network_forward& f) {
+status assign_forward_member(api& a, const request& r, const state_view& s, network_forward& f) {
   const auto n = s.row<network>(f.home, {f.head.project.value});
   if (!n || kind_of_network(n->type).is_cluster_wide || !a.server().is_clustered()) return ok();
   const auto target = r.parameter("target");
@@ -68,16 +68,16 @@ const object_kind<network_forward> forward_kind{
     .title = "Network forward",
     .key = "listen_address",
     .found = "address",
-    .place = place_of_network,
+    .place = scope_of_network,
     .write = write_ports,
     .read = read_ports,
     .write_more =
         [](json_writer& w, const state_view& s, const network_forward& f, const caller&) {
           const auto at = s.row<member>({}, {f.location.value});
           w.field("location", at ? at->name : "");
-          write_holders(w, s, f.name);
+          write_serving_members(w, s, f.name);
         },
-    .settle = settle_forward};
+    .settle = assign_forward_member};
 
 void write_balancer(json_writer& w, const load_balancer& b) {
   w.key("backends").begin_array();
@@ -109,17 +109,17 @@ const object_kind<load_balancer> balancer_kind{
     .title = "Network load balancer",
     .key = "listen_address",
     .found = "address",
-    .place = place_of_network,
+    .place = scope_of_network,
     .write = write_balancer,
     .read = read_balancer,
     .write_more = [](json_writer& w, const state_view& s, const load_balancer& b, const caller&) {
       w.field("location", "");
-      write_holders(w, s, b.name);
+      write_serving_members(w, s, b.name);
     }};
 
 /// Returns the health of the backends, as this member sees it.
 response show_health(api& a, const request& r, const state_view& s) {
-  const auto at = place_of_network(s, r);
+  const auto at = scope_of_network(s, r);
   if (!at) return error(at.error());
   const auto b = s.by_name<load_balancer>(at->within, r.found.at("address"));
   const auto n = s.row<network>(at->home, {at->within.value});
@@ -127,8 +127,8 @@ response show_health(api& a, const request& r, const state_view& s) {
   json_writer w;
   w.begin_object().key("backend_health").begin_object();
   const auto& data_dir = a.server().data_dir();
-  const auto found = networks::health_in(networks::health_file(data_dir));
-  const auto router = instances::router_of(data_dir, place_name(*n));
+  const auto found = networks::read_health_results(networks::health_file(data_dir));
+  const auto router = instances::router_of(data_dir, local_network_name(*n));
   const auto whole = with_replicas(s, *b);
   const auto published = state::parse_published(whole, networks::is_health_checked(*b));
   if (!published) return error(published.error());
@@ -156,7 +156,7 @@ response show_health(api& a, const request& r, const state_view& s) {
 
 /// Returns the prefixes that external routers must send to this server. They are not announced:
 /// there is no BGP.
-std::string ways_here(const state_view& s, member_id here) {
+std::string local_prefixes(const state_view& s, member_id here) {
   json_writer w;
   w.begin_object().key("server").begin_object().field("running", false).end_object();
   w.key("peers").begin_array().end_array().key("prefixes").begin_array();
@@ -174,7 +174,7 @@ std::string ways_here(const state_view& s, member_id here) {
 void add_forward_routes(router& routes, api& a) {
   routes.add("GET", "/internal/debug/bgp",
              a.reading([&a](const request&, const captures&, const state_view& s) {
-               return sync(ways_here(s, a.server().self()));
+               return sync(local_prefixes(s, a.server().self()));
              }));
   routes.add("GET", "/1.0/networks/{name}/load-balancers/{address}/state",
              a.reading([&a](const request& r, const captures&, const state_view& s) {

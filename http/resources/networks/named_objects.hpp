@@ -1,6 +1,6 @@
 #pragma once
 #include "actors/state/commands/lifecycle.hpp"
-#include "http/resources/networks/followed.hpp"
+#include "http/resources/networks/applied_response.hpp"
 #include "http/resources/resources.hpp"
 
 /// Generic routes for the named network objects: ACLs, address sets, forwards, load balancers,
@@ -9,7 +9,7 @@
 namespace muster::http {
 
 /// The scope of the records that a request refers to: a project, a network or a zone.
-struct object_place {
+struct object_scope {
   project_id within;
   project_id home{};  ///< the project of that network or zone
 };
@@ -19,7 +19,7 @@ struct object_kind {
   const char* title;           ///< "Network ACL": begins the 404 message
   const char* key = "name";    ///< JSON field that holds the name
   const char* found = "name";  ///< path parameter that holds the name
-  result<object_place> (*place)(const state_view&, const request&);
+  result<object_scope> (*place)(const state_view&, const request&);
   /// Serialize and parse the user-writable fields other than the name.
   void (*write)(json_writer&, const Row&) = [](json_writer&, const Row&) {};
   void (*read)(const json_object&, Row&) = [](const json_object&, Row&) {};
@@ -36,10 +36,10 @@ struct object_kind {
 
 /// Returns the scope of the requested project, or of the project whose objects it uses for the
 /// feature.
-inline result<object_place> place_in_project(const state_view& s, const request& r,
+inline result<object_scope> scope_in_project(const state_view& s, const request& r,
                                              std::string_view feature) {
   const auto where = api::project_of(s, r, feature);
-  return where ? result<object_place>(object_place{where})
+  return where ? result<object_scope>(object_scope{where})
                : fail(errc::not_found, "Project not found");
 }
 
@@ -49,25 +49,25 @@ constexpr bool has_listen_address =
 
 /// A change waits for the networks of its own project, and for the zones only if it is about one.
 template <class Row>
-networks::follow_scope scope_of_change(const Row& row) {
+networks::reconcile_scope scope_of_change(const Row& row) {
   const bool is_of_zones = Row::where == table::network_zone || Row::where == table::zone_record;
   if constexpr (requires { row.home; })
-    return networks::follow_scope::of(row.home, is_of_zones);
+    return networks::reconcile_scope::of(row.home, is_of_zones);
   else
-    return networks::follow_scope::of(row.head.project, is_of_zones);
+    return networks::reconcile_scope::of(row.head.project, is_of_zones);
 }
 
 /// Returns the response once the change is in effect on every online member.
 template <class Row>
-response once_followed(api& a, const Row& row, response done) {
+response once_applied(api& a, const Row& row, response done) {
   response answer;
   answer.later = [&a, row, done = std::move(done)](const deliver& give) {
     give([&a, row, done] {
       const auto now =
           a.server().local_view()->by_name<Row>(row.head.project,
                                                 row.name);  // a new record has its id by now
-      return as_followed(a, key_of(now.value_or(row)),
-                         a.work().networks_follow(scope_of_change(row)), done);
+      return respond_when_applied(a, key_of(now.value_or(row)),
+                                  a.work().wait_for_networks(scope_of_change(row)), done);
     });
   };
   return answer;
@@ -95,7 +95,7 @@ std::string whole(const object_kind<Row>& k, const state_view& s, const Row& row
 }
 
 template <class Row>
-std::optional<Row> find(const object_kind<Row>& k, const state_view& s, const object_place& at,
+std::optional<Row> find(const object_kind<Row>& k, const state_view& s, const object_scope& at,
                         const request& r) {
   return s.by_name<Row>(at.within, r.found.at(k.found));
 }
@@ -139,7 +139,7 @@ response show(api& a, const object_kind<Row>& k, const request& r, const state_v
 /// Applies a request body to the record. As in Incus, PATCH merges the configuration and replaces
 /// all other fields, even those that it omits.
 template <class Row>
-status take_fields(const object_kind<Row>& k, const json_object& body, Row& row, bool is_patch) {
+status apply_fields(const object_kind<Row>& k, const json_object& body, Row& row, bool is_patch) {
   auto config = body.map("config").value_or(string_map{});
   if (is_patch) config.merge(string_map(row.config));
   std::erase_if(config, [](const auto& item) { return item.second.empty(); });
@@ -155,7 +155,7 @@ response create(api& a, const object_kind<Row>& k, const request& r) {
   if (!body) return error(body.error());
   Row row;
   row.name = body->text(k.key);
-  if (auto good = take_fields(k, *body, row, false); !good) return error(good.error());
+  if (auto good = apply_fields(k, *body, row, false); !good) return error(good.error());
   if (row.name.empty()) return error(400, "No name provided");
   if (has_listen_address<Row>) workflows::refresh_host_reports(a.work());
   return a.changing(r, [&a, &k, row](const request& q, const state_view& s) -> api::change {
@@ -166,7 +166,7 @@ response create(api& a, const object_kind<Row>& k, const request& r) {
     if constexpr (requires { wanted.home; }) wanted.home = at->home;
     if (auto settled = k.settle(a, q, s, wanted); !settled) return error(settled.error());
     auto done = created(state::path_of(s, wanted));
-    return {create_object{wanted}, once_followed(a, wanted, std::move(done))};
+    return {create_object{wanted}, once_applied(a, wanted, std::move(done))};
   });
 }
 
@@ -182,7 +182,7 @@ response change(api& a, const object_kind<Row>& k, const request& r) {
     if (!row) return missing(k);
     if (auto match = check_etag(q, [&] { return writable(k, *row); }); !match)
       return error(match.error());
-    const auto then = [&](response done) { return once_followed(a, *row, std::move(done)); };
+    const auto then = [&](response done) { return once_applied(a, *row, std::move(done)); };
     const auto seen = row->head.modified;
     if (q.method == "DELETE") return {erase_object{key_of(*row), seen}, then(empty_sync())};
     if (q.method == "POST") {
@@ -192,7 +192,7 @@ response change(api& a, const object_kind<Row>& k, const request& r) {
       return {rename_object{key_of(*row), next.name}, created(state::path_of(s, next))};
     }
     auto next = *row;
-    if (auto good = take_fields(k, **body, next, q.method == "PATCH"); !good)
+    if (auto good = apply_fields(k, **body, next, q.method == "PATCH"); !good)
       return error(good.error());
     return {replace_object{std::move(next), seen}, then(empty_sync())};
   };

@@ -11,7 +11,7 @@ namespace {
 const object_kind<network_zone> zone_kind{
     .title = "Network zone",
     .place = [](const state_view& s,
-                const request& r) { return place_in_project(s, r, "networks.zones"); },
+                const request& r) { return scope_in_project(s, r, "networks.zones"); },
     .shown_config =
         [](const state_view& s, const network_zone& z, const caller& who) {
           auto config = z.config;
@@ -29,17 +29,17 @@ const object_kind<network_zone> zone_kind{
           w.field("project", project_name(s, z.head.project));
         }};
 
-result<object_place> place_in_zone(const state_view& s, const request& r) {
+result<object_scope> scope_in_zone(const state_view& s, const request& r) {
   const auto z =
       s.by_name<network_zone>(api::project_of(s, r, "networks.zones"), r.found.at("zone"));
   if (!z) return fail(errc::not_found, "Network zone not found");
-  return object_place{{z->head.id.value}, z->head.project};
+  return object_scope{{z->head.id.value}, z->head.project};
 }
 
 const object_kind<zone_record> record_kind{
     .title = "Network zone record",
     .found = "record",
-    .place = place_in_zone,
+    .place = scope_in_zone,
     .write =
         [](json_writer& w, const zone_record& r) {
           w.key("entries").begin_array();

@@ -39,7 +39,7 @@ public:
   }
   void open(const std::shared_ptr<websocket>& to) {
     to->on_close = [hubs = hubs_, id = id_] { hubs.go(id); };
-    to->must_keep_up();
+    to->disconnect_if_slow();
     const std::lock_guard guard(lock_);
     to_ = to;
     if (!early_.empty()) to_->send_frames(std::exchange(early_, {}));

@@ -91,7 +91,7 @@ std::string own_part(api& a) {
   }
   w.end_array().key("replicas").begin_array();
   std::size_t told = 0;
-  for (const auto& r : workflows::replicas_here(a.work())) {
+  for (const auto& r : workflows::local_replica_report(a.work())) {
     if (told++ == replicas_told_max) break;
     w.begin_object().field("name", r.name).field("project", r.project).field("on", r.holder);
     w.key("age_ms");

@@ -7,8 +7,10 @@ namespace muster::http {
 
 void add_page_routes(router& routes, api&) {
   const char* const named = std::getenv("INCUS_UI");
-  const std::string folder = named ? named : "";
-  const auto show = [folder](const request& r, const captures&) { return show_page(r, folder); };
+  const std::string directory = named ? named : "";
+  const auto show = [directory](const request& r, const captures&) {
+    return show_page(r, directory);
+  };
   routes.add("GET", "/ui", show);
   routes.add("GET", "/ui/{file...}", show);
   routes.add("GET", "/", [](const request& r, const captures&) {

@@ -69,8 +69,8 @@ response own_file(const request& r, std::string_view name) {
 }
 
 /// Serves a file of the external web UI. Paths that are not files are routes within that UI.
-response file_of(const std::string& folder, const std::vector<std::string>& parts) {
-  std::filesystem::path at(folder);
+response file_of(const std::string& directory, const std::vector<std::string>& parts) {
+  std::filesystem::path at(directory);
   for (std::size_t i = 1; i < parts.size(); ++i) {
     if (parts[i] == ".." || parts[i].find_first_of(std::string("/\0", 2)) != std::string::npos)
       return error(404, "not found");
@@ -78,7 +78,7 @@ response file_of(const std::string& folder, const std::vector<std::string>& part
   }
   std::error_code failed;
   if (!std::filesystem::is_regular_file(at, failed))
-    at = std::filesystem::path(folder) / "index.html";
+    at = std::filesystem::path(directory) / "index.html";
   auto body = storage::read_file(at.string(), file_bytes_max);
   if (body) return as_file(at.string(), *std::move(body));
   return error(404,
@@ -88,7 +88,7 @@ response file_of(const std::string& folder, const std::vector<std::string>& part
 
 }  // namespace
 
-response show_page(const request& r, const std::string& folder) {
+response show_page(const request& r, const std::string& directory) {
   const auto& parts = r.segments;
   // The built-in UI's files are always below /ui/cluster/: `incus webui` opens /ui without a
   // trailing slash.
@@ -97,9 +97,9 @@ response show_page(const request& r, const std::string& folder) {
   // Incus's UI has routes below /ui/cluster/ too, so only the built-in UI's own files are served
   // from there.
   const bool is_own =
-      folder.empty() || (is_below && (parts.size() == above || find_own(parts[above])));
+      directory.empty() || (is_below && (parts.size() == above || find_own(parts[above])));
   if (!is_own)
-    return parts.size() == 1 && !r.path.ends_with('/') ? to("/ui/") : file_of(folder, parts);
+    return parts.size() == 1 && !r.path.ends_with('/') ? to("/ui/") : file_of(directory, parts);
   if (parts.size() > above + 1) return error(404, "not found");
   if (parts.size() == above + 1) return own_file(r, parts[above]);
   return r.path.ends_with('/') ? own_file(r, "index.html") : to(r.path + "/");

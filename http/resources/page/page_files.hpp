@@ -15,8 +15,8 @@ struct page_file {
 const std::vector<page_file>& page_files();
 
 /// Returns the response for a path below /ui.
-/// @param folder directory of another web UI to serve at /ui, which moves the built-in one to
+/// @param directory directory of another web UI to serve at /ui, which moves the built-in one to
 /// /ui/cluster; empty if there is none
-response show_page(const request& r, const std::string& folder);
+response show_page(const request& r, const std::string& directory);
 
 }  // namespace muster::http

@@ -1,8 +1,8 @@
-#include "actors/instances/machines/hardware.hpp"
+#include "actors/instances/vms/hardware.hpp"
 #include "actors/state/commands/lifecycle.hpp"
 #include "http/config/device_keys.hpp"
 #include "http/resources/resources.hpp"
-#include "http/resources/wishes/instance_wishes.hpp"
+#include "http/resources/validation/instance_validation.hpp"
 #include "schemas/expanded.hpp"
 #include "schemas/projects.hpp"
 
@@ -83,7 +83,7 @@ result<std::vector<std::string>> check_roots(const state_view& s, const profile&
   each_user_of_profile(s, old, [&](const instance& i) {
     const auto then = expand(s, i, &next).devices;
     is_lost = is_lost || root_pool_of(expand(s, i).devices) != root_pool_of(then);
-    using instances::machines::root_bytes_of;
+    using instances::vms::root_bytes_of;
     if (is_machine(i) && root_bytes_of(then) < root_bytes_of(expand(s, i).devices)) shrunk = i.name;
     if (!check_disk_paths(then)) doubled.push_back(i.name);
   });

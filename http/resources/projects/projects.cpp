@@ -100,7 +100,7 @@ response create_project(api& a, const request& r) {
     return error(known.error());
   auto done = a.submit(r, create_object{p});
   if (!done) return error(done.error());
-  a.work().seen_everywhere();
+  a.work().wait_until_replicated();
   return created("/1.0/projects/" + percent_encode(p.name));
 }
 
@@ -170,7 +170,7 @@ response rename_project(api& a, const request& r, const std::string& name) {
                            [&a, r, key = key_of(*p), next](node::operations::handle&) -> status {
                              auto done = a.submit(r, rename_object{key, next});
                              if (!done) return done.error();
-                             a.work().seen_everywhere();
+                             a.work().wait_until_replicated();
                              return ok();
                            });
 }

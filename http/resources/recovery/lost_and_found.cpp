@@ -1,5 +1,5 @@
 #include "actors/instances/lost/lost.hpp"
-#include "actors/workflows/recovery/take_up.hpp"
+#include "actors/workflows/recovery/recover_files.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/log_lines.hpp"
 #include "schemas/json/json_writer.hpp"
@@ -88,7 +88,7 @@ response import_found(api& a, const request& r) {
   if (!found) return error(found.error());
   std::string failed;
   for (const auto& one : found->usable)
-    if (const auto done = workflows::take_up_lost(a.work(), a.for_whom(r), s, one); !done)
+    if (const auto done = workflows::recover_lost(a.work(), a.for_whom(r), s, one); !done)
       failed += "; " + std::string(name_of(one.was.row)) + ": " + done.error().detail;
   for (const auto& directory : found->skipped) failed += "; " + directory;
   return failed.empty() ? empty_sync() : error(400, "Not everything was recovered" + failed);

@@ -1,6 +1,6 @@
 #include "actors/state/volumes.hpp"
 #include "actors/volumes/volume_files.hpp"
-#include "actors/workflows/recovery/take_up.hpp"
+#include "actors/workflows/recovery/recover_files.hpp"
 #include "http/resources/resources.hpp"
 #include "schemas/basic/wall_clock.hpp"
 #include "schemas/intent.hpp"
@@ -88,7 +88,7 @@ response list_deleted(api& a, const request& r) {
 
 /// Moves a volume's files back to the trash if they got no record, so that the undelete can be
 /// retried.
-void throw_away_again(api& a, const deleted_one& one) {
+void return_to_trash(api& a, const deleted_one& one) {
   std::set<std::string> uuids{std::get<volume>(one.what.was.row).uuid};
   for (const auto& row : one.what.was.kept) uuids.insert(std::get<volume_snapshot>(row).uuid);
   const auto now = a.server().local_view();  // includes this member's own writes
@@ -98,33 +98,33 @@ void throw_away_again(api& a, const deleted_one& one) {
     (void)volumes::move_to_trash({a.server().data_dir(), one.what.pool, uuid}).ok();
 }
 
-status bring_back(api& a, const request& r, const state_view& s, const deleted_one& one) {
+status undelete_object(api& a, const request& r, const state_view& s, const deleted_one& one) {
   const auto in = s.by_name<project>({}, one.what.was.in.name);
   const auto name = std::string(name_of(one.what.was.row));
   if (table_of(one.what.was.row) == table::instance) {
     if (in && s.find(table::instance, {in->head.id.value}, name))
       return fail(errc::conflict,
                   "there is an instance \"" + name + "\" now: rename it, and try again");
-    return workflows::take_up_lost(a.work(), a.for_whom(r), s, one.what);
+    return workflows::recover_lost(a.work(), a.for_whom(r), s, one.what);
   }
   if (in && state::find_volume(s, home_of(s, {in->head.id.value}, "storage.volumes"), one.what.pool,
                                a.server().self(), name))
     return fail(errc::conflict, "there is a volume \"" + name + "\" now: rename it, and try again");
   const auto back = instances::put_volume_back(one.what, a.server().data_dir());
   if (!back) return back.error();
-  auto taken = workflows::take_up_lost(a.work(), a.for_whom(r), s, *back);
-  if (!taken && taken.error().code != errc::unknown_outcome) throw_away_again(a, one);
+  auto taken = workflows::recover_lost(a.work(), a.for_whom(r), s, *back);
+  if (!taken && taken.error().code != errc::unknown_outcome) return_to_trash(a, one);
   return taken;
 }
 
 /// Undeletes an object. An instance that was left behind also gets back what is left of its
 /// volumes.
-status bring_back_with_volumes(api& a, const request& r, const state_view& s, deleted_one one,
-                               const std::vector<deleted_one>& all) {
+status undelete_with_volumes(api& a, const request& r, const state_view& s, deleted_one one,
+                             const std::vector<deleted_one>& all) {
   auto* i = std::get_if<instance>(&one.what.was.row);
-  if (!i || !one.is_left_behind) return bring_back(a, r, s, one);
+  if (!i || !one.is_left_behind) return undelete_object(a, r, s, one);
   const auto in = s.by_name<project>({}, one.what.was.in.name);
-  if (!in) return bring_back(a, r, s, one);  // reports the error
+  if (!in) return undelete_object(a, r, s, one);  // reports the error
   if (s.find(table::instance, {in->head.id.value}, i->name))
     return fail(errc::conflict,
                 "there is an instance \"" + i->name + "\" now: rename it, and try again");
@@ -143,9 +143,9 @@ status bring_back_with_volumes(api& a, const request& r, const state_view& s, de
              name_of(other.what.was.row) == v.name;
     });
     if (at == all.end()) continue;  // already restored, or never existed
-    if (auto back = bring_back(a, r, s, *at); !back) return back;
+    if (auto back = undelete_object(a, r, s, *at); !back) return back;
   }
-  return bring_back(a, r, s, one);
+  return undelete_object(a, r, s, one);
 }
 
 response undelete(api& a, const request& r) {
@@ -167,7 +167,7 @@ response undelete(api& a, const request& r) {
   for (const auto& one : all) {
     if (name_of(one.what.was.row) != name || one.what.was.in.name != project) continue;
     if (!type.empty() && type != kind_of(one)) continue;
-    const auto back = bring_back_with_volumes(a, r, *now->state, one, all);
+    const auto back = undelete_with_volumes(a, r, *now->state, one, all);
     return back ? empty_sync() : error(back.error());
   }
   return error(404,

@@ -26,8 +26,7 @@ result<member_id> placement_scripts::choose(const state_view& s,
 result<placement_scripts::decision> placement_scripts::run(
     scriptlet::interpreter& by, const std::string& source,
     const workflows::placement_request& about, const script_log& log) {
-  const auto seen =
-      about.ranked ? *about.ranked : workflows::look_at_members(api_.work(), about.wish);
+  const auto seen = about.ranked ? *about.ranked : workflows::rank_members(api_.work(), about.wish);
   if (!seen) return seen.error();
   decision d{{}, seen->chosen};
   if (!d.otherwise) return d;  // whoever chooses says why

@@ -185,7 +185,7 @@ result<std::string> script_functions::instances_count(const strings& arguments) 
 result<std::string> script_functions::cluster_members(const strings& arguments) {
   scheduler::placement_wish any;
   any.bounds.group = arguments[0];
-  const auto placed = workflows::look_at_members(api_.work(), any);
+  const auto placed = workflows::rank_members(api_.work(), any);
   if (!placed) return placed.error();
   std::vector<std::string> all;
   for (const auto& m : state_.all<member>())

@@ -4,7 +4,7 @@
 #include "actors/state/volumes.hpp"
 #include "actors/volumes/server_folders.hpp"
 #include "http/config/server_keys.hpp"
-#include "http/resources/networks/followed.hpp"
+#include "http/resources/networks/applied_response.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/scriptlet/placement_scripts.hpp"
 #include "schemas/codec/levels.hpp"
@@ -288,7 +288,7 @@ void write_environment(json_writer& w, api& a, const state_view& s) {
   w.field("server_version", node::version);
   w.field("storage", "dir").field("storage_version", "1");
   w.key("storage_supported_drivers").begin_array();
-  for (const auto& name : keeper::pool_drivers_here())
+  for (const auto& name : keeper::available_pool_drivers())
     w.begin_object().field("Name", name).field("Version", "1").field("Remote", false).end_object();
   w.end_array().end_object();
 }
@@ -420,8 +420,8 @@ response after_dns(api& a) {
   response answer;
   answer.later = [&a](const deliver& give) {
     give([&a] {
-      return as_followed(a, {table::member, {}, {a.server().self().value}},
-                         workflows::networks_follow_here(a.work()), empty_sync());
+      return respond_when_applied(a, {table::member, {}, {a.server().self().value}},
+                                  workflows::wait_for_local_networks(a.work()), empty_sync());
     });
   };
   return answer;

@@ -3,8 +3,8 @@
 #include "http/resources/instances/instance_json.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/spreads/leases.hpp"
-#include "http/resources/spreads/seen_networks.hpp"
 #include "http/resources/spreads/spread_json.hpp"
+#include "http/resources/spreads/visible_networks.hpp"
 #include "schemas/network_kinds.hpp"
 #include "schemas/projects.hpp"
 #include "storage/identity.hpp"
@@ -49,7 +49,7 @@ std::string chassis_of(const state_view& s, const network& n) {
   for (const auto where : {table::network_forward, table::load_balancer})
     s.each(where, project_id{n.head.id.value}, [&](const object& row) {
       if (const auto listen = net::address::parse(name_of(row)))
-        for (auto& name : state::holders_of(hosts, *listen)) holders.insert(std::move(name));
+        for (auto& name : state::members_serving(hosts, *listen)) holders.insert(std::move(name));
       return true;
     });
   std::string names;
@@ -214,7 +214,7 @@ void add_network_state_routes(router& routes, api& a) {
     auto current = a.server().wait_readable();
     if (!current) return error(current.error());
     const auto scope = networks::scope_in_query(r.parameter("scope"), r.parameter("zones"));
-    return sync(a.work().follow_networks_here(scope) ? "true" : "false");
+    return sync(a.work().reconcile_local_networks(scope) ? "true" : "false");
   });
   routes.add("GET", "/internal/networks/{name}/leases", [&a](const request& r, const captures& c) {
     return show_own_leases(a, r, c.at("name"));

@@ -5,11 +5,11 @@
 #include "actors/state/commands/lifecycle.hpp"
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/spreads/warnings.hpp"
-#include "actors/workflows/networks/in_force.hpp"
+#include "actors/workflows/networks/applied_changes.hpp"
 #include "http/resources/resources.hpp"
-#include "http/resources/spreads/seen_networks.hpp"
 #include "http/resources/spreads/spread_json.hpp"
 #include "http/resources/spreads/spread_wishes.hpp"
+#include "http/resources/spreads/visible_networks.hpp"
 #include "schemas/basic/limits.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/net/network_config.hpp"
@@ -111,10 +111,10 @@ response after_members(api& a, const request& r, const spread_noun& n, const std
     for (const auto& m : *list) missing.insert(m.name);
   warn(a, r, *of, name, last.absent);
   if (n.where == table::network) {
-    const auto scope = networks::follow_scope::of(of->project, true);
-    auto silent = last.is_done ? a.work().networks_follow(scope) : std::vector<std::string>{};
+    const auto scope = networks::reconcile_scope::of(of->project, true);
+    auto silent = last.is_done ? a.work().wait_for_networks(scope) : std::vector<std::string>{};
     for (const auto& m : last.late) silent.push_back(m.name);
-    if (auto is = workflows::check_in_force(a.work(), {*of}, silent); !is) return error(is.error());
+    if (auto is = workflows::check_applied(a.work(), {*of}, silent); !is) return error(is.error());
   }
   return naming_missing(std::move(done), {missing.begin(), missing.end()});
 }

@@ -34,8 +34,8 @@ std::map<std::string, std::string> xattrs_of_file(const fs::path& file) {
 
 class tree_uploader {
 public:
-  tree_uploader(sftp_client& to, const std::function<status()>& goes_on)
-      : to_(to), goes_on_(goes_on) {}
+  tree_uploader(sftp_client& to, const std::function<status()>& keep_going)
+      : to_(to), keep_going_(keep_going) {}
 
   status upload(const fs::path& from, const fs::path& path) {
     std::vector<std::pair<fs::path, fs::path>> parents;
@@ -77,7 +77,7 @@ private:
     struct stat about;
   };
 
-  void note_loss(const std::string& what, const std::string& path) {
+  void record_loss(const std::string& what, const std::string& path) {
     ++losses_.try_emplace(what, path, 0).first->second.second;
   }
 
@@ -98,7 +98,7 @@ private:
     for (off_t at = 0; (at = ::lseek(content.fd, at, SEEK_DATA)) >= 0;) {
       const auto got = ::pread(content.fd, part.data(), part.size(), at);
       if (got <= 0) return fail(errc::refused, "the restored file cannot be read");
-      auto written = goes_on_();
+      auto written = keep_going_();
       if (written)
         written = to_.write(*file, static_cast<std::uint64_t>(at),
                             {part.data(), static_cast<std::size_t>(got)});
@@ -118,7 +118,7 @@ private:
     // What it has inherited from an existing directory was not in the backup.
     const bool is_clean = to_.remove_xattr(path, access_acl).ok() &&
                           (!S_ISDIR(about.st_mode) || to_.remove_xattr(path, default_acl).ok());
-    if (!is_clean) note_loss("ACLs and the permissions of group and others", path);
+    if (!is_clean) record_loss("ACLs and the permissions of group and others", path);
     if (!is_clean || xattrs.contains(access_acl))
       *wanted.mode &= ~static_cast<std::uint32_t>(S_IRWXG | S_IRWXO);
     if (auto changed = to_.change(path, wanted); !changed) return changed;
@@ -126,9 +126,9 @@ private:
       const auto set = to_.set_xattr(path, name, value);
       if (!set && to_.has_ended()) return set;
       if (!set)
-        note_loss(name == access_acl ? "ACLs and the permissions of group and others"
-                                     : "the attribute " + name,
-                  path);
+        record_loss(name == access_acl ? "ACLs and the permissions of group and others"
+                                       : "the attribute " + name,
+                    path);
     }
     return ok();
   }
@@ -144,7 +144,7 @@ private:
   status send_entry(const fs::path& from, const std::string& path) {
     struct stat about{};
     if (::lstat(from.c_str(), &about) != 0) return fail(errc::refused, path + " cannot be read");
-    auto sent = goes_on_();
+    auto sent = keep_going_();
     if (!sent) return sent;
     if (S_ISDIR(about.st_mode)) {
       sent = to_.make_folder(path, {{}, {}, 0700, {}});
@@ -152,17 +152,18 @@ private:
     } else if (S_ISLNK(about.st_mode)) {
       std::error_code failed;
       sent = to_.make_link(path, fs::read_symlink(from, failed));
-      if (sent && !to_.change_link(path, attributes_for(about))) note_loss("owners of links", path);
+      if (sent && !to_.change_link(path, attributes_for(about)))
+        record_loss("owners of links", path);
     } else if (S_ISREG(about.st_mode)) {
       sent = send_file(from, path, about);
     } else {
-      note_loss("devices and named pipes", path);
+      record_loss("devices and named pipes", path);
     }
     return sent ? sent : fail(sent.error().code, path + ": " + sent.error().detail);
   }
 
   sftp_client& to_;
-  const std::function<status()>& goes_on_;
+  const std::function<status()>& keep_going_;
   std::vector<sent_directory> directories_;
   std::map<ino_t, std::string> linked_;
   std::map<std::string, std::pair<std::string, std::size_t>> losses_;  ///< first path, and count
@@ -172,8 +173,8 @@ private:
 
 result<std::vector<std::string>> upload_tree(sftp_client& to, const std::filesystem::path& from,
                                              const std::string& path,
-                                             const std::function<status()>& goes_on) {
-  tree_uploader uploader(to, goes_on);
+                                             const std::function<status()>& keep_going) {
+  tree_uploader uploader(to, keep_going);
   const auto sent = uploader.upload(from, path);
   return sent ? result<std::vector<std::string>>(uploader.losses()) : sent.error();
 }

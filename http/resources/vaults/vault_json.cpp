@@ -24,7 +24,7 @@ bool is_vault_late(const state_view& s, const vault& v) {
 
 void begin_vault(json_writer& w, const state_view& s, const vault& v) {
   w.begin_object().field("name", v.name).field("description", v.description);
-  w.field("config", v.config).field("resting", is_resting(s, v));
+  w.field("config", v.config).field("resting", is_paused(s, v));
   write_times(w, note_in(s, v, run_note));
 }
 
@@ -69,7 +69,7 @@ void write_vault_backups(json_writer& w, const state_view& s,
 std::vector<std::string> idle_vaults(const state_view& s) {
   std::vector<std::string> all;
   for (const auto& v : s.all<vault>()) {
-    if (is_resting(s, v) && v.epoch != 0)
+    if (is_paused(s, v) && v.epoch != 0)
       all.push_back("vault " + v.name +
                     " is paused since the cluster was restored; when everything is " +
                     "restored, run: muster vault run " + v.name);
@@ -94,7 +94,7 @@ void write_vault_metrics(metric_page& page, const state_view& s) {
       {{"muster_vault_failing", gauge,
         "1 if the vault's last run has failed or is overdue, or the vault is paused."},
        [](auto& in, auto& v, auto& run) {
-         return std::uint64_t{!run.error.empty() || is_resting(in, v) || is_vault_late(in, v)};
+         return std::uint64_t{!run.error.empty() || is_paused(in, v) || is_vault_late(in, v)};
        }},
       {{"muster_vault_unrestorable", gauge, "1 if the vault's last check has failed."},
        [](auto&, auto&, auto& run) { return std::uint64_t{!run.check_error.empty()}; }}};

@@ -2,11 +2,11 @@
 #include "actors/workflows/vaults/disaster_recovery.hpp"
 #include "actors/workflows/vaults/vault_setup.hpp"
 #include "http/config/member_config.hpp"
-#include "http/resources/instances/places.hpp"
+#include "http/resources/instances/targets.hpp"
 #include "http/resources/resources.hpp"
 #include "http/resources/server/addresses.hpp"
 #include "http/resources/server/listeners.hpp"
-#include "http/resources/vaults/folder_return.hpp"
+#include "http/resources/vaults/path_restore.hpp"
 #include "http/resources/vaults/vault_json.hpp"
 #include "schemas/basic/units.hpp"
 #include "schemas/vault_secrets.hpp"
@@ -19,14 +19,14 @@ namespace {
 using vault_work = std::function<status(const workflows::vault_job&)>;
 
 /// Starts an operation whose metadata has the job's output and progress.
-response begin_told(api& a, const request& r, const std::string& description, object_id id,
-                    vault_work work) {
+response begin_vault_operation(api& a, const request& r, const std::string& description,
+                               object_id id, vault_work work) {
   return a.begun(workflows::begin_vault_job(a.work(), a.for_whom(r), a.new_operation(description),
                                             id, std::move(work)));
 }
 
 /// Applies a request body to a vault. An empty value removes its key.
-status take_vault_fields(const json_object& body, vault& v) {
+status apply_vault_fields(const json_object& body, vault& v) {
   v.description = body.text("description", v.description);
   for (const auto& [field, into] : {std::pair{"config", &v.config}, {"secrets", &v.secrets}}) {
     const auto given = body.map(field).value_or(string_map{});
@@ -43,14 +43,14 @@ status take_vault_fields(const json_object& body, vault& v) {
   return plan ? ok() : status(plan.error());
 }
 
-result<std::uint64_t> time_asked(const json_object& body) {
+result<std::uint64_t> requested_time(const json_object& body) {
   const auto text = body.text("at");
   const auto ms = text.empty() ? UINT64_MAX : node::ms_of_rfc3339(text);
   return ms ? result<std::uint64_t>(*ms) : fail(errc::bad_request, "Invalid date in \"at\"");
 }
 
 /// The context of a request about an existing vault.
-struct asked_vault {
+struct vault_request {
   api& a;
   const request& r;
   const state_view& s;
@@ -58,7 +58,7 @@ struct asked_vault {
   const json_object& body;
 };
 
-response show_vault(const asked_vault& q) {
+response show_vault(const vault_request& q) {
   json_writer w;
   begin_vault(w, q.s, q.v);
   write_vault_notes(w, q.s, q.v);
@@ -66,45 +66,47 @@ response show_vault(const asked_vault& q) {
   return sync(w.end_object().take());
 }
 
-response change_vault(const asked_vault& q) {
+response change_vault(const vault_request& q) {
   auto next = q.v;
-  if (auto good = take_vault_fields(q.body, next); !good) return error(good.error());
+  if (auto good = apply_vault_fields(q.body, next); !good) return error(good.error());
   const bool sets_records = q.body.object("config").has("records");
-  return begin_told(q.a, q.r, "Changing vault " + q.v.name, q.v.head.id,
-                    [&a = q.a, old = q.v, next, sets_records](auto& job) {
-                      return workflows::change_vault(a.work(), job, old, next, sets_records);
-                    });
+  return begin_vault_operation(q.a, q.r, "Changing vault " + q.v.name, q.v.head.id,
+                               [&a = q.a, old = q.v, next, sets_records](auto& job) {
+                                 return workflows::change_vault(a.work(), job, old, next,
+                                                                sets_records);
+                               });
 }
 
-response rotate_key_of_vault(const asked_vault& q) {
-  if (auto there = passed_to_leader(q.a, q.r)) return *std::move(there);
+response rotate_key_of_vault(const vault_request& q) {
+  if (auto there = forward_to_leader(q.a, q.r)) return *std::move(there);
   const auto key = q.body.text("key");
   if (auto good = q.body.good(); !good) return error(good.error());
   if (auto good = check_vault_secret(vault_key, key); !good) return error(good.error());
   // restic reads the new key from a file.
   if (const auto read = decode_secret_file(key); !key.empty() && (!read || *read != key))
     return error(400, "The new key must be text that neither begins nor ends with white space");
-  return begin_told(q.a, q.r, "Replacing the key of vault " + q.v.name, q.v.head.id,
-                    [&a = q.a, id = q.v.head.id, key](auto& job) {
-                      return workflows::rotate_vault_key(a.work(), job, id, key);
-                    });
+  return begin_vault_operation(q.a, q.r, "Replacing the key of vault " + q.v.name, q.v.head.id,
+                               [&a = q.a, id = q.v.head.id, key](auto& job) {
+                                 return workflows::rotate_vault_key(a.work(), job, id, key);
+                               });
 }
 
-response cancel_work_of_vault(const asked_vault& q) {
+response cancel_work_of_vault(const vault_request& q) {
   const bool drops_steps = q.body.flag("forget");
   if (auto good = q.body.good(); !good) return error(good.error());
-  return begin_told(q.a, q.r, "Cancelling the work of vault " + q.v.name, {},
-                    [&a = q.a, id = q.v.head.id, drops_steps](auto& job) {
-                      return workflows::cancel_vault_work(a.work(), job, id, drops_steps);
-                    });
+  return begin_vault_operation(q.a, q.r, "Cancelling the work of vault " + q.v.name, {},
+                               [&a = q.a, id = q.v.head.id, drops_steps](auto& job) {
+                                 return workflows::cancel_vault_work(a.work(), job, id,
+                                                                     drops_steps);
+                               });
 }
 
-response delete_vault(const asked_vault& q) {
+response delete_vault(const vault_request& q) {
   const auto done = q.a.submit(q.r, erase_object{key_of(q.v), {}});
   return done ? empty_sync() : error(done.error());
 }
 
-response list_vault_backups(const asked_vault& q) {
+response list_vault_backups(const vault_request& q) {
   const auto all = workflows::backups_in(q.a.work(), {q.a.server().data_dir(), q.v}, q.v);
   if (!all) return error(all.error());
   json_writer w;
@@ -112,23 +114,24 @@ response list_vault_backups(const asked_vault& q) {
   return sync(w.take());
 }
 
-response run_or_check(const asked_vault& q) {
-  if (auto there = passed_to_leader(q.a, q.r)) return *std::move(there);
+response run_or_check(const vault_request& q) {
+  if (auto there = forward_to_leader(q.a, q.r)) return *std::move(there);
   const bool is_check = q.r.path.ends_with("/check");
-  return begin_told(q.a, q.r, (is_check ? "Checking vault " : "Saving to vault ") + q.v.name,
-                    q.v.head.id, [&a = q.a, id = q.v.head.id, is_check](auto& job) {
-                      return is_check ? workflows::check_vault(a.work(), job, id)
-                                      : workflows::run_vault(a.work(), job, id, true);
-                    });
+  return begin_vault_operation(q.a, q.r,
+                               (is_check ? "Checking vault " : "Saving to vault ") + q.v.name,
+                               q.v.head.id, [&a = q.a, id = q.v.head.id, is_check](auto& job) {
+                                 return is_check ? workflows::check_vault(a.work(), job, id)
+                                                 : workflows::run_vault(a.work(), job, id, true);
+                               });
 }
 
-result<workflows::way_back> read_restore(const json_object& body) {
-  const auto at_ms = time_asked(body);
+result<workflows::restore_selection> read_restore(const json_object& body) {
+  const auto at_ms = requested_time(body);
   if (!at_ms) return at_ms.error();
-  workflows::way_back wish{{body.text("project"), body.text("name"), body.text("id"),
-                            body.text("cluster"), body.text("target"), *at_ms},
-                           body.text("as")};
-  auto& options = wish.options;
+  workflows::restore_selection spec{{body.text("project"), body.text("name"), body.text("id"),
+                                     body.text("cluster"), body.text("target"), *at_ms},
+                                    body.text("as")};
+  auto& options = spec.options;
   options.project = body.text("target_project");
   options.copies_volumes = body.flag("copy_volumes");
   options.ignores_space = body.flag("ignore_space");
@@ -142,8 +145,8 @@ result<workflows::way_back> read_restore(const json_object& body) {
   }
   const bool has_path = !body.text("path").empty();
   if (auto good = body.good(); !good) return good.error();
-  if (wish.query.name.empty() && wish.query.id.empty() &&
-      (wish.query.project.empty() || !wish.as.empty() || has_path))
+  if (spec.query.name.empty() && spec.query.id.empty() &&
+      (spec.query.project.empty() || !spec.as.empty() || has_path))
     return fail(errc::bad_request,
                 "Name an instance, POOL/VOLUME, the id of a backup, or a project alone");
   if (has_path &&
@@ -151,74 +154,74 @@ result<workflows::way_back> read_restore(const json_object& body) {
     return fail(errc::bad_request,
                 "--path restores into an existing instance: leave out --pool, --network and "
                 "--copy-volumes");
-  return wish;
+  return spec;
 }
 
-response restore_of_vault(const asked_vault& q) {
-  const auto wish = read_restore(q.body);
-  if (!wish) return error(wish.error());
-  return begin_told(
+response restore_from_vault(const vault_request& q) {
+  const auto options = read_restore(q.body);
+  if (!options) return error(options.error());
+  return begin_vault_operation(
       q.a, q.r, "Restoring from vault " + q.v.name, q.v.head.id,
-      [&a = q.a, r = q.r, v = q.v, wish = *wish, path = q.body.text("path")](auto& job) {
-        return path.empty() ? workflows::restore_from(a.work(), job, v, wish)
-                            : return_folder(a, r, job, v, wish, path);
+      [&a = q.a, r = q.r, v = q.v, options = *options, path = q.body.text("path")](auto& job) {
+        return path.empty() ? workflows::restore_from(a.work(), job, v, options)
+                            : restore_path(a, r, job, v, options, path);
       });
 }
 
 /// Restores this server as a member. It listens at the address for the other members, as a joining
 /// server does.
 status become_member(api& a, const workflows::vault_job& job, const vault& given,
-                     const std::string& address, const workflows::recovery_request& wish) {
+                     const std::string& address, const workflows::recovery_request& options) {
   if (given.config.empty() || !given.secrets.contains(vault_key))
     return fail(errc::bad_request,
                 "this server is not in a cluster: specify the vault's location and key (--to, "
                 "--key-file), or join with --token");
-  if (wish.is_dry_run) return workflows::restore_records(a.work(), job, given, wish);
+  if (options.is_dry_run) return workflows::restore_records(a.work(), job, given, options);
   const auto before = a.addresses().now();
   const auto wanted = a.addresses().is_fixed() || address.empty() ? result<addresses>(before)
                                                                   : for_join(before, address);
   if (!wanted) return wanted.error();
-  if (auto heard = a.addresses().set(*wanted); !heard) return heard;
-  auto done = workflows::restore_records(a.work(), job, given, wish);
+  if (auto received = a.addresses().set(*wanted); !received) return received;
+  auto done = workflows::restore_records(a.work(), job, given, options);
   if (!done && !a.server().is_clustered()) (void)a.addresses().set(before).ok();
   return done;
 }
 
 status recover_server(api& a, const workflows::vault_job& job, const vault& given,
-                      const std::string& address, const workflows::recovery_request& wish) {
+                      const std::string& address, const workflows::recovery_request& options) {
   if (!a.server().is_clustered())
-    if (auto done = become_member(a, job, given, address, wish); !done || wish.is_dry_run)
+    if (auto done = become_member(a, job, given, address, options); !done || options.is_dry_run)
       return done;
   const auto now = a.server().read(node::freshness::strict);
   if (!now) return now.error();
   const auto own = now->state->by_name<vault>({}, given.name);
   if (!own) return fail(errc::not_found, "Vault not found");
-  const auto v = given.config.empty() || wish.is_dry_run
+  const auto v = given.config.empty() || options.is_dry_run
                      ? result<vault>(*own)
                      : workflows::relocate_vault(a.work(), job, *own, given);
   if (!v) return v.error();
   job.belongs_to(v->head.id);
-  return workflows::restore_member(a.work(), job, *v, wish);
+  return workflows::restore_member(a.work(), job, *v, options);
 }
 
 response restore_everything(api& a, const request& r, const json_object& body) {
-  const auto at_ms = time_asked(body);
+  const auto at_ms = requested_time(body);
   const auto keys = at_ms ? read_member_config(body) : at_ms.error();
   if (!keys) return error(keys.error());
-  const workflows::recovery_request wish{body.text("member", a.server().name()),
-                                         body.text("cluster"),
-                                         *at_ms,
-                                         *keys,
-                                         body.flag("ignore_space"),
-                                         body.flag("dry_run")};
+  const workflows::recovery_request options{body.text("member", a.server().name()),
+                                            body.text("cluster"),
+                                            *at_ms,
+                                            *keys,
+                                            body.flag("ignore_space"),
+                                            body.flag("dry_run")};
   vault given;
   given.name = r.found.at("name");
-  if (auto good = body.has("config") ? take_vault_fields(body, given) : body.good(); !good)
+  if (auto good = body.has("config") ? apply_vault_fields(body, given) : body.good(); !good)
     return error(good.error());
-  return begin_told(a, r, "Restoring from vault " + given.name, {},
-                    [&a, given, address = body.text("address"), wish](auto& job) {
-                      return recover_server(a, job, given, address, wish);
-                    });
+  return begin_vault_operation(a, r, "Restoring from vault " + given.name, {},
+                               [&a, given, address = body.text("address"), options](auto& job) {
+                                 return recover_server(a, job, given, address, options);
+                               });
 }
 
 response create_vault(api& a, const request& r, const json_object& body) {
@@ -228,8 +231,8 @@ response create_vault(api& a, const request& r, const json_object& body) {
   const auto rule = body.flag("existing")          ? new_repository::refused
                     : body.flag("refuse_own_disk") ? new_repository::not_on_own_disk
                                                    : new_repository::allowed;
-  if (auto good = take_vault_fields(body, v); !good) return error(good.error());
-  return begin_told(a, r, "Creating vault", {}, [&a, v, rule](auto& job) {
+  if (auto good = apply_vault_fields(body, v); !good) return error(good.error());
+  return begin_vault_operation(a, r, "Creating vault", {}, [&a, v, rule](auto& job) {
     return workflows::create_vault(a.work(), job, v, rule);
   });
 }
@@ -246,12 +249,12 @@ response list_vaults(const request& r, const state_view& s) {
   return list_answer(r, urls, objects);
 }
 
-response work_of_member(api& a, const request& r) {
+response serve_member_work(api& a, const request& r) {
   const auto work = json_object::parse(r.parameter("work"));
   if (!work) return error(work.error());
-  const auto said = workflows::work_for_vault(a.work(), a.for_whom(r),
-                                              {units::number(r.found.at("id")).value_or(0)},
-                                              work->texts().value_or(string_map{}));
+  const auto said = workflows::serve_vault_work(a.work(), a.for_whom(r),
+                                                {units::number(r.found.at("id")).value_or(0)},
+                                                work->texts().value_or(string_map{}));
   if (!said) return error(said.error());
   response out;
   out.body = *said;
@@ -267,7 +270,7 @@ void add_vault_routes(router& routes, api& a) {
       return body ? then(a, r, *body) : error(body.error());
     });
   };
-  const auto of_vault = [](response (*then)(const asked_vault&)) {
+  const auto of_vault = [](response (*then)(const vault_request&)) {
     return [then](api& on, const request& r, const json_object& body) {
       // Users can read the vault's key and list its backups even without a quorum.
       const auto now =
@@ -290,10 +293,10 @@ void add_vault_routes(router& routes, api& a) {
   add("POST", "/{name}/check", of_vault(run_or_check));
   add("POST", "/{name}/cancel", of_vault(cancel_work_of_vault));
   add("POST", "/{name}/key", of_vault(rotate_key_of_vault));
-  add("POST", "/{name}/restore", of_vault(restore_of_vault));
+  add("POST", "/{name}/restore", of_vault(restore_from_vault));
   add("POST", "/{name}/everything", restore_everything);
   routes.add("POST", "/internal/vaults/{id}",
-             [&a](const request& r, const captures&) { return work_of_member(a, r); });
+             [&a](const request& r, const captures&) { return serve_member_work(a, r); });
 }
 
 }  // namespace muster::http

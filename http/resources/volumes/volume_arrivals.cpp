@@ -14,7 +14,7 @@ namespace {
 
 /// Returns the volume directories that the request names.
 /// @errors errc::bad_request
-result<volumes::places> places_asked(api& a, const request& r) {
+result<volumes::places> requested_directories(api& a, const request& r) {
   const auto uuids = units::list(r.parameter("uuids"));
   const auto is_uuid = [](const std::string& one) {
     return one.size() == 36 && one.find_first_not_of("0123456789abcdef-") == std::string::npos;
@@ -26,8 +26,8 @@ result<volumes::places> places_asked(api& a, const request& r) {
   return workflows::places_of(a.work(), pool, uuids);
 }
 
-response take_volumes(api& a, const request& r) {
-  const auto to = places_asked(a, r);
+response receive_volumes(api& a, const request& r) {
+  const auto to = requested_directories(a, r);
   if (!to) return error(to.error());
   return a.parcels().take(r, [&](const body_reader& read) {
     auto taken = volumes::take(*to, workflows::cluster_of(*a.server().local_view()), read);
@@ -38,7 +38,7 @@ response take_volumes(api& a, const request& r) {
 }
 
 /// Stores a backup of a volume that has moved here. A name that is taken gets a number.
-response take_volume_backup(api& a, const request& r) {
+response receive_backup(api& a, const request& r) {
   const auto number = [](const std::string& text) {
     return units::number(text, std::uint64_t{1} << 62).value_or(0);
   };
@@ -50,20 +50,20 @@ response take_volume_backup(api& a, const request& r) {
     return error(404, "The storage volume is not on this member");
   const auto name = r.parameter("name");
   if (auto good = text_rules::check_path_name("backup", name); !good) return error(good.error());
-  const auto folder = workflows::backups_of(a.work(), *read->state, *v);
+  const auto directory = workflows::backups_of(a.work(), *read->state, *v);
   workflows::volume_backup as{name, 0, number(r.parameter("expires")),
                               !r.parameter("volume_only").empty()};
-  for (int n = 2; workflows::look_at_backup(folder, as.name); ++n)
+  for (int n = 2; workflows::inspect_backup(directory, as.name); ++n)
     as.name = name + "-" + std::to_string(n);
   return a.parcels().take(r, [&](const body_reader& body) {
-    const auto stored = workflows::receive_volume_backup(a.work(), folder, as, body);
+    const auto stored = workflows::receive_volume_backup(a.work(), directory, as, body);
     return stored ? empty_sync() : error(stored.error());
   });
 }
 
 /// Reports whether the volumes' files have arrived and still exist.
-response tell_of_volumes(api& a, const request& r) {
-  const auto all = places_asked(a, r);
+response confirm_volumes(api& a, const request& r) {
+  const auto all = requested_directories(a, r);
   if (!all) return error(all.error());
   const auto kept = r.method == "POST" ? volumes::keep_waiting(*all) : volumes::check_there(*all);
   return kept ? empty_sync() : error(409, kept.error().detail);
@@ -71,7 +71,7 @@ response tell_of_volumes(api& a, const request& r) {
 
 /// Deletes the requested files, except those that a record refers to.
 response drop_volumes(api& a, const request& r) {
-  auto gone = places_asked(a, r);
+  auto gone = requested_directories(a, r);
   if (!gone) return error(gone.error());
   const auto state = a.server().read(node::freshness::strict);
   if (!state) return error(state.error());
@@ -88,12 +88,12 @@ response drop_volumes(api& a, const request& r) {
 
 void add_volume_arrival_routes(router& routes, api& a) {
   routes.add("PUT", "/internal/arrivals/volumes/{pool}",
-             [&a](const request& r, const captures&) { return take_volumes(a, r); });
+             [&a](const request& r, const captures&) { return receive_volumes(a, r); });
   routes.add("PUT", "/internal/arrivals/volume-backups/{id}",
-             [&a](const request& r, const captures&) { return take_volume_backup(a, r); });
+             [&a](const request& r, const captures&) { return receive_backup(a, r); });
   for (const char* method : {"GET", "POST"})
     routes.add(method, "/internal/arrivals/volumes/{pool}",
-               [&a](const request& r, const captures&) { return tell_of_volumes(a, r); });
+               [&a](const request& r, const captures&) { return confirm_volumes(a, r); });
   routes.add("DELETE", "/internal/arrivals/volumes/{pool}",
              [&a](const request& r, const captures&) { return drop_volumes(a, r); });
 }

@@ -153,20 +153,20 @@ response change_volume_backup(api& a, const request& r) {
     const auto folder = workflows::backups_of(a.work(), s, v);
     const auto name = r.found.at("backup");
     const auto path = folder + "/" + name;
-    if (!text_rules::check_path_name("backup", name) || !workflows::look_at_backup(folder, name))
+    if (!text_rules::check_path_name("backup", name) || !workflows::inspect_backup(folder, name))
       return error(404, no_volume_backup);
     if (r.method == "DELETE")
       return begin_backup_work(a, s, v, "Removing storage volume backup", name,
                                [&a, r, path, source = source_of(s, v, name)] {
                                  auto gone =
                                      instances::move_backup_to_trash(a.server().data_dir(), path);
-                                 workflows::show_backup_names(a.work());
+                                 workflows::update_backup_links(a.work());
                                  if (gone) a.tell(r, "storage-volume-backup-deleted", source);
                                  return gone;
                                });
     const auto next = body->text("name");
     if (auto good = text_rules::check_path_name("backup", next); !good) return error(good.error());
-    if (workflows::look_at_backup(folder, next))
+    if (workflows::inspect_backup(folder, next))
       return error(409, "Backup \"" + next + "\" already exists");
     return begin_backup_work(a, s, v, "Renaming storage volume backup", next,
                              [&a, r, folder, name, next, source = source_of(s, v, next)] {

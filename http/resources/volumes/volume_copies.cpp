@@ -3,7 +3,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
-#include "actors/workflows/volumes/volume_journeys.hpp"
+#include "actors/workflows/volumes/volume_transfers.hpp"
 #include "http/resources/instances/backups.hpp"
 #include "http/resources/instances/requests.hpp"
 #include "http/resources/instances/snapshots_json.hpp"
@@ -20,7 +20,7 @@ namespace muster::http {
 
 namespace {
 
-std::string renewed(workflows::journey& j, const std::string& uuid) {
+std::string renewed(workflows::volume_transfer& j, const std::string& uuid) {
   j.old_uuids.push_back(uuid);
   j.new_uuids.push_back(node::make_uuid({0}));
   return j.new_uuids.back();
@@ -42,7 +42,7 @@ result<volume> only_one(std::vector<volume> all, const state_view& s, const std:
 /// Whoever asks must see the project that a request names.
 result<project_id> home_in(api& a, const request& r, const state_view& s, const std::string& name) {
   if (name.empty()) return api::project_of(s, r, "storage.volumes");
-  const auto in = seen_project(a, r, s, name);
+  const auto in = visible_project(a, r, s, name);
   return in ? result<project_id>(home_of(s, *in, "storage.volumes")) : in.error();
 }
 
@@ -61,7 +61,8 @@ std::optional<response> passed_on(api& a, const request& r, const state_view& s,
 }
 
 /// Its snapshots come along, under new uuids.
-void add_snapshots(const state_view& s, workflows::journey& j, project_id home, bool are_new) {
+void add_snapshots(const state_view& s, workflows::volume_transfer& j, project_id home,
+                   bool are_new) {
   j.what.replaces_kept = true;
   for (auto one : s.all<volume_snapshot>(workflows::within(j.of))) {
     one.uuid = renewed(j, one.uuid);
@@ -73,7 +74,7 @@ void add_snapshots(const state_view& s, workflows::journey& j, project_id home, 
 
 /// What the copy is to be; `is_refresh`: its record is there and stays.
 status plan_copy(const state_view& s, const json_object& body, const std::string& snapshot,
-                 volume next, const std::optional<volume>& there, workflows::journey& j) {
+                 volume next, const std::optional<volume>& there, workflows::volume_transfer& j) {
   auto files = j.of.uuid;
   if (!snapshot.empty()) {
     const auto at = s.by_name<volume_snapshot>(workflows::within(j.of), snapshot);
@@ -122,12 +123,12 @@ result<storage_pool> pool_asked(const state_view& s, const std::string& name) {
 }
 
 /// @param next the copy, without its place
-result<workflows::journey> plan_copying(api& a, const request& r, const state_view& s,
-                                        const json_object& body, volume next) {
+result<workflows::volume_transfer> plan_copying(api& a, const request& r, const state_view& s,
+                                                const json_object& body, volume next) {
   const auto source = body.object("source");
   const auto from = source_of_copy(a, r, s, source);
   if (!from) return from.error();
-  workflows::journey j;
+  workflows::volume_transfer j;
   j.to_pool = r.found.at("pool");
   j.from_pool = source.text("pool", j.to_pool);
   j.of = *from;
@@ -159,8 +160,8 @@ result<volume> source_of_move(const request& r, const state_view& s, const json_
                   s, location);
 }
 
-result<workflows::journey> plan_moving(api& a, const request& r, const state_view& s,
-                                       const json_object& body) {
+result<workflows::volume_transfer> plan_moving(api& a, const request& r, const state_view& s,
+                                               const json_object& body) {
   const auto v = source_of_move(r, s, body);
   if (!v) return v.error();
   const auto project = body.text("project");
@@ -171,8 +172,8 @@ result<workflows::journey> plan_moving(api& a, const request& r, const state_vie
   const bool goes_to_other = !body.object("source").text("location").empty();
   const auto to = member_asked(s, goes_to_other ? r.parameter("target") : "", v->owner);
   if (!to) return to.error();
-  workflows::journey j{*v, false, r.found.at("pool"), *to, body.text("pool", r.found.at("pool")),
-                       {}, {}};
+  workflows::volume_transfer j{
+      *v, false, r.found.at("pool"), *to, body.text("pool", r.found.at("pool")), {}, {}};
   const auto pool = pool_asked(s, j.to_pool);
   if (!pool) return pool.error();
   auto next = *v;
@@ -202,10 +203,11 @@ response copy_volume(api& a, const request& r, const json_object& body, const st
   const auto from = source_of_copy(a, r, s, body.object("source"));
   if (!from) return error(from.error());
   if (auto there = passed_on(a, r, s, *from)) return *std::move(there);
-  return api::begun(workflows::begin_journey(a.work(), a.for_whom(r), s, "Copying storage volume",
-                                             [&a, r, body, next = *next](const state_view& now) {
-                                               return plan_copying(a, r, now, body, next);
-                                             }));
+  return api::begun(
+      workflows::begin_volume_transfer(a.work(), a.for_whom(r), s, "Copying storage volume",
+                                       [&a, r, body, next = *next](const state_view& now) {
+                                         return plan_copying(a, r, now, body, next);
+                                       }));
 }
 
 response move_volume(api& a, const request& r) {
@@ -218,18 +220,18 @@ response move_volume(api& a, const request& r) {
   if (!v) return error(v.error());
   if (auto there = passed_on(a, r, s, *v)) return *std::move(there);
   if (body->flag("migration") && body->object("source").text("location").empty())
-    return hand_out_volume(a, r, s, *v, *body);
+    return send_volume(a, r, s, *v, *body);
   const auto j = plan_moving(a, r, s, *body);
   if (!j) return error(j.error());
   const auto& next = std::get<volume>(j->what.value);
   if (next.pool == v->pool && next.owner == v->owner && next.head.project == v->head.project) {
     auto done = a.submit(r, rename_object{key_of(*v), next.name});
-    workflows::show_backup_names(a.work());
+    workflows::update_backup_links(a.work());
     return done ? created("/1.0/storage-pools/" + percent_encode(j->to_pool) + "/volumes/custom/" +
                           percent_encode(next.name))
                 : error(done.error());
   }
-  return api::begun(workflows::begin_journey(
+  return api::begun(workflows::begin_volume_transfer(
       a.work(), a.for_whom(r), s, "Moving storage volume",
       [&a, r, body = *body](const state_view& now) { return plan_moving(a, r, now, body); }));
 }

@@ -28,7 +28,8 @@ result<volume_snapshot> read_volume_snapshot(const state_view& s, const volume& 
   made.name = body.text("name");
   made.description = body.text("description", v.description);
   made.config = v.config;
-  if (auto good = take_expiry(s, body, span_of_taken(v.config), made); !good) return good.error();
+  if (auto good = apply_expiry(s, body, manual_snapshot_lifetime(v.config), made); !good)
+    return good.error();
   if (auto good = body.good(); !good) return good.error();
   if (made.name.empty()) {
     std::vector<std::string> taken;
@@ -106,7 +107,7 @@ response edit_volume_snapshot(api& a, const request& r) {
       return error(match.error());
     const bool is_whole = q.method == "PUT";
     if (is_whole || (*body)->has("expires_at"))
-      if (auto good = take_expiry(s, **body, "", *one); !good) return error(good.error());
+      if (auto good = apply_expiry(s, **body, "", *one); !good) return error(good.error());
     one->description = (*body)->text("description", is_whole ? "" : one->description);
     const auto seen = one->head.modified;
     return {replace_object{*std::move(one), seen}, empty_sync()};
@@ -136,7 +137,7 @@ response change_volume_snapshot(api& a, const request& r) {
                                return gone ? volumes::move_to_trash(files) : gone;
                              });
     }
-    if (body->flag("migration")) return hand_out_volume(a, r, s, v, *body, one);
+    if (body->flag("migration")) return send_volume(a, r, s, v, *body, one);
     return begin_on_volume(a, s, v, *one, "Renaming storage volume snapshot",
                            [write, key = key_of(*one), name = body->text("name")] {
                              return write(rename_object{key, name});

@@ -186,7 +186,7 @@ response update_volume(api& a, const request& r, const state_view& s, const volu
   if (auto good = check_volume_config(next.config, v.config); !good) return error(good.error());
   if (auto good = check_size(a, s, v, next); !good) return error(good.error());
   const auto done = a.submit(r, replace_object{next, v.head.modified});
-  if (done) workflows::hold_to_size(a.work(), key_of(v));
+  if (done) workflows::enforce_size(a.work(), key_of(v));
   return done ? empty_sync() : error(done.error());
 }
 

@@ -11,7 +11,7 @@ namespace muster::storage {
 namespace {
 
 /// Rejects YAML that is small but expands when it is parsed: aliases and deep nesting.
-class modest_yaml final : public YAML::EventHandler {
+class bounded_yaml final : public YAML::EventHandler {
 public:
   void OnDocumentStart(const YAML::Mark&) override {}
   void OnDocumentEnd() override {}
@@ -62,10 +62,10 @@ std::optional<int> line_indented_by_tab(const std::string& content) {
 }  // namespace
 
 YAML::Node load_modest_yaml(const std::string& saved) {
-  const auto content = texts::as_saved(saved);
+  const auto content = texts::normalize_saved_text(saved);
   try {
     std::istringstream text(content);
-    modest_yaml modest;
+    bounded_yaml modest;
     YAML::Parser(text).HandleNextDocument(modest);
     return YAML::Load(content);
   } catch (const YAML::ParserException&) {

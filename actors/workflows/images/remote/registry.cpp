@@ -1,12 +1,12 @@
 #include "actors/workflows/images/remote/registry.hpp"
 
-#include "actors/instances/box/outside_program.hpp"
+#include "actors/instances/box/external_program.hpp"
 #include "actors/node/join_token.hpp"
 #include "actors/node/secrets.hpp"
 #include "actors/workflows/images/image_updates.hpp"
 #include "actors/workflows/images/remote/registry_logins.hpp"
 #include "actors/workflows/images/remote/runtime_config.hpp"
-#include "actors/workflows/stage.hpp"
+#include "actors/workflows/staging_directory.hpp"
 #include "schemas/applications.hpp"
 #include "schemas/basic/architectures.hpp"
 #include "schemas/basic/fault_point.hpp"
@@ -26,7 +26,7 @@ namespace muster::workflows {
 
 namespace {
 
-using registry_words = std::vector<std::string>;
+using registry_arguments = std::vector<std::string>;
 constexpr std::size_t config_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t layer_digits = 16;  ///< of a digest, in the property oci.layers
 constexpr std::pair<std::string_view, const char*> architectures_of_oci[]{
@@ -34,13 +34,13 @@ constexpr std::pair<std::string_view, const char*> architectures_of_oci[]{
     {"armv7l", "arm"},      {"s390x", "s390x"},        {"ppc64le", "ppc64le"},
     {"riscv64", "riscv64"}, {"loongarch64", "loong64"}};
 
-std::chrono::seconds registry_silence_max() {
+std::chrono::seconds registry_idle_timeout() {
   constexpr std::uint64_t usual_s = 60;
   const char* const shorter = test_wish("MUSTER_TEST_REGISTRY_SILENCE_S");
   return std::chrono::seconds(shorter ? units::number(shorter).value_or(usual_s) : usual_s);
 }
 
-std::timed_mutex& turn_to_pull(project_id where) {
+std::timed_mutex& pull_mutex(project_id where) {
   static std::mutex lock;
   static std::map<project_id, std::timed_mutex> all;
   const std::lock_guard guard(lock);
@@ -75,7 +75,7 @@ bool is_sha256_digest(const std::string& text) {
   return text.starts_with(prefix) && storage::is_fingerprint(text.substr(prefix.size()));
 }
 
-std::string our_architecture(const std::string& name) {
+std::string incus_architecture(const std::string& name) {
   for (const auto& [ours, theirs] : architectures_of_oci)
     if (name == theirs) return std::string(ours);
   return name;
@@ -117,21 +117,21 @@ result<registry_name> registry_name_of(const image_origin& from) {
 
 /// Checks that the registry may be used. skopeo follows any redirect, so restricted clients may use
 /// only certain registries.
-status check_registry(const state_view& s, const image_quest& quest, const registry_name& n) {
+status check_registry(const state_view& s, const image_query& query, const registry_name& n) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::fifth)
     return fail(
         errc::unavailable,
         "members of an earlier version cannot run application containers: upgrade them first");
-  if (quest.of_machine) return fail(errc::bad_request, "OCI images are for containers only");
+  if (query.of_vm) return fail(errc::bad_request, "OCI images are for containers only");
   const auto open =
       units::words(image_setting(s, {}, "images.registries", "docker.io,ghcr.io,quay.io"));
-  if (quest.is_near || std::find(open.begin(), open.end(), n.host) != open.end()) return ok();
+  if (query.is_near || std::find(open.begin(), open.end(), n.host) != open.end()) return ok();
   return fail(errc::forbidden, "restricted clients may not pull images from " + n.host +
                                    ": an administrator can add it to images.registries");
 }
 
 /// Converts a tool's failure to an error. The last line of its output has the cause.
-failure told_by_tool(const failure& why) {
+failure tool_failure(const failure& why) {
   auto text = why.detail;
   text.erase(text.find_last_not_of("\"\r\n ") + 1);
   text.erase(0, text.rfind('\n') + 1);
@@ -177,7 +177,7 @@ std::vector<json_object> entries_for(const std::vector<json_object>& entries,
       if (entries.size() == 1 || type.ends_with("index.v1+json") || type.ends_with("list.v2+json"))
         baseline.push_back(one);
     } else if (platform.text("os") == "linux" &&
-               our_architecture(platform.text("architecture")) == architecture) {
+               incus_architecture(platform.text("architecture")) == architecture) {
       if (is_baseline_variant(architecture, platform.text("variant")))
         baseline.push_back(one);
       else
@@ -191,20 +191,20 @@ std::vector<json_object> entries_for(const std::vector<json_object>& entries,
 /// One pull of an image from a registry.
 class registry_pull {
 public:
-  registry_pull(const context& ctx, const image_quest& quest, registry_name name, project_id where,
-                std::shared_ptr<stage> place, node::operations::handle& h)
-      : goes_on_([&h] {
+  registry_pull(const context& ctx, const image_query& query, registry_name name, project_id where,
+                std::shared_ptr<staging_directory> place, node::operations::handle& h)
+      : keep_going_([&h] {
           return h.uuid().empty() || !h.is_cancelled()
                      ? ok()
                      : fail(errc::refused, "the image pull was cancelled");
         }),
         asked_as_(name.repository + (name.version.empty() ? ":latest" : name.version)),
         ctx_(ctx),
-        quest_(quest),
+        query_(query),
         name_(std::move(name)),
         place_(std::move(place)),
         blobs_(layers_folder(ctx.server().data_dir()) + "/" + std::to_string(where.value)),
-        architecture_(quest.architecture.empty() ? node::machine() : quest.architecture) {}
+        architecture_(query.architecture.empty() ? node::machine() : query.architecture) {}
 
   /// Resolves the name, and pins the pull to the result. Returns the image's identifier.
   result<std::string> look_up() {
@@ -214,12 +214,12 @@ public:
       auths.key(name_.host).begin_object().field("auth", node::base64(name_.login)).end_object();
     auto written =
         storage::write_passing_file(in("auth.json"), auths.end_object().end_object().take());
-    if (written && !quest_.from.certificate.empty())
-      written = storage::write_passing_file(in("registry.crt"), quest_.from.certificate);
+    if (written && !query_.from.certificate.empty())
+      written = storage::write_passing_file(in("registry.crt"), query_.from.certificate);
     if (!written) return written.error();
     const auto manifest = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
     if (!manifest && manifest.error().code == errc::refused &&
-        goes_on_())  // not a definite refusal
+        keep_going_())  // not a definite refusal
       return fail(errc::unavailable, manifest.error().detail);
     if (!manifest) return manifest.error();
     if (!name_.version.starts_with('@')) name_.version = "@sha256:" + sha256_hex(*manifest);
@@ -227,13 +227,13 @@ public:
     return asked_as_ + " " + name_.version.substr(1) + " " + architecture_;
   }
 
-  status make(storage::image_upload& into, image_wish& w) {
+  status make(storage::image_upload& into, image_request& w) {
     ::mkdir(layers_folder(ctx_.server().data_dir()).c_str(), 0700);
     ::mkdir(blobs_.c_str(), 0700);
     if (auto chosen = choose_manifest(); !chosen) return chosen;
     const auto config = download();
     if (!config) return config.error();
-    const auto bytes = note_layers(w.properties);
+    const auto bytes = record_layers(w.properties);
     if (!bytes) return bytes.error();
     if (auto readable = recompress_zstd(); !readable) return readable;
     const auto runtime = unpack(*bytes);
@@ -244,7 +244,7 @@ public:
     pack.command = split_command(value_in(*said, "oci.volumes")).value_or(pack.command);
     pack.command.push_back(value_in(*said, "oci.cwd"));
     return instances::ended_well(instances::run_box_into(
-        {"pack-bundle", instances::helper_message_word}, registry_silence_max(), encode(pack),
+        {"pack-bundle", instances::helper_message_word}, registry_idle_timeout(), encode(pack),
         [&](std::string_view part) { return into.take(part); }));
   }
 
@@ -256,16 +256,16 @@ private:
 
   /// Runs skopeo.
   /// @param certificates skopeo's option for the directory with the registry's certificate
-  result<std::string> skopeo(registry_words words, const char* certificates) const {
+  result<std::string> skopeo(registry_arguments words, const char* certificates) const {
     words.push_back("--authfile=" + in("auth.json"));
-    if (!quest_.from.certificate.empty()) words.push_back(certificates + place_->folder());
+    if (!query_.from.certificate.empty()) words.push_back(certificates + place_->folder());
     words.insert(words.begin(), "--tmpdir=" + place_->folder());
     instances::helper_wish w{{}, {{"written", place_->folder()}}, {}, std::move(words)};
     w.options["bytes_max"] = std::to_string(traffic_max(manifest_));
-    if (!quest_.by.url.empty())
-      w.environment = {{"HTTPS_PROXY", quest_.by.url}, {"NO_PROXY", quest_.by.ignored}};
-    auto said = instances::ask_outside("skopeo", w, registry_silence_max(), goes_on_);
-    return said ? std::move(said) : told_by_tool(said.error());
+    if (!query_.by.url.empty())
+      w.environment = {{"HTTPS_PROXY", query_.by.url}, {"NO_PROXY", query_.by.ignored}};
+    auto said = instances::external_output("skopeo", w, registry_idle_timeout(), keep_going_);
+    return said ? std::move(said) : tool_failure(said.error());
   }
 
   /// Follows indexes to the first manifest for the architecture.
@@ -343,7 +343,7 @@ private:
   }
 
   /// Records the layers in the properties, and returns their total size.
-  result<std::uint64_t> note_layers(string_map& properties) const {
+  result<std::uint64_t> record_layers(string_map& properties) const {
     const auto read = [](const std::string& path) {
       const auto text = storage::read_file(path);
       return text ? json_object::parse(*text) : text.error();
@@ -378,20 +378,20 @@ private:
         std::min(budget.bytes, (std::uint64_t{1} << 30) + budget.times * packed_bytes);
     const string_map options{
         {"folder", place_->folder()}, {"blobs", blobs_}, {"bytes_max", std::to_string(most)}};
-    for (const registry_words& words :
-         {registry_words{"raw", "unpack", "--image=/files/oci:it", "/files/rootfs"},
-          registry_words{"raw", "runtime-config", "--image=/files/oci:it", "--rootfs=/files/rootfs",
-                         "/files/config.json"}})
-      if (const auto done = instances::ask_outside("umoci", {{}, options, {}, words},
-                                                   registry_silence_max(), goes_on_);
+    for (const registry_arguments& words :
+         {registry_arguments{"raw", "unpack", "--image=/files/oci:it", "/files/rootfs"},
+          registry_arguments{"raw", "runtime-config", "--image=/files/oci:it",
+                             "--rootfs=/files/rootfs", "/files/config.json"}})
+      if (const auto done = instances::external_output("umoci", {{}, options, {}, words},
+                                                       registry_idle_timeout(), keep_going_);
           !done)
         return fail(errc::bad_request,
-                    "the image cannot be unpacked: " + told_by_tool(done.error()).detail);
+                    "the image cannot be unpacked: " + tool_failure(done.error()).detail);
     return storage::read_file(in("config.json"));
   }
 
   [[nodiscard]] std::string metadata_of(const std::string& config) const {
-    const auto architecture = our_architecture(json_at(config, "architecture").value_or(""));
+    const auto architecture = incus_architecture(json_at(config, "architecture").value_or(""));
     auto properties = health_check_in(config);
     properties["oci.name"] = asked_as_;  // each tag is a separate image with its own updates
     json_writer w;
@@ -401,13 +401,13 @@ private:
     return w.field("creation_date", made_ms.value_or(0) / 1000).end_object().take();
   }
 
-  std::function<status()> goes_on_;
+  std::function<status()> keep_going_;
   std::string asked_as_;
   std::string manifest_;
   const context& ctx_;
-  const image_quest& quest_;
+  const image_query& query_;
   registry_name name_;
-  std::shared_ptr<stage> place_;
+  std::shared_ptr<staging_directory> place_;
   std::string blobs_;
   std::string architecture_;
 };
@@ -421,7 +421,7 @@ std::optional<image> newest_image(const context& ctx, project_id where, Test is_
   return found;
 }
 
-void say_progress(node::operations::handle& h, const char* text) {
+void report_pull_progress(node::operations::handle& h, const char* text) {
   json_writer w;
   h.set_metadata(w.begin_object().field("download_progress", text).end_object().take());
 }
@@ -436,32 +436,32 @@ std::string without_password(const std::string& server) {
 }
 
 result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
-                                        const image_quest& quest, image_wish w,
+                                        const image_query& query, image_request w,
                                         node::operations::handle& h) {
-  const auto name = registry_name_of(quest.from);
+  const auto name = registry_name_of(query.from);
   if (!name) return name.error();
-  if (auto may = check_registry(*ctx.server().local_view(), quest, *name); !may) return may.error();
-  const auto place = stage::begin(ctx.server().data_dir());
+  if (auto may = check_registry(*ctx.server().local_view(), query, *name); !may) return may.error();
+  const auto place = staging_directory::begin(ctx.server().data_dir());
   if (!place) return place.error();
-  registry_pull pull(ctx, quest, *name, w.project, *place, h);
+  registry_pull pull(ctx, query, *name, w.project, *place, h);
   const auto digest = pull.look_up();
   if (!digest) return digest.error();
   const auto known = [&] {
     return newest_image(ctx, w.project, [&](const image& i) {
-      return is_of_registry(i.origin) && value_in(i.properties, "oci.digest") == *digest;
+      return is_from_registry(i.origin) && value_in(i.properties, "oci.digest") == *digest;
     });
   };
   if (auto there = known()) return pulled_image{*std::move(there)};
-  say_progress(h, "Getting the image from its registry");
-  const std::unique_lock alone(turn_to_pull(w.project), std::chrono::hours(1));
+  report_pull_progress(h, "Getting the image from its registry");
+  const std::unique_lock alone(pull_mutex(w.project), std::chrono::hours(1));
   if (!alone) return fail(errc::busy, "too many other images are being pulled: try again");
   if (auto there = known()) return pulled_image{*std::move(there)};
   auto file = storage::image_upload::begin(ctx.server().data_dir());
   if (!file) return file.error();
   if (auto made = pull.make(**file, w); !made) return made.error();
-  w.origin = quest.from;
+  w.origin = query.from;
   w.properties["oci.digest"] = *digest;
-  w.properties.try_emplace("id", quest.from.alias);
+  w.properties.try_emplace("id", query.from.alias);
   w.properties.try_emplace("description", name->repository + " (OCI)");
   const auto find = [&] {
     return ctx.server().local_view()->by_name<image>(w.project, (*file)->finish());
@@ -474,27 +474,27 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   return pulled_image{*made, true};
 }
 
-result<image> pull_for_instance(const context& ctx, const caller& by, const image_quest& quest,
+result<image> pull_for_instance(const context& ctx, const caller& by, const image_query& query,
                                 project_id where, node::operations::handle& h) {
-  image_wish w;
+  image_request w;
   w.project = where;
   w.profiles = {"default"};
   w.is_cached = true;
-  w.is_trusted = !by.is_bounded();
+  w.is_trusted = !by.is_restricted();
   w.auto_update = units::is_true(
       image_setting(*ctx.server().local_view(), where, "images.auto_update_cached", "true"));
-  const auto pulled = pull_from_registry(ctx, by, quest, w, h);
+  const auto pulled = pull_from_registry(ctx, by, query, w, h);
   if (pulled) {
-    const auto stored = replace_logins(ctx, by, where, quest.from);
+    const auto stored = replace_logins(ctx, by, where, query.from);
     return stored ? result<image>(pulled->row) : stored.error();
   }
   const auto earlier = newest_image(ctx, where, [&](const image& i) {
-    return i.origin == quest.from && architectures::can_run(quest.architecture, i.architecture);
+    return i.origin == query.from && architectures::can_run(query.architecture, i.architecture);
   });
   if (!earlier || pulled.error().code != errc::unavailable) return pulled.error();
-  ctx.log("warning", "Using the stored copy of image " + quest.from.alias +
+  ctx.log("warning", "Using the stored copy of image " + query.from.alias +
                          ", as its registry is not available: " + pulled.error().detail);
-  say_progress(h, "The registry is not available: using the stored copy of the image");
+  report_pull_progress(h, "The registry is not available: using the stored copy of the image");
   return *earlier;
 }
 
@@ -504,7 +504,7 @@ void drop_unused_layers(const context& ctx) {
   for (const auto& of : fs::directory_iterator(layers_folder(ctx.server().data_dir()), none)) {
     std::set<std::string> used;
     const project_id where{units::number(of.path().filename().string()).value_or(0)};
-    const std::unique_lock alone(turn_to_pull(where), std::try_to_lock);
+    const std::unique_lock alone(pull_mutex(where), std::try_to_lock);
     if (!alone) continue;
     for (const auto& i : ctx.server().local_view()->all<image>(where))
       for (auto& layer : units::words(value_in(i.properties, "oci.layers")))

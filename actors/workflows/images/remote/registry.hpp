@@ -6,7 +6,7 @@
 /// pull, so the manifest digest identifies images that are already present.
 namespace muster::workflows {
 
-inline bool is_of_registry(const image_origin& from) { return from.protocol == "oci"; }
+inline bool is_from_registry(const image_origin& from) { return from.protocol == "oci"; }
 /// Returns the server's URL without the password, for display.
 std::string without_password(const std::string& server);
 
@@ -18,11 +18,11 @@ struct pulled_image {
 /// pull at a time, and downloads no layer twice. Blocks.
 /// @errors errc::forbidden: restricted clients may not use that registry
 result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
-                                        const image_quest& quest, image_wish w,
+                                        const image_query& query, image_request w,
                                         node::operations::handle& h);
 /// Pulls an image for an instance. If the registry is unreachable, uses the newest image pulled
 /// from it.
-result<image> pull_for_instance(const context& ctx, const caller& by, const image_quest& quest,
+result<image> pull_for_instance(const context& ctx, const caller& by, const image_query& query,
                                 project_id where, node::operations::handle& h);
 /// Deletes the layers that no image uses any more.
 void drop_unused_layers(const context& ctx);

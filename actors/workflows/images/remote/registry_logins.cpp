@@ -23,10 +23,10 @@ status replace_logins(const context& ctx, const caller& by, project_id where,
   for (const auto& listed : ctx.server().local_view()->all<image>(where))
     for (int attempt = 1;; ++attempt) {
       auto i = ctx.server().local_view()->row<image>(where, listed.head.id);
-      if (!i || !is_of_registry(i->origin) || i->origin.server == accepted.server ||
+      if (!i || !is_from_registry(i->origin) || i->origin.server == accepted.server ||
           without_password(i->origin.server) != without_password(accepted.server) ||
           (registry_user_in(i->origin.server) != user && i->origin.alias != accepted.alias) ||
-          (i->origin_is_trusted && by.is_bounded()))
+          (i->origin_is_trusted && by.is_restricted()))
         break;
       i->origin.server = accepted.server;
       const auto done = ctx.submit(by, replace_object{*i, i->head.modified});

@@ -26,8 +26,9 @@ failure damaged(const web_server& at) {
 }
 
 /// Sends `GET target` and returns the response's metadata.
-result<json_object> ask_for(const web_server& at, const std::string& target) {
-  auto answer = ask_server(at, target, {clock::now() + answer_time_max, facts_bytes_max, {}});
+result<json_object> get_metadata(const web_server& at, const std::string& target) {
+  auto answer =
+      request_from_server(at, target, {clock::now() + answer_time_max, facts_bytes_max, {}});
   if (!answer) return answer.error();
   auto body = json_object::parse(answer->body);
   return body ? body->object("metadata") : result<json_object>(damaged(at));
@@ -50,17 +51,18 @@ result<image> facts_of(const json_object& shown) {
 
 // --- one function for each protocol
 
-result<remote_image> find_on_incus(const web_server& at, const image_quest& quest) {
+result<remote_image> find_on_incus(const web_server& at, const image_query& quest) {
   auto query = "?project=" +
                text_rules::percent_encode(quest.project.empty() ? default_project : quest.project);
   auto name = quest.from.alias;
   if (!storage::is_fingerprint(name)) {  // clients also pass aliases as fingerprints
-    auto target = ask_for(at, "/1.0/images/aliases/" + text_rules::percent_encode(name) + query);
+    auto target =
+        get_metadata(at, "/1.0/images/aliases/" + text_rules::percent_encode(name) + query);
     if (!target && target.error().code != errc::not_found) return target.error();
     if (target) name = target->text("target");
   }
   if (!quest.secret.empty()) query += "&secret=" + text_rules::percent_encode(quest.secret);
-  auto shown = ask_for(at, "/1.0/images/" + text_rules::percent_encode(name) + query);
+  auto shown = get_metadata(at, "/1.0/images/" + text_rules::percent_encode(name) + query);
   if (!shown) return shown.error();
   auto facts = facts_of(*shown);
   if (!facts) return facts.error();
@@ -69,19 +71,19 @@ result<remote_image> find_on_incus(const web_server& at, const image_quest& ques
   return remote_image{at, {file}, *std::move(facts)};
 }
 
-result<remote_image> find_in_streams_of(const web_server& at, const image_quest& quest) {
-  return find_in_streams(at, quest.from.alias, quest.architecture, quest.of_machine);
+result<remote_image> find_in_streams_of(const web_server& at, const image_query& query) {
+  return find_in_streams(at, query.from.alias, query.architecture, query.of_vm);
 }
 
 /// Looks up an image by URL. The server's response headers give the file's location and
 /// fingerprint, which may differ by architecture.
-result<remote_image> find_by_url(const web_server& at, const image_quest& quest) {
-  const auto architecture = quest.architecture.empty() ? node::machine() : quest.architecture;
-  auto head = ask_server(
+result<remote_image> find_by_url(const web_server& at, const image_query& query) {
+  const auto architecture = query.architecture.empty() ? node::machine() : query.architecture;
+  auto head = request_from_server(
       at, "", {clock::now() + answer_time_max, facts_bytes_max, {}}, "HEAD",
       {{"Incus-Server-Architectures", architecture}, {"Incus-Server-Version", node::version}});
   if (!head) return head.error();
-  auto file = server_at(head->headers["incus-image-url"], {}, quest.is_near);
+  auto file = server_at(head->headers["incus-image-url"], {}, query.is_near);
   if (!file)
     return fail(errc::bad_request,
                 "Missing Incus-Image-URL header, or its value is not an https:// URL");
@@ -92,14 +94,14 @@ result<remote_image> find_by_url(const web_server& at, const image_quest& quest)
 }
 
 /// Always fails: pulled again, the image would have another fingerprint. See registry.hpp.
-result<remote_image> find_in_registry(const web_server&, const image_quest&) {
+result<remote_image> find_in_registry(const web_server&, const image_query&) {
   return fail(errc::unavailable,
               "no online member has the image's file: delete the image so that it is pulled again");
 }
 
 struct protocol {
   std::string_view name;
-  result<remote_image> (*find)(const web_server& at, const image_quest& quest);
+  result<remote_image> (*find)(const web_server& at, const image_query& query);
 };
 constexpr std::array protocols{
     protocol{"incus", find_on_incus},  protocol{"lxd", find_on_incus},
@@ -115,8 +117,8 @@ const protocol* protocol_of(const std::string& name) {
 
 }  // namespace
 
-result<image_quest> read_quest(const json_object& source) {
-  image_quest q;
+result<image_query> parse_image_query(const json_object& source) {
+  image_query q;
   const auto mode = source.text("mode", "pull");
   const bool is_url = source.text("type") == "url";
   q.from.server = source.text(is_url ? "url" : "server");
@@ -136,24 +138,24 @@ result<image_quest> read_quest(const json_object& source) {
     return fail(errc::bad_request, "the mode \"" + mode + "\" is not supported: use pull or relay");
   if (!type.empty() && !instances::is_instance_kind(type))
     return fail(errc::bad_request, "images of type \"" + type + "\" are not supported");
-  q.of_machine = type == machine_type;
+  q.of_vm = type == machine_type;
   if (q.from.alias.empty() && !is_url)
     return fail(errc::bad_request, "Must specify one of alias or fingerprint for init from image");
   return q;
 }
 
-result<remote_image> find_remote_image(const image_quest& quest) {
-  auto at = server_at(quest.from.server, quest.from.certificate, quest.is_near);
+result<remote_image> find_remote_image(const image_query& query) {
+  auto at = server_at(query.from.server, query.from.certificate, query.is_near);
   if (!at) return at.error();
-  at->by = quest.by;
-  auto found = protocol_of(quest.from.protocol)->find(*at, quest);
+  at->by = query.by;
+  auto found = protocol_of(query.from.protocol)->find(*at, query);
   if (!found) return found;
   if (!storage::is_fingerprint(found->what.fingerprint))
     return fail(errc::unavailable, "the image server returned no fingerprint");
   // Records an update source only for aliases, which may later name another image. A secret works
   // only once.
-  if (quest.secret.empty() && !found->what.fingerprint.starts_with(quest.from.alias))
-    found->what.origin = quest.from;
+  if (query.secret.empty() && !found->what.fingerprint.starts_with(query.from.alias))
+    found->what.origin = query.from;
   return found;
 }
 
@@ -172,14 +174,14 @@ status download_image(const remote_image& from, storage::image_upload& into,
       body.emplace(type == head.headers.end() ? std::string() : type->second, into);
     };
     how.take = [&](std::string_view part) -> status {
-      taken = go_on(into.size_bytes()) ? body->take(part)
+      taken = go_on(into.size_bytes()) ? body->write(part)
                                        : fail(errc::refused, "the image download was cancelled");
       return taken;
     };
-    auto answer = ask_server(from.at, file, how);
+    auto answer = request_from_server(from.at, file, how);
     if (!taken) return taken;
     if (!answer) return answer.error();
-    if (auto whole = body->end(); !whole) return whole;
+    if (auto whole = body->finish(); !whole) return whole;
   }
   return ok();
 }

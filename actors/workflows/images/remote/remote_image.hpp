@@ -6,18 +6,18 @@
 namespace muster::workflows {
 
 /// A request for an image from a remote server.
-struct image_quest {
+struct image_query {
   image_origin from;  ///< alias: the name on that server, or a fingerprint
   std::string secret;
   std::string project;
   bool is_near = false;        ///< the server is allowed to be this host
   std::string architecture{};  ///< used if the name has none; empty: this host's
   web_proxy by{};
-  bool of_machine = false;  ///< selects the VM image if the name has both types
+  bool of_vm = false;  ///< selects the VM image if the name has both types
 };
 /// Parses the "source" field of a request.
 /// @errors errc::bad_request
-result<image_quest> read_quest(const json_object& source);
+result<image_query> parse_image_query(const json_object& source);
 
 /// An image as its server describes it.
 struct remote_image {
@@ -27,7 +27,7 @@ struct remote_image {
 };
 /// Looks the image up on its server. Blocks for some seconds.
 /// @errors errc::bad_request for unsupported requests, errc::unavailable, errc::not_found
-result<remote_image> find_remote_image(const image_quest& quest);
+result<remote_image> find_remote_image(const image_query& query);
 /// Downloads the image's files into `into`.
 /// @param go_on called with the number of bytes received; false cancels the download
 status download_image(const remote_image& from, storage::image_upload& into,
@@ -35,6 +35,6 @@ status download_image(const remote_image& from, storage::image_upload& into,
 
 /// Implements `find_remote_image` for simplestreams servers.
 result<remote_image> find_in_streams(const web_server& at, const std::string& name,
-                                     const std::string& architecture, bool of_machine);
+                                     const std::string& architecture, bool of_vm);
 
 }  // namespace muster::workflows

@@ -9,10 +9,10 @@ namespace muster::workflows {
 
 namespace {
 
-using config_words = std::vector<std::string>;
+using config_strings = std::vector<std::string>;
 
 /// Parses a signal such as "15", "TERM" or "SIGRTMIN+3". Returns an empty string if it is invalid.
-std::string signal_named(const std::string& name) {
+std::string parse_signal(const std::string& name) {
   if (name.empty() ||
       name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-") != std::string::npos)
     return {};
@@ -20,12 +20,12 @@ std::string signal_named(const std::string& name) {
 }
 
 /// Returns the image's volumes. They appear as mounts, besides those that every container has.
-config_words volumes_in(const json_object& all) {
-  config_words folders;
+config_strings volumes_in(const json_object& all) {
+  config_strings directories;
   for (const auto& mount : all.objects("mounts").value_or(std::vector<json_object>{}))
     if (mount.text("type") == "tmpfs" && mount.text("source") == "none")
-      folders.push_back(mount.text("destination"));
-  return folders;
+      directories.push_back(mount.text("destination"));
+  return directories;
 }
 
 }  // namespace
@@ -38,16 +38,16 @@ result<string_map> properties_in_runtime_config(const std::string& json) {
   std::erase_if(groups, [](char c) { return c != ',' && (c < '0' || c > '9'); });
   string_map said{
       {"type", "oci"},
-      {"oci.entrypoint", join_command(process.list("args").value_or(config_words{}))},
+      {"oci.entrypoint", join_command(process.list("args").value_or(config_strings{}))},
       {"oci.cwd", process.text("cwd")},
       {"oci.uid", std::to_string(process.object("user").number("uid"))},
       {"oci.gid", std::to_string(process.object("user").number("gid"))},
       {"oci.groups", groups},
-      {"oci.signal", signal_named(value_in(all->map("annotations").value_or(string_map{}),
+      {"oci.signal", parse_signal(value_in(all->map("annotations").value_or(string_map{}),
                                            "org.opencontainers.image.stopSignal"))},
       {"oci.volumes", join_command(volumes_in(*all))}};
   auto& empty = said["oci.empty_variables"];  // a key cannot have an empty value
-  for (const auto& one : process.list("env").value_or(config_words{})) {
+  for (const auto& one : process.list("env").value_or(config_strings{})) {
     const auto equals = one.find('=');
     if (equals == std::string::npos || equals == 0) continue;
     said["environment." + one.substr(0, equals)] = one.substr(equals + 1);
@@ -63,10 +63,10 @@ string_map health_check_in(const std::string& json) {
   const auto all = json_object::parse(json);
   if (!all) return {};
   const auto check = all->object("config").object("Healthcheck");
-  auto test = check.list("Test").value_or(config_words{});
+  auto test = check.list("Test").value_or(config_strings{});
   if (test.size() < 2) return {};
   if (test.front() != "CMD" && test.front() != "CMD-SHELL") return {};
-  auto shell = all->object("config").list("Shell").value_or(config_words{});
+  auto shell = all->object("config").list("Shell").value_or(config_strings{});
   if (shell.empty()) shell = {"/bin/sh", "-c"};
   if (test.front() == "CMD-SHELL") test.insert(test.begin() + 1, shell.begin(), shell.end());
   string_map said{{"oci.healthcheck", join_command({test.begin() + 1, test.end()})}};

@@ -14,9 +14,9 @@ namespace {
 constexpr auto list_time_max = std::chrono::seconds(60);
 constexpr std::size_t list_bytes_max = 64u << 20;
 
-result<json_object> list_at(const web_server& at, const std::string& path) {
+result<json_object> fetch_list(const web_server& at, const std::string& path) {
   const auto deadline = std::chrono::steady_clock::now() + list_time_max;
-  auto answer = ask_server(at, "/" + path, {deadline, list_bytes_max, {}});
+  auto answer = request_from_server(at, "/" + path, {deadline, list_bytes_max, {}});
   if (!answer) return answer.error();
   auto list = json_object::parse(answer->body, list_bytes_max);
   if (!list)
@@ -34,7 +34,7 @@ std::string listed_architecture(const std::string& name) {
 struct listed_name {
   std::string name;
   std::string architecture;
-  bool of_machine = false;
+  bool of_vm = false;
 };
 
 bool has_name(const json_object& product, const listed_name& wanted) {
@@ -47,25 +47,25 @@ bool has_name(const json_object& product, const listed_name& wanted) {
 }
 
 /// The files of a version that make an image.
-struct choice {
+struct file_set {
   std::string fingerprint;
   std::vector<std::string> files;
   std::uint64_t bytes = 0;
-  bool of_machine = false;
+  bool of_vm = false;
 };
 
 /// Returns the file sets of a version that have a fingerprint, the preferred one first.
-std::vector<choice> choices_of(const json_object& version) {
+std::vector<file_set> file_sets_of(const json_object& version) {
   const auto items = version.object("items");
   std::map<std::string, json_object> by_type;
   for (const auto& name : items.names()) {
     auto item = items.object(name);
     by_type.emplace(item.text("ftype"), std::move(item));
   }
-  std::vector<choice> all;
+  std::vector<file_set> all;
   const auto add = [&](const std::vector<std::string>& types,
                        const std::vector<const char*>& digests) {
-    choice c;
+    file_set c;
     for (const auto& type : types) {
       const auto item = by_type.find(type);
       if (item == by_type.end()) return;
@@ -74,7 +74,7 @@ std::vector<choice> choices_of(const json_object& version) {
     }
     for (const auto* digest : digests)
       if (c.fingerprint.empty()) c.fingerprint = by_type.at(types.front()).text(digest);
-    c.of_machine = types.back().ends_with(".img");
+    c.of_vm = types.back().ends_with(".img");
     if (!c.fingerprint.empty()) all.push_back(std::move(c));
   };
   add({"incus_combined.tar.gz"}, {"sha256"});
@@ -97,11 +97,12 @@ string_map properties_of(const json_object& product, const std::string& serial) 
   return all;
 }
 
-remote_image described(const json_object& product, const std::string& serial, const choice& c) {
+remote_image describe_version(const json_object& product, const std::string& serial,
+                              const file_set& c) {
   remote_image found{{}, c.files, {}};
   found.what.fingerprint = c.fingerprint;
   found.what.size_bytes = c.bytes;
-  if (c.of_machine) found.what.type = machine_type;
+  if (c.of_vm) found.what.type = machine_type;
   found.what.architecture = architectures::kernel_name(product.text("arch"));
   found.what.properties = properties_of(product, serial);
   return found;
@@ -114,43 +115,43 @@ std::vector<std::string> serials_of(const json_object& versions) {
   return serials;
 }
 
-std::optional<remote_image> find_named(const std::vector<json_object>& products,
-                                       const listed_name& wanted) {
+std::optional<remote_image> find_by_name(const std::vector<json_object>& products,
+                                         const listed_name& wanted) {
   for (const auto& product : products) {
     if (!has_name(product, wanted)) continue;
     const auto versions = product.object("versions");
     for (const auto& serial : serials_of(versions))
-      for (const auto& c : choices_of(versions.object(serial)))
-        if (c.of_machine == wanted.of_machine) return described(product, serial, c);
+      for (const auto& c : file_sets_of(versions.object(serial)))
+        if (c.of_vm == wanted.of_vm) return describe_version(product, serial, c);
   }
   return std::nullopt;
 }
 
 /// Returns the images whose fingerprint has this prefix, by fingerprint.
-std::map<std::string, remote_image> find_printed(const std::vector<json_object>& products,
-                                                 const std::string& beginning) {
+std::map<std::string, remote_image> find_by_fingerprint(const std::vector<json_object>& products,
+                                                        const std::string& beginning) {
   std::map<std::string, remote_image> found;
   if (beginning.find_first_not_of("0123456789abcdef") != std::string::npos) return found;
   for (const auto& product : products) {
     const auto versions = product.object("versions");
     for (const auto& serial : versions.names())
-      for (const auto& c : choices_of(versions.object(serial)))
+      for (const auto& c : file_sets_of(versions.object(serial)))
         if (c.fingerprint.starts_with(beginning))
-          found.emplace(c.fingerprint, described(product, serial, c));
+          found.emplace(c.fingerprint, describe_version(product, serial, c));
   }
   return found;
 }
 
 /// Returns the products of all lists that the index names.
 result<std::vector<json_object>> products_at(const web_server& at) {
-  auto index = list_at(at, "streams/v1/index.json");
+  auto index = fetch_list(at, "streams/v1/index.json");
   if (!index) return index.error();
   std::vector<json_object> all;
   const auto lists = index->object("index");
   for (const auto& list : lists.names()) {
     const auto about = lists.object(list);
     if (about.text("datatype") != "image-downloads") continue;
-    const auto listed = list_at(at, about.text("path"));
+    const auto listed = fetch_list(at, about.text("path"));
     if (!listed) return listed.error();
     const auto products = listed->object("products");
     for (const auto& key : products.names()) all.push_back(products.object(key));
@@ -161,12 +162,12 @@ result<std::vector<json_object>> products_at(const web_server& at) {
 }  // namespace
 
 result<remote_image> find_in_streams(const web_server& at, const std::string& name,
-                                     const std::string& architecture, bool of_machine) {
+                                     const std::string& architecture, bool of_vm) {
   const auto products = products_at(at);
   if (!products) return products.error();
-  auto found = find_named(*products, {name, listed_architecture(architecture), of_machine});
+  auto found = find_by_name(*products, {name, listed_architecture(architecture), of_vm});
   if (!found) {
-    auto printed = find_printed(*products, name);
+    auto printed = find_by_fingerprint(*products, name);
     if (printed.size() > 1)
       return fail(errc::bad_request, "More than one match for the provided partial fingerprint");
     if (!printed.empty()) found = std::move(printed.begin()->second);

@@ -19,13 +19,13 @@ bool has_port(const std::string& host) {
   return colon != std::string::npos && host.find(']', colon) == std::string::npos;
 }
 
-bool is_here(const std::string& host) {
+bool is_loopback_host(const std::string& host) {
   return host == "localhost" || host == "::1" || host.starts_with("127.");
 }
 
 /// Returns whether a host matches an entry. `example.org` also matches its subdomains;
 /// `.example.org` matches only those.
-bool is_meant(const std::string& host, const std::string& word) {
+bool matches_no_proxy_entry(const std::string& host, const std::string& word) {
   if (const auto subnet = net::prefix::parse(word)) {
     const auto address = net::address::parse(host);
     return address && subnet->addresses().contains(*address);
@@ -55,8 +55,11 @@ std::optional<tls::http_proxy> read_proxy(std::string_view url) {
 std::optional<tls::http_proxy> proxy_for(const web_proxy& all, const std::string& host_port) {
   const auto host = tls::split_address(host_port).first;
   const auto ignored = units::words(all.ignored);
-  const auto is_direct = [&](const std::string& word) { return is_meant(host, word); };
-  if (all.url.empty() || is_here(host) || std::any_of(ignored.begin(), ignored.end(), is_direct))
+  const auto is_direct = [&](const std::string& word) {
+    return matches_no_proxy_entry(host, word);
+  };
+  if (all.url.empty() || is_loopback_host(host) ||
+      std::any_of(ignored.begin(), ignored.end(), is_direct))
     return std::nullopt;
   return read_proxy(all.url);
 }

@@ -14,21 +14,21 @@ constexpr std::string_view host_letters =
 
 /// Returns whether the text is free of spaces and control characters, which a request line must not
 /// contain.
-bool is_harmless(std::string_view text) {
+bool is_valid_in_request_line(std::string_view text) {
   return std::none_of(text.begin(), text.end(),
                       [](char c) { return static_cast<unsigned char>(c) <= ' ' || c == '\x7f'; });
 }
 
-failure of_server(const web_server& where, errc code, const std::string& why) {
+failure server_failure(const web_server& where, errc code, const std::string& why) {
   return fail(code, "the server " + where.host_port + ": " + why);
 }
 
 /// Returns the server that a redirect points to. Another server must prove its own identity.
-result<web_server> place_behind(const web_server& here, const tls::http_response& answer,
-                                std::string& target) {
+result<web_server> redirect_target(const web_server& here, const tls::http_response& answer,
+                                   std::string& target) {
   const auto at = answer.headers.find("location");
   const auto there = at == answer.headers.end() ? std::string() : at->second;
-  if (there.starts_with('/') && !there.starts_with("//") && is_harmless(there)) {
+  if (there.starts_with('/') && !there.starts_with("//") && is_valid_in_request_line(there)) {
     target = there;
     auto same = here;
     same.path.clear();
@@ -36,8 +36,8 @@ result<web_server> place_behind(const web_server& here, const tls::http_response
   }
   auto next = server_at(there, {}, here.is_near);
   if (!next)
-    return of_server(here, errc::unavailable,
-                     "redirected to a URL that does not begin with https://");
+    return server_failure(here, errc::unavailable,
+                          "redirected to a URL that does not begin with https://");
   next->by = here.by;
   target = next->path.empty() ? "/" : next->path;
   next->path.clear();
@@ -57,7 +57,7 @@ result<web_server> server_at(const std::string& url, const std::string& certific
   to.path = url.substr(slash);
   while (to.path.ends_with('/')) to.path.pop_back();
   if (to.host_port.empty() || to.host_port.find_first_not_of(host_letters) != std::string::npos ||
-      !is_harmless(to.path))
+      !is_valid_in_request_line(to.path))
     return fail(errc::bad_request, "the address of the image server is invalid");
   if (to.host_port.find(':') == std::string::npos || to.host_port.ends_with(']'))
     to.host_port += ":443";
@@ -68,48 +68,49 @@ result<web_server> server_at(const std::string& url, const std::string& certific
   return to;
 }
 
-result<std::shared_ptr<tls::stream>> reach(const web_server& where) {
+result<std::shared_ptr<tls::stream>> connect_to_server(const web_server& where) {
   tls::dial_options to{where.host_port, "", where.pin, nullptr,
                        tls::clock::now() + connect_time_max};
   to.by_authority = where.pin.empty();
   to.only_far = !where.is_near;
   to.by = proxy_for(where.by, where.host_port);
   auto stream = tls::dial(to);
-  return stream ? stream : of_server(where, errc::unavailable, stream.error().detail);
+  return stream ? stream : server_failure(where, errc::unavailable, stream.error().detail);
 }
 
-result<tls::http_response> ask_server(const web_server& where, const std::string& target,
-                                      const tls::http_options& how, const std::string& method,
-                                      const std::map<std::string, std::string>& headers) {
+result<tls::http_response> request_from_server(const web_server& where, const std::string& target,
+                                               const tls::http_options& how,
+                                               const std::string& method,
+                                               const std::map<std::string, std::string>& headers) {
   auto at = where;
   tls::http_request ask;
   ask.headers = headers;
   ask.method = method;
   ask.target = where.path + target;
   if (ask.target.empty()) ask.target = "/";
-  if (!is_harmless(ask.target))
-    return of_server(where, errc::unavailable,
-                     "the file path contains characters that are not allowed in a request");
+  if (!is_valid_in_request_line(ask.target))
+    return server_failure(where, errc::unavailable,
+                          "the file path contains characters that are not allowed in a request");
   ask.headers["User-Agent"] = "muster";
   for (int places = 0; places < places_max; ++places) {
-    auto stream = reach(at);
+    auto stream = connect_to_server(at);
     if (!stream) return stream.error();
     ask.host = at.host_port.ends_with(":443") ? at.host_port.substr(0, at.host_port.size() - 4)
                                               : at.host_port;
     auto answer = tls::ask(**stream, ask, how);
-    if (!answer) return of_server(at, errc::unavailable, answer.error().detail);
+    if (!answer) return server_failure(at, errc::unavailable, answer.error().detail);
     if (answer->status == 200) return answer;
     if (answer->status == 404 || answer->status == 403)
       return fail(errc::not_found,
                   "The requested image couldn't be found on the server " + at.host_port);
     if (answer->status < 301 || answer->status > 308)
-      return of_server(at, errc::unavailable,
-                       "responded with HTTP status " + std::to_string(answer->status));
-    auto next = place_behind(at, *answer, ask.target);
+      return server_failure(at, errc::unavailable,
+                            "responded with HTTP status " + std::to_string(answer->status));
+    auto next = redirect_target(at, *answer, ask.target);
     if (!next) return next.error();
     at = *std::move(next);
   }
-  return of_server(where, errc::unavailable, "too many redirects");
+  return server_failure(where, errc::unavailable, "too many redirects");
 }
 
 }  // namespace muster::workflows

@@ -23,14 +23,13 @@ result<web_server> server_at(const std::string& url, const std::string& certific
 
 /// Connects to the server and verifies its identity.
 /// @errors errc::unavailable
-result<std::shared_ptr<tls::stream>> reach(const web_server& where);
+result<std::shared_ptr<tls::stream>> connect_to_server(const web_server& where);
 
 /// Sends one request, following a few redirects. The response is untrusted, and must not be shown
 /// to users.
 /// @errors errc::not_found, errc::unavailable
-result<tls::http_response> ask_server(const web_server& where, const std::string& target,
-                                      const tls::http_options& how,
-                                      const std::string& method = "GET",
-                                      const std::map<std::string, std::string>& headers = {});
+result<tls::http_response> request_from_server(
+    const web_server& where, const std::string& target, const tls::http_options& how,
+    const std::string& method = "GET", const std::map<std::string, std::string>& headers = {});
 
 }  // namespace muster::workflows

@@ -1,0 +1,37 @@
+#pragma once
+#include "actors/instances/container.hpp"
+
+#include <chrono>
+#include <functional>
+
+/// Runs external programs, which may take hours, from a helper process. The helper writes a dot to
+/// stdout whenever the program has made progress, and a space while it has not. At the end it
+/// writes a line break, followed by the program's output.
+namespace muster::instances {
+
+/// Returns a null-terminated pointer array for `exec`.
+std::vector<char*> exec_arguments(std::vector<std::string>& words);
+
+struct external_program {
+  std::vector<std::string> command;    ///< the program is named like its Debian package
+  string_map environment{};            ///< added to this process's environment
+  std::vector<std::string> written{};  ///< output directories; a nearly full disk kills the program
+  int processes = -1;           ///< descriptor of /proc, if this process can no longer see it
+  std::uint64_t bytes_max = 0;  ///< limit of bytes read and written; 0: no limit
+  bool discards_output = false;
+};
+/// Runs the program. It is killed when this process exits or stdout has no reader. Its error
+/// messages go to stderr.
+/// @errors errc::refused without a message if the program itself failed
+status run_external(external_program what);
+
+/// Runs an external program through a helper process and returns its output. Blocks.
+/// @param keep_going called several times a second; an error aborts the program
+/// @param said receives the output, even if the program fails
+/// @errors errc::refused with the program's error messages
+result<std::string> external_output(const std::string& command, const helper_wish& w,
+                                    std::chrono::milliseconds silence,
+                                    const std::function<status()>& keep_going,
+                                    std::string* said = nullptr);
+
+}  // namespace muster::instances

@@ -1,0 +1,41 @@
+#pragma once
+#include "actors/instances/container.hpp"
+
+#include <set>
+
+/// The host-side interface of a container's veth pair. Users may choose its name, and another
+/// interface can take that name once the pair is gone. So only interfaces with the container's mark
+/// are modified.
+namespace muster::instances {
+
+/// Returns whether muster generated the name: `veth` and 8 digits, or `inc` and 10. No other
+/// interface has such a name.
+bool is_generated_name(const std::string& host_name);
+/// Returns whether a generated name derives from the MAC address rather than from the instance.
+bool is_named_by_address(const std::string& host_name);
+/// Returns the interface's name before it is renamed to the configured one. liblxc knows only this
+/// name, and deletes any interface that has it when the container reboots.
+std::string initial_name(const std::string& uuid, const nic& n);
+/// Generates the name of a host-side interface that has no configured name, from the instance and
+/// the device or from the MAC address.
+std::string generate_host_name(const std::string& uuid, const nic& n, bool by_address);
+/// Returns every name that the host-side interface of a bridged NIC can have, whatever
+/// `instances.nic.host_name` was when its instance started.
+std::set<std::string> possible_host_names(const std::string& uuid, const nic& n);
+/// Returns whether the interface that currently has the NIC's host name belongs to this container.
+/// @param uuid the instance's UUID
+bool owns_host_interface(const std::string& uuid, const nic& n);
+/// Returns whether the name or the mark alone proves that the interface belongs to this container.
+/// For stopped containers, where ownership must not be guessed.
+bool provably_owns_host_interface(const std::string& uuid, const nic& n);
+/// Checks that the NIC's host name is available.
+/// @errors errc::refused: the host has an interface of that name
+status check_name_is_free(const std::string& uuid, const nic& n);
+/// Marks a host-side interface that already has its final name as belonging to the container.
+status mark_host_interface(const std::string& uuid, const nic& n);
+/// Renames the host-side interface to the name in `n`.
+/// @param was the NIC with its current name
+/// @errors errc::refused
+status rename_host_interface(const std::string& uuid, const nic& was, const nic& n);
+
+}  // namespace muster::instances

@@ -1,0 +1,43 @@
+#include "actors/instances/devices/host_side/interfaces.hpp"
+
+#include "schemas/basic/quotes.hpp"
+
+#include <net/if.h>
+
+namespace muster::instances {
+
+netns host_side_of(const container& c, const nic& n) {
+  return n.type == wire_type ? netns(router_of(c.data_dir, n.link)) : netns();
+}
+
+unsigned interface_index(const netns& where, const std::string& name) {
+  unsigned index = 0;
+  const auto entered = where.enter([&] {
+    index = ::if_nametoindex(name.c_str());
+    return ok();
+  });
+  return entered ? index : 0;
+}
+
+result<host_net::link> read_interface(const netns& where, const std::string& name) {
+  const auto all = host_net::links(where);
+  if (!all) return all.error();
+  if (const auto* found = host_net::find_link(*all, name)) return *found;
+  return fail(errc::not_found, "The network interface " + in_quotes(name) + " does not exist");
+}
+
+status set_interface(const netns& where, const std::string& name,
+                     const host_net::arguments& settings) {
+  host_net::arguments command{"ip", "link", "set", "dev", name};
+  command.insert(command.end(), settings.begin(), settings.end());
+  return host_net::run(where, command);
+}
+
+status delete_interface(const netns& where, const std::string& name) {
+  if (interface_index(where, name) == 0) return ok();
+  auto deleted = host_net::run(where, {"ip", "link", "delete", "dev", name});
+  // The kernel may have removed it meanwhile, together with a container's namespace.
+  return deleted || interface_index(where, name) == 0 ? ok() : deleted;
+}
+
+}  // namespace muster::instances

@@ -1,0 +1,48 @@
+#pragma once
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+/// The message types on a connection to the agent. The first message is the request. Agents keep
+/// running when the server is upgraded, so the types and their fields must not change.
+namespace muster::instances::vms {
+
+enum class message_type : char {
+  files = 'f',    ///< SFTP follows
+  state = 's',    ///< answered with lines
+  freeze = 'z',   ///< answered once file systems are frozen; closing the connection thaws them
+  wake = 'w',     ///< bring hot-plugged CPUs and memory online
+  ping = 'p',     ///< answered by closing the connection, like any unknown type
+  command = 'c',  ///< user, group, directory, terminal, variable count, variables, command
+  input = '0',    ///< empty: end of input
+  output = '1',
+  errors = '2',
+  taken = 't',  ///< acknowledges the last input
+  size = 'x',   ///< columns and rows
+  signal = 'k',
+  ended = 'e'  ///< carries the exit code, or the answer to another request
+};
+
+struct message {
+  message_type what;
+  std::string content;
+};
+
+/// The first byte that the monitor sends on a connection that it has forwarded to the agent.
+constexpr char agent_is_there = '+';
+/// A file on the agent's CD-ROM that lists files for the agent to write once per start. It holds an
+/// id of the start, then for each file: path, whether to write it only if missing, user, group,
+/// mode and content.
+constexpr const char* first_files_name = "first-files";
+
+/// Send and receive one message. Both block, and return false or nothing if the peer has
+/// disconnected, times out or sends invalid data.
+bool send_message(int line, message_type what, std::string_view content = {});
+std::optional<message> next_message(int line);
+
+/// Encodes a list of words, which must not contain zero bytes.
+std::string encode_strings(const std::vector<std::string>& words);
+std::vector<std::string> decode_strings(std::string_view content);
+
+}  // namespace muster::instances::vms

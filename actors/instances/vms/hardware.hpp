@@ -1,0 +1,86 @@
+#pragma once
+#include "actors/instances/container.hpp"
+
+/// Derives the hardware of a virtual machine from its configuration. Pure.
+namespace muster::instances::vms {
+
+/// The base hardware of a VM. All but the last three fields are fixed from start to stop, even
+/// across moves.
+struct base_hardware {
+  bool has_kvm = false;
+  std::string processor;  ///< CPU model
+  std::string firmware;   ///< bios, uefi or secure
+  bool has_screen = false;
+  std::uint64_t ports = 0;  ///< number of PCI Express ports
+  std::uint64_t cpus_max = 1;
+  std::uint64_t first_mib = 0;  ///< memory at the start
+  std::uint64_t most_mib = 0;
+  std::vector<std::string> raw{};  ///< words of `raw.qemu`
+  std::uint64_t cpus = 1;
+  std::uint64_t mib = 0;  ///< memory that the guest may use; a balloon holds the rest
+  std::vector<std::uint64_t> added_mib{};  ///< sizes of hot-plugged memory modules
+};
+
+/// A disk or a NIC.
+struct vm_device {
+  string_map fixed;          ///< what it is and where it is connected: see `class_of_attribute`
+  string_map loose;          ///< filters, rates and sizes
+  std::uint64_t slot = 0;    ///< its port, or its number on the SCSI bus
+  std::uint64_t boot = 0;    ///< position in the boot order, from 1; 0: not bootable
+  bool is_leaving = false;   ///< the guest was asked to release it, and may still do so
+  bool is_connected = true;  ///< false: the host side of a NIC has to be set up again
+  [[nodiscard]] std::string kind() const { return value_in(fixed, "kind"); }
+  [[nodiscard]] bool is_read_only() const { return fixed.contains("readonly"); }
+  bool operator==(const vm_device&) const = default;
+};
+using vm_device_map = std::map<std::string, vm_device>;
+
+struct hardware {
+  base_hardware base;
+  vm_device_map
+      parts;  ///< by device name; built-in parts begin with a slash, which no device name does
+  string_map failed{};  ///< why the last attempt to apply a change failed, by its subject
+};
+
+/// The virtualization capabilities of a host.
+struct host_facts {
+  bool has_kvm = false;
+  bool has_screens = false;
+  std::uint64_t cpus = 1;
+  std::uint64_t memory_bytes = 0;
+};
+
+constexpr std::uint64_t memory_slots = 16;
+/// The slot of a disk that is not required and does not exist.
+constexpr std::uint64_t absent_slot = 999;
+constexpr const char* agent_part = "/agent";
+constexpr const char* cloud_init_part = "/cloud-init";
+
+std::uint64_t cpus_of(const string_map& config);
+std::uint64_t mib_of(const string_map& config, std::uint64_t server_bytes);
+/// Returns the size of the root disk among these devices.
+std::uint64_t root_bytes_of(const device_map& devices);
+/// Returns whether the VM gets a CD-ROM with cloud-init data.
+bool wants_cloud_init(const container& c);
+
+/// Returns the VM's disks and NICs, without slots.
+vm_device_map vm_devices_of(const container& c);
+/// Gives `one` a slot that none of `there` has. @errors errc::refused: all are taken
+status find_slot(const hardware& there, vm_device& one);
+/// Returns the hardware with which the VM starts.
+/// @errors errc::bad_request names the key
+result<hardware> plan_hardware(const container& c, const host_facts& on, bool has_agent);
+/// Returns whether no device of `there` has the slot of `one`.
+bool is_slot_free(const hardware& there, const vm_device& one);
+/// While a VM runs, its `container` has the MAC addresses that the guest uses. Returns the key in
+/// `container::config` that holds a NIC's address for the next start, if that differs.
+std::string next_hwaddr_key(const std::string& device);
+
+/// Returns QEMU's arguments, except those for descriptors. The VM begins paused, with one CPU and
+/// no disks or NICs.
+std::vector<std::string> arguments_for(const base_hardware& of, const container& c);
+/// Return the file names of Debian's OVMF firmware; empty for a BIOS.
+std::string firmware_code(const base_hardware& of);
+std::string firmware_variables(const base_hardware& of);
+
+}  // namespace muster::instances::vms

@@ -1,0 +1,64 @@
+#pragma once
+#include "actors/instances/vms/hardware.hpp"
+#include "actors/instances/vms/qmp.hpp"
+
+#include <algorithm>
+
+/// The context for adding CPUs, memory, disks and NICs to a VM. They are added in the same way
+/// before boot, on the target of a move, and at run time. For the helper, which holds the
+/// instance's lock.
+namespace muster::instances::vms {
+
+struct hotplug_context {
+  const container& c;
+  std::string directory;  ///< the VM's run directory
+  std::string tree;       ///< the directory with the VM's files
+  qmp& to;
+};
+
+/// Adds all hardware to a VM that has not started yet, and leaves its NICs unconnected. Missing
+/// optional devices are marked as absent.
+/// @errors errc::refused names the device
+status assemble(const hotplug_context& w, hardware& all);
+/// Connects the NICs to their networks, and applies the forwards.
+status connect_all(const container& c);
+
+template <class Device>
+const Device* find_device(const std::vector<Device>& all, const std::string& name) {
+  const auto at = std::ranges::find(all, name, &Device::device);
+  return at == all.end() ? nullptr : &*at;
+}
+/// Returns the QEMU id of the block node or tap. The device's id adds the prefix "dev-".
+std::string backend_id_of(const std::string& name, const vm_device& one);
+/// Opens the file or block device of a disk. @errors errc::not_found, errc::refused
+/// @param own_file the path of the root disk or of a generated CD-ROM
+result<int> open_disk(const container& c, const std::string& name, const vm_device& one,
+                      const std::string& own_file);
+/// Returns the arguments of `device_add` for a NIC, except for its id and its tap.
+arguments nic_device(const vm_device& one);
+/// Returns the NIC with the MTU that a bridge port needs for the running guest.
+nic with_running_mtu(nic n, const vm_device& running);
+
+/// Adds a device. A disk that is not required and does not exist gets `absent_slot`.
+status plug_device(const hotplug_context& w, const std::string& name, vm_device& one);
+/// Asks QEMU whether the device exists.
+result<bool> is_plugged(qmp& to, const std::string& name, const vm_device& one);
+/// Removes a device, which may need the guest's consent. After a timeout `one.is_leaving` is set.
+status unplug_device(const hotplug_context& w, const std::string& name, vm_device& one,
+                     std::chrono::seconds timeout);
+/// Closes the file or tap of a device that has gone.
+status release_backing(const hotplug_context& w, const std::string& name, const vm_device& one);
+/// Applies the size and the rate limits of a disk.
+status apply_disk_settings(const hotplug_context& w, const std::string& name, const vm_device& one);
+/// Reports a lost and restored carrier to the guest, so that it asks for a new address.
+status toggle_link(qmp& to, const std::string& name, const vm_device& one);
+/// Adds or removes processors. @param has follows each step
+status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::seconds timeout);
+/// Adds memory as a module, or takes it back with the balloon.
+status set_memory(qmp& to, base_hardware& has, std::uint64_t mib);
+/// Applies each proxy device on its own, and returns the failures by device.
+std::map<std::string, failure> apply_forwards(const container& c);
+/// Returns whether the configured forwards are applied.
+bool has_forwards(const container& c);
+
+}  // namespace muster::instances::vms

@@ -1,0 +1,41 @@
+#pragma once
+#include "actors/instances/container_files.hpp"
+#include "actors/instances/vms/hardware.hpp"
+
+/// Starts and stops a VM, including one that arrives from another member. For the helper, which
+/// holds the instance's lock.
+namespace muster::instances::vms {
+
+/// Returns the VM's QEMU process, if it is running.
+std::optional<process_mark> qemu_of(const container& c);
+/// Checks that the files in the VM's directory belong to this VM.
+status check_own_files(const container& c);
+
+/// Resumes a VM that has arrived completely by a live move, and boots any other.
+status start_vm(const helper_wish& w);
+status stop_vm(const helper_wish& w);
+/// Cleans up after a VM that has stopped.
+status clean_up_vm(const helper_wish& w);
+status pause_vm(const helper_wish& w);
+status resume_vm(const helper_wish& w);
+status reconfigure_vm(const helper_wish& w);
+
+/// Records the contents of read-only disks, so that the target of a move can compare its own.
+status mark_read_only_disks(const container& c, hardware& all);
+/// Starts a QEMU that waits for disks and memory, after the first part of a live move has arrived.
+status begin_incoming(const helper_wish& w);
+
+// --- also used by musterd
+
+/// Returns the block nodes that a live move mirrors.
+std::vector<std::string> writable_nodes(const hardware& of);
+/// Returns the new UUIDs of the volumes and their snapshots that come with an incoming VM.
+string_map moved_volumes_in(const std::string& dir);
+/// Returns a socket that receives an incoming VM's disks (by NBD) or its memory.
+result<int> incoming_socket(const std::string& directory, bool for_memory);
+/// Succeeds if the incoming VM has arrived completely, so that a start would resume it.
+status confirm_incoming(const std::string& directory);
+/// Kills an incoming VM that waits in the directory. Its files are kept.
+void kill_incoming(const std::string& directory);
+
+}  // namespace muster::instances::vms

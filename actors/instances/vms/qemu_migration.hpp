@@ -1,0 +1,32 @@
+#pragma once
+#include "actors/instances/vms/qmp.hpp"
+
+/// Copies the disks and the memory of a running VM. The caller holds the instance's lock.
+namespace muster::instances::vms {
+
+/// The block node of the root disk.
+constexpr const char* root_node = "root";
+/// Returns the name of the block node that a disk's node is copied to.
+std::string copy_node_of(const std::string& node);
+/// Returns the size of a block node.
+result<std::uint64_t> node_bytes(qmp& of, const std::string& node);
+
+/// Called while a copy makes progress. A failure aborts the copy.
+using progress = std::function<status()>;
+
+/// Mirrors each node to its `copy_node_of`. From the return on, the copies follow every write.
+status begin_mirrors(qmp& to, const std::vector<std::string>& nodes, const progress& keep_going);
+/// Ends the mirrors and closes the copies, which stay as they are.
+status end_mirrors(qmp& to, const std::vector<std::string>& nodes);
+/// Sends the memory to a socket, and ends the mirrors when the guest has stopped. The guest does
+/// not resume by itself once this has succeeded.
+status send_memory(qmp& to, int socket, const std::vector<std::string>& nodes,
+                   const progress& keep_going);
+/// Sets QEMU's migration options, which must match on source and target.
+status set_migration_options(qmp& with);
+/// Cancels all disk mirrors and any migration.
+void cancel_copies(qmp& of);
+/// Cancels all copies and resumes the VM in that directory.
+status cancel_copies_and_resume(const std::string& directory);
+
+}  // namespace muster::instances::vms

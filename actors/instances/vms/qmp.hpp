@@ -1,0 +1,63 @@
+#pragma once
+#include "schemas/json/json_reader.hpp"
+#include "storage/disk/descriptor.hpp"
+
+#include <chrono>
+#include <functional>
+
+namespace muster::instances::vms {
+
+/// An argument of a QMP command.
+struct argument {
+  argument(const char* called, const std::string& text);
+  argument(const char* called, const char* text) : argument(called, std::string(text)) {}
+  argument(const char* called, bool flag) : name(called), json(flag ? "true" : "false") {}
+  argument(const char* called, std::uint64_t n) : name(called), json(std::to_string(n)) {}
+  static argument object(const char* called, const std::vector<argument>& fields);
+  static argument raw(const char* called, std::string json);
+
+  const char* name;
+  std::string json;
+};
+using arguments = std::vector<argument>;
+
+/// A QMP client. Each socket serves one client at a time; others wait. The socket "qmp" is for the
+/// holder of the instance's lock.
+class qmp {
+public:
+  /// @param of the VM's run directory
+  explicit qmp(std::string of, const char* socket = "qmp");
+
+  /// Runs a command and returns the whole reply.
+  /// @param fd a descriptor to pass with the command
+  /// @errors errc::refused with QEMU's message; errc::unavailable: QEMU has exited or does not
+  /// answer
+  result<json_object> query(const char* command, const arguments& with = {}, int fd = -1);
+  status execute(const char* command, const arguments& with = {}, int fd = -1);
+  /// Passes a descriptor to QEMU under that name.
+  status pass_descriptor(const std::string& name, int fd) {
+    return execute("getfd", {{"fdname", name}}, fd);
+  }
+  /// Runs a query and returns the `status` of its reply, such as "running" or "completed".
+  result<std::string> query_status(const char* command);
+
+  /// Adds a raw block node for an open file, which QEMU could not open itself.
+  /// @param cache none, writeback or unsafe
+  status add_file(const std::string& node, int fd, const std::string& cache = "writeback");
+
+private:
+  result<json_object> next_answer();
+  [[nodiscard]] failure connection_lost() const;
+
+  const std::string directory_;
+  storage::descriptor line_{-1};
+  std::string received_;
+  bool has_begun_ = false;
+};
+
+/// Polls until `is_so` returns true.
+/// @errors those of `is_so`; errc::timed_out with the message `otherwise`
+status wait_until(const std::function<result<bool>()>& is_so, std::chrono::seconds within,
+                  const std::string& otherwise);
+
+}  // namespace muster::instances::vms

@@ -1,0 +1,22 @@
+#pragma once
+#include "actors/instances/container.hpp"
+
+/// The tap interfaces of VMs. A tap takes the place of a container's host-side veth, and disappears
+/// when its last descriptor is closed. For the helper.
+namespace muster::instances::vms {
+
+/// Creates an unconnected tap and returns its descriptor.
+result<int> open_tap(const container& c, const nic& n);
+/// Connects the tap to its network.
+status connect_tap(const container& c, const nic& n);
+/// Takes the tap out of its network. The guest keeps its NIC.
+status disconnect_tap(const container& c, const nic& n);
+/// Disconnects the tap of `was`, and gives it the namespace and the name of `n`.
+status move_tap(const container& c, const nic& was, const nic& n);
+/// Applies the tap's filter, rate limits, queue length and MTU.
+status apply_tap_settings(const container& c, const nic& n);
+/// Removes the host's rules and entries for taps that are gone.
+/// @param device empty: all devices
+void clean_up_taps(const std::string& directory, const std::string& device = {});
+
+}  // namespace muster::instances::vms

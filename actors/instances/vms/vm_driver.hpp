@@ -1,0 +1,46 @@
+#pragma once
+#include "actors/instances/lxc/lxc_driver.hpp"
+#include "actors/instances/vms/disk_copies.hpp"
+#include "actors/instances/vms/hardware.hpp"
+
+namespace muster::instances::vms {
+
+/// Extends the container driver to virtual machines. Both types have the same directories, trees,
+/// processes and helper commands (vm_commands.hpp). This class holds what differs in musterd.
+class vm_driver final : public lxc_driver {
+public:
+  using lxc_driver::lxc_driver;
+
+  [[nodiscard]] std::pair<std::string, std::string> program() const override;
+  status create(const container& c) override;
+  status start(const container& c) override;
+  status limit(const container& c) override;
+  [[nodiscard]] bool fits(const container& c) const override;
+  status bring_unpacked(const container& c, object_id from) override;
+  result<int> files(const container& c) override;
+  void spread_over_cpus(const std::map<object_id, string_map>& configs) override;
+};
+
+/// Checks that VMs on this host can use KVM. Blocks for some seconds the first time.
+/// @errors errc::refused says why not
+/// @param data_dir records that KVM has worked; empty: nothing is recorded
+status check_kvm(const std::string& data_dir = {});
+
+/// Copies a VM's tree, as `instance_driver::keep` does, and volumes at the same point in time. The
+/// caller has the instance's turn and holds the volumes' locks.
+/// @param to empty: only the volumes are copied
+status copy_disks(const container& c, const std::string& to, const std::string& into,
+                  const volume_copies& volumes);
+/// Locks a volume during an instance's turn. Whoever holds the lock may be waiting for that turn,
+/// so the wait ends after 30 s. @errors errc::timed_out
+result<container_lock> lock_volume(const std::string& directory, const std::string& name);
+/// Returns whether the VM runs and has the volume in that directory open for writing.
+bool writes_to(const container& c, const std::string& volume);
+/// Returns whether the VM runs and has the volume in that directory open.
+bool has_open(const container& c, const std::string& volume);
+/// Returns the hardware of a VM that runs on this member.
+std::optional<hardware> running_hardware(const container& c);
+/// Returns `pending_changes` of a VM that runs on this member.
+string_map pending_changes_of(const container& c);
+
+}  // namespace muster::instances::vms

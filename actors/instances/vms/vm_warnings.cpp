@@ -1,0 +1,42 @@
+#include "actors/instances/vms/vm_warnings.hpp"
+
+#include "actors/instances/vms/hardware_file.hpp"
+#include "actors/instances/vms/vm_driver.hpp"
+#include "actors/instances/vms/vm_files.hpp"
+
+namespace muster::instances::vms {
+
+void update_vm_warnings(const instances_settings& with, const instance& row, const container& c) {
+  const auto me = with.acting();
+  if (!me || !me->view->row<instance>(row.head.project, row.head.id)) return;
+  std::string failures;
+  const auto has = running_hardware(c).value_or(hardware{});
+  for (const auto& [subject, why] : has.failed)
+    failures += (failures.empty() ? row.name + ": " : "; ") + subject + ": " + why;
+  note(with, *me, changes_not_applied, key_of(row),
+       failures.empty() ? ok() : status(fail(errc::refused, failures)));
+
+  const auto directory = container_directory(c.data_dir, c.id);
+  const auto copy = load_copy_outcome(directory);
+  if (!copy) return;
+  ::unlink((directory + run_name + last_copy_name).c_str());
+  const auto text =
+      "The disks of " + row.name +
+      " were copied without a file system freeze, as after a power cut: " + copy->reason;
+  if (!copy->is_frozen) with.log(text);
+  // A guest without an agent is never frozen, which is no fault of the cluster.
+  if (copy->is_frozen || copy->is_fault)
+    note(with, *me, copy_not_frozen, key_of(row),
+         copy->is_frozen ? ok() : status(fail(errc::timed_out, text)));
+}
+
+void report_emulation(const instances_settings& with, const acting_member& me, const container& c) {
+  const auto has = running_hardware(c);
+  if (!has) return;
+  auto how = has->base.has_kvm ? ok() : check_kvm();
+  if (how && !has->base.has_kvm)
+    how = fail(errc::refused, "KVM did not work with the processor and firmware of " + c.host_name);
+  note(with, me, "Virtual machines are emulated", {}, how);
+}
+
+}  // namespace muster::instances::vms

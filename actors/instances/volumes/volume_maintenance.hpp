@@ -1,0 +1,33 @@
+#pragma once
+#include "actors/instances/instances_actor.hpp"
+
+/// Periodic maintenance of this member's custom volumes.
+namespace muster::instances {
+
+/// Removes volume files that have had no record for several passes.
+void remove_orphaned_volumes(const instances_settings& with, const acting_member& before,
+                             volume_rounds& rounds);
+
+/// Discards the former files of moved volumes whose new owners confirm that they have the files.
+/// @param wait how long to keep asking: a new owner puts the files in place just after the commit
+/// @param begin runs a function on a separate thread
+void release_moved_volumes(const std::shared_ptr<const instances_settings>& with,
+                           volume_rounds& rounds, std::chrono::seconds wait,
+                           const std::function<void(std::function<void()>)>& begin);
+
+/// Deletes expired volume snapshots and takes scheduled ones.
+/// @param report_size receives the result of enforcing the size of a volume in that pool
+/// @param begin runs a function on a separate thread
+void maintain_volumes(
+    const std::shared_ptr<const instances_settings>& with, const acting_member& me,
+    volume_rounds& rounds,
+    const std::function<void(const std::string& pool, const status&)>& report_size,
+    const std::function<void(std::function<void()>)>& begin);
+
+/// Type of the warning that a scheduled snapshot waits.
+constexpr const char* snapshot_waits = "Scheduled snapshot of a storage volume waits";
+/// Type of the warning that the new owner of a moved volume has not confirmed that it has the
+/// files.
+constexpr const char* files_wait = "Former files of a storage volume are kept";
+
+}  // namespace muster::instances

@@ -1,0 +1,120 @@
+#include "actors/networks/host/instance_reservations.hpp"
+
+#include "actors/instances/devices/reservations.hpp"
+#include "actors/instances/instances_actor.hpp"
+#include "actors/networks/rules/router_routes.hpp"
+#include "actors/state/networks/leases.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/network_kinds.hpp"
+#include "storage/identity.hpp"
+
+#include <algorithm>
+#include <net/if.h>
+#include <unistd.h>
+
+namespace muster::networks {
+
+namespace {
+
+using link_routes = std::map<net::prefix, std::string>;
+
+void add_ranges(link_routes& to, const std::string& ranges, const std::string& link) {
+  for (const auto& range : units::words(ranges))
+    if (const auto parsed = net::prefix::parse_route(range)) to.try_emplace(parsed->subnet(), link);
+}
+
+/// Adds the routes of an instance's veth NICs. They lead to the NIC's bridge, or to its host-side
+/// interface if it has no bridge.
+void add_routes_of(const instances::container& c, link_routes& to) {
+  for (const auto& n : c.nics)
+    if (n.type == "veth") add_ranges(to, n.routes, n.link.empty() ? n.host_name : n.link);
+}
+
+}  // namespace
+
+status instance_reservations::reconcile(const acting_member& me, bool is_whole) {
+  if (me.view->applied() != seen_) read_records(me, is_whole);
+  return reconcile_routes();
+}
+
+void instance_reservations::read_records(const acting_member& me, bool is_whole) {
+  std::set<std::string> files;
+  std::set<std::string> links;
+  link_routes routes;
+  for (const auto& i : me.view->referring<instance>(by_id(table::member, me.self))) {
+    if (i.owner != me.self || (!is_whole && i.head.modified <= seen_)) continue;
+    const auto c = instances::container_of(*me.view, i, data_dir_);
+    // The instance's start may have leased and reserved an address since these records were read.
+    const auto is_veth = [](const instances::nic& n) { return n.type == instances::wire_type; };
+    if (std::none_of(c.nics.begin(), c.nics.end(), is_veth) || state::has_leases(*me.view, i))
+      instances::reserve(c);
+    for (auto& file : instances::reservation_files(c)) files.insert(std::move(file));
+    add_routes_of(c, routes);
+  }
+  if (!is_whole) return;
+  seen_ = me.view->applied();
+  remove_orphans(files);
+  for (const auto& n : me.view->all<network>()) {
+    if (kind_of_network(n.type).nictype != "bridged" || n.across.is_pending) continue;
+    links.insert(n.name);
+    for (const char* key : {"ipv4.routes", "ipv6.routes"})
+      add_ranges(routes, value_in(n.config, key), n.name);
+  }
+  for (const auto& [range, link] : routes) links.insert(link);
+  routes_ = std::move(routes);
+  links_ = std::move(links);
+}
+
+/// Removes reservation files that were unused in two passes. A file may be newer than the records
+/// of one pass.
+void instance_reservations::remove_orphans(const std::set<std::string>& wanted) {
+  std::set<std::string> now;
+  for (auto& file : instances::all_reservation_files(data_dir_)) {
+    if (wanted.contains(file)) continue;
+    if (strays_.contains(file))
+      instances::drop_reservation(data_dir_, file);
+    else
+      now.insert(std::move(file));
+  }
+  strays_ = std::move(now);
+  if (!strays_.empty()) seen_ = {};  // check them again in the next pass
+}
+
+/// Updates the routes to instances. Routes that muster did not add are never replaced.
+status instance_reservations::reconcile_routes() const {
+  const auto mark = data_dir_ + "/networks/.routes";  // may be left from an earlier run
+  const bool is_marked = ::access(mark.c_str(), F_OK) == 0;
+  if (routes_.empty() && (!is_marked || !seen_)) return ok();
+  if (auto noted = is_marked ? ok() : storage::write_passing_file(mark, {}); !noted) return noted;
+  const auto actual = host_net::routes({});
+  if (!actual) return actual.error();
+  status all = ok();
+  const auto change = [&](const char* action, const host_net::route& route,
+                          const std::string& link) {
+    auto command = host_net::route_command(action, route, link);
+    command.insert(command.begin(), "ip");
+    if (auto done = host_net::run({}, command); !done)
+      all = fail(errc::refused, std::string("Failed to ") + action + " the route to " +
+                                    route.destination.text() + " via " + link + ": " +
+                                    done.error().detail);
+  };
+  auto missing = routes_;
+  for (const auto& route : *actual) {
+    char link[IF_NAMESIZE] = "";
+    if (route.protocol != route_protocol || route.table != host_net::main_table || route.gateway ||
+        !::if_indextoname(route.link_index, link) || !links_.contains(link))
+      continue;
+    if (const auto at = missing.find(route.destination); at != missing.end() && at->second == link)
+      missing.erase(at);
+    else
+      change("delete", route, link);
+  }
+  for (const auto& [destination, link] : missing)
+    if (const auto index = ::if_nametoindex(link.c_str()); index != 0)
+      change("add", {.destination = destination, .link_index = index, .protocol = route_protocol},
+             link);
+  if (routes_.empty() && all) ::unlink(mark.c_str());
+  return all;
+}
+
+}  // namespace muster::networks

@@ -1,0 +1,61 @@
+#include "actors/state/commands/moved_volumes.hpp"
+
+#include "actors/state/commands/lifecycle.hpp"
+#include "schemas/attached_volumes.hpp"
+#include "schemas/codec/levels.hpp"
+
+namespace muster::state {
+
+namespace {
+
+/// Sets the record's uuid to its directory on the target. Returns false if no directory has
+/// arrived.
+template <class Row>
+bool set_target_uuid(Row& row, const string_map& directories) {
+  const auto at = directories.find(row.uuid);
+  if (at == directories.end()) return false;
+  row.uuid = at->second;
+  return true;
+}
+
+/// Plans the move of one volume.
+/// @param next receives the new records of the volume and its snapshots
+status plan_volume(const transaction& tx, const attached_volume& v, member_id to,
+                   const string_map& directories, std::vector<object>& next) {
+  const auto its = "its storage volume \"" + v.row.name + "\" ";
+  if (v.is_shared) return fail(errc::changed, its + "is now also attached to another instance");
+  auto row = v.row;
+  if (!set_target_uuid(row, directories))
+    return fail(errc::changed, its + "was attached or restored in the meantime");
+  row.owner = to;
+  for (auto& one : tx.all<volume_snapshot>(project_id{row.head.id.value})) {
+    if (!set_target_uuid(one, directories))
+      return fail(errc::changed, its + "got the snapshot \"" + one.name + "\" in the meantime");
+    next.emplace_back(std::move(one));
+  }
+  next.emplace_back(std::move(row));
+  return ok();
+}
+
+}  // namespace
+
+status move_volumes_with_instance(transaction& tx, const requestor& who, const instance& i,
+                                  member_id to, const string_map& directories, bool must_go) {
+  if (tx.level() < levels::fourth) return ok();
+  std::vector<object> next;
+  for (const auto& v : volumes_of(tx, i)) {
+    const bool is_taken = to != i.owner && has_volume_with_same_name(tx, v.row, to);
+    if (is_taken && !must_go && !directories.contains(v.row.uuid)) continue;
+    if (is_taken)
+      return fail(errc::conflict,
+                  "the target member has another storage volume \"" + v.row.name + "\": rename it");
+    if (auto may = plan_volume(tx, v, to, directories, next); !may) return may;
+  }
+  for (auto& row : next) {
+    tx.put(row);
+    if (std::holds_alternative<volume>(row)) emit_for(tx, who, row, "updated");
+  }
+  return ok();
+}
+
+}  // namespace muster::state

@@ -1,0 +1,15 @@
+#pragma once
+#include "actors/state/transaction.hpp"
+#include "schemas/commands.hpp"
+
+namespace muster::state {
+
+/// Moves an instance's custom volumes with its files to another member, or changes nothing. Call it
+/// before the instance's owner changes.
+/// @param directories the volumes' directories, as in `carry_instance`
+/// @param must_go false: the instance may use the target's volumes of the same names instead
+/// @errors errc::changed, errc::conflict
+status move_volumes_with_instance(transaction& tx, const requestor& who, const instance& i,
+                                  member_id to, const string_map& directories, bool must_go);
+
+}  // namespace muster::state

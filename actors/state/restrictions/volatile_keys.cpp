@@ -1,0 +1,94 @@
+#include "actors/state/restrictions/volatile_keys.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace muster::state {
+
+namespace {
+
+constexpr std::string_view volatile_keys = "volatile.";
+
+/// The classes of volatile keys. A name that ends in a dot is a prefix.
+constexpr std::pair<std::string_view, volatile_scope> noted[]{
+    {"image.", volatile_scope::of_files},
+    {"volume.", volatile_scope::of_files},
+    {"base_image", volatile_scope::of_files},
+    {"application.", volatile_scope::of_itself},
+    {"health", volatile_scope::of_itself},
+    {"cluster.group", volatile_scope::of_itself},
+    {"evacuate.", volatile_scope::of_itself},
+    {"healing.", volatile_scope::of_itself},
+    {"ipv4.held", volatile_scope::of_itself},
+    {"ipv4.lent", volatile_scope::of_itself},
+    {"last_state.power", volatile_scope::of_itself},
+    {"placement", volatile_scope::of_itself},
+    {"rebalance.", volatile_scope::of_itself},
+    {"snapshot.frozen", volatile_scope::of_itself},
+    {"uuid", volatile_scope::of_itself},
+    {"uuid.generation", volatile_scope::of_itself},
+    {"apply_quota", volatile_scope::none},
+    {"apply_template", volatile_scope::none},
+    {"cloud-init.instance-id", volatile_scope::none},
+    {"container.oci", volatile_scope::none},
+    {"idmap.", volatile_scope::none},
+    {"last_state.idmap", volatile_scope::none},
+    {"last_state.ready", volatile_scope::none},
+};
+
+/// Incus's volatile keys of devices. Clients bring them along from Incus, and they have no effect.
+constexpr std::array of_devices{".apply_quota", ".ceph_rbd", ".created",    ".driver",
+                                ".host_name",   ".hwaddr",   ".id",         ".mtu",
+                                ".name",        ".uuid",     ".spoofcheck", ".vlan"};
+
+/// Returns the devices `then` with the current root disk's pool, where the files stay.
+device_map with_root_of(const device_map& now, device_map then) {
+  const auto is_root = [](const auto& device) { return value_in(device.second, "path") == "/"; };
+  const auto own = std::find_if(now.begin(), now.end(), is_root);
+  if (own == now.end()) return then;
+  const auto old = std::find_if(then.begin(), then.end(), is_root);
+  if (old == then.end())
+    then[own->first] = own->second;
+  else
+    old->second["pool"] = value_in(own->second, "pool");
+  return then;
+}
+
+}  // namespace
+
+volatile_scope volatile_scope_of(std::string_view key) {
+  if (!key.starts_with(volatile_keys)) return volatile_scope::none;
+  key.remove_prefix(volatile_keys.size());
+  for (const auto& [name, what] : noted)
+    if (name.ends_with('.') ? key.starts_with(name) : key == name) return what;
+  const bool is_of_device =
+      key.find(".last_state.") != key.npos ||
+      std::any_of(of_devices.begin(), of_devices.end(), [&](const char* end) {
+        return key.ends_with(end) && key.size() > std::string_view(end).size();
+      });
+  return is_of_device ? volatile_scope::none : volatile_scope::unknown;
+}
+
+bool is_portable_key(std::string_view key) {
+  return !key.starts_with(volatile_keys) || key == base_image_key ||
+         key == volume_description_key || key.starts_with(std::string(volume_notes) + "user.");
+}
+
+instance restored(instance now, const instance& then) {
+  auto config = then.config;
+  std::erase_if(config, [](const auto& item) {
+    return volatile_scope_of(item.first) == volatile_scope::of_itself;
+  });
+  for (const auto& [key, value] : now.config)
+    if (volatile_scope_of(key) == volatile_scope::of_itself) config[key] = value;
+  now.architecture = then.architecture;
+  now.description = then.description;
+  now.image_fingerprint = then.image_fingerprint;
+  now.config = std::move(config);
+  now.devices = with_root_of(now.devices, then.devices);
+  now.profiles = then.profiles;
+  now.ephemeral = then.ephemeral;
+  return now;
+}
+
+}  // namespace muster::state

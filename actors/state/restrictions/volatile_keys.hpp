@@ -1,0 +1,23 @@
+#pragma once
+#include "schemas/records.hpp"
+
+/// Classifies the `volatile.*` keys of an instance, which the server stores among the user's keys.
+namespace muster::state {
+
+enum class volatile_scope : unsigned char {
+  none,       ///< not volatile, or writable by users, as in Incus
+  of_files,   ///< follows the files to copies, snapshots and restores
+  of_itself,  ///< describes only this instance in its current state
+  unknown,    ///< the server writes no key of this name
+};
+volatile_scope volatile_scope_of(std::string_view key);
+/// Fingerprint of the image that an instance was created from, if the image was another server's.
+constexpr const char* base_image_key = "volatile.base_image";
+/// Returns whether a key keeps its meaning on another server. All non-volatile keys do.
+bool is_portable_key(std::string_view key);
+
+/// Returns the instance `now` restored to the snapshot `then`. It keeps its `of_itself` keys and
+/// its pool.
+instance restored(instance now, const instance& then);
+
+}  // namespace muster::state

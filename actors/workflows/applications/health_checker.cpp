@@ -1,0 +1,222 @@
+#include "actors/workflows/applications/health_checker.hpp"
+
+#include "actors/instances/applications/output_log.hpp"
+#include "actors/instances/applications/probes.hpp"
+#include "actors/instances/applications/program_exit.hpp"
+#include "actors/state/spreads/warnings.hpp"
+#include "actors/workflows/applications/readiness.hpp"
+#include "actors/workflows/instances/moves.hpp"
+#include "schemas/application_replicas.hpp"
+#include "schemas/expanded.hpp"
+
+#include <future>
+#include <thread>
+
+namespace muster::workflows {
+
+namespace {
+
+using namespace std::chrono_literals;
+constexpr auto while_ready = 2s;    ///< between two readiness probes
+constexpr int stop_timeout_s = 10;  ///< for an unhealthy container, as in Docker
+
+struct watched_instance {
+  instance row;
+  std::optional<health_check> check;
+  readiness_probes probes;
+};
+
+/// One run of a container.
+struct checked_run {
+  pid_t init = 0;
+  std::string health = "starting";
+  clock::time_point began = clock::now();
+  clock::time_point due{};
+  clock::time_point last_counted = began;  ///< when a failure was last counted during the start
+  std::uint64_t failures = 0;
+  std::future<status> answer{};
+  readiness ready{"it is starting"};
+  bool has_missed_once = false;  ///< a single failed readiness probe changes nothing
+  clock::time_point readiness_due{};
+  std::future<readiness> readiness_answer{};
+  std::string log_failure{};
+
+  /// Returns the time between probes until the first success.
+  [[nodiscard]] clock::duration eager_interval() const {
+    return clock::now() - began < 10s ? clock::duration(200ms) : 1s;
+  }
+};
+
+template <class T>
+bool has_answered(const std::future<T>& answer) {
+  return answer.valid() && answer.wait_for(0s) == std::future_status::ready;
+}
+
+/// Each probe has a thread of its own, because it enters the container's network namespace.
+template <class Probe>
+auto begin_probe(Probe probe) {
+  std::packaged_task<decltype(probe())()> task(std::move(probe));
+  auto answer = task.get_future();
+  std::thread(std::move(task)).detach();
+  return answer;
+}
+
+/// Takes the result of a health check. Returns why the container is unhealthy, if it has just
+/// become so. A starting container is probed more often than its interval, but its failures count
+/// only once in each interval, and not before the start period has ended.
+std::string record_health(checked_run& run, const health_check& how, const status& result) {
+  const auto now = clock::now();
+  const std::chrono::seconds interval(how.every_s);
+  const bool is_starting = run.health == "starting";
+  run.due = now + (is_starting && !result ? run.eager_interval() : interval);
+  if (result) {
+    run.failures = 0;
+    run.health = "healthy";
+    return {};
+  }
+  if (is_starting &&
+      (now - run.began < std::chrono::seconds(how.start_s) || now - run.last_counted < interval))
+    return {};
+  run.last_counted = now;
+  if (++run.failures != how.retries) return {};
+  run.health = "unhealthy";
+  return result.error().detail;
+}
+
+class health_checker {
+public:
+  explicit health_checker(const context& ctx) : ctx_(ctx) {}
+
+  std::chrono::milliseconds reconcile() {
+    const auto me = ctx_.server().acting();
+    if (!me) return 1s;
+    if (std::exchange(seen_, me->view->applied()) != me->view->applied()) list_watched(*me);
+    std::map<object_id, checked_run> next;
+    for (const auto& one : watched_) {
+      const auto id = one.row.head.id;
+      const auto init = ctx_.driver().pid_of(id);
+      if (init == 0) continue;
+      auto& run = next[id] = std::move(runs_[id]);
+      if (run.init != init) run = is_first_ ? run_from_record(one.row, init) : checked_run{init};
+      check_instance(*me, one, run);
+    }
+    runs_ = std::move(next);
+    is_first_ = false;
+    return watched_.empty() ? 1000ms : 200ms;
+  }
+
+private:
+  /// After a restart of musterd, the record describes the run that it finds.
+  static checked_run run_from_record(const instance& row, pid_t init) {
+    checked_run run{init};
+    if (value_in(row.config, health_key) == "healthy") run.health = "healthy";
+    run.ready = {value_in(row.config, unready_key), value_in(row.config, closed_ports_key)};
+    return run;
+  }
+
+  /// The record of an instance that stops is left alone: a move needs it unchanged.
+  void list_watched(const acting_member& me) {
+    watched_.clear();
+    std::optional<std::vector<load_balancer>> balancers;
+    for (auto& row : me.view->referring<instance>(by_id(table::member, me.self))) {
+      const bool is_replica = row.config.contains(replica_revision_key);
+      if (row.wanted != power::running ||
+          !(is_application(row.config) || is_replica || row.config.contains(health_key)))
+        continue;
+      if (is_replica && !balancers) balancers = me.view->all<load_balancer>();
+      auto check =
+          is_application(row.config) ? health_check_of(expand(*me.view, row).config) : std::nullopt;
+      auto probes = is_replica && balancers ? readiness_probes_of(*me.view, row, *balancers)
+                                            : readiness_probes{};
+      watched_.push_back({std::move(row), std::move(check), std::move(probes)});
+    }
+  }
+
+  void check_instance(const acting_member& me, const watched_instance& one,
+                      checked_run& run) const {
+    const auto& row = one.row;
+    const auto box = [&] {
+      return instances::container_of(*me.view, row, ctx_.server().data_dir());
+    };
+    if (is_application(row.config)) collect_output(row, run);
+    std::string why_unhealthy;
+    if (one.check && has_answered(run.answer))
+      why_unhealthy = record_health(run, *one.check, run.answer.get());
+    if (one.check && !run.answer.valid() && clock::now() >= run.due)
+      run.answer = begin_probe([&driver = ctx_.driver(), c = box(), how = *one.check] {
+        return instances::probe_health(driver, c, how);
+      });
+    if (has_answered(run.readiness_answer)) record_readiness(run, run.readiness_answer.get());
+    if (one.probes.empty())
+      run.ready = {};
+    else if (!run.readiness_answer.valid() && clock::now() >= run.readiness_due)
+      run.readiness_answer = begin_probe([&driver = ctx_.driver(), c = box(), all = one.probes] {
+        return probe_readiness(driver, c, all);
+      });
+    if (one.check || row.status == instance_status::running)
+      store(me, row, one.check ? run.health : "", run.ready);
+    if (!why_unhealthy.empty()) restart_unhealthy(me, row, run.init, why_unhealthy);
+  }
+
+  static void record_readiness(checked_run& run, readiness found) {
+    const bool is_worse = run.ready.unready.empty() && found != run.ready && found != readiness{};
+    run.has_missed_once = is_worse && !run.has_missed_once;
+    if (!run.has_missed_once) run.ready = std::move(found);
+    const bool is_settled = run.ready == readiness{} && !run.has_missed_once;
+    run.readiness_due = clock::now() + (is_settled ? while_ready : run.eager_interval());
+  }
+
+  void collect_output(const instance& row, checked_run& run) const {
+    const auto done = instances::collect_output(
+        instances::container_directory(ctx_.server().data_dir(), row.head.id));
+    const auto failure = done ? "" : done.error().detail;
+    if (std::exchange(run.log_failure, failure) != failure && !done)
+      ctx_.log("warning", "Failed to store the log of instance " + row.name + ": " + failure);
+  }
+
+  void store(const acting_member& me, const instance& row, const std::string& health,
+             const readiness& ready) const {
+    const string_map notes{
+        {health_key, health}, {unready_key, ready.unready}, {closed_ports_key, ready.closed_ports}};
+    const bool is_stored = std::ranges::all_of(
+        notes, [&](const auto& note) { return value_in(row.config, note.first) == note.second; });
+    if (is_stored || !ctx_.server().wait_readable()) return;
+    const auto by = internal_caller("health");
+    (void)edit_config(ctx_, by, key_of(row), notes).ok();  // else the next call tries again
+    if ((health == "healthy" || health.empty()) &&
+        state::is_raised(*me.view, application_unhealthy, me.self, key_of(row)))
+      (void)ctx_.submit(by, settle_warning{application_unhealthy, me.self, key_of(row)}).ok();
+  }
+
+  /// Sends the stop signal first, and kills the container if it does not end.
+  void restart_unhealthy(const acting_member& me, const instance& row, pid_t init,
+                         const std::string& why) const {
+    const auto by = internal_caller("health");
+    // Without a quorum it would not be started again.
+    const auto raised = ctx_.submit(
+        by, raise_warning{application_unhealthy, me.self, key_of(row), why, severity::moderate});
+    if (!raised || !instances::should_restart(row, expand(*me.view, row).config, true)) return;
+    std::thread([&ctx = ctx_, by, key = key_of(row), init] {
+      const auto is_same_run = [&] { return ctx.driver().pid_of(key.id) == init; };
+      if (is_same_run() && !ctx.order(by, key, instances::orders::restart{false, stop_timeout_s}) &&
+          is_same_run())
+        ctx.driver().kill(key.id);
+    }).detach();
+  }
+
+  const context& ctx_;
+  log_index seen_;
+  bool is_first_ = true;
+  std::vector<watched_instance> watched_;
+  std::map<object_id, checked_run> runs_;
+};
+
+}  // namespace
+
+periodic_settings make_health_checker(const context& ctx, raft::stop_member stop) {
+  return {"health of applications",
+          [keeper = std::make_shared<health_checker>(ctx)] { return keeper->reconcile(); },
+          std::move(stop)};
+}
+
+}  // namespace muster::workflows

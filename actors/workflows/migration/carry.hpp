@@ -1,9 +1,0 @@
-#pragma once
-#include "actors/link/websocket/websocket.hpp"
-
-namespace muster::workflows {
-
-/// Relays data between two rsync processes until both have finished, then closes `to`.
-status carry_rsync(websocket_line& line, int to, int from);
-
-}  // namespace muster::workflows

@@ -1,0 +1,57 @@
+#pragma once
+#include "actors/link/websocket/websocket.hpp"
+#include "actors/workflows/by_operation.hpp"
+#include "schemas/json/json_reader.hpp"
+
+#include <condition_variable>
+
+/// The two WebSockets over which an instance migrates between two servers. Either server, or a
+/// relaying client, may have opened them.
+namespace muster::workflows {
+
+struct migration_connections {
+  std::shared_ptr<blocking_websocket> control;
+  std::shared_ptr<blocking_websocket> files;
+};
+
+/// The other server's operation, as a request describes it.
+struct remote_operation {
+  std::string operation;  ///< URL
+  std::string certificate;
+  string_map secrets;
+  bool is_near = false;  ///< the server may be this host, or link-local
+};
+/// Parses the other server's operation from a request.
+/// @errors errc::bad_request
+result<remote_operation> parse_remote_operation(const json_object& from, bool is_near);
+/// Opens both WebSockets to the other server.
+/// @errors errc::unavailable, errc::forbidden
+result<migration_connections> open_connections(const remote_operation& to);
+
+/// Waits for both WebSockets. Whoever has the secrets may open each of them once. Thread-safe.
+class pending_connections {
+public:
+  pending_connections();
+  /// Returns the secrets as metadata of the operation.
+  [[nodiscard]] std::string secrets_json() const;
+  /// Returns the name of the WebSocket that the secret opens.
+  /// @errors errc::forbidden
+  result<std::string> claim(const std::string& secret);
+  void add_connection(const std::string& name, std::shared_ptr<tls::stream> stream);
+  /// Waits until both WebSockets are open.
+  /// @errors errc::timed_out, errc::refused: cancelled by `cancel`
+  result<migration_connections> wait();
+  /// Refuses further connections, and notifies those that are open.
+  void cancel();
+
+private:
+  string_map secrets_;  ///< by WebSocket name; constant after construction
+  std::mutex lock_;
+  std::condition_variable changed_;
+  string_map unclaimed_;
+  std::map<std::string, std::shared_ptr<tls::stream>> there_;
+  bool is_off_ = false;
+};
+class pending_connections_map : public by_operation<pending_connections> {};
+
+}  // namespace muster::workflows

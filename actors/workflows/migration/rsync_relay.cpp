@@ -1,0 +1,54 @@
+#include "actors/workflows/migration/rsync_relay.hpp"
+
+#include "actors/workflows/caller.hpp"
+#include "schemas/basic/limits.hpp"
+#include "storage/disk/write_all.hpp"
+
+#include <cerrno>
+#include <cstring>
+#include <future>
+#include <unistd.h>
+
+namespace muster::workflows {
+
+namespace {
+
+/// Relays from the WebSocket to rsync until a text message marks the end. Data for an rsync that
+/// has exited is dropped.
+status relay_to_rsync(blocking_websocket& line, int to, clock::time_point deadline) {
+  bool is_open = true;
+  for (;;) {
+    auto m = line.receive(deadline);
+    const bool keep_going = m && m->op == ws_op::binary;
+    if (keep_going && is_open) is_open = storage::write_all(to, m->data);
+    if (keep_going) continue;
+    ::close(to);
+    return m ? ok() : status(m.error());
+  }
+}
+
+}  // namespace
+
+status relay_rsync(blocking_websocket& line, int to, int from) {
+  constexpr std::size_t part_bytes = 32u << 10;
+  const auto deadline = clock::now() + limits::order_time_max;
+  auto taken = std::async(std::launch::async, relay_to_rsync, std::ref(line), to, deadline);
+  std::string part(part_bytes, '\0');
+  auto given = ok();
+  for (ssize_t n = 1; n != 0;) {
+    n = ::read(from, part.data(), part.size());
+    if (n < 0 && errno == EINTR) continue;
+    if (n < 0) {  // an end marker would signal a complete transfer
+      given =
+          fail(errc::unavailable, std::string("cannot read from rsync: ") + std::strerror(errno));
+      break;
+    }
+    const auto what = std::string_view(part).substr(0, static_cast<std::size_t>(n));
+    if (given) given = line.send(n > 0 ? ws_op::binary : ws_op::text, what, deadline);
+  }
+  if (!given) line.close();  // else the receiving side would wait forever
+  auto done = taken.get();
+  return given ? done : given;
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,112 @@
+#include "actors/workflows/networks/applied_changes.hpp"
+
+#include "actors/networks/warning_types.hpp"
+#include "actors/state/networks/acls.hpp"
+#include "actors/state/restrictions/instance_references.hpp"
+#include "schemas/basic/quotes.hpp"
+#include "schemas/codec/levels.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/projects.hpp"
+
+#include <algorithm>
+
+namespace muster::workflows {
+
+namespace {
+
+/// The child records of a network or zone have its id in place of a project.
+bool is_about(const state_view& s, const warning& w, const row_key& changed) {
+  const bool is_of_rules = w.type == networks::rules_missing;
+  const bool is_of_zones = w.type == networks::zones_missing;
+  const bool is_of_replica_member = w.about.id.value == changed.project.value;
+  // The host's own table serves all overlay networks.
+  if (is_of_rules && w.about.where == table::member)
+    return changed.where == table::network || changed.where == table::network_forward ||
+           changed.where == table::load_balancer;
+  switch (changed.where) {
+    case table::network_forward:
+    case table::load_balancer:
+      return (is_of_rules || w.type == networks::listeners_missing) && is_of_replica_member;
+    case table::network_zone:
+      return is_of_zones && (w.about.where == table::member || w.about == changed);
+    case table::zone_record:
+      return is_of_zones && (w.about.where == table::member || is_of_replica_member);
+    case table::network_acl:
+    case table::address_set: {
+      const auto on = is_of_rules ? s.row<network>(w.about.project, w.about.id) : std::nullopt;
+      return on && state::home_of_acls(s, *on) == changed.project;
+    }
+    case table::instance: {
+      const auto i = s.row<instance>(changed.project, changed.id);
+      return w.type == networks::routes_missing && i && i->owner == w.location;
+    }
+    default:
+      return (is_of_rules || is_of_zones) && w.about == changed;
+  }
+}
+
+}  // namespace
+
+result<string_map> members_that_failed(const context& ctx, const std::vector<row_key>& about,
+                                       const std::vector<std::string>& silent) {
+  std::string names;
+  for (const auto& one : silent) names += (names.empty() ? "" : ", ") + one;
+  if (!names.empty())
+    return fail(errc::refused, "The change was saved, but was not confirmed in time by " + names +
+                                   ": it will be applied there automatically. See `muster status`");
+  if (auto current = ctx.server().wait_readable(); !current)
+    return fail(errc::refused,
+                "The change was saved, but it is not known which members have applied it: " +
+                    current.error().detail);
+  const auto s = ctx.server().local_view();
+  const auto online = ctx.online();
+  string_map failed;
+  for (const auto& w : s->all<warning>()) {
+    if (w.status == warning_status::resolved || !online.contains(w.location)) continue;
+    const auto m = s->row<member>({}, {w.location.value});
+    if (m && std::any_of(about.begin(), about.end(),
+                         [&](const row_key& one) { return is_about(*s, w, one); }))
+      failed[m->name] = w.message;
+  }
+  return failed;
+}
+
+status check_applied(const context& ctx, const std::vector<row_key>& about,
+                     const std::vector<std::string>& silent) {
+  const auto failed = members_that_failed(ctx, about, silent);
+  if (!failed) return failed.error();
+  if (failed->empty()) return ok();
+  const auto& [name, why] = *failed->begin();
+  return fail(errc::refused, "The change was saved, but is not yet in force on " + name +
+                                 ", which keeps retrying: " + why);
+}
+
+std::vector<std::string> wait_for_local_networks(const context& ctx,
+                                                 const networks::reconcile_scope& scope) {
+  if (ctx.reconcile_local_networks(scope)) return {};
+  return {ctx.server().name()};
+}
+
+void refresh_host_reports(const context& ctx) {
+  if (ctx.server().local_view()->only<cluster>().value_or(cluster{}).level >= levels::sixth &&
+      ctx.server().wait_readable())
+    (void)ctx.wait_for_networks(networks::reconcile_scope::of({}, false));
+}
+
+status check_local_rules(const state_view& s, member_id self, const instance& row) {
+  const auto devices = expand(s, row).devices;
+  for (const auto& w : s.all<warning>()) {
+    if (w.type != networks::rules_missing || w.location != self ||
+        w.status == warning_status::resolved || !w.message.starts_with(networks::load_failure))
+      continue;
+    for (const auto& [name, device] : devices)
+      if (const auto on = find_network(s, row.head.project, state::link_of(device));
+          on && key_of(*on) == w.about)
+        return fail(errc::refused, "The rules of network " + in_quotes(on->name) +
+                                       " would not apply to device " + in_quotes(name) + ". " +
+                                       w.message);
+  }
+  return ok();
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,47 @@
+#pragma once
+#include "schemas/basic/strong.hpp"
+
+#include <functional>
+#include <list>
+#include <mutex>
+#include <set>
+#include <thread>
+
+namespace muster::workflows {
+
+/// Tracks the requests that wait for each member. When a member has been silent for a while, they
+/// are all aborted, instead of waiting for the full timeout of the work.
+class liveness_watch {
+public:
+  explicit liveness_watch(std::function<std::set<member_id>()> online);
+
+private:
+  friend class liveness_guard;
+  struct waiting {
+    member_id of;
+    std::function<void()> give_up;
+    int silent_polls = 0;
+  };
+  void check_members();
+
+  const std::function<std::set<member_id>()> online_;
+  std::mutex lock_;
+  std::list<waiting> all_;
+  std::jthread watch_;
+};
+
+/// Registers one waiting request for the lifetime of this object.
+class liveness_guard {
+public:
+  /// @param give_up must be quick; another thread calls it repeatedly
+  liveness_guard(liveness_watch& by, member_id of, std::function<void()> give_up);
+  liveness_guard(const liveness_guard&) = delete;
+  liveness_guard& operator=(const liveness_guard&) = delete;
+  ~liveness_guard();
+
+private:
+  liveness_watch& by_;
+  std::list<liveness_watch::waiting>::iterator at_;
+};
+
+}  // namespace muster::workflows

@@ -1,0 +1,129 @@
+#include "actors/workflows/peers/resumable_upload.hpp"
+
+#include "actors/instances/limits/rates.hpp"
+#include "actors/node/secrets.hpp"
+#include "schemas/basic/limits.hpp"
+#include "schemas/json/json_reader.hpp"
+
+#include <ratio>
+#include <thread>
+
+namespace muster::workflows {
+
+namespace {
+
+constexpr auto part_time_max = std::chrono::minutes(2);  ///< for the receiver to accept a part
+constexpr auto pause = std::chrono::milliseconds(200);   ///< between attempts to resume
+/// Exceeds what the buffers of a connection can hold.
+constexpr std::size_t kept_bytes = 32u << 20;
+
+}  // namespace
+
+resumable_upload::resumable_upload(const context& ctx, const caller& by, member to,
+                                   const std::string& target, const transfer_kind_now& kind)
+    : ctx_(ctx), to_(std::move(to)), id_(node::random_hex(16)), pace_(ctx, kind) {
+  ask_.method = "PUT";
+  ask_.target = target + "&parcel=" + id_;
+  ask_.headers = headers_of_member(by);
+}
+
+status resumable_upload::connect(const std::string& more) {
+  auto way = dial_for_transfer(ctx_, to_);
+  if (!way) return way.error();
+  auto ask = ask_;
+  ask.target += more;
+  auto body = tls::upload::begin(**way, std::move(ask), part_time_max);
+  if (!body) return body.error();
+  body_ = *std::move(body);
+  way_ = *std::move(way);
+  there_ = std::make_unique<liveness_guard>(ctx_.transfer_activity(), to_.id(),
+                                            [on = way_] { on->shutdown(); });
+  return ok();
+}
+
+result<std::uint64_t> resumable_upload::query_received_bytes() const {
+  auto way = dial_for_transfer(ctx_, to_);
+  if (!way) return way.error();
+  auto ask = ask_;
+  ask.method = "GET";
+  ask.target = "/internal/parcels/" + id_;
+  const auto answer = tls::ask(**way, ask, {clock::now() + limits::forward_deadline, 1u << 20, {}});
+  if (!answer) return answer.error();
+  if (answer->status != 200) return fail(errc::not_found, node::error_text(answer->body));
+  const auto bytes = json_object::parse(answer->body);
+  if (!bytes) return bytes.error();
+  return static_cast<std::uint64_t>(bytes->number("metadata"));
+}
+
+/// Resends what has not arrived.
+/// @errors errc::not_found: the receiver no longer knows the transfer
+status resumable_upload::resend_buffered() {
+  const auto received = query_received_bytes();
+  if (!received) return received.error();
+  const auto missing = given_ - std::min(*received, given_);
+  if (missing > kept_.size())
+    return fail(errc::not_found,
+                "cannot resume the transfer: the missing data is no longer buffered");
+  if (auto there = connect("&from=" + std::to_string(*received)); !there) return there;
+  constexpr std::size_t part_bytes = 1U << 16;  // an early answer is noticed between parts
+  for (auto at = kept_.size() - missing; at < kept_.size(); at += part_bytes)
+    if (auto given = body_->give(std::string_view(kept_).substr(at, part_bytes)); !given)
+      return body_->is_answered() ? ok() : given;  // `write` reads the answer
+  return ok();
+}
+
+/// Returns whether the cluster considers the member offline, not just this connection.
+bool resumable_upload::is_lost() const {
+  const auto progress = ctx_.server().local_view()->row<member_standing>({}, {to_.id().value});
+  return progress && progress->is_offline;
+}
+
+status resumable_upload::resume() {
+  const auto deadline = clock::now() + limits::parcel_break_max;
+  for (;;) {
+    auto gone = resend_buffered();
+    if (gone || gone.error().code == errc::not_found || is_lost() || clock::now() > deadline)
+      return gone;
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+result<tls::http_response> resumable_upload::await_response(clock::duration silence_max) {
+  return body_->end({clock::now() + limits::order_time_max, 1u << 20, {}, silence_max});
+}
+
+status resumable_upload::write(std::string_view part) {
+  if (rate_ != 0) {
+    std::this_thread::sleep_until(next_at_);
+    next_at_ = clock::now() + std::chrono::nanoseconds(part.size() * std::nano::den / rate_);
+  }
+  pace_.wait_for(part.size());
+  if (!body_)
+    if (auto there = connect({}); !there) return there;
+  given_ += part.size();
+  if (kept_.size() > 2 * kept_bytes) kept_.erase(0, kept_.size() - kept_bytes);
+  kept_ += part;
+  if (!part.empty() && body_->give(part)) return ok();
+  for (;;) {
+    // A receiver that stops reading has sent its reason.
+    const auto answer = await_response(part.empty() ? part_time_max : limits::dial_deadline);
+    const int said = answer ? answer->status : transfer_too_early;
+    was_rejected_ = said != transfer_too_early && said != 200;
+    if (said != transfer_too_early && (part.empty() || said != 200))
+      return status_of_response(answer);
+    if (auto on = resume(); !on) return on;
+    if (!part.empty()) return ok();
+  }
+}
+
+std::shared_ptr<resumable_upload> resumable_upload::begin(
+    const context& ctx, const caller& by, const member& to, const std::string& target,
+    const std::string& pool, const transfer_kind_now& kind, const std::string& attempt_query) {
+  std::shared_ptr<resumable_upload> post(new resumable_upload(ctx, by, to, target, kind));
+  post->ask_.target += attempt_query;
+  if (const auto row = ctx.server().local_view()->by_name<storage_pool>({}, pool))
+    post->rate_ = instances::copy_rate(value_in(row->config, "rsync.bwlimit")).value_or(0);
+  return post;
+}
+
+}  // namespace muster::workflows

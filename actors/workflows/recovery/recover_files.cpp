@@ -1,0 +1,204 @@
+#include "actors/workflows/recovery/recover_files.hpp"
+
+#include "actors/instances/trash.hpp"
+#include "actors/instances/trees/upkeep.hpp"
+#include "actors/state/commands/handlers.hpp"
+#include "actors/workflows/volumes/volume_backups.hpp"
+#include "schemas/application_replicas.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "schemas/intent.hpp"
+#include "schemas/projects.hpp"
+#include "schemas/relations/identities.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <set>
+#include <unistd.h>
+
+namespace muster::workflows {
+
+namespace {
+
+using instances::lost_one;
+using strings = std::vector<std::string>;
+
+/// Returns the snapshots whose files exist, as new records: their ids may have been reused.
+template <class Snapshot>
+std::vector<object> recreated_snapshots(const lost_one& lost, project_id home) {
+  constexpr bool is_of_volume = std::is_same_v<Snapshot, volume_snapshot>;
+  std::vector<object> all;
+  for (const auto& row : lost.was.kept) {
+    auto one = std::get<Snapshot>(row);
+    const auto directory = lost.folder + (is_of_volume ? "/../" : "/snapshots/") + one.uuid;
+    if (::access(directory.c_str(), F_OK) != 0) continue;
+    one.head = head_of_copy(one);
+    one.home = home;
+    all.emplace_back(std::move(one));
+  }
+  return all;
+}
+
+/// Adds the backups whose files exist.
+void add_backups(const context& ctx, const lost_one& lost, project_id home,
+                 std::vector<object>& kept) {
+  const auto& was = std::get<instance>(lost.was.row);
+  for (auto one : lost.was.backups) {
+    const auto file = instances::backup_path(ctx.server().data_dir(), was, one);
+    if (::access(file.c_str(), F_OK) != 0) continue;
+    one.head = head_of_copy(one);
+    one.home = home;
+    kept.emplace_back(std::move(one));
+  }
+}
+
+status recover_volume(const context& ctx, const caller& by, const state_view& s,
+                      const lost_one& lost, project_id home) {
+  auto v = std::get<volume>(lost.was.row);
+  v.head = head_of_copy(v);
+  v.head.project = home;
+  v.owner = ctx.server().self();
+  v.pool = s.by_name<storage_pool>({}, lost.pool)->head.id;
+  const auto kept = recreated_snapshots<volume_snapshot>(lost, home);
+  const auto made = ctx.submit(by, remake_object{{table::volume, home, {}}, {}, v, true, kept});
+  if (!made) return made.error();
+  std::vector<std::string> uuids{v.uuid};
+  for (const auto& one : kept) uuids.push_back(std::get<volume_snapshot>(one).uuid);
+  for (const auto& uuid : uuids)
+    if (auto ours = volumes::adopt({ctx.server().data_dir(), lost.pool, uuid}, cluster_of(s));
+        !ours)
+      return ours;
+  const auto now = ctx.server().local_view();
+  if (const auto row = now->row<volume>(home, made->id))
+    adopt_backups(ctx, *now, lost.who.cluster, std::get<volume>(lost.was.row), *row);
+  return ok();
+}
+
+/// Applies the edits that were made while the instance awaited a promotion. Volatile keys describe
+/// the files, and stay.
+void apply_pending_settings(instance& recovered, const instance& edited) {
+  const auto is_setting = [](const auto& item) { return !item.first.starts_with("volatile."); };
+  std::erase_if(recovered.config, is_setting);
+  std::ranges::copy_if(edited.config, std::inserter(recovered.config, recovered.config.end()),
+                       is_setting);
+  recovered.name = edited.name;
+  recovered.description = edited.description;
+  recovered.profiles = edited.profiles;
+  recovered.devices = edited.devices;
+}
+
+/// Deletes the records without files and creates the recovered one. Both steps are tried on a copy
+/// of the state first, because deleting a record also gives up its replicas.
+result<outcome> replace_records(const context& ctx, const caller& by,
+                                const std::vector<instance>& replaced, const remake_object& next) {
+  const auto s = ctx.server().local_view();
+  state::transaction trial(*s);
+  trial.begin({s->applied().value + 1}, wall_ms());
+  for (const auto& old : replaced)
+    if (auto gone = state::handle(trial, by.who, erase_object{key_of(old), old.head.modified});
+        !gone.done)
+      return gone.why;
+  if (!replaced.empty())
+    if (auto made = state::handle(trial, by.who, next); !made.done) return made.why;
+  for (const auto& old : replaced)
+    if (auto gone = ctx.submit(by, erase_object{key_of(old), old.head.modified}); !gone)
+      return gone.error();
+  return ctx.submit(by, next);
+}
+
+status recover_instance(const context& ctx, const caller& by, const state_view& s,
+                        const lost_one& lost, project_id home) {
+  auto i = std::get<instance>(lost.was.row);
+  const auto before = i.head.id;
+  const auto replaced = s.referring<instance>(by_uuid(i.uuid));
+  for (const auto& old : replaced) {
+    if (old.status == instance_status::creating && old.owner != ctx.server().self() &&
+        ctx.online().contains(old.owner))
+      return fail(errc::busy,
+                  "the instance is being moved to another member, as \"" + old.name + "\"");
+    if (old.status != instance_status::error && old.status != instance_status::creating)
+      return fail(errc::conflict, "the instance exists as \"" + old.name +
+                                      "\", with files of its own. Copy what you need from " +
+                                      lost.folder);
+    if (awaits_promotion(old)) apply_pending_settings(i, old);
+  }
+  i.head = head_of_copy(i);
+  i.head.project = home;
+  i.owner = ctx.server().self();
+  i.generation = 1;
+  i.carried = 0;
+  release_replica(i.config);  // else it would be deleted as surplus
+  i.wanted = power::stopped;
+  i.status = instance_status::creating;
+  if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;
+  const auto backups = instances::backups_directory(ctx.server().data_dir(), i.uuid);
+  const bool were_thrown_away = instances::take_backup_from_trash(ctx.server().data_dir(), backups);
+  auto kept = recreated_snapshots<instance_snapshot>(lost, home);
+  add_backups(ctx, lost, home, kept);
+  const auto made =
+      replace_records(ctx, by, replaced, {{table::instance, home, {}}, {}, i, true, kept});
+  if (!made && were_thrown_away && made.error().code != errc::unknown_outcome)
+    (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups).ok();
+  if (!made) return made.error();
+  i.head.id = made->id;
+  const auto next = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
+  // The old id may belong to another instance by now.
+  std::error_code none;
+  const auto place = instances::container_directory(ctx.server().data_dir(), before);
+  const bool runs =
+      std::filesystem::equivalent(place, lost.folder, none) && ctx.driver().pid_of(before) != 0;
+  instances::container old;
+  old.data_dir = next.data_dir;
+  old.id = before;
+  auto taken = runs ? ctx.driver().stop(old, true, 0) : ok();
+  if (taken) taken = instances::take_up(lost, next);
+  if (!taken) {
+    (void)ctx.submit(by.for_rollback(), erase_object{key_of(i), {}}).ok();
+    return taken;
+  }
+  auto done = ctx.order(by, key_of(i), instances::orders::create{});
+  if (done) done = instances::own(next);  // the record is committed
+  return done && runs ? ctx.order(by, key_of(i), instances::orders::start{}) : done;
+}
+
+}  // namespace
+
+result<std::unique_lock<std::timed_mutex>> begin_recovery() {
+  constexpr std::chrono::seconds timeout{30};
+  static std::timed_mutex one_at_a_time;
+  std::unique_lock alone(one_at_a_time, timeout);
+  if (!alone)
+    return fail(errc::busy,
+                "other instances or volumes are being recovered on this member: try again later");
+  return alone;
+}
+
+strings missing_for(const state_view& s, const lost_one& lost) {
+  const auto in = s.by_name<project>({}, lost.was.in.name);
+  if (!in) return {"Project \"" + lost.was.in.name + "\""};
+  strings all;
+  if (!s.by_name<storage_pool>({}, lost.pool)) all.push_back("Storage pool \"" + lost.pool + "\"");
+  const auto* i = std::get_if<instance>(&lost.was.row);
+  if (!i) return all;
+  const project_id home{in->head.id.value};
+  for (const auto& name : i->profiles)
+    if (!s.by_name<profile>(home_of(s, home, "profiles"), name))
+      all.push_back("Profile \"" + name + "\" in project \"" + in->name + "\"");
+  for (const auto& [name, device] : i->devices) {
+    if (const auto net = value_in(device, "network"); !net.empty() && !find_network(s, home, net))
+      all.push_back("Network \"" + net + "\"");
+    if (const auto on = value_in(device, "pool"); !on.empty() && !s.by_name<storage_pool>({}, on))
+      all.push_back("Storage pool \"" + on + "\"");
+  }
+  return all;
+}
+
+status recover_lost(const context& ctx, const caller& by, const state_view& s,
+                    const lost_one& one) {
+  if (const auto missing = missing_for(s, one); !missing.empty())
+    return fail(errc::refused, missing[0] + " is missing");
+  const project_id home{s.by_name<project>({}, one.was.in.name)->head.id.value};
+  return table_of(one.was.row) == table::instance ? recover_instance(ctx, by, s, one, home)
+                                                  : recover_volume(ctx, by, s, one, home);
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,152 @@
+#include "actors/instances/replicas/pauses.hpp"
+#include "actors/instances/replicas/replica_store.hpp"
+#include "actors/workflows/peers/ask_member.hpp"
+#include "actors/workflows/replicas/sync_space.hpp"
+#include "actors/workflows/replicas/sync_strategies.hpp"
+#include "storage/differences/tree_list.hpp"
+#include "storage/identity.hpp"
+
+#include <algorithm>
+#include <cstdio>
+#include <numeric>
+#include <sstream>
+#include <unistd.h>
+
+/// Syncs on file systems without snapshots: files are compared with a list of each mirror's
+/// contents.
+namespace muster::workflows {
+
+namespace {
+
+/// The replica member's mark shows whether the last sync arrived. If the mark matches no local
+/// list, that member lists its files.
+status ensure_mirror_list(const context& ctx, const caller& by, const replication_source& r,
+                          const sync_target& to, const std::string& list) {
+  if (!to.has.mark)
+    return fail(errc::unavailable,
+                "\"" + to.who.name + "\" runs an older version: upgrade that member");
+  const auto is_true = [&](const std::string& path) {
+    return !to.has.mark->empty() && storage::mark_of_list(path) == *to.has.mark;
+  };
+  const auto next = list + instances::next_list;
+  if (is_true(next) ? std::rename(next.c_str(), list.c_str()) == 0 : is_true(list)) return ok();
+  const auto theirs = fetch_from_member(ctx, by, to.who, "POST", path_of_replica(r) + "&list=1");
+  return theirs ? storage::write_passing_file(list, *theirs) : theirs.error();
+}
+
+/// Returns the snapshots that the member lacks, each with the part that it is a snapshot of.
+string_map new_snapshots(const replication_source& r, const described_replica& there) {
+  string_map all;
+  const auto parts = instances::mirror_parts(r.next);
+  for (const auto& part : parts) {
+    const auto above = part.is_volume ? instances::volumes_directory_of(r.store) : r.directory;
+    if (!part.is_snapshot || there.parts.contains(part.name) ||
+        ::access((above + "/" + part.dir).c_str(), F_OK) != 0)
+      continue;
+    std::string directory = r.next.dir;
+    for (const auto& v : r.next.volumes)
+      if (std::count(v.snapshots.begin(), v.snapshots.end(), part.dir) != 0) directory = v.uuid;
+    for (const auto& live : parts)
+      if (live.dir == directory && there.parts.contains(live.name)) all[part.name] = live.name;
+  }
+  return all;
+}
+
+/// Has the member start new snapshots as copies of what it holds, so that only their differences
+/// are sent. An older member answers with its whole list, and gets them in full.
+status seed_new_snapshots(const context& ctx, const caller& by, const replication_source& r,
+                          const sync_target& to, const std::string& list) {
+  constexpr std::size_t request_bytes_max = 4000;  // it is part of a URL
+  const auto sources = to.has.whole && !to.is_full_copy ? new_snapshots(r, to.has) : string_map{};
+  if (sources.empty()) return ok();
+  std::vector<std::string> words{"print-unlisted", list};
+  for (const auto& [name, source] : sources) words.push_back(name);
+  const auto unlisted = list_by_helper(words);
+  if (!unlisted) return unlisted.error();
+  std::istringstream lines(*unlisted);
+  std::string seed;
+  std::string pairs;
+  lines >> seed;
+  for (std::string name; lines >> name && pairs.size() < request_bytes_max;)
+    pairs += "," + name + "," + value_in(sources, name);
+  if (pairs.empty()) return ok();
+  const auto answer = fetch_from_member(
+      ctx, by, to.who, "POST",
+      path_of_replica(r) + "&list=1&seed=" + storage::mark_of_list(list) + "," + seed + pairs);
+  if (!answer) return answer.error();
+  const auto path = list + ".added";
+  if (auto written = storage::write_passing_file(path, *answer); !written) return written;
+  return instances::ended_well(instances::run_box({"extend-list", list, path}, keep_time_max));
+}
+
+/// Returns the size of a whole mirror, in which snapshots share nothing.
+result<std::uint64_t> size_of_mirror(const replication_source& r) {
+  std::vector<std::string> paths;
+  for (const auto& part : instances::mirror_parts(r.next))
+    paths.push_back((part.is_volume ? instances::volumes_directory_of(r.store) : r.directory) +
+                    "/" + part.dir);
+  const auto sizes = measure_directories(paths);
+  if (!sizes) return sizes.error();
+  return std::accumulate(sizes->begin(), sizes->end(), std::uint64_t{0});
+}
+
+/// Makes the next sync ask the member what its mirror holds.
+void invalidate_list(const std::string& list) {
+  for (const auto& path : {list, list + instances::next_list}) ::unlink(path.c_str());
+}
+
+/// A full copy compares all files again, and sends those that differ.
+result<sent_sync> send_to_mirror(const context& ctx, const caller& by, const replication_source& r,
+                                 sync_target& to) {
+  const auto list = instances::list_of_mirror(r.store, to.who.id());
+  if (to.is_full_copy) invalidate_list(list);
+  if (auto known = ensure_mirror_list(ctx, by, r, to, list); !known) return known.error();
+  if (auto seeded = seed_new_snapshots(ctx, by, r, to, list); !seeded) {
+    to.needs_full_copy = true;
+    return seeded.error();
+  }
+  const auto held = to.has.whole ? to.has.whole->number : 0;
+  auto note = r.next;
+  note.number = std::max(note.number, held + 1);
+  note.is_ahead = r.purpose == move_sync_phase::going_ahead && !to.has.whole &&
+                  std::count(r.row.holders.begin(), r.row.holders.end(), to.who.id()) == 0;
+  sync_source source{{"send-changes", r.store, r.directory, list,
+                      r.purpose == move_sync_phase::the_rest ? "at-rest" : "in-use"},
+                     text_of(note)};
+  if (!to.has.whole && r.purpose == move_sync_phase::replicas) {
+    const auto size = size_of_mirror(r);
+    if (!size) return size.error();
+    source.announced.bytes = *size;
+  }
+  const auto posted = post_sync(ctx, by, r, to.who, source);
+  const auto& bytes = posted.bytes;
+  if (!bytes) {
+    instances::resume_after_interrupted_sync(r.directory);
+    to.needs_full_copy = posted.was_rejected && !posted.has_helper_failed;
+    return bytes.error();
+  }
+  if (*bytes != 0 || note.is_ahead) return sent_sync{note.number, *bytes};
+  const auto reported = query_replica_member(ctx, r, to.who, held);
+  if (!reported) return reported.error();
+  if (reported->whole && reported->whole->number == held) return sent_sync{held};
+  invalidate_list(list);
+  return fail(errc::changed, "the replica on \"" + to.who.name + "\" was changed during the sync");
+}
+
+status begin_mirrors(const context& ctx, replication_source& r, const sync_target&) {
+  return claim_store_of(ctx, r);
+}
+
+void drop_other_lists(const context&, const replication_source& r,
+                      const replica_tracker::progress_by_member& all) {
+  std::vector<member_id> kept;
+  kept.reserve(all.size());
+  for (const auto& [id, progress] : all) kept.push_back(id);
+  instances::drop_lists(r.store, kept);
+}
+
+}  // namespace
+
+const sync_strategy mirror_syncs{begin_mirrors, send_to_mirror, drop_other_lists};
+
+}  // namespace muster::workflows

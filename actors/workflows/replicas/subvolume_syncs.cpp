@@ -1,0 +1,221 @@
+#include "actors/instances/replicas/pauses.hpp"
+#include "actors/instances/replicas/replica_store.hpp"
+#include "actors/workflows/replicas/sync_space.hpp"
+#include "actors/workflows/replicas/sync_strategies.hpp"
+#include "schemas/basic/wall_clock.hpp"
+#include "storage/disk/disk_room.hpp"
+#include "storage/subvolumes/readonly_snapshot.hpp"
+#include "storage/write_error_watch.hpp"
+
+#include <algorithm>
+#include <unistd.h>
+
+/// Syncs on btrfs, which takes read-only snapshots and reports the differences between two.
+namespace muster::workflows {
+
+namespace {
+
+/// Returns whether a kept snapshot still matches the live subvolume.
+bool is_unchanged(const std::string& kept, const storage::subvolume_facts& now) {
+  const auto then = storage::inspect_subvolume(kept);
+  return then && then->parent == now.uuid && then->changed == now.changed;
+}
+
+/// Returns whether two syncs are of the same files, snapshots and volumes.
+bool has_same_parts(const instances::sync_manifest& one, const instances::sync_manifest& other) {
+  return one.of == other.of && one.snapshots == other.snapshots && one.volumes == other.volumes &&
+         one.image == other.image;
+}
+
+/// Returns whether the instance or one of its volumes was written to since the sync `last`.
+bool has_changed(const replication_source& r, const instances::sync_manifest& last) {
+  const auto differs = [&](const std::string& part, const std::string& live) {
+    const auto now = storage::inspect_subvolume(live);
+    return !now || !is_unchanged(r.store + "/" + part, *now);
+  };
+  return differs(own_part(last), r.directory + "/" + last.dir) ||
+         std::any_of(last.volumes.begin(), last.volumes.end(), [&](const auto& v) {
+           return differs(volume_part(last, v.id),
+                          instances::volumes_directory_of(r.store) + "/" + v.uuid);
+         });
+}
+
+/// Flushes the pool: writes become visible as changes only once they are on disk.
+clock::time_point flush_written(const context& ctx, const replication_source& r) {
+  const std::chrono::seconds shared_for(r.is_requested ? 0 : 2);
+  return ctx.replicas().flush_pool(r.pool, clock::now() - shared_for, [&] {
+    (void)storage::write_error_watch(r.directory).sync().ok();  // else the sync reports the error
+  });
+}
+
+/// Uses the last captured state again if another stream has just captured it, or if nothing was
+/// written since.
+bool reuse_last_capture(const context& ctx, replication_source& r) {
+  const auto last = instances::load_sync_manifest(r.store, instances::sent_name);
+  if (!last || !has_same_parts(*last, r.next)) return false;
+  if (r.shared->newest == last->number && r.shared->captured_at >= r.as_of) {
+    r.as_of = r.shared->captured_at;
+  } else {
+    const auto settled = flush_written(ctx, r);
+    if (has_changed(r, *last)) return false;
+    r.as_of = settled;
+  }
+  r.next = *last;
+  return true;
+}
+
+/// Returns the next sync number. Numbers rise even if the clock goes back.
+std::uint64_t next_number(const replication_source& r, const described_replica& there) {
+  auto next = wall_ms();
+  if (there.whole && there.whole->of.generation == r.next.of.generation)
+    next = std::max(next, there.whole->number + 1);
+  for (const auto& name : instances::parts_in(r.store))
+    if (const auto n = instances::number_of_part(name); n && n->generation == r.next.of.generation)
+      next = std::max(next, n->number + 1);
+  return next;
+}
+
+/// Takes read-only snapshots. An instance that runs with volumes is paused for a moment.
+status capture_state(const context& ctx, replication_source& r, const described_replica& there) {
+  constexpr std::chrono::seconds convert_time_max{600};  // for snapshots that are no subvolumes
+  if (auto ours = claim_store_of(ctx, r); !ours) return ours;
+  const bool pauses = !r.next.volumes.empty() && ctx.driver().pid_of(r.row.head.id) != 0;
+  if (pauses) (void)flush_written(ctx, r);  // leaves little to flush during the pause
+  const auto snapshots = instances::snapshots_in(r.next);
+  const bool has_new = std::any_of(snapshots.begin(), snapshots.end(), [&](const auto& uuid) {
+    return ::access((r.store + "/" + instances::snapshot_part(uuid)).c_str(), F_OK) != 0;
+  });
+  r.next.number = next_number(r, there);
+  r.as_of = clock::now();
+  if (auto kept = instances::ended_well(
+          instances::run_box({"begin-round", r.store, r.directory, pauses ? "running" : "still"},
+                             has_new ? convert_time_max : keep_time_max, text_of(r.next)));
+      !kept) {
+    instances::resume_after_interrupted_sync(r.directory);
+    return kept;
+  }
+  auto captured = instances::load_sync_manifest(r.store, instances::sent_name);
+  if (!captured) return captured.error();
+  r.next = *std::move(captured);
+  r.shared->newest = r.next.number;
+  r.shared->captured_at = r.as_of;
+  return ok();
+}
+
+/// After a restart of the daemon, a member that has not answered yet may hold any stored sync.
+void protect_unknown_bases(const context& ctx, const replication_source& r) {
+  auto stored = instances::parts_in(r.store);
+  std::erase_if(stored, [](const auto& name) { return !instances::number_of_part(name); });
+  for (const auto id : r.row.holders)
+    ctx.replicas().update(r.row.head.id, id, [&](replica_progress& progress) {
+      if (!progress.parts) progress.parts = stored;
+    });
+}
+
+/// A move always captures a new state: what was written last may not show yet.
+status begin_subvolumes(const context& ctx, replication_source& r, const sync_target& to) {
+  protect_unknown_bases(ctx, r);
+  if (r.purpose != move_sync_phase::replicas || !reuse_last_capture(ctx, r))
+    if (auto captured = capture_state(ctx, r, to.has); !captured) return captured;
+  ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_progress& progress) {
+    progress.parts.emplace(1, own_part(r.next));
+    progress.in_use = parts_of(r.next);
+    for (const auto& [name, origin] : to.has.parts) {
+      progress.parts->push_back(name);  // without an answer, the member has one of these
+      progress.in_use.push_back(name);
+    }
+  });
+  return ok();
+}
+
+/// Returns the least size of a full copy. Snapshots share data, so each chain needs at least as
+/// much as its largest part.
+result<std::uint64_t> size_of_subvolumes(const replication_source& r,
+                                         const described_replica& there) {
+  std::uint64_t bytes = 0;
+  for (const auto& chain : chains_of(r.next)) {
+    std::vector<std::string> paths{r.store + "/" + chain.last};
+    for (const auto& name : chain.snapshots)
+      if (!there.parts.contains(name)) paths.push_back(r.store + "/" + name);
+    const auto sizes = measure_directories(paths);
+    if (!sizes) return sizes.error();
+    bytes += *std::max_element(sizes->begin(), sizes->end());
+  }
+  return bytes;
+}
+
+bool has_common_part(const replication_source& r, const described_replica& there) {
+  return std::any_of(there.parts.begin(), there.parts.end(), [&](const auto& part) {
+    const auto here = storage::inspect_subvolume(r.store + "/" + part.first);
+    return here && here->origin == part.second;
+  });
+}
+
+result<std::uint64_t> post_subvolumes(const context& ctx, const caller& by,
+                                      const replication_source& r, sync_target& to) {
+  sync_source source{{to.is_full_copy ? "send-round-in-full" : "send-round", r.store, r.directory},
+                     text_of(r.next)};
+  for (const auto& [name, origin] : to.has.parts) source.message += name + " " + origin + "\n";
+  const bool is_incremental = !to.is_full_copy && has_common_part(r, to.has);
+  if (!is_incremental && r.purpose == move_sync_phase::replicas) {
+    const auto size = size_of_subvolumes(r, to.has);
+    if (!size) return size.error();
+    source.announced.bytes = *size;
+  }
+  source.announced.age_ms = static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - r.as_of).count());
+  const auto posted = post_sync(ctx, by, r, to.who, source);
+  const bool has_parent = is_incremental || !instances::snapshots_in(r.next).empty();
+  to.needs_full_copy = has_parent && (posted.was_rejected || posted.has_helper_failed);
+  return posted.bytes;
+}
+
+result<sent_sync> send_subvolumes(const context& ctx, const caller& by, const replication_source& r,
+                                  sync_target& to) {
+  sent_sync sent{r.next.number};
+  if (to.has.whole && to.has.whole->of == r.next.of && to.has.whole->number == r.next.number) {
+    if (auto confirmed = query_replica_member(ctx, r, to.who, sent.number); !confirmed)
+      return confirmed.error();
+  } else {
+    const auto bytes = post_subvolumes(ctx, by, r, to);
+    if (!bytes) return bytes.error();
+    sent.bytes = *bytes;
+  }
+  ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_progress& progress) {
+    progress.parts.emplace(1, own_part(r.next));
+  });
+  return sent;
+}
+
+/// Drops incomplete snapshots, and those that no replica member needs as the base of an incremental
+/// sync. Kept snapshots hold deleted files on disk, so if the disk is nearly full, an offline
+/// member gets a full copy instead.
+void drop_unneeded_parts(const context& ctx, const replication_source& r,
+                         const replica_tracker::progress_by_member& all) {
+  const bool has_space = storage::check_room(r.directory, 0).ok();
+  std::map<member_id, instances::known_parts> reported;
+  for (const auto& [id, one] : all)
+    if (has_space || one.failed.empty()) reported[id] = one.parts;
+  const auto held = instances::complete_parts(r.store);
+  std::vector<std::string> whole;
+  std::vector<std::string> spare;
+  for (auto& name : instances::parts_in(r.store))
+    (held.contains(name) ? whole : spare).push_back(std::move(name));
+  for (auto& name : instances::unneeded_parts(whole, instances::snapshots_in(r.next), reported))
+    spare.push_back(std::move(name));
+  if (reported.empty()) spare = instances::parts_in(r.store);
+  for (const auto& [id, one] : all)
+    for (const auto& name : one.in_use) std::erase(spare, name);
+  if (spare.empty()) return;
+  std::vector<std::string> words{"drop-parts", r.store};
+  words.insert(words.end(), spare.begin(), spare.end());
+  if (auto gone = instances::ended_well(instances::run_box(words, keep_time_max)); !gone)
+    ctx.log("warning", "Failed to clean up the sync snapshots of instance " + r.row.name + ": " +
+                           gone.error().detail);
+}
+
+}  // namespace
+
+const sync_strategy subvolume_syncs{begin_subvolumes, send_subvolumes, drop_unneeded_parts};
+
+}  // namespace muster::workflows

@@ -1,0 +1,140 @@
+#include "actors/workflows/volumes/volume_transfers.hpp"
+
+#include "actors/instances/volumes/volume_maintenance.hpp"
+#include "actors/state/commands/lifecycle.hpp"
+#include "actors/workflows/peers/resumable_upload.hpp"
+#include "actors/workflows/volumes/stable_copy.hpp"
+#include "actors/workflows/volumes/volume_arrivals.hpp"
+#include "actors/workflows/volumes/volume_backups.hpp"
+#include "schemas/basic/fault_point.hpp"
+#include "schemas/projects.hpp"
+
+namespace muster::workflows {
+
+namespace {
+
+/// Locks a snapshot. It cannot change, but it could be deleted.
+result<volumes::volume_lock> lock_snapshot(const context& ctx, const volume_transfer& j) {
+  return volumes::volume_lock::take(places_of(ctx, j.from_pool, j.old_uuids)[0].directory());
+}
+
+arrival arriving(const volume_transfer& j) { return {j.to, j.to_pool, j.new_uuids}; }
+
+/// Discards files that no record refers to any more. After a failure, a later reconciliation does.
+void discard_replaced(const context& ctx, const caller& by, const volume_transfer& j) {
+  if (j.replaced.empty()) return;
+  if (j.to.id() == ctx.server().self()) return discard(places_of(ctx, j.to_pool, j.replaced));
+  (void)request_about_arrival(ctx, by, {j.to, j.to_pool, j.replaced}, "DELETE").ok();
+}
+
+status send_files(const context& ctx, const caller& by, const volume_transfer& j,
+                  const volumes::places& from) {
+  const auto post = resumable_upload::begin(ctx, by, j.to, target_of(arriving(j)), j.from_pool);
+  auto sent = volumes::send(from, [&](std::string_view part) { return post->write(part); });
+  return sent ? post->write({}) : sent;
+}
+
+/// Discards the local files once the new owner, which the record now names, confirms that it has
+/// them. The confirmation may be requested again later.
+void release_source_files(const context& ctx, const caller& by, const volume_transfer& j,
+                          const volumes::places& from) {
+  const bool stays = j.to.id() == ctx.server().self();
+  const auto reported = stays ? ok() : confirm_files(ctx, by, arriving(j), "GET");
+  if (reported) return discard(from);
+  const row_key about{table::volume, head_of(j.what.value).project, j.of.head.id};
+  const auto why =
+      reported.error().detail + ". On this member the files are in " + from[0].directory();
+  (void)ctx
+      .submit(by,
+              raise_warning{instances::files_wait, ctx.server().self(), about, why, severity::low})
+      .ok();
+}
+
+/// Removes the transferred files, which no record refers to.
+void roll_back_transfer(const context& ctx, const caller& by, const volume_transfer& j) {
+  if (j.to.id() == ctx.server().self()) return remove(places_of(ctx, j.to_pool, j.new_uuids));
+  (void)request_about_arrival(ctx, by, arriving(j), "DELETE", "&unrecorded=1")
+      .ok();  // else cleaned up later
+}
+
+/// Marks the files as moving: they are deleted only once the new owner has them, and can be
+/// recovered if it never does.
+void mark_as_moving(const context& ctx, const volume_transfer& j, const volumes::places& from) {
+  write_volume_record(ctx, key_of(j.of));
+  for (std::size_t i = 0; i < from.size(); ++i) volumes::note_move(from[i], j.new_uuids[i]);
+}
+
+/// Transfers the files, then commits one log entry. The caller's lock on the volume keeps instances
+/// from starting with it, and its snapshots from changing.
+status transfer_and_commit(const context& ctx, const caller& by, const volume_transfer& j) {
+  const auto from = places_of(ctx, j.from_pool, j.old_uuids);
+  const auto to = places_of(ctx, j.to_pool, j.new_uuids);
+  const bool stays = j.to.id() == ctx.server().self();
+  auto copied = stays ? ctx.driver().check_pool(j.to_pool) : ok();
+  if (copied)
+    copied = stays ? volumes::copy(from, to, cluster_of(*ctx.server().local_view()))
+                   : send_files(ctx, by, j, from);
+  fault_point("volume.before_remake");
+  if (copied && !stays) copied = confirm_files(ctx, by, arriving(j), "POST");
+  if (copied && !stays && j.is_move) mark_as_moving(ctx, j, from);
+  const auto done = copied ? ctx.submit(by, j.what) : result<outcome>(copied.error());
+  fault_point("volume.after_remake");
+  if (!done && done.error().code != errc::unknown_outcome) {
+    roll_back_transfer(ctx, by, j);
+    if (j.is_move)
+      for (const auto& one : from) volumes::note_move(one, "");
+  }
+  if (!done) return done.error();
+  discard_replaced(ctx, by, j);
+  if (j.is_move) release_source_files(ctx, by, j, from);
+  return ok();
+}
+
+/// Transfers a point-in-time copy of a volume that instances may be writing to.
+status transfer_copy(const context& ctx, const caller& by, const volume_transfer& asked,
+                     const planner& plan) {
+  const auto files = stable_copy::take(ctx, by, asked.of);
+  if (!files) return files.error();
+  const auto now = ctx.server().read(node::freshness::strict);
+  if (!now) return now.error();
+  auto j = plan(*now->state);
+  if (!j) return j.error();
+  std::replace(j->old_uuids.begin(), j->old_uuids.end(), j->of.uuid, (*files)->files().uuid);
+  return transfer_and_commit(ctx, by, *j);
+}
+
+/// Plans the transfer again when its turn has come, and carries it out.
+status run_transfer(const context& ctx, const caller& by, const volume_transfer& asked,
+                    const planner& plan) {
+  if (asked.old_uuids.empty()) {
+    auto done = ctx.submit(by, asked.what);
+    update_backup_links(ctx);
+    return done ? ok() : status(done.error());
+  }
+  if (!asked.is_at_rest && !asked.is_move) return transfer_copy(ctx, by, asked, plan);
+  const auto rests =
+      asked.is_at_rest ? lock_snapshot(ctx, asked) : lock_for_replacement(ctx, asked.of);
+  if (!rests) return rests.error();
+  const auto now = ctx.server().read(node::freshness::strict);
+  if (!now) return now.error();
+  const auto j = plan(*now->state);
+  return j ? transfer_and_commit(ctx, by, *j) : status(j.error());
+}
+
+}  // namespace
+
+result<node::operation> begin_volume_transfer(const context& ctx, const caller& by,
+                                              const state_view& s, const char* description,
+                                              const planner& plan) {
+  const auto j = plan(s);
+  if (!j) return j.error();
+  // The operation belongs to the project that the request names: for a move, the source project.
+  const auto in = j->is_move ? j->of.head.project : head_of(j->what.value).project;
+  auto o = ctx.new_operation(description, project_name(s, in));
+  o.resources["storage_volumes"] = {state::path_of(s, j->what.value)};
+  return ctx.begin(std::move(o), [&ctx, by, asked = *j, plan](node::operations::handle&) {
+    return run_transfer(ctx, by, asked, plan);
+  });
+}
+
+}  // namespace muster::workflows

@@ -1,0 +1,190 @@
+#include "http/resources/validation/instance_validation.hpp"
+
+#include "actors/instances/instances_actor.hpp"
+#include "actors/state/networks/network_checks.hpp"
+#include "actors/state/restrictions/instance_references.hpp"
+#include "actors/state/restrictions/restrictions.hpp"
+#include "actors/state/restrictions/volatile_keys.hpp"
+#include "actors/workflows/vms/vm_support.hpp"
+#include "http/config/device_keys.hpp"
+#include "http/config/instance_keys.hpp"
+#include "schemas/applications.hpp"
+#include "schemas/basic/units.hpp"
+#include "schemas/expanded.hpp"
+#include "schemas/projects.hpp"
+#include "schemas/relations/identities.hpp"
+
+#include <algorithm>
+
+namespace muster::http {
+
+namespace {
+
+/// Returns the entries of `after` that are new or changed.
+template <class Map>
+Map added_or_changed(const Map* before, Map after) {
+  if (before)
+    std::erase_if(after, [&](const auto& item) {
+      const auto at = before->find(item.first);
+      return at != before->end() && at->second == item.second;
+    });
+  return after;
+}
+
+failure bad_device(const std::string& name, const std::string& why) {
+  return fail(errc::bad_request,
+              "Invalid devices: Device validation failed for \"" + name + "\": " + why);
+}
+
+status check_name(const std::string& name) {
+  const auto bad = [](const char* why) {
+    return fail(errc::bad_request, std::string("Invalid instance name: Name ") + why);
+  };
+  if (name.empty()) return ok();  // a name will be generated
+  if (name.size() > 63) return bad("must be 1-63 characters long");
+  for (const char c : name)
+    if (!std::isalnum(static_cast<unsigned char>(c)) && c != '-')
+      return bad("can only contain alphanumeric and hyphen characters");
+  if (name.find_first_not_of("0123456789") == std::string::npos) return bad("must not be a number");
+  if (name.front() == '-' || name.back() == '-') return bad("must not start or end with a hyphen");
+  return ok();
+}
+
+/// Checks the host paths of devices. Restricted projects may use only certain host directories.
+status check_paths(const state_view& s, const instance& i, const device_map& devices) {
+  const auto in = s.row<project>({}, {i.head.project.value}).value_or(project{});
+  for (const auto& [name, device] : devices) {
+    const auto source = value_in(device, "source");
+    if (value_in(device, "type") != "disk" || source.empty() || !value_in(device, "pool").empty())
+      continue;
+    const auto below = state::seen_below(in, source);
+    const bool is_shifted =
+        units::is_true(value_in(device, "shift"));  // could create root-owned files
+    if (!below || (*below != "/" && is_shifted))
+      return fail(errc::forbidden, "Invalid devices: Device validation failed for \"" + name +
+                                       "\": restricted projects may use only the host paths in "
+                                       "restricted.devices.disk.paths, and without \"shift\"");
+  }
+  return ok();
+}
+
+/// Checks for conflicts with the generated MAC addresses of other instances, which are in no
+/// record. `check_instance_references` checks the rest.
+status check_generated_addresses(const state_view& s, const instance& i,
+                                 const device_map& devices) {
+  for (const auto& [name, device] : devices) {
+    const auto wanted = text_rules::lower(value_in(device, "hwaddr"));
+    if (!wanted.starts_with(made_up_addresses)) continue;
+    const auto link = state::link_of(device);
+    bool is_taken = false;
+    const auto look = [&](const instance& other) {
+      if (is_taken || other.head.id == i.head.id ||
+          !state::refer_to_same_network(s, i.head.project, other.head.project, link))
+        return;
+      const auto theirs = expand(s, other).devices;
+      for (const auto& n :
+           instances::nics_of(s, theirs, other.uuid, other.owner, other.head.project))
+        is_taken = is_taken || (value_in(theirs.at(n.device), "hwaddr").empty() &&
+                                text_rules::lower(n.hwaddr) == wanted &&
+                                state::link_of(theirs.at(n.device)) == link);
+    };
+    each_user_of(s, {table::network, link}, look);
+    each_user_of(s, by_link(link), look);
+    if (is_taken)
+      return bad_device(name, "MAC address \"" + wanted + "\" already defined on another NIC");
+  }
+  return ok();
+}
+
+/// Checks the instance's devices, including those of its profiles.
+status check_all_devices(const state_view& s, const instance* before, const instance& i) {
+  const auto devices = expand(s, i).devices;
+  const bool stays = before && before->head.project == i.head.project;
+  const auto old = stays ? expand(s, *before).devices : device_map{};
+  if (stays && old == devices) return ok();
+  if (root_pool_of(devices).empty())
+    return fail(
+        errc::bad_request,
+        "Invalid devices: Failed detecting root disk device: No root device could be found");
+  if (auto good = check_disk_paths(devices); !good) return good;
+  const auto recreate = added_or_changed(&old, devices);
+  for (const auto& [name, device] : recreate)
+    if (auto good = state::check_type_supports_device(s, i, name, device); !good) return good;
+  if (auto good = check_pools_and_networks(s, i.head.project, recreate); !good) return good;
+  if (auto good = check_generated_addresses(s, i, recreate); !good) return good;
+  if (auto good = check_forwards(devices); !good) return good;
+  return check_paths(s, i, recreate);
+}
+
+}  // namespace
+
+status check_instance(const state_view& s, const instance* before, const instance& i) {
+  if (!before || before->name != i.name)
+    if (auto good = check_name(i.name); !good) return good;
+  auto config = added_or_changed(before ? &before->config : nullptr, i.config);
+  if (auto good = check_instance_config(config); !good) return good;
+  if (const auto files = configured_files_of(i.config); !files) return files.error();
+  if (auto good = check_keys_of_kind(config, is_machine(i)); !good) return good;
+  if (is_machine(i))
+    if (auto known = workflows::check_all_support_vms(s); !known) return known;
+  auto devices = added_or_changed(before ? &before->devices : nullptr, i.devices);
+  if (auto good = check_devices(devices); !good) return good;
+  const auto old = before ? std::optional<object>(*before) : std::nullopt;
+  if (auto tied = state::check_instance_references(s, old ? &*old : nullptr, i); !tied) return tied;
+  return check_all_devices(s, before, i);
+}
+
+status check_profile(const state_view& s, const profile* before, const profile& p) {
+  const auto config = added_or_changed(before ? &before->config : nullptr, p.config);
+  for (const auto& [key, value] : config)
+    if (key.starts_with("volatile."))
+      return fail(errc::bad_request, "Volatile keys can only be set on instances: " + key);
+  if (auto good = check_instance_config(config); !good) return good;
+  if (const auto files = configured_files_of(p.config); !files) return files.error();
+  const auto devices = added_or_changed(before ? &before->devices : nullptr, p.devices);
+  if (auto good = check_devices(devices); !good) return good;
+  if (auto good = check_disk_paths(p.devices); !good) return good;
+  if (auto there = check_pools_and_networks(s, p.head.project, devices); !there) return there;
+  instance any;
+  any.head.project = p.head.project;
+  return check_generated_addresses(s, any, devices);
+}
+
+status check_identity(const state_view& s, const instance& now, const string_map& wanted) {
+  constexpr const char* key = "volatile.uuid";
+  const auto uuid = value_in(wanted, key);
+  const auto in = s.row<project>({}, {now.head.project.value});
+  if (uuid.empty() || uuid == now.uuid || !in || state::may_hold_back(*in)) return ok();
+  return fail(errc::forbidden, std::string(key) + " cannot be set by clients in project \"" +
+                                   in->name + "\", which is restricted");
+}
+
+status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_meant) {
+  using state::volatile_scope;
+  for (const auto& [key, value] : wanted) {
+    const auto what = state::volatile_scope_of(key);
+    if (what == volatile_scope::none || value_in(now, key) == value) continue;
+    if (what == volatile_scope::unknown && !is_meant) continue;  // another server's key, sent along
+    if (what == volatile_scope::unknown)
+      return fail(errc::bad_request, "Unknown configuration key: " + key);
+    if (is_meant)
+      return fail(errc::bad_request, key + " is managed by the server, and cannot be set");
+  }
+  const auto is_kept = [](const auto& item) {
+    const auto what = state::volatile_scope_of(item.first);
+    return what == volatile_scope::of_files || what == volatile_scope::of_itself;
+  };
+  std::erase_if(wanted, is_kept);
+  std::erase_if(wanted, [&](const auto& item) {
+    const std::string_view key = item.first;
+    const bool is_shown =  // NIC keys, computed on each read
+        key.starts_with("volatile.") && (key.ends_with(".hwaddr") || key.ends_with(".host_name"));
+    return (is_shown || state::volatile_scope_of(item.first) == volatile_scope::unknown) &&
+           !now.contains(item.first);
+  });
+  for (const auto& item : now)  // templates stay due even if a client omits all volatile keys
+    if (is_kept(item) || (item.first == due_templates_key && !is_meant)) wanted.insert(item);
+  return ok();
+}
+
+}  // namespace muster::http

@@ -1,0 +1,51 @@
+#include "http/routing/audited_actions.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+namespace muster::http {
+
+namespace {
+
+constexpr audited_action known_acts[] = {
+    {"GET", "/1.0/images/{fingerprint}/export", "image-retrieved", 3},
+    {"POST", "/1.0/images/{fingerprint}/refresh", "image-refreshed", 3},
+    {"POST", "/1.0/images/{fingerprint}/secret", "image-secret-created", 3},
+    {"POST", "/1.0/instances/{name}/console", "instance-console", 3},
+    {"GET", "/1.0/instances/{name}/console", "instance-console-retrieved", 3},
+    {"GET", "/1.0/instances/{name}/output", "instance-console-retrieved", 3},
+    {"DELETE", "/1.0/instances/{name}/console", "instance-console-reset", 3},
+    {"POST", "/1.0/instances/{name}/exec", "instance-exec", 3},
+    {"GET", "/1.0/instances/{name}/files", "instance-file-retrieved", 3},
+    {"POST", "/1.0/instances/{name}/files", "instance-file-pushed", 3},
+    {"DELETE", "/1.0/instances/{name}/files", "instance-file-deleted", 3},
+    {"GET", "/1.0/instances/{name}/logs/{file}", "instance-log-retrieved", 5},
+    {"DELETE", "/1.0/instances/{name}/logs/{file}", "instance-log-deleted", 5},
+    {"GET", "/1.0/instances/{name}/metadata", "instance-metadata-retrieved", 3},
+    {"PUT", "/1.0/instances/{name}/metadata", "instance-metadata-updated", 3},
+    {"PATCH", "/1.0/instances/{name}/metadata", "instance-metadata-updated", 3},
+    {"GET", "/1.0/instances/{name}/metadata/templates", "instance-metadata-template-retrieved", 5},
+    {"POST", "/1.0/instances/{name}/metadata/templates", "instance-metadata-template-created", 5},
+    {"DELETE", "/1.0/instances/{name}/metadata/templates", "instance-metadata-template-deleted", 5},
+    {"GET", "/1.0/instances/{name}/backups/{backup}/export", "instance-backup-retrieved", 5},
+    {"DELETE", "/1.0/operations/{id}", "operation-cancelled", 3},
+    {"GET", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/files",
+     "storage-volume-file-retrieved", 6},
+    {"POST", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/files", "storage-volume-file-pushed",
+     6},
+    {"DELETE", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/files",
+     "storage-volume-file-deleted", 6},
+    {"GET", "/1.0/storage-pools/{pool}/volumes/{type}/{name}/backups/{backup}/export",
+     "storage-volume-backup-retrieved", 8}};
+
+}  // namespace
+
+const audited_action* audited_action_of(const endpoint& asked) {
+  const auto* const at =
+      std::find_if(std::begin(known_acts), std::end(known_acts), [&](const audited_action& one) {
+        return one.path == asked.path && one.method == asked.method;
+      });
+  return at == std::end(known_acts) ? nullptr : at;
+}
+
+}  // namespace muster::http

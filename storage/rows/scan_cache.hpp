@@ -1,0 +1,43 @@
+#pragma once
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+namespace muster::storage {
+
+/// Caches the results of small prefix scans. Members read the same small tables many times a
+/// second, and a seek costs more than their rows. Valid for one immutable snapshot of the database.
+/// Thread-safe.
+template <class Item>
+class scan_cache {
+public:
+  using items = std::vector<Item>;
+  static constexpr std::size_t bytes_of_one_max = 512U << 10;
+
+  /// Returns the cached items, or null.
+  [[nodiscard]] std::shared_ptr<const items> find(const std::string& prefix) const {
+    const std::lock_guard guard(lock_);
+    const auto at = all_.find(prefix);
+    return at == all_.end() ? nullptr : at->second;
+  }
+  /// Caches the items if they fit.
+  /// @param bytes the stored size of the items
+  void insert(const std::string& prefix, items whole, std::size_t bytes) {
+    const std::lock_guard guard(lock_);
+    if (bytes > bytes_of_one_max || bytes_ + bytes > bytes_max) return;
+    if (all_.try_emplace(prefix, std::make_shared<const items>(std::move(whole))).second)
+      bytes_ += bytes + bytes_of_an_entry;
+  }
+
+private:
+  static constexpr std::size_t bytes_max = 2U << 20;
+  static constexpr std::size_t bytes_of_an_entry = 256;
+
+  mutable std::mutex lock_;
+  std::map<std::string, std::shared_ptr<const items>> all_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace muster::storage

@@ -1,1 +1,0 @@
-muster_test(machine_parts_test SOURCES machine_parts_test.cpp LINKS muster_box_verbs muster_scheduler_core)

@@ -1,0 +1,161 @@
+#include "actors/instances/trash.hpp"
+#include "actors/instances/trees/upkeep.hpp"
+#include "actors/volumes/volume_files.hpp"
+#include "schemas/basic/fault_point.hpp"
+#include "state_world.hpp"
+#include "storage/owners/pool_mark.hpp"
+#include "storage/owners/provenance.hpp"
+
+#include <ctime>
+#include <filesystem>
+#include <sys/wait.h>
+#include <unistd.h>
+
+using namespace muster;
+namespace fs = std::filesystem;
+
+namespace {
+
+/// An instance whose files were created on this member.
+struct kept_folder {
+  const std::string data_dir =
+      fs::temp_directory_path() / ("upkeep_test." + std::to_string(::getpid()));
+  world w = cluster_of_one();
+  instance row = an_instance(w, "c1");
+  std::string directory;
+
+  kept_folder() {
+    row.uuid = "i";
+    row.head.id = w.apply(create_object{row}).id;
+    row = *w.state.row<instance>(row.head.project, row.head.id);
+    directory = instances::container_directory(data_dir, row.head.id);
+    fs::create_directories(directory + "/upper");
+    BOOST_REQUIRE(instances::store_container_identity(
+                      directory, {"u", row.uuid, row.generation, instances::layout::overlay,
+                                  storage::record_creation(data_dir, directory)})
+                      .ok());
+  }
+  ~kept_folder() { fs::remove_all(data_dir); }
+
+  void hold(const std::string& tree) const { fs::create_directories(directory + "/" + tree); }
+  /// Returns the trees that are deleted once they are a minute old.
+  [[nodiscard]] std::vector<std::string> left() const {
+    const auto later = static_cast<std::uint64_t>(std::time(nullptr) + 60) * 1000;
+    return instances::upkeep_of(w.state, row, data_dir, later).trees;
+  }
+};
+
+using names = std::vector<std::string>;
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(upkeep)
+
+BOOST_AUTO_TEST_CASE(new_epoch_protects_only_the_files_that_existed_before) {
+  const kept_folder k;
+  k.hold("tree-1");
+  BOOST_CHECK(k.left() == names{"tree-1"});
+  BOOST_REQUIRE(storage::begin_new_lineage(k.data_dir).ok());
+  BOOST_CHECK(k.left().empty());
+  k.hold("tree-2");
+  BOOST_CHECK(k.left() == names{"tree-2"});
+}
+
+BOOST_AUTO_TEST_CASE(restored_instance_directory_is_not_deleted) {
+  const kept_folder k;
+  k.hold("snapshots/s");
+  BOOST_CHECK(k.left() == names{"snapshots/s"});
+  BOOST_REQUIRE(instances::move_tree_to_trash(k.data_dir, k.row.head.id, "snapshots/s").ok());
+  k.hold("snapshots/s");
+  BOOST_CHECK(k.left().empty());
+}
+
+BOOST_AUTO_TEST_CASE(partly_deleted_directory_counts_as_trash) {
+  const kept_folder k;
+  const auto trash = k.data_dir + "/trash";
+  k.hold("upper/file");
+  const auto child = ::fork();
+  if (child == 0) {
+    obeys_tests = true;
+    ::setenv("MUSTER_TEST_FAULT", "trash.before_remove", 1);
+    (void)instances::remove_at_once(k.data_dir, trash, k.directory).ok();
+    ::_exit(0);
+  }
+  int how = 0;
+  BOOST_REQUIRE(::waitpid(child, &how, 0) == child);
+  BOOST_TEST(!fs::exists(k.directory));
+  BOOST_REQUIRE(!fs::is_empty(trash));
+  instances::empty_trash(trash);
+  BOOST_TEST(fs::is_empty(trash));
+}
+
+namespace {
+
+/// A pool on this server that contains volumes.
+struct pool_of_volumes : kept_folder {
+  pool_of_volumes() {
+    storage_pool p;
+    p.name = "p";
+    p.driver = "dir";
+    BOOST_REQUIRE(w.apply(create_object{p}).done);
+    fs::create_directories(data_dir + "/storage-pools/p/custom");
+    const auto number = storage::number_of(data_dir);
+    BOOST_REQUIRE(number.ok());
+    BOOST_REQUIRE(
+        storage::store_pool_mark(data_dir + "/storage-pools/p", {*number, data_dir, "u", "n1"})
+            .ok());
+  }
+  [[nodiscard]] volumes::place at(const std::string& uuid) const { return {data_dir, "p", uuid}; }
+  [[nodiscard]] names left_volumes() const {
+    names all;
+    for (const auto& one : volumes::left_over(w.state, data_dir)) all.push_back(one.uuid);
+    return all;
+  }
+};
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(interrupted_volume_without_a_record_is_deleted) {
+  const pool_of_volumes k;
+  (void)storage::record_creation(k.data_dir, k.at("begun").directory());
+  (void)storage::record_creation(k.data_dir, k.at("filled").directory());
+  for (const char* uuid : {"begun", "brought"}) fs::create_directories(k.at(uuid).directory());
+  fs::create_directories(k.at("filled").files());
+  BOOST_CHECK(k.left_volumes() == names{"begun"});
+  BOOST_REQUIRE(storage::begin_new_lineage(k.data_dir).ok());
+  BOOST_CHECK(k.left_volumes().empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_volume_that_has_moved_stays_until_its_new_owner_has_it) {
+  pool_of_volumes k;
+  volume v;
+  v.head.project = k.row.head.project;
+  v.name = v.uuid = "there";
+  v.pool = k.w.state.by_name<storage_pool>({}, "p")->head.id;
+  v.owner = {1};
+  BOOST_REQUIRE(volumes::make(k.at("here"), "u").ok());
+  BOOST_CHECK(k.left_volumes() == names{"here"});
+  volumes::note_move(k.at("here"), "there");
+  BOOST_CHECK(k.left_volumes().empty());
+  const auto made = k.w.apply(create_object{v});
+  BOOST_REQUIRE(made.done);
+  BOOST_CHECK(k.left_volumes().empty());
+  BOOST_REQUIRE(volumes::moved_away(k.data_dir).size() == 1U);
+  BOOST_TEST(volumes::moved_away(k.data_dir)[0].uuid == "there");
+  BOOST_REQUIRE(k.w.apply(erase_object{{table::volume, v.head.project, made.id}, {}}).done);
+  BOOST_CHECK(k.left_volumes().empty());
+}
+
+BOOST_AUTO_TEST_CASE(volume_with_a_record_awaits_no_new_owner) {
+  const pool_of_volumes k;
+  BOOST_REQUIRE(volumes::make(k.at("v"), "u").ok());
+  BOOST_REQUIRE(volumes::keep_waiting({k.at("v")}).ok());
+  const auto arrival = [&] {
+    return storage::load_provenance(k.data_dir, k.at("v").directory())->arrival;
+  };
+  BOOST_TEST(!arrival().empty());
+  volumes::own(k.at("v"));
+  BOOST_TEST(arrival().empty());
+}
+
+BOOST_AUTO_TEST_SUITE_END()

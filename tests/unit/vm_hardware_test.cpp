@@ -1,0 +1,206 @@
+#include "actors/instances/vms/agent/channels.hpp"
+#include "actors/instances/vms/changes.hpp"
+#include "actors/instances/vms/hotplug.hpp"
+#include "actors/instances/vms/kvm_probe.hpp"
+#include "actors/scheduler/scheduler_core.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+using namespace muster;
+using namespace muster::instances::vms;
+
+namespace {
+
+instances::container a_machine(string_map config = {}) {
+  instances::container c;
+  c.config = std::move(config);
+  c.drives["root"] = {{"path", "/"}, {"pool", "default"}};
+  c.nics.push_back({"eth0", "", "veth", "br0", "00:16:3e:00:00:01", "veth0"});
+  return c;
+}
+
+constexpr host_facts with_kvm{true, false, 8, 16ULL << 30};
+
+/// A monitor and an agent, with a port between them.
+struct both_ends {
+  both_ends() {
+    agent.reset(7);
+    monitor.reset(7);
+  }
+  static std::array<int, 2> sockets() {
+    std::array<int, 2> ends{};
+    ::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data());
+    return ends;
+  }
+  void turn() {
+    std::vector<pollfd> none;
+    for (int n = 0; n < 100; ++n) {
+      monitor.poll_once(none, 0);
+      for (const auto& word : agent.poll_once(none, 0)) {
+        const auto ends = sockets();
+        agent.add(word.channel, ends[0]);
+        inside[word.channel] = ends[1];
+      }
+    }
+  }
+  int open(std::uint32_t channel) {
+    const auto ends = sockets();
+    monitor.send_frame(channels::kind::open, channel);
+    monitor.add(channel, ends[0]);
+    return ends[1];
+  }
+  std::string heard_inside(std::uint32_t channel) {
+    std::string all;
+    std::string part(1U << 16, '\0');
+    for (ssize_t n = 0; turn(), (n = ::read(inside.at(channel), part.data(), part.size())) > 0;)
+      all.append(part, 0, static_cast<std::size_t>(n));
+    return all;
+  }
+
+  std::array<int, 2> port = sockets();
+  channels monitor{port[0]};
+  channels agent{port[1]};
+  std::map<std::uint32_t, int> inside;
+};
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(firmware_and_processor_follow_from_keys) {
+  const std::tuple<string_map, std::string> all[]{
+      {string_map{}, "secure host"},
+      {{{"security.secureboot", "false"}, {"migration.stateful", "true"}},
+       "uefi Westmere,enforce=on"},
+      {{{"security.csm", "true"}}, "bios host"},
+      {{{"raw.qemu", "-kernel '/a b'"}}, "bios host"},
+      {{{"raw.qemu", "-name 'a"}}, ""},
+      {{{"security.csm", "true"}, {"security.secureboot", "true"}}, ""},
+      {{{"image.requirements.secureboot", "false"}}, ""}};
+  for (const auto& [config, wanted] : all) {
+    const auto planned = plan_hardware(a_machine(config), with_kvm, true);
+    BOOST_TEST((planned ? planned->base.firmware + " " + planned->base.processor : "") == wanted);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_first_interface_keeps_its_port_and_priorities_order_the_boot) {
+  auto c = a_machine();
+  c.drives["a"] = {{"pool", "default"}, {"source", "a"}, {"io.bus", "nvme"}};
+  c.drives["cd"] = {{"source", "/x.iso"}};
+  c.boot_priorities["cd"] = "10";
+  auto all = plan_hardware(c, with_kvm, true).value();
+  BOOST_TEST(all.parts["eth0"].slot == 5U);
+  BOOST_TEST(all.parts["root"].slot == 0U);
+  for (const auto& [name, boot] :
+       {std::pair{"cd", 1U}, {"root", 2U}, {"a", 3U}, {"eth0", 0U}, {agent_part, 0U}})
+    BOOST_TEST(all.parts[name].boot == boot, name);
+  BOOST_TEST(matches_configuration(all, c, 0));
+  c.drives["root"]["size"] = "11GiB";
+  BOOST_TEST(!matches_configuration(all, c, 0));
+}
+
+BOOST_AUTO_TEST_CASE(an_attribute_that_the_guest_sees_stays_pending_and_others_are_applied) {
+  auto c = a_machine();
+  const auto running = plan_hardware(c, with_kvm, true).value();
+  c.drives["root"]["io.cache"] = "none";
+  c.nics[0].mtu = "1400";
+  BOOST_TEST(matches_configuration(running, c, 0));
+  BOOST_TEST(
+      (pending_changes(running, c, 0) ==
+       string_map{{"devices.eth0.mtu", at_next_start}, {"devices.root.io.cache", at_next_start}}));
+  BOOST_TEST(live_move_obstacle(running, c).find("migration.stateful") != std::string::npos);
+  c.nics[0].link = "br1";
+  c.nics[0].filter = "a rule";
+  BOOST_TEST(!matches_configuration(running, c, 0));
+  auto applied = running;
+  applied.parts["eth0"] =
+      with_live_attributes(running.parts.at("eth0"), vm_devices_of(c).at("eth0"));
+  BOOST_TEST(matches_configuration(applied, c, 0));
+  BOOST_TEST(value_in(applied.parts["eth0"].fixed, "mtu").empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_vm_started_by_an_earlier_release_has_no_pending_changes) {
+  auto c = a_machine();
+  c.boot_priorities["root"] = "3";
+  auto running = plan_hardware(c, with_kvm, true).value();
+  for (auto& [name, one] : running.parts) one.fixed.erase("priority");
+  BOOST_TEST(matches_configuration(running, c, 0));
+  BOOST_TEST(pending_changes(running, c, 0).empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_live_move_needs_disks_that_can_be_mirrored_or_found_again) {
+  const std::pair<string_map, const char*> all[]{
+      {{{"source", "/x.iso"}}, ""},
+      {{{"source", "/x.img"}, {"readonly", "true"}}, ""},
+      {{{"source", "/x.img"}}, "writable file"},
+      {{{"source", "/x.img"}, {"io.bus", "nvme"}}, "NVMe"}};
+  for (const auto& [device, why] : all) {
+    auto c = a_machine({{"migration.stateful", "true"}});
+    c.drives["more"] = device;
+    const auto obstacle = live_move_obstacle(plan_hardware(c, with_kvm, true).value(), c);
+    BOOST_TEST((*why == 0 ? obstacle.empty() : obstacle.find(why) != std::string::npos), obstacle);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_mtu_of_a_nic_is_a_json_number_as_qemu_10_requires) {
+  auto c = a_machine();
+  c.nics[0].mtu = "1442";
+  const auto json = argument::object("", nic_device(vm_devices_of(c).at("eth0"))).json;
+  BOOST_TEST(json.find(R"("host_mtu":1442)") != std::string::npos, json);
+}
+
+BOOST_AUTO_TEST_CASE(the_kvm_trial_has_the_machine_type_and_processor_of_the_real_vm) {
+  const auto value_of = [](const std::vector<std::string>& words, const char* option) {
+    return *std::next(std::find(words.begin(), words.end(), option));
+  };
+  for (const auto& config : {string_map{}, string_map{{"migration.stateful", "true"},
+                                                      {"security.secureboot", "false"}}}) {
+    const auto c = a_machine(config);
+    const auto real = plan_hardware(c, with_kvm, true).value().base;
+    for (const char* option : {"-machine", "-cpu", "-accel", "-sandbox"})
+      BOOST_TEST(value_of(probe_arguments(real), option) ==
+                 value_of(arguments_for(real, c), option));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(machines_go_to_members_with_kvm) {
+  std::vector<scheduler::host> hosts;
+  for (const std::uint64_t n : {1U, 2U, 3U})
+    hosts.push_back({{n}, "n" + std::to_string(n), "", "", "", {}, {}, true});
+  scheduler::fleet members;
+  members.set_hosts(hosts);
+  scheduler::wish what;
+  what.without_machines = {member_id{1}};
+  what.emulating = {member_id{2}};
+  BOOST_TEST(told(place(members, what)) ==
+             "n3: the only remaining candidate; n1: cannot run virtual machines; n2: no KVM");
+}
+
+BOOST_AUTO_TEST_CASE(stalled_agent_connection_blocks_no_other_and_loses_no_data) {
+  both_ends ends;
+  const int deaf = ends.open(1);
+  const std::string piece(1U << 16, 'x');
+  std::size_t sent = 0;
+  for (ssize_t n = 0; ends.turn(), (n = ::write(deaf, piece.data(), piece.size())) > 0;)
+    sent += static_cast<std::size_t>(n);
+  BOOST_TEST(sent < 4U << 20);
+  BOOST_TEST(::write(ends.open(2), "word", 4) == 4);
+  BOOST_TEST(ends.heard_inside(2) == "word");
+  ::close(deaf);
+  BOOST_TEST(ends.heard_inside(1).size() == sent);
+}
+
+BOOST_AUTO_TEST_CASE(agent_ignores_data_from_an_earlier_session) {
+  both_ends ends;
+  std::vector<pollfd> none;
+  BOOST_TEST(::write(ends.open(1), "reboot", 6) == 6);
+  for (int n = 0; n < 3; ++n) ends.monitor.poll_once(none, 0);
+  BOOST_TEST(::write(ends.port[0], "mu\xf5\x01\x07\0\0\0\1\0\0\0\3\0\0\x30", 16) ==
+             16);  // half a frame
+  ends.agent.reset(9);
+  ends.monitor.reset(9);
+  BOOST_TEST(::write(ends.open(2), "word", 4) == 4);
+  BOOST_TEST(ends.heard_inside(2) == "word");
+  BOOST_TEST(!ends.inside.contains(1));
+}

@@ -263,6 +263,11 @@ std::string volume_origin(const volume& v) {
          std::to_string(v.head.created_ms);
 }
 
+bool is_restored_from(const volume& v, object_id original) {
+  return value_in(v.config, restored_from_key)
+      .starts_with(std::string(volume_mark) + std::to_string(original.value) + "-");
+}
+
 std::uint64_t creation_of_origin(std::string_view origin) {
   return is_of_volume(origin) ? units::number(origin.substr(origin.rfind('-') + 1)).value_or(0) : 0;
 }

@@ -67,6 +67,10 @@ std::vector<std::string> missing_names(const state_view& s, const vault_plan& pl
 bool is_of_volume(std::string_view note_name);
 /// Returns the origin of a volume: "volume-ID-CREATED". It survives renames and moves.
 std::string volume_origin(const volume& v);
+/// Key of a restored volume. Its value is the origin of the volume that was backed up.
+constexpr const char* restored_from_key = "volatile.restored_from";
+/// Returns whether the volume was restored from a backup of the volume with the id `original`.
+bool is_restored_from(const volume& v, object_id original);
 /// Returns the creation time in the origin of a volume, or 0 for any other text.
 std::uint64_t creation_of_origin(std::string_view origin);
 /// Returns whether a note reports on the backups of an instance, a volume or the records.

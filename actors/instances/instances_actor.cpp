@@ -182,9 +182,9 @@ void finish_order(self_pointer self, const order& what, const status& how) {
   }
   for (const auto& one : next) begin_if_free(self, one);
   // Not left to the periodic pass: by then the volumes may have moved again, or have been deleted.
-  if (how && std::holds_alternative<orders::send>(what.what))
-    release_moved_volumes(self->state.with, self->state.volumes, std::chrono::seconds(5),
-                          [&](std::function<void()> work) { begin_work(self, std::move(work)); });
+  if (how && std::holds_alternative<orders::send>(what.what) &&
+      !volumes::moved_away(self->state.with->data_dir).empty())
+    begin_work(self, [with = self->state.with] { release_moved_volumes(*with); });
 }
 
 /// An order of the actor's own; its failure is logged, and it is given again later.

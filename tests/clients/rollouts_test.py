@@ -36,6 +36,10 @@ class WithApplications(unittest.TestCase):
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
+    def muster(self, *arguments: str) -> None:
+        done = self.c[0].muster(*arguments, timeout=200)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
     def status(self, name: str) -> dict[str, Any]:
         return json.loads(self.app("status", name, "--json"))
 
@@ -215,6 +219,44 @@ class Data(WithApplications):
         self.await_problem("single", f'the instance "{replica["name"]}" also uses')
         self.incus("delete", "-f", replica["name"])
         self.assertEqual([i["location"] for i in self.rolled_out("single")], ["n2"])
+
+    def test_restored_volume_is_used_instead_of_an_empty_volume_of_the_same_name(self) -> None:
+        self.database("saved", "n2")
+        replica, = self.rolled_out("saved")
+        self.c.inside(replica["name"], "echo row >/data/row")
+        self.muster("vault", "create", "nas", "--to", f"{self.c.folder}/vault", "--every", "never", "--profile", "saved")
+        self.muster("vault", "run", "nas")
+        self.incus("profile", "set", "saved", "application.replicas=0")
+        self.rolled_out("saved")
+        self.incus("storage", "volume", "create", "default", "saved", "--target", "n1")
+        self.incus("profile", "device", "remove", "saved", "data")
+        self.incus("storage", "volume", "delete", "default", "saved", "--target", "n2")
+        self.muster("vault", "restore", "nas", "default/saved", "--target", "n3")
+        self.incus("profile", "device", "add", "saved", "data", "disk", "pool=default", "source=saved", "path=/data")
+        self.incus("profile", "set", "saved", "application.replicas=1")
+        for _ in range(2):
+            replica, = self.rolled_out("saved")
+            self.assertEqual((replica["location"], self.c.inside(replica["name"], "cat /data/row")), ("n3", "row"))
+            self.app("restart", "saved")
+
+    def test_undeleted_replica_does_not_start_at_boot_and_is_reported_if_it_runs(self) -> None:
+        self.database("twice", "n2")
+        self.incus("profile", "set", "twice", "boot.autostart=true")
+        old, = self.rolled_out("twice")
+        self.app("restart", "twice", "--wait")
+        self.muster("undelete", old["name"])
+        self.assertEqual(self.incus("config", "get", old["name"], "boot.autostart"), "false\n")
+        self.incus("start", old["name"])
+        self.await_problem("twice", f'the instance "{old["name"]}" also uses')
+        self.incus("delete", "-f", old["name"])
+        wait_for(lambda: self.status("twice")["state"] == "complete", 60, 0.3)
+
+    def test_replica_is_not_moved_onto_another_volume_of_the_same_name(self) -> None:
+        self.database("pinned", "n2")
+        replica, = self.rolled_out("pinned")
+        self.incus("storage", "volume", "create", "default", "pinned", "--target", "n1")
+        self.incus("stop", "-f", replica["name"])
+        self.assertIn("does not hold this replica's data", self.incus.run("move", replica["name"], "--target", "n1").stderr)
 
 
 class RemovedMember(WithApplications):

@@ -3,6 +3,7 @@ import glob
 import os
 import shutil
 import socket
+import time
 import unittest
 
 import replicas_test
@@ -56,6 +57,21 @@ class OnXfs(replicas_test.Replicas):
         wait_for(lambda: len(set(glob.glob(f"{self.cluster.folder}/n*/storage-pools/fast/custom/*/files")) - before) == 1, 60)
         self.assertEqual([w for w in self.unix.get("/1.0/warnings?recursion=1").metadata
                           if w["type"].startswith("Former files") and "twice" in w["entity_url"] and w["status"] == "new"], [])
+
+    def test_volumes_that_move_at_the_same_time_and_are_deleted_leave_no_outdated_copy(self) -> None:
+        before = set(glob.glob(f"{self.cluster.folder}/n*/storage-pools/fast/custom/*/files"))
+        names = [f"u{n}" for n in range(4)]
+        for name in names:
+            self.launch(name, "n2", {}, name)
+            self.unix.done("PUT", f"/1.0/instances/{name}/state", {"action": "stop", "force": True})
+        moves = [self.unix.ask("POST", f"/1.0/instances/{name}?target=n3", {"name": name, "migration": True}) for name in names]
+        for move in moves:
+            self.assertEqual(self.unix.get(move.json["operation"].split("?")[0] + "/wait?timeout=60").metadata["status"], "Success")
+        time.sleep(2)  # far less than the interval of the periodic cleanup
+        for name in names:
+            self.unix.done("DELETE", f"/1.0/instances/{name}")
+            self.unix.done("DELETE", f"/1.0/storage-pools/fast/volumes/custom/{name}")
+        wait_for(lambda: set(glob.glob(f"{self.cluster.folder}/n*/storage-pools/fast/custom/*/files")) <= before, 60)
 
     def test_with_the_default_pool_a_container_is_replicated_and_moved(self) -> None:
         self.unix.done("POST", "/1.0/instances?target=n2", {"name": "d1", "start": True, "source": {"type": "image", "alias": "tiny"}})

@@ -248,6 +248,13 @@ class AdoptInputs(unittest.TestCase):
         self.assertEqual(self.incus("storage", "volume", "get", "default", "brief", "user.adopted.unused").strip(), "")
         self.incus("delete", "-f", "user")
 
+    def test_restoring_a_snapshot_from_before_the_first_start_does_not_mark_an_instance_as_unused(self) -> None:
+        for step in ("init box early -c user.adopted.unused=true", "snapshot create early before", "start early", "stop -f early",
+                     "snapshot restore early before"):
+            self.incus(*step.split(), given="")
+        self.assertEqual(self.incus("config", "get", "early", "user.adopted.unused").strip(), "")
+        self.incus("delete", "early")
+
 
 if __name__ == "__main__":
     unittest.main()

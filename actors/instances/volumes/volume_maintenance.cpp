@@ -22,6 +22,8 @@ constexpr std::uint64_t orphan_min_age_ms =
 /// for received files whose record was announced
 constexpr std::uint64_t arrived_least_ms = 900'000;
 constexpr std::uint64_t minute_ms = 60'000;
+/// A new owner puts the files of a moved volume in place just after the commit.
+constexpr auto confirmation_timeout = std::chrono::seconds(5);
 constexpr auto confirmation_interval = std::chrono::milliseconds(50);
 
 bool has_deferred_snapshot(const acting_member& me, const volume& v) {
@@ -116,8 +118,10 @@ void discard_moved_files(const instances_settings& with, const std::vector<volum
   for (const auto& one : all) {
     const auto now = volume_with_uuid(*me->view, one.uuid);
     // the move was interrupted, and the volume is still here
-    if (!now && volume_with_uuid(*me->view, one.from.uuid)) {
-      if (try_lock_volume(one.from)) volumes::note_move(one.from, "");
+    if (const auto here = now ? std::nullopt : volume_with_uuid(*me->view, one.from.uuid)) {
+      // A move in progress holds the lock of the volume, but not the locks of its snapshots.
+      if (try_lock_volume({one.from.data_dir, one.from.pool, here->uuid}))
+        volumes::note_move(one.from, "");
       continue;
     }
     // The volume has moved on, or has failed over. `remove_orphaned_volumes` keeps such files for a
@@ -190,15 +194,14 @@ void remove_orphaned_volumes(const instances_settings& with, const acting_member
   }
 }
 
-void release_moved_volumes(const std::shared_ptr<const instances_settings>& with,
-                           volume_rounds& rounds, std::chrono::seconds wait,
-                           const std::function<void(std::function<void()>)>& begin) {
-  if (auto moved = volumes::moved_away(with->data_dir);
-      !moved.empty() && !rounds.is_asking->exchange(true))
-    begin([with, wait, moved = std::move(moved), is_asking = rounds.is_asking] {
-      discard_moved_files(*with, moved, wait);
-      *is_asking = false;
-    });
+void release_moved_volumes(const instances_settings& with) {
+  if (!with.readable()) return;
+  const auto me = with.acting();
+  if (!me) return;
+  auto moved = volumes::moved_away(with.data_dir);
+  // The periodic pass decides about moves that are not committed.
+  std::erase_if(moved, [&](const auto& one) { return !volume_with_uuid(*me->view, one.uuid); });
+  if (!moved.empty()) discard_moved_files(with, moved, confirmation_timeout);
 }
 
 void maintain_volumes(
@@ -208,7 +211,12 @@ void maintain_volumes(
     const std::function<void(std::function<void()>)>& begin) {
   const auto now = wall_ms();
   const auto settled = storage::settled_now(with->data_dir);
-  release_moved_volumes(with, rounds, {}, begin);
+  if (auto moved = volumes::moved_away(with->data_dir);
+      !moved.empty() && !rounds.is_asking->exchange(true))
+    begin([with, moved = std::move(moved), is_asking = rounds.is_asking] {
+      discard_moved_files(*with, moved, {});
+      *is_asking = false;
+    });
   for (const auto& v : me.view->referring<volume>(by_id(table::member, me.self))) {
     const auto pool = state::pool_name(*me.view, v);
     const volumes::place files{with->data_dir, pool, v.uuid};

@@ -9,11 +9,8 @@ void remove_orphaned_volumes(const instances_settings& with, const acting_member
                              volume_rounds& rounds);
 
 /// Discards the former files of moved volumes whose new owners confirm that they have the files.
-/// @param wait how long to keep asking: a new owner puts the files in place just after the commit
-/// @param begin runs a function on a separate thread
-void release_moved_volumes(const std::shared_ptr<const instances_settings>& with,
-                           volume_rounds& rounds, std::chrono::seconds wait,
-                           const std::function<void(std::function<void()>)>& begin);
+/// Blocks for a few seconds at most for each member that does not answer.
+void release_moved_volumes(const instances_settings& with);
 
 /// Deletes expired volume snapshots and takes scheduled ones.
 /// @param report_size receives the result of enforcing the size of a volume in that pool

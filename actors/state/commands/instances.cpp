@@ -7,6 +7,7 @@
 #include "actors/state/restrictions/restrictions.hpp"
 #include "actors/state/restrictions/volatile_keys.hpp"
 #include "actors/state/rules/rules.hpp"
+#include "schemas/attached_volumes.hpp"
 #include "schemas/codec/levels.hpp"
 #include "schemas/intent.hpp"
 
@@ -139,7 +140,9 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
   if (!from) return refuse(errc::not_found, "Instance snapshot not found");
   const object before = *row;
   const bool is_guarded = tx.level() >= levels::third;
+  const bool was_used = !row->config.contains(adopted_unused_key);
   *row = restored(*row, from->was);
+  if (was_used && tx.level() >= levels::sixth) row->config.erase(adopted_unused_key);
   if (!is_guarded) {
     row->config = from->was.config;
     row->devices = from->was.devices;

@@ -7,6 +7,7 @@
 #include "schemas/expanded.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/vault_plan.hpp"
 
 #include <algorithm>
 
@@ -63,6 +64,28 @@ std::set<std::string> written_sources(const application_revision& revision) {
   return all;
 }
 
+/// Returns the newest volume that was restored from a backup of the deleted volume `lost`.
+/// @param is_mounted whether to look among the volumes that the revision names, or among the others
+std::optional<volume> restored_volume(const state_view& s, const application_revision& revision,
+                                      std::uint64_t lost, bool is_mounted) {
+  const auto home = home_of(s, revision.home, "storage.volumes");
+  if (s.get({table::volume, home, {lost}})) return std::nullopt;
+  const auto sources = written_sources(revision);
+  std::optional<volume> newest;
+  for (auto& v : s.all<volume>(home))
+    if (is_restored_from(v, {lost}) && (!newest || newest->head.id < v.head.id) &&
+        sources.contains(state::pool_name(s, v) + "/" + v.name) == is_mounted)
+      newest = std::move(v);
+  return newest;
+}
+
+/// Returns the revision with each deleted volume replaced by the volume that was restored for it.
+application_revision with_restored_volumes(const state_view& s, application_revision revision) {
+  for (auto& id : revision.data_volumes)
+    if (const auto restored = restored_volume(s, revision, id, true)) id = restored->head.id.value;
+  return revision;
+}
+
 bool may_run_again(const instance& i) {
   return intent_of(i) != power::stopped || i.config.contains(was_running_key);
 }
@@ -80,14 +103,14 @@ public:
               const instance& next)
       : s_(s),
         application_(application),
-        latest_(latest),
+        latest_(with_restored_volumes(s, latest)),
         next_(next),
         needs_(exclusive_resources_of(s, application, next)) {
     if (!needs_.holds_data()) return;
-    auto kept = latest;
+    auto kept = latest_;
     forget_lost_data(s, kept);
-    const auto lost = needs_.volume.empty() ? last_lost(latest.data_members, kept.data_members)
-                                            : last_lost(latest.data_volumes, kept.data_volumes);
+    const auto lost = needs_.volume.empty() ? last_lost(latest_.data_members, kept.data_members)
+                                            : last_lost(latest_.data_volumes, kept.data_volumes);
     if (lost != 0) lost_rank_ = lost + 1;
     for (auto& p : s.all<profile>())
       if (p.head.id != application.head.id &&
@@ -181,7 +204,7 @@ private:
 
   const state_view& s_;
   const profile& application_;
-  const application_revision& latest_;
+  const application_revision latest_;
   const instance& next_;
   const exclusive_resources needs_;
   std::vector<profile> competitors_;  ///< other applications that name the same data
@@ -198,9 +221,24 @@ failure no_vacant_member(const exclusive_resources& needs) {
                               : ""));
 }
 
+failure lost_data(const state_view& s, const profile& application,
+                  const application_revision& latest, const exclusive_resources& needs) {
+  const auto text = "No replica is started, as the data in " + needs.text() +
+                    " was deleted or lost with its member. ";
+  for (const auto id : latest.data_volumes)
+    if (const auto restored = restored_volume(s, latest, id, false))
+      return fail(errc::unavailable,
+                  text + "To use the restored data, set source=" + restored->name +
+                      " with \"incus profile device set " + application.name + "\"");
+  return fail(errc::unavailable, text + "Restore it, or run \"muster app restart " +
+                                     application.name +
+                                     "\" to start with the data that the members have now");
+}
+
 }  // namespace
 
 void forget_lost_data(const state_view& s, application_revision& revision) {
+  revision = with_restored_volumes(s, revision);
   const auto home = home_of(s, revision.home, "storage.volumes");
   std::erase_if(revision.data_volumes,
                 [&](auto id) { return !s.get({table::volume, home, {id}}); });
@@ -233,6 +271,19 @@ void record_data_locations(const state_view& s, const profile& application,
   put_last(latest.data_volumes, volumes);
 }
 
+std::string second_writer(const state_view& s, const profile& application,
+                          const application_revision& latest,
+                          const std::vector<instance>& replicas) {
+  for (const auto& replica : replicas) {
+    const data_survey survey(s, application, latest, replica);
+    if (const auto site = survey.site_on(replica.owner, {}); site && !site->rival.empty())
+      return "Replica " + in_quotes(replica.name) + " needs " + survey.needs().text() +
+             " for itself, but " + site->rival +
+             " also uses it. Stop that instance and set its boot.autostart=false, or delete it";
+  }
+  return {};
+}
+
 result<std::vector<member_id>> unsuitable_members(const state_view& s, const profile& application,
                                                   const application_revision& latest,
                                                   const std::vector<instance>& others,
@@ -254,12 +305,7 @@ result<std::vector<member_id>> unsuitable_members(const state_view& s, const pro
   if (vacant.empty()) return no_vacant_member(needs);
   // Only the most recent data will do: a replica on older data would seem to have lost writes.
   const auto best = std::ranges::max(vacant, {}, &data_site::rank);
-  if (best.rank < survey.lost_rank())
-    return fail(errc::unavailable, "No replica is started, as the data in " + needs.text() +
-                                       " was deleted or lost with its member. Restore the data if "
-                                       "you need it. Then run \"muster app restart " +
-                                       application.name +
-                                       "\" to start with the data that the members have now");
+  if (best.rank < survey.lost_rank()) return lost_data(s, application, latest, needs);
   const auto allowed = std::erase_if(unsuitable, [&](member_id m) {
     return std::ranges::any_of(vacant, [&](const data_site& site) {
       return site.on == m && site.rank == best.rank && site.rival.empty();

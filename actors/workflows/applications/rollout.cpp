@@ -373,7 +373,8 @@ void rollout::reconcile(const profile& p, const application_settings& settings) 
   if (!work) step_failure_.clear();
   const auto failed = seen.policy.has_failed ? failure_text(p, seen.target) : "";
   const auto stranded = seen.policy.is_tied ? stranded_replica(*s, p, seen.rows) : "";
-  for (const auto& text : {step_failure_, failed, stall, stranded})
+  const auto shared = seen.policy.is_tied ? second_writer(*s, p, seen.target, seen.rows) : "";
+  for (const auto& text : {step_failure_, failed, stall, stranded, shared})
     if (problem.empty() && settings.replicas != 0) problem = text;
   report(p, problem.empty() ? step_failure_ : problem);
   if (work && clock::now() >= not_before_) begin(std::move(work));

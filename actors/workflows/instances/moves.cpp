@@ -5,6 +5,7 @@
 #include "actors/state/spreads/warnings.hpp"
 #include "actors/state/volumes.hpp"
 #include "actors/workflows/applications/log_handover.hpp"
+#include "actors/workflows/applications/replica_steps.hpp"
 #include "actors/workflows/instances/creation.hpp"
 #include "actors/workflows/peers/resumable_upload.hpp"
 #include "actors/workflows/placement/placement.hpp"
@@ -39,6 +40,7 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
   const auto devices = expand(s, i).devices;
   const auto root_pool = root_pool_of(devices);
   const bool is_live = go_along && i.wanted == power::running && wants_live_move(s, i);
+  const bool is_replica = go_along && holds_application_data(s, i);
   const auto own = volumes_of(s, i);
   auto there = i;
   there.owner = to.id();
@@ -57,9 +59,16 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
     const auto at = in(own);
     if (const auto same_name = in(others); same_name != others.end()) {
       const bool is_its_alone = at != own.end() && !at->is_shared;
-      if (!is_its_alone || !same_name->is_shared) continue;
-      return fail(errc::bad_request, "Storage volume \"" + source + "\" on \"" + to.name +
-                                         "\" belongs to another instance: rename one of the two");
+      std::string conflict;
+      if (is_its_alone && same_name->is_shared)
+        conflict = "belongs to another instance";
+      else if (at != own.end() && at->row.content != same_name->row.content)
+        conflict = "has another content type";
+      else if (is_its_alone && is_replica && !units::is_true(value_in(device, "readonly")))
+        conflict = "does not hold this replica's data";
+      if (conflict.empty()) continue;
+      return fail(errc::bad_request, "Storage volume \"" + source + "\" on \"" + to.name + "\" " +
+                                         conflict + ": rename one of the two");
     }
     const auto why =
         at == own.end() ? std::string{} : volume_move_obstacle(*at, is_live ? at->pool : root_pool);

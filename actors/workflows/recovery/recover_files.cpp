@@ -3,6 +3,7 @@
 #include "actors/instances/trash.hpp"
 #include "actors/instances/trees/upkeep.hpp"
 #include "actors/state/commands/handlers.hpp"
+#include "actors/workflows/applications/revisions.hpp"
 #include "actors/workflows/volumes/volume_backups.hpp"
 #include "schemas/application_replicas.hpp"
 #include "schemas/basic/wall_clock.hpp"
@@ -126,6 +127,10 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   i.owner = ctx.server().self();
   i.generation = 1;
   i.carried = 0;
+  // At the next boot, a former replica would run beside its successor, on the same volumes.
+  if (const auto of = application_managing(s, i);
+      of && replaced.empty() && !replicas_of(s, *of).empty())
+    i.config["boot.autostart"] = "false";
   release_replica(i.config);  // else it would be deleted as surplus
   i.wanted = power::stopped;
   i.status = instance_status::creating;

@@ -307,6 +307,7 @@ private:
     row.pool = trial_.find(table::storage_pool, {}, request_.pools(v.pool)).value_or(object_id{});
     row.owner = ctx_.server().self();
     row.uuid = node::make_uuid({0});
+    if (!v.origin.empty()) row.config[restored_from_key] = v.origin;
     return row;
   }
 

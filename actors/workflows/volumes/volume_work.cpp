@@ -36,9 +36,8 @@ void write_volume_record(const context& ctx, const row_key& v) {
   if (row) instances::note_record(*now, *row, place_of(ctx, *now, *row).directory(), noted);
 }
 
-namespace {
+namespace {}  // namespace
 
-/// Covers the VMs whose configuration no longer names the volume.
 status check_closed(const context& ctx, const volume& v) {
   const auto s = ctx.server().local_view();
   if (instances::vms::vms_with_open(*s, v, ctx.server().data_dir()).empty()) return ok();
@@ -46,8 +45,6 @@ status check_closed(const context& ctx, const volume& v) {
               "The storage volume is still in use by a running virtual machine, which changes to "
               "its new disk source at its next start: restart it first");
 }
-
-}  // namespace
 
 result<volumes::volume_lock> lock_unused_volume(const context& ctx, const volume& v) {
   auto held = volumes::take_at_rest([&ctx] { return ctx.server().local_view(); },

@@ -17,6 +17,8 @@ std::string cluster_of(const state_view& s);
 /// Writes the volume's current record beside its files, so that it can be recovered if the record
 /// is lost.
 void write_volume_record(const context& ctx, const row_key& v);
+/// Fails if a running VM has the volume open, even if its configuration no longer names the volume.
+status check_closed(const context& ctx, const volume& v);
 /// See volumes::take_at_rest.
 result<volumes::volume_lock> lock_unused_volume(const context& ctx, const volume& v);
 /// Like `lock_unused_volume`, but also ends the file sessions, because the files will be replaced

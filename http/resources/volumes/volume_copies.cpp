@@ -225,6 +225,9 @@ response move_volume(api& a, const request& r) {
   if (!j) return error(j.error());
   const auto& next = std::get<volume>(j->what.value);
   if (next.pool == v->pool && next.owner == v->owner && next.head.project == v->head.project) {
+    if (state::users_of_volume(s, *v).empty())
+      if (auto closed = workflows::check_closed(a.work(), *v); !closed)
+        return error(closed.error());
     auto done = a.submit(r, rename_object{key_of(*v), next.name});
     workflows::update_backup_links(a.work());
     return done ? created("/1.0/storage-pools/" + percent_encode(j->to_pool) + "/volumes/custom/" +

@@ -12,10 +12,12 @@ namespace {
 
 constexpr auto log_gathers_for = std::chrono::milliseconds(20);
 constexpr std::size_t queued_events_max = 50'000;
-/// An event that is older when it is logged says so: this member was away, or is catching up.
+/// If an event is older than this when it is logged, its log line states its age. That happens when
+/// this member was offline or is catching up.
 constexpr std::uint64_t late_event_ms = 3'000;
 
-/// Adds the destination of a move, which clusters below level 11 do not record.
+/// Adds the destination member to the event of an instance move. Clusters below format level 11 do
+/// not record the destination.
 void add_destination(const state_view& view, event& e) {
   if (e.action != "instance-migrated" || e.context.contains("location")) return;
   const auto in = view.by_name<project>({}, e.project);
@@ -73,7 +75,8 @@ void event_log::run() {
   }
 }
 
-/// Skips the events that an earlier run has logged, and those from before this member joined.
+/// Writes the events to the log. Skips those that an earlier run of the daemon has logged, and
+/// those from before this member joined.
 void event_log::write(std::vector<event>& events) {
   const auto now = member_now_();
   if (now.view) {
@@ -84,7 +87,8 @@ void event_log::write(std::vector<event>& events) {
   }
   const bool is_standalone = now.view && !now.view->only<cluster>().value_or(cluster{}).enabled;
   for (auto& e : events) {
-    if (is_standalone && e.action == "cluster-member-role-changed") continue;  // it elects itself
+    // A standalone server's election of itself is not worth a log line.
+    if (is_standalone && e.action == "cluster-member-role-changed") continue;
     if (!first_logged_ || e.head.created < *first_logged_) continue;
     if (now.view) add_destination(*now.view, e);
     log_event(e, name_of_member(now.view.get(), e.by));

@@ -10,19 +10,23 @@
 
 namespace muster::events {
 
-/// Writes the line of a lifecycle event to the daemon log. Every event takes this path.
-/// @param location the name of the member that was asked
+/// Writes the line of a lifecycle event to the daemon log. All events are logged through this
+/// function.
+/// @param location the name of the member that received the request
 void log_event(const event& e, std::string_view location);
 
 /// The member whose applied events are logged.
 struct logging_member {
-  std::unique_ptr<state_view> view;  ///< null: no member runs
+  /// The member's cluster state; null while no member is running.
+  std::unique_ptr<state_view> view;
   member_id self;
-  log_index replayed_to;  ///< an earlier run has logged the events up to this entry
+  /// The last Raft log entry whose events an earlier run of the daemon has logged.
+  log_index replayed_to;
 };
 
-/// Logs the events that this member applies. They are gathered and worded on a thread of its own,
-/// so that a write waits neither for the wording nor for a thread to wake. Thread-safe.
+/// Logs the events that this member applies. A dedicated thread collects and formats the events, so
+/// that a write to the cluster state waits neither for the formatting nor for a thread to wake.
+/// Thread-safe.
 class event_log {
 public:
   explicit event_log(std::function<logging_member()> member_now);
@@ -30,9 +34,9 @@ public:
   event_log(const event_log&) = delete;
   event_log& operator=(const event_log&) = delete;
 
-  /// Queues events. Does not block.
+  /// Queues the events for logging. Does not block.
   void put(const std::vector<event>& events);
-  /// Logs what is queued, and ends the thread.
+  /// Logs the queued events and stops the logging thread.
   void stop();
 
 private:
@@ -46,7 +50,8 @@ private:
   std::vector<event> queued_;
   std::size_t dropped_ = 0;
   bool is_stopping_ = false;
-  // Used by the thread only. They stay valid when the member stops.
+  // Only the logging thread uses `first_logged_` and `names_`. Both stay valid when the member
+  // stops.
   std::optional<log_index> first_logged_;
   std::map<member_id, std::string> names_;
   std::thread thread_;

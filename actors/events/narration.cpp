@@ -16,15 +16,18 @@ constexpr std::size_t fingerprint_digits_shown = 12;
 
 /// The object that an API path names.
 struct named_object {
-  std::string kind;                ///< "storage volume snapshot"
-  std::vector<std::string> names;  ///< from the outermost object to this one
-  std::string project;             ///< empty: the default project, or none
+  std::string kind;  ///< the object's kind, such as "storage volume snapshot"
+  /// The names in the path, from the outermost object to this object.
+  std::vector<std::string> names;
+  /// The object's project; empty for the default project or for an object outside of projects.
+  std::string project;
 };
 
 struct collection_kind {
   std::string_view collection;
   std::string_view kind;
-  bool extends_parent = false;  ///< the kind follows its parent's: "instance" "snapshot"
+  /// Whether `kind` is appended to the parent's kind, as in "instance snapshot".
+  bool extends_parent = false;
 };
 constexpr collection_kind collection_kinds[]{{"instances", "instance"},
                                              {"snapshots", "snapshot", true},
@@ -50,7 +53,8 @@ constexpr collection_kind collection_kinds[]{{"instances", "instance"},
                                              {"groups", "cluster group"},
                                              {"members", "cluster member"}};
 
-/// Events whose action does not read well as a verb, or that are more than information.
+/// The log text and level of an event whose action name does not read well as a verb, or whose
+/// level is higher than "info".
 struct event_wording {
   std::string_view action;
   std::string_view words;
@@ -125,7 +129,8 @@ std::string object_text(const named_object& o) {
   return text;
 }
 
-/// Returns the words of an action without those that the object's kind has already said.
+/// Converts an event's action to words, without the leading words that repeat the object's kind:
+/// "instance-started" becomes "started" for an instance.
 std::string verb_text(std::string action, const std::string& kind) {
   std::replace(action.begin(), action.end(), '-', ' ');
   for (auto noun = text_rules::lower(kind); !noun.empty();) {
@@ -143,7 +148,8 @@ std::string context_text(const string_map& context) {
   return text.empty() ? text : text + ")";
 }
 
-/// Words a move, or a failover, which names the lost member in `from`.
+/// Returns the log text for a move or a failover of an instance. A failover is recognized by the
+/// context key `from`, which names the lost member.
 narrated_event narrate_migration(const event& e) {
   const auto member_text = [&](const char* word, const char* key) {
     const auto name = value_in(e.context, key);
@@ -163,7 +169,8 @@ std::string role_text(const event& e) {
   const auto role = value_in(e.context, "role");
   const auto before = value_in(e.context, "old_role");
   const auto reason = value_in(e.context, "reason");
-  if (before.empty() && role != "leader") return " starts as a " + role;  // it has just joined
+  // A member without a former role has just joined.
+  if (before.empty() && role != "leader") return " starts as a " + role;
   return (role == "leader" ? " is now the leader" : " is now a " + role) +
          (before.empty() ? "" : " (was " + before + ")") + (reason.empty() ? "" : ": " + reason);
 }
@@ -181,7 +188,7 @@ narrated_event narrate_warning(const event& e) {
           warned + " raised" + where + ": " + message};
 }
 
-/// Returns the line without the requestor.
+/// Returns the log line for an event, without the requestor.
 narrated_event narrate_action(const event& e) {
   if (e.action == "warning-raised" || e.action == "warning-resolved") return narrate_warning(e);
   auto about = object_at(e.source);

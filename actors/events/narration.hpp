@@ -5,7 +5,8 @@
 #include <string>
 #include <string_view>
 
-/// Words a lifecycle event as one line, for the daemon log and for `muster history`. Pure.
+/// Formats a lifecycle event as one line of text, for the daemon log and for `muster history`. Does
+/// no I/O.
 namespace muster::events {
 
 struct narrated_event {
@@ -13,8 +14,8 @@ struct narrated_event {
   std::string text;
 };
 
-/// Returns the line for an event: its object, what happened, and the requestor.
-/// @param location the name of the member that was asked; empty if there is none
+/// Returns the log line for an event: its object, what happened, and the requestor.
+/// @param location the name of the member that received the request; empty if there is none
 narrated_event narrate(const event& e, std::string_view location);
 /// Returns the kind, name and project of the object at an API path: `instance "web" in project
 /// "a"`.

@@ -1,21 +1,23 @@
 #pragma once
 #include "schemas/state_view.hpp"
 
-/// Reads the fencing settings of members and instances from the cluster state. Pure.
+/// Reads the fencing settings of members and instances from the cluster state. Does no I/O.
 namespace muster::fence {
 
-/// Hidden key of a member: the longest duration of its lease, in ms. A member without it is not
-/// failed over.
+/// Hidden configuration key of a member: the longest duration of its fencing lease, in ms. The
+/// instances of a member without this key are not failed over.
 constexpr const char* lease_key = "volatile.healing.lease";
-/// Key of an instance: the generation that its owner fences.
+/// Configuration key of an instance: the generation for which its owner has confirmed fencing.
 constexpr const char* guarded_key = "volatile.healing.guarded";
 
-/// Returns whether the instance is to run elsewhere when its member is lost. An instance with
-/// snapshots is never recreated, because it would lose them.
+/// Returns whether the instance should fail over to another member when its owner is lost. An
+/// instance with snapshots is never recreated from its image, because it would lose the snapshots.
 bool wants_healing(const state_view& s, const instance& i);
-/// Returns whether the owner has confirmed that it stops the instance when its lease ends.
+/// Returns whether the instance's owner has confirmed that it will stop the instance when the
+/// owner's fencing lease expires.
 bool is_fencing_confirmed(const instance& i);
-/// Returns whether the instance wants a failover and is fenced.
+/// Returns whether the instance may fail over: its policy asks for failover, and its owner has
+/// confirmed fencing.
 bool may_be_healed(const state_view& s, const instance& i);
 
 }  // namespace muster::fence

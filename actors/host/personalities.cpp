@@ -11,7 +11,8 @@ namespace muster::host {
 
 namespace {
 
-/// An x86_64 kernel can be built or booted without support for 32-bit programs.
+/// Returns whether the kernel runs 32-bit x86 programs. An x86_64 kernel can be built or booted
+/// without support for 32-bit programs.
 bool has_ia32_emulation() {
   std::ifstream command_line("/proc/cmdline");
   for (std::string word; command_line >> word;)
@@ -21,8 +22,8 @@ bool has_ia32_emulation() {
   return ::access("/proc/sys/abi/vsyscall32", F_OK) == 0;
 }
 
-/// Many arm64 processors have no 32-bit mode, and the kernel then refuses this personality. The
-/// change affects only the calling thread.
+/// Returns whether the kernel accepts the personality PER_LINUX32. It refuses on the many arm64
+/// processors that have no 32-bit mode. The test affects only the calling thread.
 bool accepts_32_bit_personality() {
   const int before = ::personality(PER_LINUX32);
   if (before == -1) return false;

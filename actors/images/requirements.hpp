@@ -1,8 +1,8 @@
 #pragma once
 #include "schemas/records.hpp"
 
-/// The `requirements.*` properties of an image, which its instances inherit as
-/// `image.requirements.*`. Pure.
+/// Checks the `requirements.*` properties of an image, which its instances inherit as
+/// `image.requirements.*`. Does no I/O.
 namespace muster::images {
 
 /// Checks the image's requirements before an instance starts.

@@ -73,8 +73,8 @@ int open_ptmx(int root) {
   return fd;
 }
 
-/// Opens a terminal in the container's devpts, so that programs there can find its name. Returns
-/// false if this user is not allowed to.
+/// Opens a terminal in the container's devpts, so that programs in the container can find the
+/// terminal's name. Returns false if this process is not permitted to open it.
 bool open_inner_terminal(exec_process& p, child_descriptors& child, pid_t init) {
   int root =
       ::open(("/proc/" + std::to_string(init) + "/root").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);

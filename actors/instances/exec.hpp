@@ -13,10 +13,10 @@ public:
   ~exec_process() { close_all(); }
 
   pid_t helper = 0;
-  int in = -1;  ///< write end of stdin; with a terminal the same as `out`
+  int in = -1;  ///< write end of the command's stdin; with a terminal, a duplicate of `out`
   int out = -1;
-  int err = -1;     ///< -1 with a terminal
-  int exited = -1;  ///< pidfd of the helper
+  int err = -1;     ///< read end of the command's stderr; -1 with a terminal
+  int exited = -1;  ///< pidfd of the helper process that runs the command
 
   void close_stdin();
   void close_all();
@@ -25,8 +25,8 @@ public:
   void signal(int number) const;
 };
 
-/// Starts the command with pipes, or with a terminal of that size. The descriptors are
-/// non-blocking.
+/// Starts a command in the instance, with pipes or with a terminal of the given size. The returned
+/// descriptors are non-blocking.
 result<exec_process> begin_exec(const instance_driver& driver, const container& c,
                                 const exec_spec& what, unsigned columns, unsigned rows);
 

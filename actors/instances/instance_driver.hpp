@@ -28,7 +28,8 @@ struct exec_spec {
   unsigned gid = 0;
   bool with_terminal = false;
   bool is_console = false;  ///< attach to the console instead of running a command
-  bool is_probe = false;    ///< its child processes are killed when it ends
+  /// The command is a health check, whose child processes are killed when it ends.
+  bool is_probe = false;
 };
 
 /// A request to create an image from an instance.
@@ -37,23 +38,24 @@ struct publish_request {
   std::string compression;
   /// Receives the image file in chunks. A failure aborts the operation.
   std::function<status(std::string_view)> take;
-  /// snapshot directory; empty: the instance itself, which must be stopped
+  /// The directory of the snapshot to publish. If empty, the instance itself is published and must
+  /// be stopped.
   std::string snapshot{};
 };
 
 /// The contents of a backup, and its source or destination.
 struct backup_request {
   std::string tree;   ///< directory with the instance's files
-  std::string index;  ///< backup/index.yaml
+  std::string index;  ///< the content of backup/index.yaml
   std::string config;
   std::string compression;
-  std::vector<std::pair<std::string, std::string>> snapshots;  ///< name and directory
-  std::function<status(std::string_view)> take;                ///< receives the backup in chunks
-  std::string
-      /// The backup file to read. `snapshots` then maps directories in the file to their
-      /// destinations.
-      file{};
-  /// Alternative to a file: connects to another server's rsync, once for each directory.
+  /// The name and the directory of each snapshot.
+  std::vector<std::pair<std::string, std::string>> snapshots;
+  std::function<status(std::string_view)> take;  ///< receives the backup in chunks
+  /// The backup file to read. `snapshots` then maps directories in the file to their
+  /// destinations.
+  std::string file{};
+  /// Alternative to `file`: connects to another server's rsync, once for each directory.
   talker talk{};
   string_map rsync{};  ///< options that the two servers negotiated
   /// Alternative to `file` and `talk`: a directory on the pool's disk that contains the finished
@@ -79,6 +81,7 @@ public:
   /// Creates the files of a new container, and unpacks the image if necessary. Idempotent.
   /// @errors errc::refused: the directory contains the files of another instance
   virtual status create(const container& c) = 0;
+  /// Starts the instance.
   /// @errors errc::refused: "its files are not on this member"
   virtual status start(const container& c) = 0;
   /// Stops the instance.
@@ -92,16 +95,17 @@ public:
   /// Applies the devices of `c` to the running instance.
   /// @errors errc::refused names the devices that wait for the next start
   virtual status fit(const container& c) = 0;
-  /// Returns whether the instance has the devices of `c`, or is not running.
+  /// Returns true if the running instance already has the devices of `c`, or if it is not running.
   [[nodiscard]] virtual bool fits(const container& c) const = 0;
-  /// Cleans up after an instance that stopped by itself: mounts, cgroups, an init without its
-  /// monitor.
+  /// Cleans up after an instance that stopped by itself: removes its mounts and cgroups, and ends
+  /// an init process that has lost its monitor.
   virtual status tidy(const container& c) = 0;
   /// Creates an image from the instance.
   /// @errors errc::refused: the instance is running
   virtual status publish(const container& c, const publish_request& what) = 0;
-  /// Copies the instance's files, or its subdirectory `from`, to its subdirectory `to`. A running
-  /// instance is frozen meanwhile, unless no data needs copying: see `make_like`.
+  /// Copies the instance's current files, or its subdirectory `from`, to its subdirectory `to`. A
+  /// running instance is frozen during the copy, unless the file system needs to copy no data: see
+  /// `make_like`.
   /// @errors errc::unavailable: not enough free space
   /// @param into another directory in which to create `to`
   virtual status keep(const container& c, const std::string& to, const std::string& from = {},
@@ -111,13 +115,15 @@ public:
   /// Creates the directory `c.tree` with a fresh root file system. The volumes that the image of an
   /// application container declares are copied from `before`.
   virtual status renew(const container& c, const container& before) = 0;
-  /// Copies a stopped container and its snapshots to the pool of `next`, which describes the same
-  /// container. `create` activates the copies once the record names that pool.
+  /// Copies a stopped container and its snapshots to another pool. `next` describes the same
+  /// container in that pool. `create` activates the copies once the instance's record names the new
+  /// pool.
   virtual status gather(const container& now, const container& next,
                         const std::vector<std::string>& snapshots) = 0;
   /// Unpacks the root file systems of a backup file into the instance's directory.
   virtual status unpack_backup(const container& c, const backup_request& what) = 0;
-  /// `hand_out` sends directories of the instance to another server; `receive` receives them.
+  /// `hand_out` sends directories of the instance to another server. `receive` receives such
+  /// directories from another server.
   virtual status hand_out(const container& c, const backup_request& what) = 0;
   virtual status receive(const container& c, const backup_request& what) = 0;
   /// Moves subdirectories of the instance's directory to the trash.
@@ -132,12 +138,13 @@ public:
                       const std::function<status(std::string_view)>& take) = 0;
   /// Returns the layout that an incoming container's files would have in its pool.
   virtual result<layout> layout_for(const container& c) = 0;
-  /// Receives the stream of `send` for a container whose record does not name this member yet.
-  /// `create` activates the files.
-  /// @param carried the value in the container's record
+  /// Receives the stream of `send` for a container whose record does not name this member as owner
+  /// yet. A later `create` activates the files.
+  /// @param carried the value of `instance::carried` in the container's record
   virtual status take(const container& c, layout how, std::uint64_t carried,
                       const part_source& give) = 0;
-  /// Receives the stream of `send` next to the files of a local container, for use by `remake`.
+  /// Receives the stream of `send` and stores it next to the files of a local container, whose
+  /// files an `orders::remake` then replaces.
   /// @param own_tree name of the first directory in the stream
   virtual status take_beside(const container& c, layout how, const std::string& own_tree,
                              const part_source& give) = 0;
@@ -145,7 +152,7 @@ public:
   virtual status send_image(const container& c,
                             const std::function<status(std::string_view)>& take) = 0;
   virtual status take_image(const container& c, const part_source& give) = 0;
-  /// Moves files of an earlier generation to the trash, after another member took the instance
+  /// Moves an instance's outdated files to the trash, after another member has taken the instance
   /// over.
   virtual status leave(const container& c) = 0;
   /// Moves the files of a stopped instance to the trash.
@@ -161,10 +168,11 @@ public:
   /// Blocks new changes to the container's files while the returned object exists.
   virtual std::shared_ptr<void> shut_files(object_id id) = 0;
 
-  /// Replaces this member's damaged file of an image by another member's. Blocks. It is set before
-  /// the driver is used.
+  /// A callback that replaces this member's damaged image file with another member's copy. It
+  /// blocks the calling thread, and is set before the driver is used.
   std::function<status(const std::string& image)> replace_damaged_image;
-  /// Starts a helper that runs the command, and returns its pid. It exits with the command's code.
+  /// Starts a helper process that runs the command in the instance, and returns the helper's pid.
+  /// The helper exits with the command's exit code.
   virtual result<pid_t> exec(const container& c, const exec_spec& what,
                              const child_io& io) const = 0;
 
@@ -180,12 +188,13 @@ public:
   /// Returns the fingerprints of the images that are unpacked on this member.
   [[nodiscard]] virtual std::vector<std::string> unpacked() const = 0;
   /// Removes an unpacked image, unless it is being unpacked.
-  /// @param for_good false: move it to the trash
-  /// @param is_free called while unpacking of the image is blocked
+  /// @param for_good true deletes the image; false moves it to the trash
+  /// @param is_free tells whether the image is unused; called while unpacking of the image is
+  /// blocked
   virtual void remove_unpacked(const std::string& image, bool for_good,
                                const std::function<bool()>& is_free) = 0;
-  /// Records a pool's status from the pool reconciler. Nothing is created in an unavailable pool,
-  /// whose path would be the bare mount point.
+  /// Records the status of a pool, as reported by the pool reconciler. Nothing is created in an
+  /// unavailable pool, whose path would be the bare mount point.
   virtual void note_pool(const std::string& pool, const status& in_place, bool is_mounted) = 0;
 
   /// Checks that the pool is available.
@@ -194,8 +203,8 @@ public:
 
   /// Assigns the least used CPUs to running instances that are limited to a number of CPUs.
   virtual void spread_over_cpus(const std::map<object_id, string_map>& configs) = 0;
-  /// Returns a value that changes when LXCFS restarts, and so has to be mounted in running
-  /// instances again.
+  /// Returns a value that changes when LXCFS restarts. After a restart, LXCFS has to be mounted in
+  /// running instances again.
   [[nodiscard]] virtual std::string shown_since() const = 0;
 };
 

@@ -7,7 +7,7 @@ namespace muster::instances {
 
 namespace {
 
-/// The names of the orders in the log.
+/// The name that the log uses for each type of operation, in the sequence of `orders::any`.
 constexpr const char* order_words[]{"create",   "start",   "stop",   "restart", "freeze",
                                     "unfreeze", "fit",     "tidy",   "publish", "snapshot",
                                     "restore",  "back up", "drop",   "tend",    "stand still",

@@ -21,27 +21,31 @@ struct remake_request {
   };
   remake_object what;
   files how = files::of_image;
-  instance from{};  ///< of_another: the source, which may be running
+  instance from{};  ///< for `of_another`: the source instance, which may be running
   std::vector<std::pair<std::string, std::string>> trees{};  ///< source and destination directories
-  std::shared_ptr<const backup_request> theirs = nullptr;    ///< of_another_server, that_lie_ready
+  /// The source of the files for `of_another_server` and `that_lie_ready`.
+  std::shared_ptr<const backup_request> theirs = nullptr;
 };
 
-/// A request to send an instance's files to another member. The files are determined when the order
-/// starts.
+/// A request to send an instance's files to another member. The set of files is determined when the
+/// queued operation starts.
 struct transfer_request {
-  instance of;           ///< the instance when the transfer was prepared; no other is sent
-  std::string own_tree;  ///< name of its current tree on the receiver; empty: unchanged
+  /// The instance as it was when the transfer was prepared; no other instance is sent.
+  instance of;
+  /// The receiver's name for the directory with the instance's current files; empty keeps the name.
+  std::string own_tree;
   bool with_snapshots = true;
-  member_id owner{};  ///< the new owner; none: the instance stays, and may be running
+  /// The new owner; unset if the instance stays on this member, where it may be running.
+  member_id owner{};
   std::function<status(std::string_view)> take;  ///< receives the stream in chunks
   std::function<status()> is_there{};            ///< checks that the receiver still has the files
-  /// Alternative to `take`: stages the files on the receiver. Returns the instance's volumes, as in
-  /// `carry_instance`.
+  /// Alternative to `take`: stages the files on the receiver. Returns the instance's volumes in the
+  /// form that `carry_instance` takes.
   std::function<result<string_map>()> bring{};
-  /// For an instance that stays: a file that lists what the receiver has. Only differences are
-  /// sent.
+  /// For an instance that stays on this member: the path of a list of the files that the receiver
+  /// already has. Only the differences are sent.
   std::string list{};
-  /// Alternative to all of the above: moves a running VM.
+  /// Alternative to sending files: live-migrates a running VM.
   std::function<status()> live{};
 };
 
@@ -58,7 +62,8 @@ struct stop {
   bool force = false;
   int timeout_s = 30;
   bool keeps_record = false;  ///< keeps an ephemeral instance, which is to run again later
-  bool is_temporary = false;  ///< part of a restart or a move: the instance is still to run
+  /// The stop is part of a restart or a move, so the desired state stays "running".
+  bool is_temporary = false;
 };
 struct restart {
   bool force = false;
@@ -79,20 +84,23 @@ struct restore {
   instance_snapshot from;
 };
 struct back_up {
-  std::shared_ptr<const backup_request> files;  ///< without trees
-  std::optional<backup> made{};                 ///< none: the files are sent to another server
+  /// The backup request, whose instance and snapshot directories are not filled in yet.
+  std::shared_ptr<const backup_request> files;
+  /// The backup to create; unset if the files are sent to another server.
+  std::optional<backup> made{};
 };
 /// Removes the files of a deleted snapshot or backup.
 struct delete_files {
   object what;
 };
-/// Does the due maintenance of snapshots, backups and leftover files.
+/// Runs the pending maintenance of an instance's snapshots, backups and leftover files.
 struct maintain {};
 /// Freezes the instance and `others`, if they are running, while `meanwhile` works on their data.
 struct run_frozen {
   std::function<status()> meanwhile;
   std::vector<row_key> others{};
-  bool is_frozen = true;  ///< false: they keep running, and only other orders are blocked
+  /// If false, the instances keep running and only other operations on them are blocked.
+  bool is_frozen = true;
 };
 /// Sends the instance's files to another member.
 struct send {
@@ -100,14 +108,14 @@ struct send {
 };
 /// Discards the files of an instance that another member has taken over.
 struct leave {
-  instance last;  ///< the record as it was
+  instance last;  ///< the instance's record before the takeover
 };
 /// Replaces the instance's definition and files.
 struct remake {
   std::shared_ptr<const remake_request> wish;
 };
 struct remove {
-  instance last;  ///< the record as it was
+  instance last;  ///< the instance's record before the deletion
 };
 
 using any = std::variant<create, start, stop, restart, freeze, unfreeze, apply_devices, clean_up,
@@ -121,22 +129,25 @@ bool is_one_of(const any& what) {
 
 }  // namespace orders
 
-/// Work on an instance that somebody waits for. Orders that need the same files run one after the
-/// other.
+/// A queued operation on an instance, with the promise that its requester waits for. Operations
+/// that need the same files run one after the other.
 struct order {
   row_key key;
   orders::any what;
   requestor who{};
   std::string trace{};
   std::promise<status> answer{};
-  bool is_own = false;               ///< issued by the actor itself to reconcile the state
-  std::uint64_t failing_for_ms = 0;  ///< for own orders; measured by a monotonic clock
-  bool may_be_done = false;          ///< a concurrent order may already have stopped the instance
-  std::uint64_t forced_ends = 0;     ///< the guard's count when the work began
+  /// Issued by the instances actor itself to reconcile the state, not by a client.
+  bool is_own = false;
+  /// If `is_own`: how long the operation has been failing, by a monotonic clock.
+  std::uint64_t failing_for_ms = 0;
+  bool may_be_done = false;  ///< a concurrent operation may already have stopped the instance
+  /// How often fencing had killed this member's instances when the operation began.
+  std::uint64_t forced_ends = 0;
 };
 using order_ptr = std::shared_ptr<order>;
 
-/// Returns how the order stops the container: by force, or with which timeout.
+/// Returns how the operation stops the container: by force, or with which timeout.
 inline orders::stop stop_mode_of(const order& o) {
   if (const auto* s = std::get_if<orders::stop>(&o.what)) return *s;
   if (const auto* r = std::get_if<orders::restart>(&o.what)) return {r->force, r->timeout_s};

@@ -9,20 +9,21 @@
 #include <string>
 #include <vector>
 
-/// What storage drivers and network types have in common. Each is a value in a table.
+/// The definitions that storage drivers and network types share. Each driver or type is a value in
+/// a table.
 namespace muster::keeper {
 
-/// A pool that this server is to create, update or remove.
+/// A request to create, update or remove a storage pool on this server.
 struct pool_request {
   std::string data_dir;
   std::string name;
   string_map config;                 ///< cluster-wide and member-specific keys, merged
   std::optional<string_map> before;  ///< the configuration that was last applied
-  bool was_made = false;   ///< the records say that the pool exists, so it is not recreated
-  std::string cluster{};   ///< uuid
+  bool was_made = false;   ///< the cluster state says that the pool exists, so it is not recreated
+  std::string cluster{};   ///< the cluster's UUID
   std::string server{};    ///< this member's name
-  bool has_mark = false;   ///< the pool was marked before: see pool_places.hpp
-  bool is_in_use = false;  ///< the records have objects in this pool on this member
+  bool has_mark = false;   ///< the pool's ownership marker was written before: see pool_places.hpp
+  bool is_in_use = false;  ///< the cluster state has objects in this pool on this member
   std::vector<std::string> others{};  ///< names of all other pools
   [[nodiscard]] std::string value(const std::string& key, const std::string& otherwise = {}) const {
     const auto at = config.find(key);
@@ -32,9 +33,9 @@ struct pool_request {
 
 using random_source = std::function<std::uint64_t()>;
 
-/// The configuration of a storage driver or a network type. Pure.
+/// The configuration of a storage driver or a network type. Does no I/O.
 struct driver {
-  std::string_view name;  ///< as users write it
+  std::string_view name;  ///< the driver's name, as users write it
   std::vector<config_key> keys;
   /// Fills in the default values of a new pool or network.
   std::function<void(const state_view&, string_map& config, const random_source&)> fill =
@@ -43,7 +44,8 @@ struct driver {
   /// @errors errc::bad_request
   std::function<status(const string_map& before, const string_map& config)> check =
       [](const auto&...) { return ok(); };
-  std::uint32_t since_level = 0;  ///< below this level, some members do not know the driver
+  /// The lowest cluster format level at which all members know the driver.
+  std::uint32_t since_level = 0;
 };
 
 /// Returns the driver with that name, or null if this build has none.

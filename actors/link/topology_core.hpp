@@ -4,21 +4,23 @@
 #include <cstdint>
 #include <vector>
 
-/// The link topology: which members keep sessions with each other. Pure.
+/// The link topology: which members keep sessions with each other. Does no I/O.
 namespace muster::link {
 
-/// In a small cluster, every member is linked to every other. In a large cluster, only hubs are.
-/// The other members learn from the leader who is online, and the leader relays their events.
+/// Describes which members are connected. In a small cluster, every member is linked to every
+/// other. In a large cluster, only the hubs (voters and stand-bys) are linked to all members. The
+/// other members learn from the leader who is online, and the leader relays their events.
 struct topology {
   bool is_large = false;
-  std::vector<member_id> hubs{};  ///< sorted
-  member_id leader{};             ///< none: not known
+  std::vector<member_id> hubs{};  ///< the members that are linked to all others, sorted by id
+  member_id leader{};             ///< unset if the leader is not known
 
   [[nodiscard]] bool is_hub(member_id id) const;
   /// Returns whether `self` wants a session with `other`. A session lasts while either side wants
   /// it.
   [[nodiscard]] bool links(member_id self, member_id other) const;
-  /// Returns whether `self` reports who is online: the leader does, or every hub if there is none.
+  /// Returns whether `self` tells the other members of a large cluster who is online. The leader
+  /// does that, or every hub if no leader is known.
   [[nodiscard]] bool is_witness(member_id self) const;
   bool operator==(const topology&) const = default;
 };
@@ -29,8 +31,9 @@ struct topology {
 topology large_topology(const raft::configuration& in_log, const raft::configuration& applied,
                         member_id leader);
 
-/// Adds a few members to try, for a member that reaches none of its hubs, which may be outdated.
-/// Each `turn` selects different ones. Members start at different offsets to spread the load.
+/// Returns the topology with a few more members as hubs, for a member that reaches none of its
+/// known hubs, whose list may be outdated. Each value of `turn` selects different members. Members
+/// start at different offsets to spread the load.
 topology widened(topology narrow, member_id self, const std::vector<member_id>& all,
                  std::uint64_t turn);
 

@@ -31,8 +31,8 @@ struct instance_with_rules {
 /// The chains of the host's ruleset. Each table is read once, when it is first needed.
 class kernel_chains {
 public:
-  /// Returns a digest of the instance's stored rules and of what the kernel has of them; empty if
-  /// the kernel lacks the rules of a device altogether.
+  /// Returns a digest of the instance's stored rules and of their chains in the kernel. The digest
+  /// is empty if the kernel has no rules at all for one of the devices.
   result<std::string> digest_for(const instance_with_rules& one) {
     std::set<std::string> parts;
     for (const auto& rules : one.rules) {
@@ -83,8 +83,9 @@ std::vector<instance_with_rules> instances_with_rules(const acting_member& me,
   return all;
 }
 
-/// Earlier releases stored only that a device has rules. This derives the rules from the records.
-/// Returns nothing if the device no longer has any; the instance's worker then removes them.
+/// Derives a device's rules from the cluster state, because earlier releases stored only the fact
+/// that a device has rules. Returns nothing if the device no longer has rules; the instance's
+/// worker then removes the stored file.
 std::optional<result<device_rules>> rules_from_records(const acting_member& me,
                                                        const std::string& data_dir,
                                                        const instance_with_rules& one,
@@ -104,7 +105,8 @@ std::optional<result<device_rules>> rules_from_records(const acting_member& me,
   return std::nullopt;
 }
 
-/// Locks the instance's rules and reads them again: a helper may have changed them meanwhile.
+/// Locks the instance's stored rules and reads them again, because a helper process may have
+/// changed them meanwhile.
 result<stored_rules> lock_and_read(const acting_member& me, const std::string& data_dir,
                                    instance_with_rules& one) {
   one.rules.clear();

@@ -34,7 +34,7 @@ bool warning_reporter::report(const member_access& access, const acting_member& 
     commands.emplace_back(raise_warning{key.first, me.self, key.second, message,
                                         is_minor ? severity::moderate : severity::high});
   }
-  // Without a quorum the first write fails, and the others would wait in vain.
+  // Stop at the first failed write: without a quorum, the remaining writes would wait in vain.
   return std::all_of(commands.begin(), commands.end(), [&](const command_body& command) {
     if (!may_write) return false;
     const auto written = access.write(command);

@@ -10,9 +10,10 @@ namespace muster::networks {
 /// What jobs need from the rest of the server. Every function may be called by any thread.
 struct member_access {
   std::string data_dir;
-  /// Returns the member's view, or nothing while it may be older than what the member has acted on.
+  /// Returns this member's view of the cluster state. Returns nothing while the view may be older
+  /// than a state that the member has already acted on.
   std::function<std::optional<acting_member>()> acting;
-  /// Waits for a fresh read index.
+  /// Waits until the local cluster state is current, by a Raft read index.
   std::function<status()> readable;
   std::function<bool()> has_leader;
   std::function<bool()> is_removed;
@@ -22,25 +23,30 @@ struct member_access {
 };
 
 struct job_request {
-  bool has_new_records = false;  ///< otherwise only the kernel's state may have changed
+  /// The cluster state has changed; if false, only the kernel's state may have changed.
+  bool has_new_records = false;
   bool is_periodic = false;
-  /// A quorum has confirmed the records since the start. Before that, a job only maintains what
-  /// exists: it creates, removes and reports nothing.
+  /// Whether a quorum has confirmed the local cluster state since musterd started. Before that, a
+  /// job only maintains what exists: it creates, removes and reports nothing.
   bool is_confirmed = false;
   bool is_awaited = false;
-  /// Without a leader a write blocks for seconds, during which the job could repair nothing.
+  /// Whether the job may write to the cluster state. Without a leader, a write would block for
+  /// seconds, during which the job could repair nothing.
   bool may_write = false;
-  bool reports_host = false;  ///< report even if the cluster has no network yet
+  bool reports_host = false;  ///< write the host report even if the cluster has no network yet
 };
 
 struct job_result {
-  bool has_run = false;      ///< false: this server does not act as a member now
-  bool has_failed = false;   ///< periodic runs back off
-  bool is_reported = false;  ///< warnings name everything that is not in force
+  /// false if the job was skipped, because this server is not an active member.
+  bool has_run = false;
+  bool has_failed = false;  ///< the job failed, so its periodic runs back off
+  /// The cluster state has a warning for everything that the job could not apply.
+  bool is_reported = false;
   bool is_blocked = false;   ///< another network of the same name has to be removed first
-  bool is_finished = false;  ///< the network is removed
+  bool is_finished = false;  ///< the network has been removed, so the job is no longer needed
   bool has_new_links = false;
-  std::string router{};  ///< an overlay network's router, for its health checks
+  /// The namespace file of an overlay network's router, in which `checks` run.
+  std::string router{};
   std::vector<backend_check> checks{};
 };
 
@@ -56,11 +62,12 @@ public:
 /// The message of each warning, by its type and its object.
 using warning_set = std::map<std::pair<std::string, row_key>, std::string>;
 
-/// Keeps the warnings of one job equal to what the job has found.
+/// Keeps a job's warnings in the cluster state equal to the problems that the job has found.
 class warning_reporter {
 public:
-  /// Logs what is new, raises `found` and settles the other warnings of this member that `is_own`
-  /// selects. Empty messages are skipped. Returns whether the records now have all of it.
+  /// Logs new problems, raises the warnings in `found`, and resolves this member's other warnings
+  /// that `is_own` selects. Empty messages are skipped. Returns whether all changes were written to
+  /// the cluster state.
   bool report(const member_access& access, const acting_member& me, bool may_write,
               const std::function<bool(const warning&)>& is_own, warning_set found);
 

@@ -5,26 +5,28 @@
 
 namespace muster::networks {
 
-/// Decides which jobs run next, and when a waiter's jobs have all run. Pure.
+/// Decides which jobs run next, and when a waiter's jobs have all run. Does no I/O.
 ///
 /// A project's networks take at most `project_workers_max` workers, and the job that has waited
 /// longest goes first, so one tenant cannot delay another. A job that fails skips more and more of
 /// the periodic runs.
 class job_queue {
 public:
-  static constexpr std::size_t workers_max = 16;  ///< for networks; other jobs always run
+  /// The most network jobs that run at once. Jobs that do not belong to a network are not limited.
+  static constexpr std::size_t workers_max = 16;
   static constexpr std::size_t project_workers_max = 2;
   static constexpr unsigned skipped_periods_max = 7;
-  using waiter_id = std::uint64_t;  ///< 0: nobody waits
+  using waiter_id = std::uint64_t;  ///< identifies a caller that waits for jobs; 0 means no waiter
 
   [[nodiscard]] std::vector<row_key> keys() const;
   /// Schedules a run of the job that starts after this call and covers at least this request.
   void request(const row_key& key, const job_request& what, waiter_id waiter = 0);
   /// Requests a periodic run of every job that is not backing off.
   void request_periodic();
-  /// Returns the jobs that start now.
+  /// Marks the jobs that may start now as running, and returns them with their requests.
   std::vector<std::pair<row_key, job_request>> start_due();
-  /// Returns the waiters whose last job this was, each with whether all their jobs have reported.
+  /// Records the end of a job's run. Returns the waiters that have no more jobs to wait for, each
+  /// with a flag that tells whether all of its jobs have reported their warnings.
   std::vector<std::pair<waiter_id, bool>> finish(const row_key& key, const job_result& result);
   [[nodiscard]] bool contains(const row_key& key) const { return entries_.contains(key); }
 

@@ -4,7 +4,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-// After netinet/in.h, whose definitions the kernel's headers then leave out.
+// The kernel's headers must come after netinet/in.h, so that they omit the definitions that it has.
 #include <linux/inet_diag.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nfnetlink.h>
@@ -92,7 +92,8 @@ result<std::vector<listener>> listeners(const netns& where) {
     for (const auto protocol : {net::transport::tcp, net::transport::udp}) {
       const auto some = listeners_of(where, family, protocol);
       if (some) all.insert(all.end(), some->begin(), some->end());
-      // Not found: the kernel has no socket diagnostics for this protocol or family.
+      // errc::not_found only means that the kernel has no socket diagnostics for this protocol or
+      // family.
       if (!some && some.error().code != errc::not_found) return some.error();
     }
   return all;

@@ -3,7 +3,7 @@
 #include "schemas/net/address.hpp"
 #include "schemas/net/ports.hpp"
 
-/// The kernel's connection tracking table, and the sockets that listen on the host.
+/// Accesses the kernel's connection tracking table, and lists the sockets that listen on the host.
 namespace muster::host_net {
 
 struct endpoint {
@@ -15,7 +15,7 @@ struct endpoint {
 struct tracked_connection {
   std::optional<net::transport> protocol;  ///< not set for protocols without ports
   endpoint source;
-  endpoint destination;  ///< as the client addressed it
+  endpoint destination;  ///< the destination before address translation
   endpoint target;       ///< the destination after address translation
   bool has_source_translation = false;
 };

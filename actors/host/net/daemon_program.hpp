@@ -15,7 +15,7 @@ public:
   [[nodiscard]] bool runs_as(const netns& where, const arguments& command) const;
   /// Starts the program and waits until it has written its pid file.
   status start(const netns& where, const arguments& command) const;
-  /// Sends SIGHUP.
+  /// Sends SIGHUP to the program, so that it reloads its configuration.
   void reload() const;
   /// Stops the program and waits until it has exited, so its sockets are closed.
   status stop() const;

@@ -15,7 +15,8 @@ constexpr int report_interval_ms = 50;
 
 }  // namespace
 
-/// Without the subscription, the periodic check finds the same changes later.
+/// Subscribes to nftables changes and starts the listening thread. If the subscription fails, the
+/// periodic check finds the same changes later.
 firewall_watch::firewall_watch(std::function<void()> on_change)
     : on_change_(std::move(on_change)),
       changes_(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER)),

@@ -10,7 +10,8 @@ namespace muster::host_net {
 /// succession are reported together.
 class firewall_watch {
 public:
-  /// @param on_change must not block
+  /// Starts watching the ruleset.
+  /// @param on_change called after each change; must not block
   explicit firewall_watch(std::function<void()> on_change);
   firewall_watch(const firewall_watch&) = delete;
   firewall_watch& operator=(const firewall_watch&) = delete;

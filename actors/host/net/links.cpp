@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <net/if.h>
-// After net/if.h, whose definitions the kernel's headers then leave out.
+// The kernel's headers must come after net/if.h, so that they omit the definitions that it has.
 #include <linux/rtnetlink.h>
 
 namespace muster::host_net {
@@ -48,7 +48,8 @@ link link_from(const netlink_reply& reply) {
 
 std::optional<link_address> address_from(const netlink_reply& reply) {
   const auto header = reply.header<ifaddrmsg>();
-  auto own = reply.values.address(IFA_LOCAL);  // IFA_ADDRESS is the peer of a point-to-point link
+  // IFA_LOCAL is tried first: on a point-to-point link, IFA_ADDRESS is the peer's address.
+  auto own = reply.values.address(IFA_LOCAL);
   if (!own) own = reply.values.address(IFA_ADDRESS);
   if (!own) return std::nullopt;
   return link_address{header.ifa_index, {*own, header.ifa_prefixlen}};

@@ -2,7 +2,7 @@
 #include "actors/host/net/netns.hpp"
 #include "schemas/net/address.hpp"
 
-/// Interfaces and their addresses, as the kernel has them.
+/// Reads network interfaces and their addresses from the kernel.
 namespace muster::host_net {
 
 struct link {
@@ -17,11 +17,12 @@ struct link {
   std::optional<net::mac_address> hwaddr;
   bool is_up = false;
   bool is_loopback = false;
-  bool passes_bridged_to_firewall = false;  ///< bridges only: nf_call_iptables
-  bool filters_vlans = false;               ///< bridges only
-  unsigned default_vlan = 0;                ///< bridges only
-  unsigned tag = 0;                         ///< the VLAN id or the VXLAN network identifier
-  unsigned tunnel_port = 0;                 ///< VXLAN only
+  /// For a bridge: whether bridged packets pass the firewall (nf_call_iptables).
+  bool passes_bridged_to_firewall = false;
+  bool filters_vlans = false;  ///< whether a bridge has VLAN filtering enabled
+  unsigned default_vlan = 0;   ///< a bridge's default VLAN id (PVID)
+  unsigned tag = 0;            ///< the VLAN id or the VXLAN network identifier
+  unsigned tunnel_port = 0;    ///< the destination UDP port of a VXLAN interface
   std::optional<net::address> tunnel_source;
 };
 
@@ -31,7 +32,8 @@ struct link_address {
 };
 
 result<std::vector<link>> links(const netns& where);
-/// Returns one interface without reading all others, or nothing if it does not exist.
+/// Returns the interface with this name, or nothing if it does not exist. Does not dump all
+/// interfaces.
 result<std::optional<link>> link_named(const netns& where, const std::string& name);
 /// Returns the interface with that name, or null.
 const link* find_link(const std::vector<link>& all, std::string_view name);

@@ -7,7 +7,7 @@
 
 struct mnl_socket;
 
-/// Netlink requests and their attributes, over libmnl. For the other files of this module.
+/// Wraps libmnl for netlink requests and their attributes. Only the files of this directory use it.
 namespace muster::host_net {
 
 /// A sequence of netlink attributes. It refers to the received message, and must not outlive it.
@@ -30,7 +30,7 @@ private:
   std::vector<std::pair<unsigned, std::string_view>> all_;
 };
 
-/// A request: its type and flags, the fixed header of its family, and attributes.
+/// A netlink request: its type and flags, the fixed header of its family, and its attributes.
 struct netlink_request {
   template <class Header>
   netlink_request(unsigned message_type, unsigned message_flags, const Header& header)
@@ -47,7 +47,7 @@ struct netlink_request {
   std::string payload;
 };
 
-/// One message of a reply.
+/// One message of a netlink reply.
 struct netlink_reply {
   std::string_view header_bytes;
   attributes values;
@@ -62,8 +62,8 @@ struct netlink_reply {
 class netlink_socket {
 public:
   using reader = std::function<void(const netlink_reply&)>;
-  /// A failure to open the socket is reported by `request_reply`. @param bus NETLINK_ROUTE and so
-  /// on
+  /// Opens a netlink socket in the namespace. A failure to open it is reported by `request_reply`.
+  /// @param bus the netlink protocol, such as NETLINK_ROUTE
   netlink_socket(const netns& where, int bus);
   netlink_socket(const netlink_socket&) = delete;
   netlink_socket& operator=(const netlink_socket&) = delete;

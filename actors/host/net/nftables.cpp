@@ -8,7 +8,7 @@
 #include <cstring>
 #include <mutex>
 #include <netinet/in.h>
-// After netinet/in.h, whose definitions the kernel's headers then leave out.
+// The kernel's headers must come after netinet/in.h, so that they omit the definitions that it has.
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nf_tables_compat.h>
@@ -33,7 +33,7 @@ netlink_request nftables_request(unsigned message, unsigned flags, std::string_v
   return {NFNL_SUBSYS_NFTABLES << 8 | message, flags, header};
 }
 
-/// A table that does not exist has no objects.
+/// Dumps nftables objects. Returns an empty list if their table does not exist.
 template <class Row, class Convert>
 result<std::vector<Row>> dump_nftables(const netns& where, const netlink_request& request,
                                        const Convert& convert) {
@@ -55,7 +55,8 @@ firewall_chain chain_from(const netlink_reply& reply) {
   return read;
 }
 
-/// nft stores a comment as the first item of the user data; iptables stores it as a match.
+/// Returns the comment of a rule. nft stores a comment as the first item of the user data; iptables
+/// stores it as a match.
 std::string comment_of(const attributes& rule) {
   if (const auto data = rule.bytes(NFTA_RULE_USERDATA); data.size() > 2 && data[0] == 0)
     return std::string(data.substr(2, data.find('\0', 2) - 2));
@@ -89,7 +90,8 @@ result<std::vector<firewall_chain>> chains_of(const ruleset_part& part) {
   return chains;
 }
 
-/// An anonymous set cannot change without its rule.
+/// Returns the names of the sets in the ruleset part. Anonymous sets are skipped by default,
+/// because they cannot change unless their rule changes.
 result<std::vector<std::string>> set_names_of(const ruleset_part& part,
                                               bool with_anonymous = false) {
   auto request = nftables_request(NFT_MSG_GETSET, NLM_F_DUMP, part.table.family);
@@ -165,8 +167,8 @@ result<std::vector<firewall_rule>> firewall_rules(const netns& where, const tabl
 
 result<bool> names_interface(const netns& where, const table_name& table, const std::string& name) {
   const auto has_name = [&](const std::string& bytes) {
-    // A wildcard is a comparison with the start of the name: an attribute that has just those
-    // bytes.
+    // A rule with a wildcard such as "veth*" compares only a prefix of the name. So search for a
+    // netlink attribute whose value is exactly a prefix of the name.
     for (std::size_t length = 1; length <= name.size(); ++length) {
       const nlattr header{static_cast<std::uint16_t>(sizeof(nlattr) + length), NFTA_DATA_VALUE};
       std::string value(sizeof header, '\0');
@@ -222,7 +224,8 @@ result<std::string> deletion_of(const ruleset_part& part) {
   if (chains->empty() && sets->empty()) return std::string{};
   if (part.suffix.empty()) return "add table " + table + "\ndelete table " + table + "\n";
   std::string commands;
-  for (const char* action : {"flush", "delete"})  // a chain that a rule jumps to cannot be deleted
+  // Flush all chains first, because a chain that a rule jumps to cannot be deleted.
+  for (const char* action : {"flush", "delete"})
     for (const auto& chain : *chains)
       commands += action + (" chain " + table) + " " + chain.name + "\n";
   for (const auto& set : *sets) commands += "delete set " + table + " " + set + "\n";
@@ -254,9 +257,11 @@ result<maintained_ruleset::outcome> maintained_ruleset::reconcile(const ruleset_
   return is_known ? outcome::repaired : *loaded ? outcome::updated : outcome::unchanged;
 }
 
-/// Returns whether the ruleset was changed.
+/// Replaces the ruleset part with `definition` in one transaction. Returns whether the ruleset was
+/// changed.
 result<bool> maintained_ruleset::load(const ruleset_part& part, const std::string& definition) {
-  // Serializes loads into the host's ruleset, or each would see the other's transaction as foreign.
+  // Loads into the host's ruleset are serialized. Otherwise each load would mistake the other's
+  // transaction for a change by another program.
   static std::mutex host_ruleset;
   std::unique_lock turn(host_ruleset, std::defer_lock);
   if (part.where.file().empty()) turn.lock();
@@ -272,8 +277,8 @@ result<bool> maintained_ruleset::load(const ruleset_part& part, const std::strin
   const auto digest = digest_of(part);
   const auto after = ruleset_generation(part.where);
   if (!digest || !after) return digest ? after.error() : digest.error();
-  // After another transaction in between, the digest may be that of a damaged part. The
-  // definition then stays unknown, and the next call loads it again.
+  // If another transaction ran between the load and the digest, the digest may describe altered
+  // rules. `definition_` then stays unset, so that the next call loads the definition again.
   if (*after == *generation + (has_work ? 1 : 0) || definition.empty()) definition_ = definition;
   digest_ = definition.empty() ? std::string{} : *digest;
   generation_ = definition.empty() ? *generation : *after;

@@ -5,10 +5,11 @@
 #include <optional>
 #include <vector>
 
-/// The nftables ruleset: loaded as text, read by netlink.
+/// Accesses the nftables ruleset. Changes are loaded as text with `nft`; reads use netlink.
 namespace muster::host_net {
 
-/// Applies the commands in one transaction. They must have been written from typed values.
+/// Applies nft commands in one transaction. The commands must have been generated from parsed
+/// values, never from unchecked input.
 /// @errors errc::refused with nft's message
 status load_ruleset(const netns& where, const std::string& commands);
 /// Returns a number that changes with every nftables transaction in the namespace.
@@ -32,7 +33,7 @@ struct firewall_rule {
   std::string chain;
   std::uint64_t handle = 0;
   std::string comment;
-  std::string expressions;  ///< in the kernel's encoding
+  std::string expressions;  ///< the rule's expressions, in the kernel's netlink encoding
 };
 
 result<std::vector<firewall_chain>> firewall_chains(const netns& where);
@@ -43,26 +44,27 @@ result<std::vector<firewall_rule>> firewall_rules(const netns& where, const tabl
 /// Returns whether a rule or a set of the table mentions the interface.
 result<bool> names_interface(const netns& where, const table_name& table, const std::string& name);
 
-/// The objects of a table that one owner maintains.
+/// The chains and sets of an nftables table that one component of muster maintains.
 struct ruleset_part {
   netns where;
   table_name table;
-  /// Selects the chains and sets whose names, from their first dot on, are the suffix. Empty: the
-  /// whole table.
+  /// Selects the chains and sets whose names, from their first dot on, equal this suffix. An empty
+  /// suffix selects the whole table.
   std::string suffix{};
 };
-/// Returns a hash of the part's chains, rules and set elements; empty if it has none.
+/// Returns a hash of the selected chains, their rules and the set elements; empty if the kernel has
+/// none of them.
 result<std::string> digest_of(const ruleset_part& part);
-/// Returns the commands that delete the part; empty if it does not exist.
+/// Returns the nft commands that delete the selected chains and sets; empty if none exist.
 result<std::string> deletion_of(const ruleset_part& part);
 
-/// Keeps a part of the ruleset equal to a text. For one thread at a time.
+/// Keeps a part of the nftables ruleset equal to a definition in nft syntax. Not thread-safe.
 class maintained_ruleset {
 public:
   enum class outcome : unsigned char { unchanged, updated, repaired };
-  /// Replaces the part if `definition` is new, or if somebody else has changed the part. Costs one
-  /// netlink request while the ruleset has not changed. A definition that fails to load is tried
-  /// again less and less often.
+  /// Reloads the ruleset part if `definition` is new, or if another program has changed the part.
+  /// Costs one netlink request while the ruleset has not changed. A definition that fails to load
+  /// is retried with exponential backoff.
   /// @param definition commands that create the part; empty: the part must not exist
   result<outcome> reconcile(const ruleset_part& part, const std::string& definition);
 

@@ -50,7 +50,9 @@ status run_with_file(const netns& where, arguments command, const std::string& i
   command.push_back(path);
   auto done = run(where, command);
   if (done) return done;
-  auto why = done.error();  // the path differs between attempts, and means nothing to the reader
+  // Replace the path in the error message: it differs between attempts, and means nothing to the
+  // user.
+  auto why = done.error();
   for (auto at = why.detail.find(path); at != std::string::npos; at = why.detail.find(path, at))
     why.detail.replace(at, path.size(), "input");
   return why;

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-/// Programs that change the kernel's networking. No shell is involved.
+/// Runs the programs that change the kernel's network state. No shell is involved.
 namespace muster::host_net {
 
 using arguments = std::vector<std::string>;
@@ -16,16 +16,18 @@ status run(const netns& where, const arguments& command);
 /// `input`.
 status run_with_file(const netns& where, arguments command, const std::string& input);
 
-/// Commands for one process of `ip`, `bridge` or `tc`.
+/// A list of commands that one process of `ip`, `bridge` or `tc` runs in batch mode.
 class batch {
 public:
+  /// Creates an empty batch.
   /// @param program the program and its options, such as {"ip", "-6"}
   explicit batch(arguments program = {"ip"}) : program_(std::move(program)) {}
   /// Adds a command, without the program's name. `run` refuses the whole batch if an argument is
   /// empty or contains white space, a quote, a backslash or "#".
   void add(const arguments& command);
   [[nodiscard]] bool empty() const { return lines_.empty(); }
-  /// Runs all commands, also those after one that fails. An empty batch starts no process.
+  /// Runs all commands of the batch, and continues after a command fails. An empty batch starts no
+  /// process.
   status run(const netns& where) const;
 
 private:

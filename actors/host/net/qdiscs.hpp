@@ -3,7 +3,8 @@
 
 namespace muster::host_net {
 
-/// Which queueing disciplines were added to an interface. The kernel's default does not count.
+/// Tells which queueing disciplines were added to an interface. The kernel's default qdisc does not
+/// count.
 struct added_qdiscs {
   bool has_root = false;
   bool has_ingress = false;

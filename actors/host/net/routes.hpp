@@ -3,20 +3,21 @@
 #include "actors/host/net/programs.hpp"
 #include "schemas/net/address.hpp"
 
-/// Routes, next hops, policy rules and neighbours, as the kernel has them.
+/// Reads routes, next hops, policy rules and neighbour entries from the kernel.
 namespace muster::host_net {
 
 constexpr unsigned main_table = 254;
-constexpr unsigned kernel_protocol = 2;  ///< routes that the kernel derives from addresses
+/// The protocol of routes that the kernel derives from addresses (RTPROT_KERNEL).
+constexpr unsigned kernel_protocol = 2;
 
 struct route {
   net::prefix destination;
-  std::optional<net::address> gateway{};  ///< not set if `next_hop` is
-  unsigned link_index = 0;                ///< 0 if `next_hop` or `is_unreachable` is set
+  std::optional<net::address> gateway{};  ///< not set for a route that uses a `next_hop` object
+  unsigned link_index = 0;  ///< the outgoing interface; 0 if `next_hop` or `is_unreachable` is set
   unsigned next_hop = 0;
-  bool is_unreachable = false;  ///< also of the types blackhole and prohibit
+  bool is_unreachable = false;  ///< true for the route types unreachable, blackhole and prohibit
   unsigned table = main_table;
-  unsigned metric = 0;  ///< 0: the default of the family
+  unsigned metric = 0;  ///< 0 means the default metric of the address family
   unsigned protocol = 0;
   auto operator<=>(const route&) const = default;
 };
@@ -46,7 +47,7 @@ struct neighbour {
 };
 struct tunnel_endpoint {
   neighbour remote;
-  unsigned port = 0;  ///< 0: the port of the interface
+  unsigned port = 0;  ///< the remote UDP port; 0 means the port of the VXLAN interface
   auto operator<=>(const tunnel_endpoint&) const = default;
 };
 

@@ -22,7 +22,8 @@ namespace muster::instances {
 
 namespace {
 
-/// tini forwards signals and reaps orphans, which an ordinary program running as PID 1 does not.
+/// The host path of tini, which runs as PID 1 of an application container. tini forwards signals
+/// and reaps orphans, which an ordinary program does not.
 constexpr const char* tini_here = "/usr/bin/tini-static";
 constexpr const char* tini_inside = "dev/.init";
 
@@ -89,8 +90,9 @@ void replace_container_file(const char* path, const std::string& text) {
   (void)storage::write_all(file.fd, text);
 }
 
-/// A mounted file leaves an empty mount point on the root disk, which would hide from the program
-/// that the file was unset. So the paths are listed there, and such leftovers are deleted.
+/// Deletes the empty mount points of files that `oci.files.*` no longer configures. Such a leftover
+/// on the root disk would hide from the program that the file was unset. The mounted paths are
+/// listed in the container's /etc/.oci-files for the next start.
 void remove_unused_mount_points(const std::vector<configured_file>& files) {
   constexpr const char* list = "/etc/.oci-files";
   constexpr std::size_t list_bytes_max = 1U << 17;
@@ -117,7 +119,8 @@ bool is_variable_name(const std::string& name) {
 }
 
 /// Writes the files of `oci.files.*` to a tmpfs, so that no snapshot or image of the container
-/// holds them, and adds the lines that mount them. The tmpfs is unmounted with the disks.
+/// holds them, and adds the liblxc configuration lines that mount them. The tmpfs is unmounted
+/// together with the container's disks.
 status add_configured_files(const container& c, const id_range& ids, lxc_lines& lines) {
   const auto files = configured_files_of(c.config);
   if (!files || files->empty()) return files ? ok() : status(files.error());
@@ -205,7 +208,7 @@ result<lxc_lines> application_lxc_config(const container& c, const id_range& ids
       {"lxc.init.gid", set("oci.gid", "0")},
       {"lxc.console.buffer.size", ""},  // a buffer would overwrite the output of earlier runs
       {"lxc.console.size", std::to_string(output_file_bytes)},
-      {"lxc.log.level", "INFO"},  // this level logs the program's exit status
+      {"lxc.log.level", "INFO"},  // liblxc logs the program's exit status at this level
       {"lxc.mount.entry",
        std::string(tini_here) + " " + tini_inside + " none bind,ro,create=file,optional 0 0"},
       {"lxc.mount.entry", "shm dev/shm tmpfs rw,nosuid,nodev,mode=1777,create=dir,optional 0 0"},

@@ -3,11 +3,11 @@
 #include "actors/instances/ids/id_ranges.hpp"
 #include "actors/instances/limits/lxc_lines.hpp"
 
-/// Prepares the start of an application container. For the helper process.
+/// Prepares the start of an application container. Runs in the helper process (muster-box).
 namespace muster::instances {
 
-/// Keys in the helper's configuration: comma-separated DNS settings that the container's networks
-/// would provide by DHCP.
+/// Configuration keys that musterd passes to the helper process: the comma-separated name servers
+/// and search domains that the container's networks would provide by DHCP.
 inline constexpr const char* told_name_servers_key = "volatile.dns.nameservers";
 inline constexpr const char* told_search_key = "volatile.dns.search";
 

@@ -38,8 +38,10 @@ failure volume_failure(const std::string& what) {
   return fail(errc::refused, what + ": " + std::strerror(errno));
 }
 
-/// Another container may change the volume meanwhile. So the content is copied beside the volume's
-/// files, and renamed into them. A complete copy that a crash has left there is finished.
+/// Fills an empty volume with the files that the image has at the volume's mount path. Another
+/// container may change the volume meanwhile, so the files are first copied to a staging directory
+/// and then renamed into the volume. If a crash has left a complete staging directory, the renaming
+/// is resumed.
 status seed_volume(const disk& d, int image_root) {
   namespace fs = std::filesystem;
   const auto files = d.directory + "/files";
@@ -73,8 +75,8 @@ status seed_volume(const disk& d, int image_root) {
   return ok();
 }
 
-/// Opens a directory of the new root. Creates the missing directories on the way as the old root
-/// has them.
+/// Opens the directory `path` in the new root file system. Creates missing directories of the path
+/// with the owner and mode that they have in the old root.
 result<int> open_or_create(int new_root, int old_root, const std::filesystem::path& path) {
   const int found = open_in_root(new_root, path);
   if (found >= 0) return found;
@@ -115,7 +117,7 @@ status copy_image_volume(int old_root, int new_root, const std::string& path,
 }  // namespace
 
 status seed_volumes(const container& c, layout how) {
-  // In both places, owners are stored as the container sees them, like those in a volume.
+  // Both the unpacked image and the container's own files store owners unshifted, as a volume does.
   const auto root =
       how == layout::overlay
           ? unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image) + "/rootfs"
@@ -135,7 +137,8 @@ status copy_image_volumes(const helper_wish& w, layout how, const std::function<
   auto before = w.what;
   before.image = w.option("old_image");
   before.tree = w.option("old_tree");
-  if (w.command.empty() || !find_tree(before, how)) return ok();  // its old files are lost
+  // Nothing is copied if the image declares no volumes, or if the instance's old files are lost.
+  if (w.command.empty() || !find_tree(before, how)) return ok();
   const auto ids = begin_alone(w.what);
   if (!ids) return ids.error();
   const bool is_overlay = how == layout::overlay;
@@ -148,7 +151,7 @@ status copy_image_volumes(const helper_wish& w, layout how, const std::function<
   for (const auto& declared : w.command) {
     auto path = (std::filesystem::path("/") / declared).lexically_normal();
     if (!path.has_filename()) path = path.parent_path();
-    if (!path.has_relative_path()) continue;  // the root directory is what a rebuild replaces
+    if (!path.has_relative_path()) continue;  // skip "/", which a rebuild is meant to replace
     if (const auto carried = copy_image_volume(old_root.fd, new_root.fd, path, report); !carried)
       return fail(carried.error().code,
                   "Failed to preserve the image's volume " + path.string() +

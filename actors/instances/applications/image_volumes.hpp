@@ -4,15 +4,16 @@
 
 #include <functional>
 
-/// Gives the directories of an OCI image the meaning that volumes have in Docker. For the helper
-/// process, while it holds the lock of a container that does not run.
+/// Implements Docker's volume semantics for the directories of an OCI image. Runs in the helper
+/// process, while it holds the lock of a stopped container.
 namespace muster::instances {
 
-/// Fills each empty, writable storage volume with what the image has at its path, and gives it the
-/// owner and mode of that directory.
+/// Fills each empty, writable storage volume of the container with the files that the image has at
+/// the volume's mount path. The volume gets the owner and mode of that image directory.
 status seed_volumes(const container& c, layout how);
-/// Copies the directories that the old image declares as volumes into the new files of a rebuild.
-/// The command of the request names them; its options name the old image and tree.
+/// Copies the directories that the old image declares as volumes into the new root file system of a
+/// rebuilt instance. `w.command` lists the directories; the options `old_image` and `old_tree`
+/// locate the old root file system.
 status copy_image_volumes(const helper_wish& w, layout how, const std::function<void()>& report);
 
 }  // namespace muster::instances

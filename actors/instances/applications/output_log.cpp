@@ -27,8 +27,8 @@ std::mutex& output_lock(const std::string& directory) {
   return locks[std::hash<std::string>{}(directory) % locks.size()];
 }
 
-/// An open file of the console. File systems reuse inode numbers, so the time of birth is a part of
-/// its identity.
+/// An open console log file. File systems reuse inode numbers, so the file's identity also includes
+/// its birth time.
 struct console_file {
   explicit console_file(const std::string& path)
       : file(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)) {
@@ -50,14 +50,14 @@ struct console_file {
   }
 
   storage::descriptor file;
-  std::string identity;  ///< empty: there is no such file
+  std::string identity;  ///< inode number and birth time; empty if the file does not exist
   std::uint64_t size = 0;
   std::uint64_t written_ms = 0;
 };
 
-/// How far the console has been copied.
+/// The position up to which the console log has been copied to the output log.
 struct output_cursor {
-  std::string file = "-";  ///< the identity of a console file
+  std::string file = "-";  ///< the `console_file::identity` of the file that is being copied
   std::uint64_t offset = 0;
   std::uint64_t last_number = 0;
 };
@@ -75,7 +75,7 @@ status store_cursor(const std::string& directory, const output_cursor& cursor) {
       cursor.file + " " + std::to_string(cursor.offset) + " " + std::to_string(cursor.last_number));
 }
 
-/// A record is stored as one line: "NUMBER MILLISECONDS KIND TEXT".
+/// Formats a record as its line in the output log: "NUMBER MILLISECONDS KIND TEXT".
 std::string stored_form(const output_record& record) {
   return std::to_string(record.number) + " " + std::to_string(record.time_ms) + " " +
          static_cast<char>(record.kind) + " " + record.text + "\n";
@@ -121,7 +121,8 @@ status append_records(const std::string& directory, const std::vector<output_rec
   return ok();
 }
 
-/// Turns console text into records. Returns the length of the unfinished line that it has left.
+/// Splits console text into records. Returns the length of the unfinished last line, which is not
+/// consumed.
 std::size_t split_lines(std::string_view text, std::uint64_t time_ms, bool takes_all,
                         output_cursor& cursor, std::vector<output_record>& records) {
   while (!text.empty()) {

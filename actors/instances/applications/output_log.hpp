@@ -13,7 +13,7 @@ namespace muster::instances {
 enum class output_kind : char {
   line = 'L',
   partial = 'P',  ///< text whose line break has not come yet
-  gap = 'G'       ///< the console's file was overwritten before musterd read it
+  gap = 'G'       ///< marks lost output: the console log was overwritten before musterd read it
 };
 
 struct output_record {
@@ -24,22 +24,22 @@ struct output_record {
   bool operator==(const output_record&) const = default;
 };
 
-/// The size at which each of the two logs is rotated. One earlier file is kept.
+/// The size at which `console.log` and `output.log` are rotated. One earlier file of each is kept.
 inline constexpr std::size_t output_file_bytes = std::size_t{1} << 20;
 
 /// Appends the console output since the last call to the log.
 /// @param takes_all copy an unfinished line at once, not after a second
 status collect_output(const std::string& directory, bool takes_all = false);
-/// Returns the stored records whose number is greater than `after`, or all of them if the log
-/// has begun again since that number.
+/// Returns the stored records whose number is greater than `after`. Returns all records if `after`
+/// is beyond the last number, which means that the log was restarted.
 result<std::vector<output_record>> read_output(const std::string& directory, std::uint64_t after);
-/// Deletes the stored records. Numbers are not used again.
+/// Deletes the stored records. Their numbers are not reused.
 status clear_output(const std::string& directory);
 
 /// Returns the stored records in the form that `import_output` takes.
 result<std::string> export_output(const std::string& directory);
-/// Makes the exported records the log, and the console's text, of a container that has not run on
-/// this member yet.
+/// Installs the result of `export_output` as the output log and the console log of a container that
+/// has not run on this member yet.
 status import_output(const std::string& directory, const std::string& exported);
 
 }  // namespace muster::instances

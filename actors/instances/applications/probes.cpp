@@ -33,7 +33,7 @@ status probe_port(pid_t init, const health_check& how, in_addr address) {
                 port + ": " + std::strerror(errno == EINPROGRESS ? ETIMEDOUT : errno));
   if (how.by == health_check::method::tcp) return ok();
   const auto ask = "GET " + how.path + " HTTP/1.0\r\nHost: localhost\r\nUser-Agent: muster\r\n\r\n";
-  std::array<char, 12> head{};  // HTTP/1.1 200
+  std::array<char, 12> head{};  // receives the start of the status line: "HTTP/1.1 200"
   if (::send(to.fd, ask.data(), ask.size(), MSG_NOSIGNAL) < 0 ||
       ::recv(to.fd, head.data(), head.size(), MSG_WAITALL) != std::ssize(head))
     return fail(errc::refused, port + " does not respond");
@@ -62,7 +62,7 @@ status probe_by_command(const instance_driver& driver, const container& c,
       running && !wait_until_ended(*running, static_cast<int>(how.patience_s * 1000));
   if (is_late) {
     constexpr int for_helper_ms = 2000;
-    // the helper forwards the signal to the check
+    // The helper process forwards the value of SIGRTMIN as a signal to the health check command.
     ::sigqueue(*helper, SIGRTMIN, {.sival_int = SIGKILL});
     if (!wait_until_ended(*running, for_helper_ms)) ::kill(*helper, SIGKILL);
   }

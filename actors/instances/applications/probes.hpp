@@ -4,12 +4,12 @@
 
 namespace muster::instances {
 
-/// Runs one health check on a running container. Blocks. Needs a dedicated thread, which may stay
-/// in the container's network namespace.
+/// Runs one health check on a running container. Blocks the calling thread. Needs a dedicated
+/// thread, which may stay in the container's network namespace.
 /// @errors errc::refused describes the failed check
 status probe_health(const instance_driver& driver, const container& c, const health_check& how);
-/// Connects to an IPv4 address from the network namespace of the process `init`. The calling thread
-/// stays in that namespace.
+/// Tests a TCP connection to an IPv4 address from the network namespace of the process `init`. The
+/// calling thread stays in that namespace.
 status probe_tcp(pid_t init, const std::string& address, unsigned port);
 
 }  // namespace muster::instances

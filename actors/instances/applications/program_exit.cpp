@@ -9,7 +9,8 @@ namespace muster::instances {
 
 namespace {
 
-/// Returns the program's failure according to liblxc's log; empty if it exited with code 0.
+/// Returns a message that says how the application failed, according to liblxc's log; empty if it
+/// exited with code 0.
 std::string exit_failure_from_log(const std::string& directory) {
   const auto log = storage::read_file(directory + "/lxc.log");
   if (!log) return "the application exited";

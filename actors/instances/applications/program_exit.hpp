@@ -6,11 +6,12 @@ namespace muster::instances {
 
 inline constexpr const char* application_ends = "Application container ends by itself";
 
-/// Returns whether the container is restarted after its program exits. Without `boot.autorestart`,
-/// a failed container is restarted unless it is ephemeral. A replica is always restarted.
+/// Returns whether the container is restarted after its program exits. If `boot.autorestart` is
+/// unset, a replica of an application is always restarted, and any other container only if it
+/// failed and is not ephemeral.
 bool should_restart(const instance& row, const string_map& config, bool has_failed);
-/// Returns whether the container will be restarted. If so, stores the time of the restart in
-/// `known` and reports it to users.
+/// Schedules the restart of a container whose program has exited: stores the restart time in
+/// `known`, logs it and raises a warning. Returns false if the container is not to be restarted.
 bool pause_application(const instances_settings& with, const acting_member& me, const instance& row,
                        memory& known, std::uint64_t now_ms);
 

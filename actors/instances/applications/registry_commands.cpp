@@ -50,7 +50,7 @@ status pack_bundle(const helper_wish& w) {
       ::open(w.option("folder").c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
   if (::fchdir(root.fd) != 0 || ::chroot(".") != 0)
     return fail(errc::bad_request, "the image's root is not a directory");
-  std::error_code ignored;  // the program reports a missing directory
+  std::error_code ignored;  // if a directory cannot be created, the application reports that later
   for (const auto& directory : w.command) std::filesystem::create_directories(directory, ignored);
   const auto added = out->add_tree("rootfs");
   return added ? out->finish() : added;

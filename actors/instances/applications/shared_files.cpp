@@ -41,12 +41,12 @@ bool are_identical(int one, const struct stat& a, int other, const struct stat& 
   return true;
 }
 
-/// Replaces one file by a hard link to the identical file of another image.
-/// @param taken inodes of other images that are already linked here, so distinct files stay
-/// distinct
+/// Replaces the file at `path` with a hard link to the identical file of another image.
+/// @param taken the inodes of other images that this image already links to. Each is used only
+/// once, so that distinct files stay distinct
 void link_identical_file(const std::filesystem::path& path, int other_image,
                          std::set<ino_t>& taken) {
-  constexpr const char* spare_name = "shared";  // next to the root file system
+  constexpr const char* spare_name = "shared";  // a temporary link next to the root file system
   const storage::descriptor one(open_beneath(AT_FDCWD, path));
   const storage::descriptor other(open_beneath(other_image, path));
   struct stat a{};
@@ -75,7 +75,7 @@ void share_files_with(const std::vector<std::string>& others) {
   std::set<ino_t> taken;
   for (const auto& directory : others) {
     const storage::descriptor other(::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-    if (other.fd < 0) continue;  // that image is not unpacked here
+    if (other.fd < 0) continue;  // the other image is not unpacked on this member
     for (const auto& path : files) link_identical_file(path, other.fd, taken);
   }
 }

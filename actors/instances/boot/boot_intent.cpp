@@ -25,7 +25,8 @@ std::optional<boot_order> begin_boot(const instances_settings& with, const actin
   std::vector<boot_wish> all;
   const auto seen = with.driver->observe();
   const auto own = me.view->row<member>({}, {me.self.value});
-  const bool is_out = own && !may_receive(*own) && !is_lost(*own);  // nothing starts here
+  // An evacuated member starts nothing, so `boot.autostart` is ignored there.
+  const bool is_out = own && !may_receive(*own) && !is_lost(*own);
   for (const auto& row : me.view->referring<instance>(by_id(table::member, me.self))) {
     const auto here = seen.find(row.head.id);
     if (row.status == instance_status::creating || awaits_promotion(row) ||
@@ -56,7 +57,7 @@ void resume_interrupted(const instances_settings& with, const acting_member& me,
         (!stopped_by.empty() && is_maintenance_in_progress(*me.view)))
       continue;
     auto unmarked = row;
-    unmarked.config.erase(was_running_key);  // the next pass then starts it
+    unmarked.config.erase(was_running_key);  // the next reconcile pass then starts the instance
     const auto done =
         stopped_by.empty()
             ? with.write(want_instance{key_of(row), row.resume, {}}, {}, "reconcile")

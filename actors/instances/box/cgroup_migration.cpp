@@ -16,11 +16,13 @@ namespace muster::instances {
 
 namespace {
 
-/// Starts come in bursts, and the effect of a migration lasts only some milliseconds.
+/// How long the migrations are repeated. Instance starts come in bursts, and one migration keeps
+/// the following ones fast for only some milliseconds.
 constexpr auto ready_for = std::chrono::seconds(1);
 constexpr auto moves_every = std::chrono::milliseconds(3);
 
-/// Lines are "NUMBER:CONTROLLERS:PATH"; cgroup v2 names no controllers.
+/// Returns the cgroup directory that a line of /proc/self/cgroup names. Lines are
+/// "NUMBER:CONTROLLERS:PATH"; cgroup v2 names no controllers.
 std::string cgroup_directory_of(const std::string& line) {
   const auto controllers = line.find(':') + 1;
   const auto path = line.find(':', controllers);
@@ -54,7 +56,7 @@ void prepare_cgroup_migration() {
         move_to_own_cgroup();
       is_in_progress = false;
     }).detach();
-  } catch (const std::system_error&) {  // no thread available: migrations are only slower
+  } catch (const std::system_error&) {  // without the thread, migrations are merely slower
     is_in_progress = false;
   }
 }

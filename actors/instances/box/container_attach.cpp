@@ -56,7 +56,7 @@ struct command_line {
   bool is_probe = false;
 };
 
-/// Runs inside the container.
+/// Executes the user's command. liblxc calls this function inside the container.
 int run_command(void* argument) {
   auto& line = *static_cast<command_line*>(argument);
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // killing the helper must kill the command
@@ -70,7 +70,8 @@ int run_command(void* argument) {
   return errno == ENOENT ? 127 : 126;
 }
 
-/// Runs inside the container, which may have put anything in its console's place.
+/// Sets the window size of /dev/console. Runs inside the container, which may have replaced
+/// /dev/console with any file.
 status resize_console(const winsize& size) {
   constexpr unsigned within_s = 5;
   ::alarm(within_s);
@@ -136,7 +137,9 @@ int run_in_container(helper_wish& w) {
   if (lxc->attach(lxc.get(), run_command, &line, &how, &attached) != 0)
     return report_not_runnable("the command could not be started in the container");
   if (received_early != 0) ::kill(attached, received_early);
-  if (line.is_probe) {  // its process group is killed while the group's id is still reserved
+  // Kill a health check's process group before reaping the check, while the group's id cannot be
+  // reused yet.
+  if (line.is_probe) {
     siginfo_t ended{};
     while (::waitid(P_PID, static_cast<id_t>(attached), &ended, WEXITED | WNOWAIT) < 0 &&
            errno == EINTR) {
@@ -153,7 +156,7 @@ int attach_console(const helper_wish& w) {
   constexpr int of_init = 0;
   constexpr int no_escape = -1;  // clients have their own escape sequence
   ::setsid();
-  ::ioctl(0, TIOCSCTTY, 0);  // needed to receive SIGWINCH
+  ::ioctl(0, TIOCSCTTY, 0);  // the process needs a controlling terminal to receive SIGWINCH
   auto lxc = open_container(w.what);
   if (!lxc || !lxc->is_running(lxc.get())) return report_not_runnable("Instance is not running");
   forward_terminal_size(*lxc);

@@ -1,7 +1,8 @@
 #pragma once
 #include "actors/instances/container.hpp"
 
-/// Helper commands that attach to a running container. Both return the helper's exit code.
+/// Commands of the helper process that attach to a running container. Both functions return the
+/// helper's exit code.
 namespace muster::instances {
 
 /// Runs a command in the container. Killing this process also kills the command.

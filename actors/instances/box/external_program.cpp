@@ -34,10 +34,12 @@ std::uint64_t io_bytes_of(int processes, pid_t child) {
   return all;
 }
 
-/// Reports progress until the child exits or has to be killed.
+/// Writes progress characters to stdout until the child exits. Returns an error if the child has to
+/// be killed: the caller is gone, a disk is nearly full or the I/O limit is exceeded.
 status watch_external(int processes, pid_t child, const external_program& what) {
   constexpr int poll_interval_ms = 200;
-  constexpr std::uint64_t step_bytes = 32U << 10;  // more I/O than an idle program does
+  // The least I/O that counts as progress; an idle program does less.
+  constexpr std::uint64_t step_bytes = 32U << 10;
   const storage::descriptor ended(static_cast<int>(::syscall(SYS_pidfd_open, child, 0)));
   for (std::uint64_t reported = 0; ended.fd >= 0;) {
     std::array<pollfd, 2> both{{{ended.fd, POLLIN, 0}, {STDOUT_FILENO, 0, 0}}};

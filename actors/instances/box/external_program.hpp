@@ -13,9 +13,11 @@ namespace muster::instances {
 std::vector<char*> exec_arguments(std::vector<std::string>& words);
 
 struct external_program {
-  std::vector<std::string> command;    ///< the program is named like its Debian package
-  string_map environment{};            ///< added to this process's environment
-  std::vector<std::string> written{};  ///< output directories; a nearly full disk kills the program
+  /// The program and its arguments; the program has the same name as its Debian package.
+  std::vector<std::string> command;
+  string_map environment{};  ///< added to this process's environment
+  /// The program's output directories; the program is killed if the disk of one is nearly full.
+  std::vector<std::string> written{};
   int processes = -1;           ///< descriptor of /proc, if this process can no longer see it
   std::uint64_t bytes_max = 0;  ///< limit of bytes read and written; 0: no limit
   bool discards_output = false;
@@ -25,7 +27,8 @@ struct external_program {
 /// @errors errc::refused without a message if the program itself failed
 status run_external(external_program what);
 
-/// Runs an external program through a helper process and returns its output. Blocks.
+/// Runs an external program through a helper process and returns its output. Blocks the calling
+/// thread.
 /// @param keep_going called several times a second; an error aborts the program
 /// @param said receives the output, even if the program fails
 /// @errors errc::refused with the program's error messages

@@ -38,7 +38,8 @@ status mount_host_programs(const std::string& root) {
     if (failed) return fail(errc::refused, root + name + ": " + failed.message());
   }
   fs::create_directory(root + "/dev", failed);
-  std::ofstream(root + "/dev/null").flush();  // an empty file will do for a shell
+  // An empty regular file is enough for a shell's redirections.
+  std::ofstream(root + "/dev/null").flush();
   return ok();
 }
 

@@ -28,7 +28,8 @@ std::string rules_file(const std::string& directory, rules_kind of, const std::s
   return directory + "/" + rules_file_start(of) + device;
 }
 
-/// The file has the subject in its first line, and then the commands.
+/// Reads the stored rules of a device. The file's first line is `device_rules::subject`; the rest
+/// is the nft commands.
 std::optional<device_rules> read_rules(const std::string& directory, rules_kind of,
                                        const std::string& device) {
   const auto text = storage::read_file(rules_file(directory, of, device));
@@ -43,13 +44,14 @@ std::string table_deletion(const host_net::table_name& table) {
   return "add table " + name + "\ndelete table " + name + "\n";
 }
 
-/// An earlier release may have stored a label that nftables never accepted.
+/// Returns the nft commands that delete the rules. Returns none for an invalid filter label, which
+/// an earlier release may have stored although nftables never accepted it.
 std::string rules_deletion(const std::string& directory, const device_rules& rules) {
   if (rules.of == rules_kind::forward) return table_deletion(table_of(directory, rules));
   return is_filter_label(rules.subject) ? filter_deletion(rules.subject) : std::string{};
 }
 
-/// The two ends of a proxy device with `nat`.
+/// The listen address, the target address and the port mapping of a proxy device with `nat`.
 struct translation {
   net::transport protocol;
   net::address listen;
@@ -70,7 +72,8 @@ result<translation> parse_translation(const std::string& listen, const std::stri
   return t;
 }
 
-/// A UDP flow keeps its first translation for as long as packets come, whatever the rules say.
+/// Deletes the tracked UDP flows to a proxy device's listen address. A flow would otherwise keep
+/// its first translation for as long as packets arrive, whatever the rules say.
 status delete_flows(const device_rules& rules, bool keeps_correct_flows) {
   const auto space = rules.subject.find(' ');
   if (rules.of != rules_kind::forward || space == std::string::npos) return ok();
@@ -85,8 +88,8 @@ status delete_flows(const device_rules& rules, bool keeps_correct_flows) {
   });
 }
 
-/// A client on the instance's own bridge must get its replies through the host too, or they would
-/// come from another address than the one it connected to.
+/// Returns the masquerade rules for hairpin NAT. A client on the instance's own bridge must get its
+/// replies through the host, or they would come from another address than the one it connected to.
 std::string hairpin_rules(const container& c, const net::address& target) {
   const auto rest = "ip daddr " + target.text() + " ct status dnat masquerade\n";
   auto rules = "ip saddr " + target.text() + " " + rest;
@@ -97,8 +100,9 @@ std::string hairpin_rules(const container& c, const net::address& target) {
   return rules;
 }
 
-/// Where the firewall sees bridged packets, a connection from the instance to its own proxy leaves
-/// by the port at which it arrived.
+/// Enables hairpin mode on the instance's bridge ports if the firewall sees bridged packets. A
+/// connection from the instance to its own proxy device then leaves by the port at which it
+/// arrived.
 status enable_hairpin(const container& c) {
   const auto sees_bridges = host_net::sysctl({}, "bridge/bridge-nf-call-iptables");
   if (!sees_bridges || *sees_bridges != "1") return ok();
@@ -147,7 +151,7 @@ std::optional<device_rules> stored_rules::find(rules_kind of, const std::string&
 }
 
 status stored_rules::store(const device_rules& rules) const {
-  // The temporary name must not look like that of another device's rules.
+  // The name of the temporary file must not look like the rules file of another device.
   const auto next = directory_ + "/rules.next";
   const auto file = rules_file(directory_, rules.of, rules.device);
   if (auto written = storage::write_passing_file(next, rules.subject + "\n" + rules.commands);
@@ -187,7 +191,8 @@ status delete_misdirected_flows(const device_rules& rules) { return delete_flows
 
 result<device_rules> filter_of(const container& c, const nic& n, const std::string& former_name) {
   std::vector<net::interface_name> interfaces;
-  // When a container reboots itself, liblxc creates the interface under its first name again.
+  // When a container reboots itself, liblxc recreates the interface under its `initial_name`, so
+  // the filter covers that name too.
   const auto first = c.is_machine ? std::string{} : initial_name(c.uuid, n);
   for (const auto& text : {n.host_name, first, former_name}) {
     if (text.empty()) continue;

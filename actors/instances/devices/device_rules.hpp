@@ -14,16 +14,21 @@ struct device_rules {
   enum class kind : unsigned char { filter, forward };
   kind of = kind::filter;
   std::string device;
-  std::string subject{};   ///< a filter's label, or a proxy's "LISTEN CONNECT"
-  std::string commands{};  ///< create or replace the rules; empty if an earlier release stored them
+  std::string subject{};  ///< a filter's label, or a proxy's "LISTEN CONNECT"
+  /// The nft commands that create or replace the rules; empty in files of earlier releases.
+  std::string commands{};
 };
 
-/// The stored rules of one instance. While an object exists, no other can change them.
+/// The stored rules of one instance. The object holds a lock, so nothing else can change the rules
+/// while it exists.
 class stored_rules {
 public:
-  /// Waits for the lock, which is held for at most one run of nft. @errors errc::not_found
+  /// Locks the rules in an instance's directory. Waits for the lock, which is held for at most one
+  /// run of nft.
+  /// @errors errc::not_found
   static result<stored_rules> lock(const std::string& directory);
-  /// Reads the rules. Without the lock they may be outdated at once.
+  /// Reads all stored rules of an instance. Unless the caller holds the lock, the result may
+  /// already be outdated.
   static std::vector<device_rules> read(const std::string& directory);
 
   [[nodiscard]] std::optional<device_rules> find(device_rules::kind of,
@@ -31,7 +36,8 @@ public:
   [[nodiscard]] status store(const device_rules& rules) const;
   /// Stores the rules and loads them into the kernel.
   [[nodiscard]] status apply(const device_rules& rules) const;
-  /// Deletes the rules from the kernel. If that fails, they stay stored for a later attempt.
+  /// Deletes a device's rules from the kernel and from the directory. If the kernel's deletion
+  /// fails, the rules stay stored for a later attempt.
   [[nodiscard]] status remove(device_rules::kind of, const std::string& device) const;
 
 private:
@@ -57,7 +63,8 @@ status apply_forward(const container& c, const proxy& p);
 bool has_forward(const container& c, const std::string& device);
 status remove_device_rules(const std::string& directory, device_rules::kind of,
                            const std::string& device);
-/// Removes the rules of all devices. Those that cannot be removed stay stored for the next call.
+/// Removes the rules of this kind for all devices of an instance. Rules that cannot be removed stay
+/// stored for the next call.
 void remove_all_device_rules(const std::string& directory, device_rules::kind of);
 
 }  // namespace muster::instances

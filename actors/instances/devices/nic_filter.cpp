@@ -32,7 +32,8 @@ std::string hex_number(const std::uint8_t* bytes, std::size_t count) {
   return text;
 }
 
-/// Matches a neighbour advertisement whose target lies outside the prefix.
+/// Returns an nft expression that matches an IPv6 neighbour advertisement whose target address is
+/// outside the prefix.
 std::string target_outside(const net::prefix& allowed) {
   const std::size_t count = std::max((allowed.length + 7) / 8, 1U);
   const auto first = allowed.subnet().host;
@@ -59,7 +60,8 @@ std::string v6_source_rules(const std::vector<net::prefix>& all) {
          sent("ip6 saddr != " + prefix_or_set(all) + " drop");
 }
 
-/// On a bridge that filters VLANs, a frame carries its port's tag, which "ether type" would see.
+/// Returns the rule that drops frames other than ARP, IPv4 and IPv6. A NIC in a VLAN is matched by
+/// "meta protocol", because its frames carry the port's VLAN tag, which "ether type" would see.
 std::string other_ether_types(const nic_filter& filter) {
   return std::string(filter.is_in_vlan ? "meta protocol" : "ether type") +
          " != { arp, ip, ip6 } drop";

@@ -6,25 +6,27 @@
 #include <string>
 #include <vector>
 
-/// The nftables rules that hold a bridged NIC to its own addresses. Chains are named as in Incus.
-/// Pure.
+/// Generates the nftables rules that restrict a bridged NIC to its own addresses. Chains are named
+/// as in Incus. Does no I/O.
 namespace muster::instances {
 
 struct nic_filter {
   net::mac_address hwaddr;
-  std::optional<std::vector<net::prefix>> v4{};  ///< none: any; empty: no IPv4 at all
+  /// The allowed IPv4 source prefixes; unset allows any, and an empty list blocks all IPv4.
+  std::optional<std::vector<net::prefix>> v4{};
   std::optional<std::vector<net::prefix>> v6{};
   bool is_in_vlan = false;
-  /// Whether unicast packets for other addresses are kept from the NIC. ACLs that match by address
-  /// depend on this.
+  /// Whether unicast packets for other addresses are dropped before they reach the NIC. ACLs that
+  /// match by address depend on this.
   bool checks_destination = false;
-  std::optional<net::address> broadcast{};  ///< of the bridge's subnet
+  std::optional<net::address> broadcast{};  ///< the broadcast address of the bridge's subnet
 };
 
-/// Returns rules with `%` in place of the interface's name.
+/// Returns the filter's nft rules, with `%` as a placeholder for the interface's name.
 std::string filter_rules(const nic_filter& filter);
-/// Returns the end of the chains' names, such as "c1.eth0". Names that nftables cannot take, or
-/// that two NICs could share, are replaced by a digest. @param project empty for the default one
+/// Returns the suffix of the names of a NIC's filter chains, such as "c1.eth0". A suffix that
+/// nftables would reject, or that two NICs could share, is replaced by `digest`.
+/// @param project empty for the default project
 std::string filter_label(const std::string& project, const std::string& instance,
                          const std::string& device, const std::string& digest);
 bool is_filter_label(std::string_view label);

@@ -15,23 +15,26 @@ namespace muster::instances {
 
 namespace {
 
-/// Router advertisements add a default route with the metric 1024. With another route at that
-/// metric, the kernel would log an error for each of them.
+/// The metric of an overlay NIC's IPv6 default route. Router advertisements add a default route
+/// with the metric 1024; with another route at that metric, the kernel would log an error for each
+/// advertisement.
 constexpr unsigned overlay_ipv6_metric = 1025;
 
-/// The values of a `nic`, parsed.
+/// The parsed values of a routed or overlay `nic`.
 struct routed_nic {
   bool is_overlay = false;
   netns host_side;
-  std::string name;  ///< a valid interface name, like the next two; empty for a virtual machine
+  /// The interface's name in the container; empty for a VM. `name`, `host_name` and `parent` have
+  /// been validated as interface names.
+  std::string name;
   std::string host_name;
-  std::string parent;  ///< empty: none
+  std::string parent;  ///< the host's parent interface; empty if there is none
   net::mac_address hwaddr;
-  net::mac_address gateway_hwaddr;  ///< overlay NICs only
+  net::mac_address gateway_hwaddr;  ///< the router's MAC address; set only for overlay NICs
   unsigned mtu = 0;
   std::vector<net::address> addresses;
   std::vector<net::prefix> routes;
-  std::optional<net::prefix> static_address;  ///< application containers only
+  std::optional<net::prefix> static_address;  ///< set only for application containers
   std::optional<net::address> static_gateway;
 
   [[nodiscard]] std::optional<net::address> address_of(int family) const {
@@ -87,7 +90,7 @@ result<routed_nic> parse_routed_nic(const container& c, const nic& n) {
   return r;
 }
 
-/// The host has these addresses on the host side of every NIC of `nictype=routed`.
+/// Returns the gateway address that the host has on the host side of every NIC of `nictype=routed`.
 const char* routed_gateway(int family) { return family == 4 ? "169.254.0.1" : "fe80::1"; }
 
 host_net::arguments add_address_command(const std::string& address, int family,
@@ -146,14 +149,16 @@ status configure_host_side(host_net::batch commands, const routed_nic& r) {
   return ok();
 }
 
-/// Gives an overlay NIC its IPv6 address at once, unless the container has IPv6 switched off.
+/// Adds the commands that give an overlay NIC its IPv6 address and default route without waiting
+/// for a router advertisement. Adds none if the container has IPv6 disabled.
 status add_overlay_ipv6(host_net::batch& to, const routed_nic& r, const netns& inside) {
   constexpr unsigned subnet_length = 64;
   const auto address = r.address_of(6);
   const auto settings = "ipv6/conf/" + r.name;
   const auto disabled = host_net::sysctl(inside, settings + "/disable_ipv6");
   if (!address || !disabled || *disabled != "0") return ok();
-  // Beside a fixed address, an autoconfigured one would be preferred as source but not be routed.
+  // Autoconfiguration is disabled unless it yields the assigned address. A different autoconfigured
+  // address would be preferred as source address, but would not be routed.
   const net::prefix own{*address, subnet_length};
   const bool is_derived = net::eui64(own, r.hwaddr) == *address;
   if (auto set = host_net::set_sysctl(inside, settings + "/autoconf", is_derived ? "1" : "0"); !set)
@@ -234,7 +239,8 @@ status create_routed_nic(const container& c, const nic& n, pid_t init) {
   if (!r) return r.error();
   if (auto deleted = delete_interface(r->host_side, r->host_name); !deleted) return deleted;
   const auto mtu = std::to_string(r->mtu);
-  // The router takes packets of any size, so that it can answer one that is too large.
+  // On an overlay, the router's end gets the maximum MTU, so that the router receives an oversized
+  // packet and can answer it with an ICMP error.
   host_net::arguments pair{"link",       "add", "dev",
                            r->host_name, "mtu", r->is_overlay ? "65535" : mtu};
   if (r->is_overlay) pair.insert(pair.end(), {"address", r->gateway_hwaddr.text()});

@@ -13,7 +13,8 @@ namespace {
 std::string vlan_parent(const nic& n) { return n.vlan.substr(0, n.vlan.rfind('.')); }
 std::string vlan_number(const nic& n) { return n.vlan.substr(n.vlan.rfind('.') + 1); }
 
-/// Enables VLAN filtering. A foreign bridge is not changed: tagged packets would stop passing it.
+/// Enables VLAN filtering on a bridge. Fails for a bridge that muster did not create, because
+/// tagged packets would stop passing that bridge.
 status enable_vlan_filtering(const std::string& name) {
   const auto bridge = read_interface({}, name);
   if (!bridge) return bridge.error();
@@ -49,7 +50,8 @@ status ensure_vlan_link(const nic& n) {
 
 void assign_vlan(nic& n, const std::string& text) {
   if (text.empty() || n.link.empty() || n.type == wire_type) return;
-  constexpr unsigned vlan_max = 4094;  // 0 stands for an invalid value, and is refused at the start
+  // An invalid VLAN id becomes 0, which `prepare_vlan` refuses when the instance starts.
+  constexpr unsigned vlan_max = 4094;
   const auto number =
       std::to_string(net::parse_number(text, vlan_max, net::number_syntax::lenient).value_or(0));
   n.vlan = n.link + "." + number;

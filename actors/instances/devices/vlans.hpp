@@ -2,11 +2,11 @@
 #include "actors/instances/container.hpp"
 #include "schemas/basic/result.hpp"
 
-/// VLANs of NICs. A bridged NIC's port joins the VLAN. Other NICs use the parent's VLAN interface,
-/// which is shared and never removed.
+/// Sets up the VLANs of NICs. A bridged NIC's port joins the VLAN. Other NICs use the parent's VLAN
+/// interface, which is shared and never removed.
 namespace muster::instances {
 
-/// Assigns the NIC to the VLAN whose id is `text`; empty means no VLAN. Pure.
+/// Assigns the NIC to the VLAN whose id is `text`; empty means no VLAN. Does no I/O.
 void assign_vlan(nic& n, const std::string& text);
 /// Prepares the host for the NIC's VLAN.
 /// @errors errc::refused

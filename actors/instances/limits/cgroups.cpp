@@ -29,12 +29,14 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr const char* root = "/sys/fs/cgroup";
-/// A cgroup is busy for a moment after its last process has exited.
+/// How long the removal of a cgroup is retried. A cgroup is busy for a moment after its last
+/// process has exited.
 constexpr auto removed_within = 2s;
 constexpr auto poll_interval = 10ms;
 
-/// Returns the tree's path in each hierarchy that has it. liblxc creates cgroups below those of PID
-/// 1, which are not the root cgroups if the host is itself a container, as in Docker.
+/// Returns the path of the cgroup `tree` in each hierarchy that has it. liblxc creates cgroups
+/// below those of PID 1, which are not the root cgroups if the host is itself a container, as in
+/// Docker.
 std::vector<fs::path> cgroup_paths_of(const std::string& tree) {
   static const auto bases = [] {
     const auto groups_of_init = storage::read_file("/proc/1/cgroup");
@@ -68,7 +70,7 @@ void leave_monitor_cgroup(const fs::path& place, const std::string& tree) {
     }
 }
 
-/// Removes a cgroup tree, children first. Returns whether it is gone.
+/// Removes a cgroup and its descendants, children first. Returns whether the cgroup is gone.
 bool remove_tree(const fs::path& place) {
   std::error_code failed;
   std::vector<fs::path> inside;
@@ -110,7 +112,8 @@ processors host_processors() {
   return here;
 }
 
-/// Adds `one` (1 or -1) to the usage count of a container's CPUs, unless it may use all CPUs.
+/// Adds `one` (1 or -1) to the usage count of each CPU in a container's cpuset. Does nothing if the
+/// cpuset has all online CPUs.
 void count(processors& server, const cpu_list& its, int one) {
   if (its != server.online)
     for (const auto cpu : its) server.taken[cpu] += one;
@@ -137,8 +140,8 @@ group_limit cpu_limit(const container& c) {
   return cpuset_limit(choose_cpus(c.config, server, now), server);
 }
 
-/// Returns the disk that holds a path, such as "254:0"; empty if its file system has no block
-/// device.
+/// Returns the device number of the disk that holds a path, such as "254:0"; empty if the path's
+/// file system has no block device.
 std::string block_device_of(const std::string& path) {
   struct stat about{};
   if (::stat(path.c_str(), &about) != 0 || major(about.st_dev) == 0) return {};
@@ -146,7 +149,7 @@ std::string block_device_of(const std::string& path) {
       std::to_string(major(about.st_dev)) + ":" + std::to_string(minor(about.st_dev));
   const auto known = "/sys/dev/block/" + device;
   if (!fs::exists(known + "/partition")) return device;
-  std::string whole;  // a partition has no limits of its own
+  std::string whole;  // I/O limits apply to the whole disk, not to a partition
   std::ifstream(known + "/../dev") >> whole;
   return whole;
 }
@@ -156,7 +159,8 @@ std::string block_device_of(const std::string& path) {
 std::vector<group_limit> all_limits(const container& c) {
   auto all = limits_of(c.config, memory_total_bytes(), first_word_in("/proc/sys/vm/swappiness"));
   if (const auto cpus = cpu_limit(c); !cpus.v1.value.empty()) all.push_back(cpus);
-  std::set<std::string> bound;  // the first limit for a disk applies to everything on it
+  // Disks that already have a limit; only the first limit for a disk is used.
+  std::set<std::string> bound;
   for (const bool is_specified : {true, false})
     for (const auto& b : c.bounds)
       if (const auto disk = block_device_of(b.path);
@@ -225,7 +229,8 @@ std::uint64_t container_cgroups::number(std::initializer_list<const char*> files
 }
 
 bool container_cgroups::is_frozen() const {
-  const auto state = text("freezer.state");  // may be FREEZING if the freezing process was killed
+  // The state may be FREEZING if the process that was freezing the container was killed.
+  const auto state = text("freezer.state");
   return state.starts_with("FR") || text("cgroup.freeze").starts_with("1");
 }
 

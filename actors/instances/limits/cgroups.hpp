@@ -8,8 +8,8 @@
 #include <set>
 #include <utility>
 
-/// Cgroups of containers. Several members can run on one host: each has a tree of its own, named
-/// after its directory.
+/// Manages the cgroups of containers. Several members can run on one host, so each member has its
+/// own cgroup subtree, named after its data directory.
 namespace muster::instances {
 
 /// Returns the possible base paths of cgroup trees, given the content of /proc/1/cgroup: "" for the

@@ -25,8 +25,8 @@ int usage_count(const processors& server, std::uint64_t cpu) {
   return at == server.taken.end() ? 0 : at->second;
 }
 
-/// Returns the CPUs of the NUMA node with the fewest containers per CPU. A container keeps the node
-/// that it already has.
+/// Returns the CPUs of the NUMA node with the fewest containers per CPU. If the container's current
+/// CPUs (`now`) are all on one node, that node is kept.
 cpu_list least_busy_node(const processors& server, const cpu_list& now) {
   cpu_list best;
   double least = 0;
@@ -85,7 +85,8 @@ cpu_list choose_cpus(const string_map& config, const processors& server, const c
   const auto among = cpus_of_nodes(config, server, now);
   const auto count = units::number(wanted).value_or(0);
   if (count == 0 || count >= among.size()) return among;
-  std::vector<std::tuple<int, bool, std::uint64_t>> all;  // in the order of preference
+  // Sorting puts the least used CPUs first, and among those the container's current CPUs.
+  std::vector<std::tuple<int, bool, std::uint64_t>> all;
   for (const auto cpu : among) all.emplace_back(usage_count(server, cpu), !now.contains(cpu), cpu);
   std::sort(all.begin(), all.end());
   cpu_list chosen;

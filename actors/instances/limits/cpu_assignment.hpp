@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-/// Chooses the host CPUs on which a container runs. Pure.
+/// Chooses the host CPUs on which a container runs. Does no I/O.
 namespace muster::instances {
 
 using cpu_list = std::set<std::uint64_t>;

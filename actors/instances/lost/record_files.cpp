@@ -24,7 +24,8 @@ void write_record_after(const instances_settings& with, const order& what) {
     write_record_of(*me, *row, with.data_dir);
 }
 
-/// The periodic upkeep writes what this skips, such as the records of busy instances.
+/// Skips instances with queued operations. The periodic maintenance writes their record files
+/// later.
 void write_changed_records(instances_state& state, const acting_member& me,
                            const std::map<object_id, instance>& rows) {
   const auto since = std::exchange(state.records_written_at, me.view->applied());

@@ -19,12 +19,14 @@ namespace muster::instances {
 
 namespace {
 
-/// A `helper_wish` with the NICs, the sysctls as `config`, and the removed NICs as `options`.
+/// The file that passes data to the hooks: an encoded `helper_wish` with the NICs, the sysctls in
+/// `config`, and the removed NICs in `options`.
 constexpr const char* hook_file = "/hook";
 constexpr const char* hook_failure_file = "/hook.error";
 
-/// The shell's parent is the container's monitor, a fork of muster-box. So the hook runs the build
-/// that wrote the file, also after an upgrade has replaced the program.
+/// Returns the shell command for a liblxc hook. The command runs the executable of the shell's
+/// parent, which is the container's monitor, a fork of muster-box. So the hook runs the same build
+/// that wrote the hook file, even after an upgrade has replaced the program.
 std::string hook_line(const char* type, const std::string& directory) {
   std::string quoted;
   for (const char c : directory) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
@@ -126,7 +128,7 @@ status run_hook(const std::vector<std::string>& arguments) {
   if (arguments[0] == "stop") return run_stop_hook(*w);
   auto done = run_start_hook(*w);
   if (done) return done;
-  // liblxc reports only the exit code.
+  // liblxc reports only the hook's exit code, so the error message is stored in a file.
   const auto noted =
       storage::write_passing_file(directory + hook_failure_file, done.error().detail);
   return noted ? done : noted;

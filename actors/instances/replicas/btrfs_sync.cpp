@@ -52,7 +52,7 @@ status run_btrfs(names words) {
                                  : "btrfs failed to transfer the changes");
 }
 
-/// Parses the replica member's parts into a map from name to origin.
+/// Parses the replica member's list of its subvolumes (parts) into a map from name to origin UUID.
 std::map<std::string, std::string> parse_remote_parts(const std::string& text) {
   std::map<std::string, std::string> held;
   std::istringstream lines(text);
@@ -60,8 +60,8 @@ std::map<std::string, std::string> parse_remote_parts(const std::string& text) {
   return held;
 }
 
-/// Returns the newest part of a chain that both members have, as the base of an incremental send.
-/// Empty if there is none.
+/// Returns the path of the newest read-only subvolume of the instance, or of `volume`, that both
+/// members have. It is the parent for an incremental send. Empty if there is none.
 std::string common_base(const std::string& store, const std::map<std::string, std::string>& held,
                         std::uint64_t volume) {
   std::string base;
@@ -77,11 +77,13 @@ std::string common_base(const std::string& store, const std::map<std::string, st
   return base;
 }
 
-/// Decides which parts a sync sends, and against which parent.
+/// Decides which btrfs subvolumes (parts) a sync sends, and against which parent.
 struct send_plan {
   std::string store;
   std::map<std::string, std::string> held;
-  bool is_full = false;  ///< no held part is a parent, and the current state has none
+  /// Send a full copy: no subvolume of the replica member is used as a parent, and the current
+  /// files are sent without any parent.
+  bool is_full = false;
   std::optional<storage::subvolume_facts> live{};  ///< the instance's writable subvolume
   std::vector<names> commands{};
 
@@ -91,7 +93,8 @@ struct send_plan {
     return !is_full && here && there != held.end() && there->second == here->origin;
   }
 
-  /// Returns whether the instance was restored from this snapshot after the sync `base`.
+  /// Returns whether the instance was restored from `snapshot` after the sync whose subvolume is
+  /// `base`.
   [[nodiscard]] bool was_restored_from(const std::string& snapshot, const std::string& base) const {
     const auto synced = storage::inspect_subvolume(base);
     const auto saved = storage::inspect_subvolume(snapshot);
@@ -99,9 +102,10 @@ struct send_plan {
            saved->parent == live->parent;
   }
 
-  /// The parent is the last common sync, or a snapshot that is closer to the part: one that was
-  /// taken since, or restored since. Snapshots of a volume are copies with other inode numbers, so
-  /// they are parents only if there is no common sync.
+  /// Adds a `btrfs send` command for each subvolume of the chain that the replica member lacks. The
+  /// parent is the last common sync, or a closer instance snapshot that was taken or restored
+  /// since. Snapshots of a volume are copies with other inode numbers, so they are parents only if
+  /// there is no common sync.
   status add(const part_chain& chain) {
     const auto last_sync = is_full ? std::string{} : common_base(store, held, chain.volume);
     auto all = chain.snapshots;
@@ -149,8 +153,9 @@ status send_planned(const std::string& store, const std::string& directory, bool
   return ok();
 }
 
-/// Lets an incremental stream clone from the syncs that this member made while it was the owner.
-/// If that fails, so does the stream, and the owner sends a full copy.
+/// Marks the subvolumes that this member created as the instance's former owner as received, so
+/// that an incremental stream can use them as parents. If marking fails, the stream fails too, and
+/// the owner sends a full copy.
 void offer_own_syncs_as_parents(const std::string& store) {
   for (const auto& [name, origin] : complete_parts(store))
     if (!name.starts_with(snapshot_part("")))
@@ -158,13 +163,14 @@ void offer_own_syncs_as_parents(const std::string& store) {
         storage::write_all(STDERR_FILENO, marked.error().detail + "\n");
 }
 
-/// Deletes the parts that `should_drop` selects. After a failure, the next sync tries again.
+/// Deletes the subvolumes of the store that `should_drop` selects. After a failure, the next sync
+/// tries again.
 void drop_if(const std::string& store, const std::function<bool(const std::string&)>& should_drop) {
   for (const auto& name : parts_in(store))
     if (should_drop(name)) (void)storage::drop_subvolume(store + "/" + name).ok();
 }
 
-/// Deletes the parts of an interrupted sync.
+/// Deletes the subvolumes that an interrupted sync has left in the store.
 void drop_unfinished(const std::string& store) {
   const auto whole = complete_parts(store);
   drop_if(store, [&](const std::string& name) { return !whole.contains(name); });
@@ -186,7 +192,7 @@ status commit_sync(const std::string& store, const sync_manifest& note,
   return ok();
 }
 
-/// Directories, each with the part that is its snapshot.
+/// Pairs of a source directory and the path of the read-only snapshot to create from it.
 using snapshot_sources = std::vector<std::pair<std::string, std::string>>;
 
 status snapshot_all(const snapshot_sources& all) {
@@ -195,7 +201,8 @@ status snapshot_all(const snapshot_sources& all) {
   return ok();
 }
 
-/// Snapshots that came in a tarball are plain directories, which btrfs cannot send.
+/// Creates a read-only subvolume for each snapshot directory. Snapshots that arrived in a tarball
+/// are plain directories, which btrfs cannot send, so they are first copied into a subvolume.
 status convert_snapshots_to_subvolumes(const std::string& store, const snapshot_sources& all) {
   const auto converted = store + "/converted";
   for (const auto& [directory, part] : all) {
@@ -221,7 +228,8 @@ status begin_sync(const std::string& store, const std::string& directory, bool i
   if (!alone) return alone.error();
   const auto volumes = volumes_directory_of(store) + "/";
   const auto leave_out_lost = [&](std::vector<std::string>& all, const std::string& above) {
-    std::erase_if(all, [&](const std::string& uuid) {  // the snapshot has a record but no files
+    // Skip snapshots that have a record but no files.
+    std::erase_if(all, [&](const std::string& uuid) {
       return ::access((above + uuid).c_str(), F_OK) != 0 &&
              ::access((store + "/" + snapshot_part(uuid)).c_str(), F_OK) != 0;
     });
@@ -270,7 +278,8 @@ status receive_sync(const std::string& store, const std::string& received_ms) {
 
 namespace {
 
-/// Turns a part into a volume's directory, which counts as leftover until a record names it.
+/// Creates a volume's directory from a subvolume (part) of the replica. The directory counts as a
+/// leftover until a volume record names it.
 status install_volume(const std::string& store, const std::string& part,
                       const container_identity& who, const std::string& data_dir) {
   const auto there = volumes_directory_of(store) + "/" + who.instance;

@@ -14,8 +14,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// Ends the mirror's use as a replica, and returns the opened sync. A later sync of the same
-/// lineage may have arrived since, and is accepted too.
+/// Ends the use of the mirror (a replica in plain directories) as a replica, and returns the
+/// manifest that `open_mirror` stored. A later sync of the same lineage may have arrived since, and
+/// is accepted too.
 result<sync_manifest> begin_promotion(const std::string& store) {
   if (auto finished = finish_journal(store); !finished) return finished.error();
   if (const auto sync = load_sync_manifest(store, manifest_name)) {
@@ -33,8 +34,8 @@ result<sync_manifest> begin_promotion(const std::string& store) {
   return load_sync_manifest(store, opened_name);
 }
 
-/// Moves a part to `to`. Only in the pool `default` can an instance be on another file system than
-/// its store.
+/// Moves a directory of the replica to `to`, or copies it if `to` is on another file system. That
+/// can happen only in the pool `default`.
 status move_tree(const std::string& part, const std::string& to,
                  const std::function<void()>& report) {
   const auto from = storage::is_counted(part) ? part : part + "/files";
@@ -49,8 +50,8 @@ status move_tree(const std::string& part, const std::string& to,
   return std::rename(unfinished.c_str(), to.c_str()) == 0 ? ok() : part_creation_failure(to);
 }
 
-/// Moves the parts out of the mirror. Skips those already moved, and snapshots that a later sync
-/// has dropped.
+/// Moves the directories of the instance and its volumes out of the replica store. Skips
+/// directories that were already moved, and snapshots that a later sync has deleted.
 status move_parts(const std::string& store, const std::string& directory, bool only_volumes,
                   const std::function<void()>& report) {
   const auto note = begin_promotion(store);

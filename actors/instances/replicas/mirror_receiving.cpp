@@ -22,8 +22,8 @@ namespace {
 
 bool is_in_store(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
 
-/// Creates a part and returns the directory of its files. Its usage is counted from the first byte,
-/// so that a size limit applies once the instance runs.
+/// Creates a directory (part) of the replica and returns the path for its files. The directory's
+/// disk usage is accounted from the start, so that a size limit can apply once the instance runs.
 result<std::string> begin_part(const std::string& store, const std::string& name) {
   constexpr mode_t passage = 0711;
   const auto part = store + "/" + name;
@@ -36,7 +36,8 @@ result<std::string> begin_part(const std::string& store, const std::string& name
   return part + "/files";
 }
 
-/// Replays a sync. Parts that it does not contain are deleted first, to free their space.
+/// Applies the changes of a sync to the replica. Directories that the sync does not contain are
+/// deleted first, to free their space.
 status replay_sync(const std::string& store, const sync_manifest& note, int from, bool is_again) {
   const auto parts = mirror_parts(note);
   const auto is_part = [&](const std::string& name) {
@@ -53,7 +54,9 @@ status replay_sync(const std::string& store, const sync_manifest& note, int from
       return fail(errc::corrupt, "the replica sync contains a part that its header does not list");
     return begin_part(store, name);
   };
-  const auto keep_going = [&] {  // a journal's space was checked earlier
+  // Free space is checked only for a stream from stdin; for a journal, it was checked when the
+  // journal was stored.
+  const auto keep_going = [&] {
     auto room = from == STDIN_FILENO ? storage::check_room(store, 0) : ok();
     return room ? disk.sync() : room;
   };
@@ -71,7 +74,8 @@ status replay_sync(const std::string& store, const sync_manifest& note, int from
   return storage::write_passing_file(store + mirror_mark_name, note.mark);
 }
 
-/// Replays the journal. One that can never be replayed leaves the mirror marked as incomplete.
+/// Applies the stored journal to the replica. If the journal can never be applied, the replica is
+/// marked as incomplete.
 status replay_journal(const std::string& store, bool is_again) {
   const auto path = store + journal_name;
   const storage::descriptor journal(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
@@ -88,8 +92,8 @@ status replay_journal(const std::string& store, bool is_again) {
   return done;
 }
 
-/// Stores the journal. The file gets its name only when it is complete and on disk, and there is
-/// space to replay it.
+/// Stores the sync from stdin as the journal file. The file is linked into the store only when it
+/// is complete and on disk, and there is enough space to apply it.
 status store_journal(const std::string& store, const sync_manifest& note) {
   constexpr std::uint64_t sync_each_bytes = 32U << 20;
   const storage::descriptor file(::open(store.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
@@ -140,17 +144,20 @@ bool can_share_blocks(const std::string& store) {
   return ::statfs(store.c_str(), &disk) == 0 && storage::shares_blocks(disk);
 }
 
-/// Seeds the mirror on a former owner with a copy of its old files, if both fit on the disk. The
-/// result is listed, and the next sync corrects it.
+/// Seeds the replica on a former owner with a copy of the instance's old files, if the disk has
+/// space for the copy. The owner then gets a list of the copied files, and the next sync corrects
+/// them.
 void seed_mirror(const std::string& store, const std::string& directory) {
   const auto had = load_sync_manifest(store, sent_name);
   if (!had) return;
   const auto data_dir = data_dir_above(directory);
   const bool can_share = can_share_blocks(store);
-  std::map<std::string, std::string> sources;  // keyed by part
+  // The source directory for each directory (part) of the replica.
+  std::map<std::string, std::string> sources;
   std::uint64_t bytes = 0;
   for (const auto& part : mirror_parts(*had)) {
-    if (part.is_volume && part.is_snapshot) continue;  // the snapshot has another name by now
+    // Volume snapshots are skipped, because they have been renamed since.
+    if (part.is_volume && part.is_snapshot) continue;
     const auto former = part.is_volume
                             ? find_former_directory(volumes_directory_of(store) + "/" + part.dir,
                                                     part.dir, data_dir)
@@ -166,8 +173,8 @@ void seed_mirror(const std::string& store, const std::string& directory) {
     if (const auto to = begin_part(store, name)) (void)copy_tree(from, *to, [] {}).ok();
 }
 
-/// Copies the part `source` of a complete mirror to a new part, unless the copy does not fit.
-/// Returns whether it did.
+/// Copies the directory `source` of a complete replica to the new snapshot directory `name`.
+/// Returns false, without copying, if the disk lacks the space.
 result<bool> copy_part(const std::string& store, const std::string& source,
                        const std::string& name) {
   const auto held = complete_parts(store);
@@ -185,8 +192,9 @@ result<bool> copy_part(const std::string& store, const std::string& source,
 
 }  // namespace
 
-/// Until the new mark is written there is none, so after any failure the owner lists the whole
-/// mirror. The replica stays complete meanwhile, and a failover may end this process.
+/// The replica's version file (`mark`) is deleted first and rewritten last, so after any failure
+/// the owner requests a list of the whole replica. The replica stays complete meanwhile, and a
+/// failover may kill this process.
 status seed_snapshots(const std::string& store, const std::string& request) {
   const auto alone = lock_store(store);
   if (!alone) return alone.error();

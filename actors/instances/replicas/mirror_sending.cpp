@@ -14,7 +14,8 @@ namespace muster::instances {
 
 namespace {
 
-/// Returns the trees to send. Removes snapshots that have a record but no files from the note.
+/// Returns the directories to send in a sync. Removes snapshots that have a record but no files
+/// from the manifest.
 std::vector<storage::scan_root> trees_to_mirror(sync_manifest& note, const std::string& directory,
                                                 const std::string& volumes) {
   const auto leave_out_lost = [](std::vector<std::string>& all, const std::string& above) {
@@ -32,7 +33,8 @@ std::vector<storage::scan_root> trees_to_mirror(sync_manifest& note, const std::
   return all;
 }
 
-/// Stores the list without fsync: a lost list is requested from the replica member.
+/// Stores the list of a replica's files without fsync. A lost list is requested from the replica
+/// member again.
 status store_list(const storage::tree_list& list, const std::string& path) {
   const auto unfinished = path + ".new";
   const storage::descriptor file(
@@ -43,7 +45,8 @@ status store_list(const storage::tree_list& list, const std::string& path) {
   return is_kept ? ok() : part_creation_failure(path);
 }
 
-/// Removes the mirror that this member held before the instance arrived by another transfer.
+/// Removes the replica that this member held before it received the instance by another kind of
+/// transfer.
 void drop_own_mirror(const std::string& store) {
   const auto alone = container_lock::take(store, container_lock::when_held::refuse);
   if (!alone || parts_in(store).empty()) return;
@@ -58,7 +61,7 @@ void drop_own_mirror(const std::string& store) {
 status print_unlisted(const std::string& list, const std::vector<std::string>& parts) {
   const auto listed = storage::load_list(list);
   if (!listed) {
-    ::unlink(list.c_str());  // the next sync asks the replica member for it
+    ::unlink(list.c_str());  // the next sync asks the replica member for a new list
     return listed.error();
   }
   auto text = std::to_string(listed->seed) + "\n";
@@ -95,7 +98,8 @@ status send_changes(const std::string& store, const std::string& directory,
   any_sync.number = 1;
   const bool has_other_parts = std::exchange(list->about, text_of(any_sync)) != text_of(any_sync);
   if (has_other_parts)
-    (void)storage::write_passing_file(store + sent_name, list->about).ok();  // see `list_mirror`
+    // `list_mirror` reads this file to seed a replica, if this member later stops being the owner.
+    (void)storage::write_passing_file(store + sent_name, list->about).ok();
   note->base = list->mark;
   note->mark = storage::new_mark();
   bool has_begun = false;
@@ -110,7 +114,8 @@ status send_changes(const std::string& store, const std::string& directory,
   if (!has_read) return has_read.error();
   if (!has_begun && !has_other_parts) return *has_read ? store_list(*list, list_path) : ok();
   list->mark = note->mark;
-  (void)store_list(*list, list_path + next_list).ok();  // a full disk must not prevent a move
+  // Errors are ignored, because a full disk must not prevent a move.
+  (void)store_list(*list, list_path + next_list).ok();
   return steps.end()
              ? ok()
              : fail(errc::unavailable, "Failed to send replica data: the output stream was closed");

@@ -21,7 +21,7 @@ bool is_paused_for_sync(const std::string& directory) {
   return ::access((directory + paused_name).c_str(), F_OK) == 0;
 }
 
-/// Resumes a container that a sync has left frozen. The caller holds its lock.
+/// Resumes a container that a replica sync has left frozen. The caller holds the container's lock.
 void thaw_if_abandoned(const std::string& directory) {
   if (!is_paused_for_sync(directory)) return;
   thaw(data_dir_above(directory), instance_id_of(directory));

@@ -19,7 +19,7 @@ constexpr const char* whose_name = "/whose";
 constexpr const char* list_prefix = "/list-";
 constexpr std::size_t note_bytes_max = 1U << 20;
 
-/// Returns whether the store's ownership file has this key and value.
+/// Returns whether `whose`, the text of a replica store's ownership file, has this key and value.
 bool ownership_file_has(const std::string& whose, const std::string& key,
                         const std::string& value) {
   return ("\n" + whose).find("\n" + key + ": " + value + "\n") != std::string::npos;

@@ -11,7 +11,8 @@ namespace {
 constexpr std::string_view own_prefix = "round-";
 constexpr std::string_view snapshot_prefix = "snapshot-";
 constexpr std::string_view volume_prefix = "volume-";
-constexpr std::size_t recent_kept = 3;  ///< a replica member may have one of these unreported
+/// How many recent syncs the owner keeps while a replica member has not reported which sync it has.
+constexpr std::size_t recent_kept = 3;
 
 std::optional<std::uint64_t> number_in(std::string_view text) {
   std::uint64_t n = 0;
@@ -30,8 +31,8 @@ bool is_plain_name(std::string_view text) {
          });
 }
 
-/// Parses the line of a volume, or of a snapshot of the last volume. Returns false if it is
-/// damaged.
+/// Parses a manifest line that describes a volume, or a snapshot of the last parsed volume. Returns
+/// false if the line is damaged.
 bool parse_volume_line(sync_manifest& note, std::string_view key, std::string_view value) {
   if (key == "volume") {
     const auto space = std::min(value.find(' '), value.size());
@@ -45,7 +46,7 @@ bool parse_volume_line(sync_manifest& note, std::string_view key, std::string_vi
   return is_plain_name(value);
 }
 
-/// Parses one line of a sync's note. Returns false if it is damaged.
+/// Parses one line of a sync's manifest. Returns false if the line is damaged.
 bool parse_manifest_line(sync_manifest& note, std::string_view key, std::string_view value) {
   const std::pair<std::string_view, std::string sync_manifest::*> names[]{
       {"cluster", &sync_manifest::cluster}, {"instance", &sync_manifest::instance},
@@ -134,7 +135,8 @@ std::string prefix_of(std::uint64_t volume) {
                      : std::string(volume_prefix) + std::to_string(volume) + "-";
 }
 
-/// Returns the sync in which a part of the instance or of any volume was created.
+/// Returns the number of the sync that created the subvolume (part) with this name, which may
+/// belong to the instance or to any volume.
 std::optional<sync_number> sync_of_part(const std::string& name) {
   if (!name.starts_with(volume_prefix)) return number_of_part(name);
   const auto id = std::string_view(name).substr(volume_prefix.size());
@@ -210,7 +212,8 @@ bool may_follow(const std::optional<sync_manifest>& held, const sync_manifest& n
 std::vector<std::string> unneeded_parts(const std::vector<std::string>& have,
                                         const std::vector<std::string>& snapshots,
                                         const std::map<member_id, known_parts>& reported) {
-  std::vector<std::pair<sync_number, std::string>> rounds;  // the newest first
+  // The instance's sync subvolumes, sorted newest first.
+  std::vector<std::pair<sync_number, std::string>> rounds;
   std::vector<std::string> spare;
   for (const auto& name : have)
     if (const auto number = number_of_part(name))
@@ -222,7 +225,7 @@ std::vector<std::string> unneeded_parts(const std::vector<std::string>& have,
   const bool is_unsure =
       std::any_of(reported.begin(), reported.end(),
                   [](const auto& replica_member) { return !replica_member.second.has_value(); });
-  std::map<std::uint64_t, std::size_t> kept;  // by generation
+  std::map<std::uint64_t, std::size_t> kept;  // the number of syncs kept for each generation
   std::set<sync_number> gone;
   for (const auto& [number, name] : rounds) {
     const bool is_last = number.generation != rounds.front().first.generation;

@@ -10,52 +10,59 @@
 #include <vector>
 
 /// The decision logic for replicas: copies of an instance's files on other members, updated by
-/// repeated syncs. Pure.
+/// repeated syncs. Does no I/O.
 namespace muster::instances {
 
-/// A lineage of an instance's files. A new one begins when the instance gets another owner or other
-/// files. Syncs of different lineages are unrelated.
+/// Identifies one continuous history of an instance's files. A new lineage begins when the instance
+/// gets another owner or other files. Syncs of different lineages are unrelated.
 struct file_lineage {
   std::uint64_t generation = 0;
-  std::string tree;  ///< the value in the instance's record
+  std::string tree;  ///< the value of `instance::tree`, which names the directory of the files
   bool operator==(const file_lineage&) const = default;
 };
 
 /// A custom volume that is replicated with its instance.
 struct synced_volume {
   std::uint64_t id = 0;                  ///< id of the volume's record
-  std::string uuid;                      ///< name of its directory on the owner
-  std::vector<std::string> snapshots{};  ///< UUIDs, oldest first
+  std::string uuid;                      ///< the name of the volume's directory on the owner
+  std::vector<std::string> snapshots{};  ///< the UUIDs of the volume's snapshots, oldest first
   bool operator==(const synced_volume&) const = default;
 };
 
 /// The owner's description of one sync: all files of an instance at one point in time. The sync is
-/// valid once the replica member has stored this note as `round`.
+/// valid once the replica member has stored this manifest in the file `round`.
 struct sync_manifest {
-  std::string cluster;   ///< uuid
-  std::string instance;  ///< uuid
+  std::string cluster;   ///< the cluster's UUID
+  std::string instance;  ///< the instance's UUID
   file_lineage of;
-  std::uint64_t number = 0;              ///< increases within a generation, independent of clocks
-  std::string layout;                    ///< overlay or copy
-  std::string dir;                       ///< subdirectory with the instance's current files
-  std::vector<std::string> snapshots{};  ///< UUIDs, oldest first
+  /// The sync's sequence number, which increases within a generation, independent of clocks.
+  std::uint64_t number = 0;
+  std::string layout;  ///< how the root file system is stored: "overlay" or "copy"
+  std::string dir;     ///< subdirectory with the instance's current files
+  std::vector<std::string> snapshots{};  ///< the UUIDs of the instance's snapshots, oldest first
   std::vector<synced_volume> volumes{};
-  std::uint64_t incoming = 0;     ///< number of parts that follow in the stream
+  std::uint64_t incoming = 0;     ///< the number of subvolumes that follow in the stream
   std::uint64_t received_ms = 0;  ///< start of the transfer, by the replica member's clock
-  std::string base{};             ///< for a mirror: its mark before the sync
-  std::string mark{};             ///< the mirror's mark after the sync; empty: a sync of subvolumes
-  bool is_ahead = false;          ///< pre-copy for a move: inconsistent, and never a valid replica
-  /// Fingerprint of the base image. Empty if none is needed, or if an older build wrote the note.
+  /// For a plain-directory replica: the identifier (mark) of its version before the sync.
+  std::string base{};
+  /// The identifier of a plain-directory replica's version after the sync; empty for a btrfs sync.
+  std::string mark{};
+  /// The sync is a pre-copy for a move, so it is inconsistent and never a valid replica.
+  bool is_ahead = false;
+  /// Fingerprint of the base image. Empty if no image is needed, or if an older build wrote the
+  /// manifest.
   std::string image{};
   bool operator==(const sync_manifest&) const = default;
 };
-/// Serializes the note. The text ends with `sync_end`.
+/// Serializes the manifest. The text ends with `sync_end`.
 std::string text_of(const sync_manifest& note);
 inline constexpr std::string_view sync_end = "end\n";
+/// Parses the text that `text_of` produces.
 /// @errors errc::corrupt
 result<sync_manifest> parse_sync_manifest(std::string_view text);
 
-/// Return the names of a sync's parts, which are the same on all members. Each is a subvolume.
+/// These functions return the names of a sync's btrfs subvolumes (parts), which are the same on all
+/// members.
 std::string own_part(const sync_manifest& note);
 std::string snapshot_part(const std::string& uuid);
 std::string volume_part(const sync_manifest& note, std::uint64_t volume);
@@ -67,26 +74,30 @@ struct sync_number {
   std::uint64_t number = 0;
   auto operator<=>(const sync_number&) const = default;
 };
-/// Returns the sync number of a part with the files of the instance or of that volume. Returns
-/// nothing for a snapshot or any other name.
+/// Parses the sync number from the name of a subvolume (part) of the instance, or of `volume`.
+/// Returns nothing for the name of a snapshot or any other name.
 std::optional<sync_number> number_of_part(const std::string& name, std::uint64_t volume = 0);
 
-/// A series of parts that are sent as differences from a part that both members have.
+/// The btrfs subvolumes (parts) of one root file system or volume in a sync. They are sent as
+/// differences from a subvolume that both members have.
 struct part_chain {
-  std::uint64_t volume = 0;            ///< 0: the instance's root file system
-  std::vector<std::string> snapshots;  ///< oldest first
-  std::string last;                    ///< the part with the current files
+  std::uint64_t volume = 0;            ///< the volume's id; 0 for the instance's root file system
+  std::vector<std::string> snapshots;  ///< the subvolumes of the snapshots, oldest first
+  std::string last;                    ///< the subvolume with the current files
 };
 std::vector<part_chain> chains_of(const sync_manifest& note);
 
-/// A directory of a mirror. Its name is the same in every sync.
+/// One directory of a plain-directory replica (mirror). Its name is the same in every sync.
 struct mirror_part {
   std::string name;
-  std::string dir;  ///< on the owner: in the instance's directory, or among the volumes
+  /// The source on the owner, relative to the instance's directory or to the directory of the
+  /// volumes.
+  std::string dir;
   bool is_volume = false;
   bool is_snapshot = false;
 };
-/// Returns the parts of a mirror. Snapshots come first, because the other parts keep changing.
+/// Returns the directories that a plain-directory replica has after this sync. Snapshots come
+/// first, because the other directories keep changing.
 std::vector<mirror_part> mirror_parts(const sync_manifest& note);
 
 /// Returns whether the sync `next` may replace the one that a replica member holds. A sync from a
@@ -101,35 +112,37 @@ struct reported_replica {
   std::uint64_t age_ms = 0;
 };
 
-/// The parts that a replica member may have, as far as the owner knows; none: not asked yet.
+/// The names of the subvolumes that a replica member may have, as far as the owner knows. Unset if
+/// the owner has not asked the member yet.
 using known_parts = std::optional<std::vector<std::string>>;
-/// Returns the owner's parts that no replica member needs as the base of an incremental sync.
-/// @param have all local parts
+/// Returns the owner's subvolumes (parts) that no replica member needs as the base of an
+/// incremental sync.
+/// @param have the names of all local subvolumes
 /// @param snapshots the snapshots of the instance and its volumes
 std::vector<std::string> unneeded_parts(const std::vector<std::string>& have,
                                         const std::vector<std::string>& snapshots,
                                         const std::map<member_id, known_parts>& reported);
 
-/// The situation of a member that still has a replica but is no longer assigned one.
+/// The facts that decide whether a member may delete a replica that is no longer assigned to it.
 struct former_replica_member {
-  bool is_wanted = true;         ///< the instance is still to have replicas
-  bool is_owner_online = false;  ///< otherwise this replica may be the last copy
+  bool is_wanted = true;         ///< the instance is still configured to have replicas
+  bool is_owner_online = false;  ///< if the owner is offline, this replica may be the last copy
   std::size_t seeded = 0;        ///< number of other members with a complete replica
 };
 bool may_drop_replica(const former_replica_member& here);
 
 struct current_replica_member {
   member_id id;
-  bool is_able = true;     ///< in service, and online or only briefly offline
+  bool is_able = true;     ///< the member is in service, and online or only briefly offline
   bool is_home = false;    ///< the instance will return to this member
   bool is_seeded = false;  ///< the member has a complete replica
 };
 struct replica_candidate {
   member_id id;
-  bool is_apart = false;     ///< in another failure domain than the owner
+  bool is_apart = false;     ///< the member is in a different failure domain from the owner
   std::size_t replicas = 0;  ///< number of replicas that the member already has
 };
-/// Chooses the members that are to have replicas from now on. For the leader.
+/// Chooses the members that should hold an instance's replicas. Called on the leader.
 /// @param others further candidates, the best first
 std::vector<member_id> choose_replica_members(std::size_t wanted,
                                               const std::vector<current_replica_member>& now,

@@ -54,7 +54,8 @@ result<sync_manifest> read_manifest_from(int fd) {
   return parse_sync_manifest(text);
 }
 
-/// A file system that counts a directory knows its size, also with compressed or shared data.
+/// Prefers the file system's own accounting of a directory, which is also correct for compressed or
+/// shared data.
 status print_sizes(const std::vector<std::string>& directories) {
   for (const auto& directory : directories) {
     const auto counted = storage::bytes_in(directory);
@@ -65,8 +66,8 @@ status print_sizes(const std::vector<std::string>& directories) {
   return ok();
 }
 
-/// `btrfs send` takes inodes of two subvolumes for the same if they have the same number and were
-/// created in the same transaction, so the copy begins in a new one.
+/// Commits the current btrfs transaction before copying, because `btrfs send` treats inodes of two
+/// subvolumes as identical if they have the same number and were created in the same transaction.
 status copy_into_subvolume(const std::string& plain, const std::string& tree) {
   if (auto committed = storage::write_error_watch(plain).sync(); !committed) return committed;
   const auto files = begin_files(tree);

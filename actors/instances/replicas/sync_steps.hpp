@@ -2,7 +2,8 @@
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/replicas/replicas_core.hpp"
 
-/// Steps shared by syncs of subvolumes and of plain directories. For helper processes.
+/// Steps that replica syncs of btrfs subvolumes and of plain directories share. Runs in helper
+/// processes (muster-box).
 namespace muster::instances {
 
 /// Returns the data directory that contains an instance's directory.
@@ -10,28 +11,31 @@ std::string data_dir_above(const std::string& directory);
 /// Returns a failure to create `what`, with the text of errno.
 failure part_creation_failure(const std::string& what);
 
-/// Parses the sync's note in the helper's message.
+/// Parses the sync's manifest from the message that was passed to the helper process.
 result<sync_manifest> manifest_in_message();
-/// Reads a sync's note from the descriptor, without consuming the data after it.
+/// Reads a sync's manifest from the descriptor, without consuming the data after it.
 result<sync_manifest> read_manifest_from(int fd);
 
-/// Writes one line for each directory to descriptor 1: the bytes that it occupies.
+/// Writes one line for each directory to stdout: the bytes that it occupies.
 status print_sizes(const std::vector<std::string>& directories);
-/// Creates the btrfs subvolume `tree` with the contents of a plain directory. Data is shared.
+/// Creates the btrfs subvolume `tree` with the contents of a plain directory. The copy shares its
+/// data blocks with the source.
 status copy_into_subvolume(const std::string& plain, const std::string& tree);
 
 /// Ends the sessions that access the instance's files, because later writes would not be sent.
 status end_file_sessions(const std::string& directory);
 
-/// Locks a store on the replica member. Kills a process that still waits there for the rest of a
-/// sync, because its sender has given up or is lost.
+/// Locks a replica store on the replica member. If the lock's holder is still waiting for the rest
+/// of a sync, kills that process, because its sender has given up or is lost.
 result<container_lock> lock_store(const std::string& store);
-/// Records whether this process, which holds the store's lock, is waiting for a sync.
+/// Records whether this process, which holds the replica store's lock, is waiting for the data of a
+/// sync. `lock_store` may kill a waiting process.
 void record_waiting(const std::string& store, bool waits);
-/// Reads a sync's note from stdin, and returns it if the sync may replace the stored one.
+/// Reads a sync's manifest from stdin, and returns it if that sync may replace the stored sync.
 result<sync_manifest> accept_sync(const std::string& store, const std::string& received_ms);
 
-/// Makes the directory `incoming` the directory of a volume or volume snapshot.
+/// Renames the directory `incoming` to `there`, and gives it the identity of a volume or volume
+/// snapshot.
 status install_volume_directory(const std::string& incoming, const std::string& there,
                                 container_identity who, const std::string& data_dir);
 

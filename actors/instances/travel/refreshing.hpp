@@ -4,20 +4,24 @@
 #include <string>
 #include <vector>
 
-/// Refreshes a copy of an instance on another member with the differences from its source. For
-/// helper processes. Trees are subdirectories of an instance's directory. `pairs` lists each local
-/// tree, followed by its name in the transfer.
+/// Refreshes a copy of an instance on another member with the differences from its source. Runs in
+/// helper processes (muster-box). A tree is a subdirectory of an instance's directory that holds a
+/// root file system. `pairs` lists each local tree, followed by its name in the transfer.
 namespace muster::instances {
 
-/// A subdirectory of the copy's directory, which exists while the source prepares the transfer.
+/// The subdirectory of the target instance that holds the base copies while the source prepares the
+/// transfer.
 inline constexpr const char* offered_name = "arrived.offered";
 
-/// On the target: copies these trees as the base of the transfer, and writes their list to stdout.
+/// On the target: copies the directories in `pairs` as the base of the transfer, and writes the
+/// list of their files to stdout.
 status offer_trees(const std::string& directory, const std::vector<std::string>& pairs);
-/// On the source: writes the differences from the list in the file `list` to stdout.
+/// On the source: writes to stdout how its files differ from the target's file list, which is at
+/// the path `list`.
 status send_tree_changes(const std::string& directory, const std::string& list,
                          const std::vector<std::string>& pairs);
-/// On the target: applies the differences from stdin. The result is that of a full transfer.
+/// On the target: applies the differences from stdin. The result is the same as after a full
+/// transfer.
 status receive_tree_changes(const std::string& directory);
 
 }  // namespace muster::instances

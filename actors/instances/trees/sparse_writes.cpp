@@ -25,10 +25,11 @@ namespace muster::instances {
 namespace {
 
 constexpr std::uint32_t intercepted_bytes_min = 64U << 10;
-constexpr std::size_t intercepted_bytes_max = 16U << 20;  // restic's pieces have at most 8 MiB
+constexpr std::size_t intercepted_bytes_max = 16U << 20;  // restic writes chunks of at most 8 MiB
 constexpr std::size_t sparse_block_bytes = 4096;
 
-/// Returns the descriptor on which the calls arrive, or -1 if the kernel does not offer one.
+/// Installs the seccomp filter that intercepts large writes. Returns the descriptor on which the
+/// intercepted calls arrive, or -1 if the kernel does not support that.
 int install_write_filter() {
   // The offsets below, and the arguments of both calls, are those of 64-bit little-endian systems.
   if (sizeof(long) != 8 || std::endian::native != std::endian::little) return -1;
@@ -38,10 +39,10 @@ int install_write_filter() {
   std::array<sock_filter, 11> program{{
       {load, 0, 0, offsetof(seccomp_data, nr)},
       {equals, 0, 2, SYS_pwrite64},
-      {load, 0, 0, arguments + 2 * 8},  // the count
+      {load, 0, 0, arguments + 2 * 8},  // load the byte count of pwrite
       {BPF_JMP | BPF_JA, 0, 0, 4},
       {equals, 0, 5, SYS_fallocate},
-      {load, 0, 0, arguments + 3 * 8 + 4},  // the high half of the length
+      {load, 0, 0, arguments + 3 * 8 + 4},  // load the high 32 bits of fallocate's length
       {equals, 0, 2, 0},
       {load, 0, 0, arguments + 3 * 8},
       {BPF_JMP | BPF_JGE | BPF_K, 0, 1, intercepted_bytes_min},
@@ -53,7 +54,8 @@ int install_write_filter() {
       ::syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER, &filter));
 }
 
-/// Writes `data` with holes in place of its zero blocks. Returns false if the caller should write.
+/// Writes `data` with holes in place of its zero blocks. Returns false if the original write call
+/// must be executed instead.
 bool write_with_holes(int file, off_t offset, std::string_view data) {
   static constexpr std::array<char, sparse_block_bytes> zeros{};
   const auto is_zero = [&](std::size_t at) {
@@ -64,7 +66,8 @@ bool write_with_holes(int file, off_t offset, std::string_view data) {
     const auto within = (static_cast<std::size_t>(offset) + at) % sparse_block_bytes;
     return std::min(data.size(), at + sparse_block_bytes - within);
   };
-  // A piece of zeros that is not aligned must not allocate the blocks at its ends.
+  // Data that is all zeros becomes one hole even if it is unaligned, so that the blocks at its ends
+  // are not allocated.
   const bool is_all_zero =
       data[0] == 0 && std::memcmp(data.data(), data.data() + 1, data.size() - 1) == 0;
   for (std::size_t at = 0, end = 0; at < data.size(); at = end) {
@@ -88,7 +91,8 @@ std::int64_t serve_write(int listener, seccomp_notif& call, std::string& buffer)
   struct stat about{};
   if (::stat(path.c_str(), &about) != 0 || !S_ISREG(about.st_mode)) return -1;
   const storage::descriptor file(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
-  // After a signal the caller may have reused the descriptor or the memory.
+  // Checks that the intercepted call is still pending. After a signal, its process may have reused
+  // the descriptor or the memory.
   const auto still_waits = [&] {
     return file.fd >= 0 && ::ioctl(listener, SECCOMP_IOCTL_NOTIF_ID_VALID, &call.id) == 0;
   };
@@ -118,7 +122,8 @@ void serve_writes(const std::stop_token& stop, int listener) {
         ::ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) != 0)
       continue;
     const auto value = serve_write(listener, call, buffer);
-    // These bytes are missing from the child's I/O counters: see box/external_program.hpp.
+    // Report progress here, because these writes are missing from the child's I/O counters: see
+    // box/external_program.hpp.
     if (value > 0 && ++served % calls_per_report == 0) (void)storage::write_all(STDOUT_FILENO, ".");
     seccomp_notif_resp answer{call.id, std::max<std::int64_t>(value, 0), 0,
                               value < 0 ? std::uint32_t{SECCOMP_USER_NOTIF_FLAG_CONTINUE} : 0};

@@ -40,8 +40,8 @@ result<int> connect_to_agent(const container& c) {
   return std::exchange(line.fd, -1);
 }
 
-/// A silent command is normal, so the agent is asked whether it still works. A VM that is paused,
-/// or waits for space in its pool, cannot answer.
+/// Pings the agent after a command has been silent for a while, and fails if the agent does not
+/// answer. Skips a VM that is paused or waits for space in its pool, because it cannot answer.
 status check_not_hung(const container& c) {
   constexpr int answer_within_s = 60;
   const auto directory = container_directory(c.data_dir, c.id);
@@ -74,7 +74,8 @@ void send_terminal_size(int line) {
                  encode_strings({std::to_string(size.ws_col), std::to_string(size.ws_row)}));
 }
 
-/// Signals for the command arrive as the value of SIGRTMIN.
+/// Returns a signalfd for the signals that are forwarded to the command. musterd sends arbitrary
+/// signals as the value of SIGRTMIN.
 int listen_to_signals() {
   sigset_t all;
   ::sigemptyset(&all);
@@ -97,7 +98,7 @@ void forward_signal_to_agent(int signals, int line) {
 
 result<int> call_agent(const container& c, message_type what, std::string_view content) {
   auto line = connect_to_agent(c);
-  if (line) send_message(*line, what, content);  // the next read detects a failure
+  if (line) send_message(*line, what, content);  // a failed send is detected by the next read
   return line;
 }
 
@@ -147,12 +148,14 @@ int run_in_vm(const helper_wish& w) {
   const int signals = listen_to_signals();
   if (w.option("terminal") == "true") {
     ::setsid();
-    ::ioctl(STDIN_FILENO, TIOCSCTTY, 0);  // needed to receive SIGWINCH
+    // The process needs a controlling terminal to receive SIGWINCH.
+    ::ioctl(STDIN_FILENO, TIOCSCTTY, 0);
   }
   const auto line = call_agent(w.what, message_type::command, command_of(w));
   if (!line) return report_to_client(line.error().detail, not_run);
   send_terminal_size(*line);
-  constexpr int pieces_ahead = 2;  // so that a signal never waits behind input
+  // Limits the unacknowledged input messages, so that a signal never waits behind input.
+  constexpr int pieces_ahead = 2;
   int untaken = 0;
   for (bool has_input = true;;) {
     pollfd all[]{{*line, POLLIN, 0},

@@ -2,24 +2,27 @@
 #include "actors/instances/container.hpp"
 #include "actors/instances/vms/agent/messages.hpp"
 
-/// Requests from the server to a VM's agent. The guest may answer anything, or nothing.
+/// Sends requests from the server to a VM's agent. The guest is not trusted: it may answer
+/// anything, or not at all.
 namespace muster::instances::vms {
 
 /// Connects to the agent, sends a request and returns the socket.
 /// @errors errc::unavailable: no agent runs
 result<int> call_agent(const container& c, message_type what, std::string_view content = {});
-/// Checks that the agent answers. @errors errc::unavailable: no agent runs; errc::timed_out
+/// Checks that the agent answers.
+/// @errors errc::unavailable: no agent runs; errc::timed_out
 status check_agent(const container& c, int within_s = 20);
 /// Sends a request to the agent and returns the answer, or an empty string after the timeout.
 std::string query_agent(const container& c, message_type what, int within_s);
-/// Freezes the guest's file systems until the descriptor is closed, for 30 s at most.
+/// Freezes the guest's file systems until the returned descriptor is closed, for 30 s at most.
 /// @errors errc::unavailable: no agent runs; errc::timed_out
 result<int> freeze_guest(const container& c);
-/// Checks that the agent has not ended the freeze. @errors errc::timed_out
+/// Checks that the agent has not ended the freeze.
+/// @errors errc::timed_out
 status check_still_frozen(int line);
 
-/// Helper commands for exec and console, with the client on stdin, stdout and stderr. Both return
-/// the exit code.
+/// These commands of the helper process implement exec and console for a VM, with the client on
+/// stdin, stdout and stderr. Both return the exit code.
 int run_in_vm(const helper_wish& w);
 int attach_vm_console(const helper_wish& w);
 

@@ -7,8 +7,8 @@ namespace muster::instances::vms {
 
 /// Returns the path of muster-agent; empty if it is not installed.
 std::string agent_program();
-/// Returns the path of a CD-ROM in a VM's run directory.
-/// @param name the name of the CD-ROM's `part`
+/// Returns the path of a generated CD-ROM image in a VM's run directory.
+/// @param name the CD-ROM's key in `hardware::parts`
 std::string cdrom_path(const std::string& directory, const std::string& name);
 status make_cdroms(const container& c, const hardware& of, const std::string& directory);
 

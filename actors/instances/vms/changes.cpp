@@ -8,7 +8,8 @@ namespace muster::instances::vms {
 
 namespace {
 
-/// The attributes that a guest sees as hardware, and the device keys that set them.
+/// The device attributes that change only at the next start, because the guest sees them as
+/// hardware. Each is paired with the device key that sets it.
 constexpr std::pair<const char*, const char*> next_start_attributes[]{
     {"kind", "source"},       {"source", "source"},          {"volume", "source"},
     {"bus", "io.bus"},        {"cache", "io.cache"},         {"hwaddr", "hwaddr"},
@@ -34,7 +35,8 @@ std::vector<std::string> next_start_keys(const container& c, const std::string& 
   return keys;
 }
 
-/// Returns the subjects that differ from the configuration and could change now.
+/// Returns the devices ("devices.NAME") and limit keys that differ from the configuration and can
+/// be changed while the VM runs.
 std::vector<std::string> outstanding_subjects(const hardware& has, const container& c,
                                               std::uint64_t server_bytes) {
   std::vector<std::string> all;

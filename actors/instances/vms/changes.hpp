@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/instances/vms/hardware.hpp"
 
-/// Compares a running virtual machine with its configuration. Pure.
+/// Compares a running virtual machine with its configuration. Does no I/O.
 ///
 /// Each attribute of a device belongs to one class. A host-side attribute changes outside of QEMU,
 /// a live one changes through QEMU, and a next-start one stays pending. No edit unplugs a device.
@@ -15,17 +15,18 @@ attribute_class class_of_attribute(std::string_view name);
 
 /// Returns the running device with the host-side and live attributes of `wanted`.
 vm_device with_live_attributes(const vm_device& running, const vm_device& wanted);
-/// Gives the running root disk the name that it has in the configuration.
+/// Renames the root disk in `running` to the device name that it has in `wanted`.
 void follow_root_rename(vm_device_map& running, const vm_device_map& wanted);
 /// Returns whether everything that can change while the VM runs is as configured.
 bool matches_configuration(const hardware& has, const container& c, std::uint64_t server_bytes);
 
-/// Returns the name of a device in `hardware::failed` and in `pending_changes`.
+/// Returns the key for a device in `hardware::failed` and in `pending_changes`: "devices.NAME".
 std::string device_subject(const std::string& device);
 /// Returns the configured values that the running VM does not have, each with the reason. The names
 /// are instance keys, "devices.NAME" or "devices.NAME.KEY".
 string_map pending_changes(const hardware& has, const container& c, std::uint64_t server_bytes);
-/// Returns why another member could not build the same VM, or nothing if it can.
+/// Returns why the VM cannot be live-migrated, because another member could not build the same VM.
+/// Returns an empty string if there is no obstacle.
 std::string live_move_obstacle(const hardware& has, const container& c);
 
 }  // namespace muster::instances::vms

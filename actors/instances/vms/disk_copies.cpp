@@ -37,7 +37,7 @@ struct disk_copy {
   std::string path;
   storage::descriptor from;
   storage::descriptor to;
-  bool is_cloned = false;  ///< the file system shares blocks; otherwise QEMU mirrors the disk
+  bool is_cloned = false;  ///< true if the copy is a reflink; otherwise QEMU mirrors the disk
 };
 
 class running_copy {
@@ -115,8 +115,9 @@ private:
     return end_mirrors(qemu_, mirrored_);
   }
 
-  /// A freeze does not cover disks that the guest uses without a file system. So with several
-  /// disks the guest is also paused for the cut-over. If this process dies, the monitor resumes it.
+  /// Finishes the copies. With several disks, the guest is paused meanwhile, because a file system
+  /// freeze does not cover disks that the guest uses without a file system. If this process dies,
+  /// the VM's monitor resumes the guest.
   status finish_while_paused() {
     const auto state = qemu_.query_status("query-status");
     if (!state) return state.error();
@@ -152,7 +153,7 @@ private:
   std::vector<std::string> mirrored_;
 };
 
-/// Returns the block node through which the guest writes to a volume, or nothing.
+/// Returns the QEMU block node through which the guest writes to a volume; empty if there is none.
 std::string writing_node(const hardware& has, const std::string& volume) {
   for (const auto& [name, one] : has.parts)
     if (value_in(one.fixed, "volume") == volume && !one.is_read_only() && one.slot != absent_slot)
@@ -202,7 +203,8 @@ status copy_running_disks(const container& c, const std::string& to, const volum
   };
   if (auto copied = copy_idle_volumes(idle, report); !copied) return copied;
   auto done = attempt(true);
-  if (!done && done.error().code == errc::conflict) done = attempt(false);  // another file system
+  // The btrfs snapshot fails if the target is on another file system. Copy the disk instead.
+  if (!done && done.error().code == errc::conflict) done = attempt(false);
   if (!done || to.empty()) return done;
   return storage::sync_directory(std::filesystem::path(to).parent_path());
 }

@@ -29,7 +29,8 @@ bool is_auxiliary_file(const std::string& name) {
          (name.starts_with(templates) && is_template_name(name.substr(templates.size())));
 }
 
-/// Returns the tree's files except the disk, keyed by their relative names.
+/// Returns the contents of a VM's files other than the disk, keyed by their names relative to
+/// `tree`.
 string_map auxiliary_files(const std::string& tree) {
   string_map all;
   std::error_code failed;
@@ -112,11 +113,12 @@ status extract_disk(storage::tarball& from, la_int64_t size, const std::string& 
   return taken && ::fsync(to.fd) != 0 ? errno_failure("write " + tree + root_name) : taken;
 }
 
-/// Extracts the trees of a backup.
+/// Extracts the disks and auxiliary files of a VM and its snapshots from a backup.
 /// @param trees the destination directories, keyed by disk name without ".img"
 status extract_trees(const std::string& file, const string_map& trees,
                      const progress_callback& report) {
-  // disks are mostly zeros; free space is checked separately
+  // The size and compression ratio limits are lifted, because disks are mostly zeros. Free space is
+  // checked separately.
   constexpr std::uint64_t any_size = 1ULL << 50;
   constexpr std::uint64_t any_ratio = 1U << 20;
   std::error_code failed;
@@ -226,7 +228,8 @@ status extract_vm_backup(const helper_wish& w, const progress_callback& report) 
   }
   const storage::write_error_watch disk(directory);
   if (auto taken = extract_trees(w.option("file"), trees, report); !taken) return taken;
-  for (std::size_t i = 0; i + 1 < w.command.size(); i += 2) {  // the instance's own tree comes last
+  // The instance's own directory is renamed last, after its snapshots.
+  for (std::size_t i = 0; i + 1 < w.command.size(); i += 2) {
     const auto to = directory + w.command[i + 1];
     if (!path_exists(trees[w.command[i]] + root_name))
       return fail(errc::bad_request, "the backup contains no " + w.command[i] +

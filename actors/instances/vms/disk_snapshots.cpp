@@ -19,12 +19,14 @@ namespace muster::instances::vms {
 
 namespace {
 
-/// The description ties a volume snapshot to the instance snapshot.
+/// Returns the description of a volume snapshot that is taken with the instance snapshot `of`. The
+/// description is what links the two snapshots.
 std::string description_for(const instance_snapshot& of) {
   return "Taken with instance snapshot " + of.uuid;
 }
 
-/// A running guest may still write to a disk that is read-only from its next start on.
+/// Returns whether the VM can write to the volume, either as configured or as it currently runs. A
+/// running guest may still write to a disk that is read-only from its next start on.
 bool is_written_by(const container& c, const volumes::place& files) {
   return writes_to(c, files.directory()) || std::ranges::any_of(c.disks, [&](const disk& d) {
            return d.directory == files.directory() && !d.is_read_only;
@@ -112,7 +114,9 @@ private:
 }  // namespace
 
 status snapshot_disks(const subject& of, instance_snapshot made) {
-  update_vm_warnings(of.with, of.row, of.box);  // an earlier copy's outcome is not this one's
+  // Report and delete the outcome of an earlier copy first, so that it is not attributed to this
+  // snapshot.
+  update_vm_warnings(of.with, of.row, of.box);
   return vm_snapshot(of, std::move(made)).take();
 }
 

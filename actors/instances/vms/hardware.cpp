@@ -9,7 +9,8 @@ namespace muster::instances::vms {
 namespace {
 
 constexpr std::uint64_t mebibyte = 1U << 20;
-/// Images configure the NIC enp5s0.
+/// The first PCI Express port for disks and NICs. Images expect their NIC to be enp5s0, which is on
+/// port 5.
 constexpr std::uint64_t first_free_port = 5;
 constexpr std::uint64_t spare_ports = 4;
 constexpr std::uint64_t ports_max = 64;
@@ -115,7 +116,9 @@ result<std::string> firmware_of(const container& c, const std::vector<std::strin
 }
 
 result<base_hardware> plan_base_hardware(const container& c, const host_facts& on) {
-  constexpr std::uint64_t room_mib_max = 128U << 10;  // small processors address 512 GiB
+  // The most memory that can be hot-plugged. It is limited because small processors address only
+  // 512 GiB.
+  constexpr std::uint64_t room_mib_max = 128U << 10;
   constexpr std::uint64_t room_mib_min = 2U << 10;
   base_hardware b;
   auto raw = split_shell_words(value_in(c.config, "raw.qemu"));
@@ -126,7 +129,8 @@ result<base_hardware> plan_base_hardware(const container& c, const host_facts& o
   b.firmware = *std::move(firmware);
   b.has_kvm = on.has_kvm;
   b.has_screen = on.has_screens;
-  // With `max`, emulated UEFI hangs at a reboot. A movable VM gets a model that every member has.
+  // An emulated VM gets Nehalem, because UEFI hangs at a reboot with the CPU model `max`. A VM that
+  // can be live-migrated gets a model that every member supports.
   const bool moves = units::is_true(value_in(c.config, "migration.stateful"));
   b.processor = !on.has_kvm ? "Nehalem" : moves ? "Westmere,enforce=on" : "host";
   b.cpus = cpus_of(c.config);
@@ -227,7 +231,8 @@ std::vector<std::string> arguments_for(const base_hardware& of, const container&
   };
   add("-name", c.host_name);
   add("-uuid", c.uuid);
-  // cloud-init decides whether it runs before a guest may have the driver for the CD-ROM.
+  // Announce the NoCloud data source by SMBIOS, because cloud-init decides whether to run before
+  // the guest may have loaded the CD-ROM driver.
   if (wants_cloud_init(c)) add("-smbios", "type=1,serial=ds=nocloud");
   add("-display", "none");
   add("-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
@@ -237,13 +242,14 @@ std::vector<std::string> arguments_for(const base_hardware& of, const container&
   if (of.firmware == "secure") add("-global", "driver=cfi.pflash01,property=secure,value=on");
   add("-global", "ICH9-LPC.disable_s3=1");
   add("-global", "ICH9-LPC.disable_s4=1");
-  // With one thread per vCPU, QEMU 7.2 aborts if a vCPU is added while its cache is nearly full.
+  // Emulation uses a single thread: with one thread per vCPU, QEMU 7.2 aborts if a vCPU is added
+  // while its translation cache is nearly full.
   add("-accel", of.has_kvm ? "kvm" : "tcg,tb-size=128,thread=single");
   add("-cpu", of.processor);
   add("-smp", "1,sockets=1,threads=1,cores=" + to_string(of.cpus_max) +
                   ",maxcpus=" + to_string(of.cpus_max));
-  // When emulating, QEMU 7.2 misses writes during a move if the memory size is a multiple of 256
-  // KiB.
+  // An emulated VM gets 8 KiB more, because QEMU 7.2 misses writes during a live migration if the
+  // memory size is a multiple of 256 KiB.
   const auto kib = (of.first_mib << 10) + (of.has_kvm ? 0 : 8);
   add("-m", to_string(kib) + "K,slots=" + to_string(memory_slots) +
                 ",maxmem=" + to_string(of.most_mib) + "M");
@@ -262,7 +268,8 @@ std::vector<std::string> arguments_for(const base_hardware& of, const container&
   if (of.has_screen) {
     add("-device", "virtio-tablet-pci,bus=port1,addr=0.3");
     add("-device", "virtio-vga,bus=port3");
-    add("-spice", "port=0,disable-ticketing=on");  // clients are passed in as descriptors
+    // No TCP port: clients are passed to QEMU as descriptors.
+    add("-spice", "port=0,disable-ticketing=on");
   }
   all.insert(all.end(), of.raw.begin(), of.raw.end());
   return all;

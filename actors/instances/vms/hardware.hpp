@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/instances/container.hpp"
 
-/// Derives the hardware of a virtual machine from its configuration. Pure.
+/// Derives the hardware of a virtual machine from its configuration. Does no I/O.
 namespace muster::instances::vms {
 
 /// The base hardware of a VM. All but the last three fields are fixed from start to stop, even
@@ -9,26 +9,27 @@ namespace muster::instances::vms {
 struct base_hardware {
   bool has_kvm = false;
   std::string processor;  ///< CPU model
-  std::string firmware;   ///< bios, uefi or secure
+  std::string firmware;   ///< "bios", "uefi" or "secure" (UEFI with secure boot)
   bool has_screen = false;
   std::uint64_t ports = 0;  ///< number of PCI Express ports
   std::uint64_t cpus_max = 1;
-  std::uint64_t first_mib = 0;  ///< memory at the start
+  std::uint64_t first_mib = 0;  ///< the memory size with which the VM was started
   std::uint64_t most_mib = 0;
-  std::vector<std::string> raw{};  ///< words of `raw.qemu`
+  std::vector<std::string> raw{};  ///< the extra QEMU arguments from `raw.qemu`
   std::uint64_t cpus = 1;
   std::uint64_t mib = 0;  ///< memory that the guest may use; a balloon holds the rest
   std::vector<std::uint64_t> added_mib{};  ///< sizes of hot-plugged memory modules
 };
 
-/// A disk or a NIC.
+/// A disk or a NIC of a VM.
 struct vm_device {
-  string_map fixed;          ///< what it is and where it is connected: see `class_of_attribute`
-  string_map loose;          ///< filters, rates and sizes
-  std::uint64_t slot = 0;    ///< its port, or its number on the SCSI bus
+  /// The attributes that define the device and where it is connected: see `class_of_attribute`.
+  string_map fixed;
+  string_map loose;          ///< the device's filters, rate limits and sizes
+  std::uint64_t slot = 0;    ///< the device's PCI Express port, or its id on the SCSI bus
   std::uint64_t boot = 0;    ///< position in the boot order, from 1; 0: not bootable
-  bool is_leaving = false;   ///< the guest was asked to release it, and may still do so
-  bool is_connected = true;  ///< false: the host side of a NIC has to be set up again
+  bool is_leaving = false;   ///< the guest was asked to release the device, and may still do so
+  bool is_connected = true;  ///< false if the host side of a NIC has to be set up again
   [[nodiscard]] std::string kind() const { return value_in(fixed, "kind"); }
   [[nodiscard]] bool is_read_only() const { return fixed.contains("readonly"); }
   bool operator==(const vm_device&) const = default;
@@ -37,9 +38,11 @@ using vm_device_map = std::map<std::string, vm_device>;
 
 struct hardware {
   base_hardware base;
-  vm_device_map
-      parts;  ///< by device name; built-in parts begin with a slash, which no device name does
-  string_map failed{};  ///< why the last attempt to apply a change failed, by its subject
+  /// The disks and NICs by device name. The names of built-in devices begin with a slash, which no
+  /// configured device's name does.
+  vm_device_map parts;
+  /// Why the last attempt to apply a change failed, keyed by "devices.NAME" or by the limit's key.
+  string_map failed{};
 };
 
 /// The virtualization capabilities of a host.
@@ -65,21 +68,23 @@ bool wants_cloud_init(const container& c);
 
 /// Returns the VM's disks and NICs, without slots.
 vm_device_map vm_devices_of(const container& c);
-/// Gives `one` a slot that none of `there` has. @errors errc::refused: all are taken
+/// Assigns the device `one` a slot that no device of `there` uses.
+/// @errors errc::refused: all slots are taken
 status find_slot(const hardware& there, vm_device& one);
 /// Returns the hardware with which the VM starts.
-/// @errors errc::bad_request names the key
+/// @errors errc::bad_request names the invalid configuration key
 result<hardware> plan_hardware(const container& c, const host_facts& on, bool has_agent);
-/// Returns whether no device of `there` has the slot of `one`.
+/// Returns whether the slot of the device `one` is unused among the devices of `there`.
 bool is_slot_free(const hardware& there, const vm_device& one);
-/// While a VM runs, its `container` has the MAC addresses that the guest uses. Returns the key in
-/// `container::config` that holds a NIC's address for the next start, if that differs.
+/// Returns the key in `container::config` that holds a NIC's MAC address for the next start, if
+/// that address differs from the current address. While a VM runs, the NICs in its `container` have
+/// the addresses that the guest uses.
 std::string next_hwaddr_key(const std::string& device);
 
 /// Returns QEMU's arguments, except those for descriptors. The VM begins paused, with one CPU and
 /// no disks or NICs.
 std::vector<std::string> arguments_for(const base_hardware& of, const container& c);
-/// Return the file names of Debian's OVMF firmware; empty for a BIOS.
+/// These two functions return the file names of Debian's OVMF code and variables; empty for a BIOS.
 std::string firmware_code(const base_hardware& of);
 std::string firmware_variables(const base_hardware& of);
 

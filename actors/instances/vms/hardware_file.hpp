@@ -7,15 +7,17 @@ namespace muster::instances::vms {
 constexpr const char* hardware_name = "/hardware";
 
 status store_hardware(const std::string& directory, const hardware& of);
+/// Reads the hardware file from a VM's run directory.
 /// @errors errc::not_found, errc::bad_request
 result<hardware> load_hardware(const std::string& directory);
 
 /// Whether the guest's file systems were frozen for the last copy of its disks.
 struct copy_outcome {
   bool is_frozen = false;
-  bool is_fault = false;  ///< an agent runs, and did not freeze them in time
-  std::string reason;     ///< why they were not frozen
+  bool is_fault = false;  ///< an agent is running but did not freeze the file systems in time
+  std::string reason;     ///< why the file systems were not frozen
 };
+/// Stores the outcome of a disk copy for musterd to report.
 /// @param directory the instance's directory
 status store_copy_outcome(const std::string& directory, const copy_outcome& of);
 std::optional<copy_outcome> load_copy_outcome(const std::string& directory);

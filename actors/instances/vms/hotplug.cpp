@@ -67,7 +67,7 @@ arguments disk_device(const std::string& name, const vm_device& one) {
           {"device_id", known_as}};
 }
 
-/// Adds the block node or tap of a part, and returns the `device_add` arguments.
+/// Adds the block node or tap that backs a device, and returns the `device_add` arguments.
 result<arguments> add_backing(const hotplug_context& w, const std::string& name,
                               const vm_device& one) {
   const auto id = backend_id_of(name, one);
@@ -102,7 +102,8 @@ result<bool> has_device(qmp& to, const std::string& id) {
   return there.ok();
 }
 
-/// Asks the guest to release a device. @errors errc::timed_out: it may still do so later
+/// Asks the guest to release a device, and waits until the device is gone.
+/// @errors errc::timed_out: the guest may still release the device later
 status request_unplug(qmp& to, const std::string& id, std::chrono::seconds timeout) {
   const auto asked = to.execute("device_del", {{"id", id}});
   if (!asked && asked.error().detail.find("already in the process") == std::string::npos)
@@ -257,7 +258,7 @@ status unplug_device(const hotplug_context& w, const std::string& name, vm_devic
                      std::chrono::seconds timeout) {
   if (one.kind() == "root")
     return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
-  // A request cannot be withdrawn, and a paused guest would follow it when it resumes.
+  // An unplug request cannot be withdrawn, and a paused guest would obey it when it resumes.
   if (value_in(one.fixed, "bus") != "virtio-scsi" &&
       is_halted(container_directory(w.c.data_dir, w.c.id)))
     return fail(errc::refused,
@@ -288,7 +289,7 @@ status apply_disk_settings(const hotplug_context& w, const std::string& name,
 status toggle_link(qmp& to, const std::string& name, const vm_device& one) {
   const auto id = "dev-" + backend_id_of(name, one);
   const auto down = to.execute("set_link", {{"name", id}, {"up", false}});
-  std::this_thread::sleep_for(200ms);  // the guest has to notice
+  std::this_thread::sleep_for(200ms);  // give the guest time to notice that the link is down
   return down ? to.execute("set_link", {{"name", id}, {"up", true}}) : down;
 }
 

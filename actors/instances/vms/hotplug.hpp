@@ -5,8 +5,8 @@
 #include <algorithm>
 
 /// The context for adding CPUs, memory, disks and NICs to a VM. They are added in the same way
-/// before boot, on the target of a move, and at run time. For the helper, which holds the
-/// instance's lock.
+/// before boot, on the target of a move, and at run time. Runs in the helper process, which holds
+/// the instance's lock.
 namespace muster::instances::vms {
 
 struct hotplug_context {
@@ -20,7 +20,7 @@ struct hotplug_context {
 /// optional devices are marked as absent.
 /// @errors errc::refused names the device
 status assemble(const hotplug_context& w, hardware& all);
-/// Connects the NICs to their networks, and applies the forwards.
+/// Connects the VM's NICs to their networks, and applies the NAT rules of its proxy devices.
 status connect_all(const container& c);
 
 template <class Device>
@@ -30,7 +30,8 @@ const Device* find_device(const std::vector<Device>& all, const std::string& nam
 }
 /// Returns the QEMU id of the block node or tap. The device's id adds the prefix "dev-".
 std::string backend_id_of(const std::string& name, const vm_device& one);
-/// Opens the file or block device of a disk. @errors errc::not_found, errc::refused
+/// Opens the file or block device of a disk.
+/// @errors errc::not_found, errc::refused
 /// @param own_file the path of the root disk or of a generated CD-ROM
 result<int> open_disk(const container& c, const std::string& name, const vm_device& one,
                       const std::string& own_file);
@@ -43,22 +44,25 @@ nic with_running_mtu(nic n, const vm_device& running);
 status plug_device(const hotplug_context& w, const std::string& name, vm_device& one);
 /// Asks QEMU whether the device exists.
 result<bool> is_plugged(qmp& to, const std::string& name, const vm_device& one);
-/// Removes a device, which may need the guest's consent. After a timeout `one.is_leaving` is set.
+/// Removes a device from the VM, which may need the guest's consent. After a timeout,
+/// `one.is_leaving` is set.
 status unplug_device(const hotplug_context& w, const std::string& name, vm_device& one,
                      std::chrono::seconds timeout);
-/// Closes the file or tap of a device that has gone.
+/// Closes the file or tap of a device that has been unplugged.
 status release_backing(const hotplug_context& w, const std::string& name, const vm_device& one);
 /// Applies the size and the rate limits of a disk.
 status apply_disk_settings(const hotplug_context& w, const std::string& name, const vm_device& one);
 /// Reports a lost and restored carrier to the guest, so that it asks for a new address.
 status toggle_link(qmp& to, const std::string& name, const vm_device& one);
-/// Adds or removes processors. @param has follows each step
+/// Adds or removes vCPUs until the VM has `wanted`.
+/// @param has the current number of vCPUs, updated after each step
 status set_cpus(qmp& to, std::uint64_t& has, std::uint64_t wanted, std::chrono::seconds timeout);
-/// Adds memory as a module, or takes it back with the balloon.
+/// Sets the guest's memory to `mib`: hot-plugs a memory module to grow it, and inflates the balloon
+/// to shrink it.
 status set_memory(qmp& to, base_hardware& has, std::uint64_t mib);
-/// Applies each proxy device on its own, and returns the failures by device.
+/// Applies the NAT rules of each proxy device independently, and returns the failures by device.
 std::map<std::string, failure> apply_forwards(const container& c);
-/// Returns whether the configured forwards are applied.
+/// Returns whether the NAT rules of all configured proxy devices are applied.
 bool has_forwards(const container& c);
 
 }  // namespace muster::instances::vms

@@ -19,11 +19,11 @@ namespace muster::instances::vms {
 
 namespace {
 
-/// A marker file in the data directory.
+/// A marker file in the data directory, which records that KVM has worked on this member.
 constexpr const char* kvm_worked_name = "/kvm-has-worked";
 
-/// Returns a small VM with the same processor and SMM setting. A BIOS writes nothing to the serial
-/// port, so UEFI stands in for it.
+/// Returns the hardware of a small test VM with the same CPU model and SMM setting as `like`. A
+/// BIOS writes nothing to the serial port, so UEFI is used in its place.
 base_hardware probe_hardware(const base_hardware& like) {
   base_hardware b;
   b.has_kvm = true;
@@ -36,8 +36,8 @@ base_hardware probe_hardware(const base_hardware& like) {
   return b;
 }
 
-/// Reads the serial port until the firmware clears its screen, which it does last. Returns why it
-/// has not, or nothing.
+/// Reads the serial port until the firmware clears its screen, which is the firmware's last step.
+/// Returns an empty string on success, and otherwise the reason for the failure.
 std::string watch_firmware(int from) {
   constexpr int silence_ms_max = 8'000;
   constexpr std::size_t output_max = 4096;
@@ -56,7 +56,8 @@ std::string watch_firmware(int from) {
   return first_line.empty() ? "the firmware does not boot with KVM" : first_line;
 }
 
-/// Returns why the firmware does not boot, or nothing.
+/// Boots the firmware in a test VM with KVM. Returns an empty string on success, and otherwise the
+/// reason for the failure.
 std::string boot_with_kvm(const base_hardware& like) {
   constexpr std::size_t variables_bytes_max = 4U << 20;
   const auto first = storage::read_file(
@@ -80,7 +81,8 @@ std::string boot_with_kvm(const base_hardware& like) {
   return why;
 }
 
-/// Returns the cached result of the trial, or makes the trial. Empty: KVM works.
+/// Returns the cached result of the KVM test, or runs the test. The result is empty if KVM works,
+/// and otherwise says why it does not.
 std::string cached_probe(const base_hardware& like, bool retries_at_once) {
   constexpr std::time_t retry_after_s = 60;
   const auto path = "/run/muster-kvm." + probe_hardware(like).firmware + "." +

@@ -21,10 +21,11 @@ namespace {
 struct launch_resources {
   std::deque<storage::descriptor> held;
   std::vector<int> qemu;
-  std::vector<int> monitor;  ///< console, agent, events; then listeners for the first two
+  /// The monitor's sockets: console, agent, events, console listener, agent listener.
+  std::vector<int> monitor;
   std::vector<std::string> words;
 
-  /// Passes a descriptor to QEMU, and returns its number there.
+  /// Adds a descriptor for QEMU to inherit, and returns the number that it will have in QEMU.
   std::string to_qemu(int fd) {
     qemu.push_back(held.emplace_back(fd).fd);
     return std::to_string(STDERR_FILENO + qemu.size());

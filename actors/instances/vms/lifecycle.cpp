@@ -107,7 +107,8 @@ status boot(const container& c) {
   if (!qemu) return qemu.error();
   done = store_run_mark(directory, *qemu);
   qmp to(dir);
-  // QEMU's own message is more useful
+  // If QEMU does not answer, report that error in preference to an earlier one, because it contains
+  // QEMU's own message.
   if (auto answers = to.execute("query-status"); !answers || !done) {
     ::kill(*qemu, SIGKILL);
     return answers ? done : answers;
@@ -162,7 +163,7 @@ status take_over(const container& c, const process_mark& qemu) {
   // The guest now runs only here, so no failure below may stop it.
   if (auto has = load_hardware(dir)) {
     connect_after_move(c, *has);
-    (void)store_hardware(dir, *has).ok();  // a failure is detected at the next change
+    (void)store_hardware(dir, *has).ok();  // a failed write is detected at the next reconfiguration
   }
   return ok();
 }
@@ -182,7 +183,8 @@ result<std::string> content_fingerprint(const container& c, const std::string& n
   return std::to_string(::lseek(file.fd, 0, SEEK_END)) + " " + sha256_hex(head);
 }
 
-/// Points a device at what this member has for it. The attributes that the guest sees stay.
+/// Adapts a device of an incoming VM to this member's volumes and host-side settings. The
+/// attributes that the guest sees do not change.
 status localize(const container& c, const std::string& name, vm_device& one, const vm_device& here,
                 const string_map& moved) {
   const auto mark = value_in(one.loose, "content");
@@ -205,8 +207,9 @@ status localize(const container& c, const std::string& name, vm_device& one, con
                                  " has different contents on this member: rename or detach it");
 }
 
-/// Connects the NICs and forwards once, so that a failure refuses the move while the source still
-/// runs. They would attract the guest's traffic, so they do not stay.
+/// Connects the NICs and proxy devices of an incoming VM as a test, so that a failure aborts the
+/// move while the source still runs. Disconnects them again, because they would attract the guest's
+/// traffic.
 status try_connections(const container& c) {
   auto done = connect_all(c);
   remove_all_device_rules(directory_of(c), device_rules::kind::forward);
@@ -215,7 +218,8 @@ status try_connections(const container& c) {
   return done;
 }
 
-/// Returns the hardware that was sent ahead, with this member's devices in the same slots.
+/// Returns the hardware that the source of a live move has sent, with this member's devices in the
+/// same slots.
 result<hardware> load_incoming_hardware(const container& c, const std::string& tree,
                                         const std::string& directory) {
   std::error_code failed;
@@ -281,7 +285,8 @@ status start_vm(const helper_wish& w) {
 }
 
 status stop_vm(const helper_wish& w) {
-  constexpr int press_every_ms = 3000;  // a booting guest ignores the button
+  // The power button is pressed repeatedly, because a booting guest ignores it.
+  constexpr int press_every_ms = 3000;
   const auto directory = directory_of(w.what);
   const auto qemu = qemu_of(w.what);
   const auto why = storage::read_file(directory + halted_name);
@@ -311,7 +316,7 @@ status pause_vm(const helper_wish& w) {
 }
 
 status resume_vm(const helper_wish& w) {
-  thaw(w.what.data_dir, w.what.id);  // a replica sync may have been interrupted
+  thaw(w.what.data_dir, w.what.id);  // an interrupted replica sync may have left QEMU frozen
   return cancel_copies_and_resume(directory_of(w.what));
 }
 
@@ -404,7 +409,8 @@ status confirm_incoming(const std::string& directory) {
     return now ? result<bool>(*now == "paused") : now.error();
   };
   auto done = wait_until(has_all, 20s, "timed out waiting for the rest of the VM's memory");
-  if (done) done = to.execute("nbd-server-stop");  // a disk has one writer
+  // Stop the NBD server, because a disk may have only one writer.
+  if (done) done = to.execute("nbd-server-stop");
   return done ? storage::write_passing_file(dir + whole_name, "") : done;
 }
 

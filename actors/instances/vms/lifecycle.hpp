@@ -2,8 +2,8 @@
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/vms/hardware.hpp"
 
-/// Starts and stops a VM, including one that arrives from another member. For the helper, which
-/// holds the instance's lock.
+/// Starts and stops a VM, including one that arrives from another member. Runs in the helper
+/// process, which holds the instance's lock.
 namespace muster::instances::vms {
 
 /// Returns the VM's QEMU process, if it is running.
@@ -11,7 +11,7 @@ std::optional<process_mark> qemu_of(const container& c);
 /// Checks that the files in the VM's directory belong to this VM.
 status check_own_files(const container& c);
 
-/// Resumes a VM that has arrived completely by a live move, and boots any other.
+/// Starts a VM. Resumes it if it has arrived completely by a live move, and boots it otherwise.
 status start_vm(const helper_wish& w);
 status stop_vm(const helper_wish& w);
 /// Cleans up after a VM that has stopped.
@@ -20,16 +20,19 @@ status pause_vm(const helper_wish& w);
 status resume_vm(const helper_wish& w);
 status reconfigure_vm(const helper_wish& w);
 
-/// Records the contents of read-only disks, so that the target of a move can compare its own.
+/// Records a fingerprint of each read-only disk in `all`, so that the target of a move can compare
+/// its own copy of the disk.
 status mark_read_only_disks(const container& c, hardware& all);
-/// Starts a QEMU that waits for disks and memory, after the first part of a live move has arrived.
+/// Starts a QEMU that waits for the disks and the memory of a live move. The VM's hardware
+/// description and empty disks must already have arrived.
 status begin_incoming(const helper_wish& w);
 
-// --- also used by musterd
+// --- The following functions are also used by musterd, outside the helper process.
 
 /// Returns the block nodes that a live move mirrors.
 std::vector<std::string> writable_nodes(const hardware& of);
-/// Returns the new UUIDs of the volumes and their snapshots that come with an incoming VM.
+/// Returns a map from old to new UUID for the volumes and volume snapshots that move with an
+/// incoming VM.
 string_map moved_volumes_in(const std::string& dir);
 /// Returns a socket that receives an incoming VM's disks (by NBD) or its memory.
 result<int> incoming_socket(const std::string& directory, bool for_memory);

@@ -26,11 +26,12 @@ namespace {
 /// The descriptors that `launch` passes to the monitor.
 enum : int { console_socket = 3, agent_socket, events_socket, console_listener, agent_listener };
 
-constexpr off_t log_bytes_max = 128
-                                << 10;  ///< the log is rotated at this size; one old file is kept
+/// The size at which the console log is rotated. One old file is kept.
+constexpr off_t log_bytes_max = 128 << 10;
 constexpr std::uint64_t begun_within_ms = 120'000;
 
-/// Reads without blocking. Returns an empty string if there is no data, and nothing at the end.
+/// Reads from a socket without blocking. Returns an empty string if no data is available, and
+/// nothing at the end of the stream.
 std::optional<std::string> read_some(int fd) {
   char part[16 << 10];
   const auto n = ::recv(fd, part, sizeof part, MSG_DONTWAIT);
@@ -101,7 +102,8 @@ private:
       const auto said = json_object::parse(events_.substr(0, end));
       events_.erase(0, end + 1);
       const auto event = said ? said->text("event") : "";
-      // The port may be open again by now. A running agent answers the new hello.
+      // After a reset or a closed port, the agent's session is dropped. The port may be open again
+      // by now, in which case the running agent answers the new hello.
       const bool has_gone =
           event == "RESET" || (event == "VSERPORT_CHANGE" && !said->object("data").flag("open"));
       const bool has_come = event == "RESUME" && !std::exchange(has_begun_, true) && is_incoming_;
@@ -124,8 +126,9 @@ private:
     if (events_.size() > line_bytes_max) events_.clear();
   }
 
-  /// A booting guest has not brought its added memory modules online yet. The balloon would take
-  /// their share from the rest, so it is emptied until the agent has done that.
+  /// Empties the balloon while a guest with hot-plugged memory boots. Until the agent has brought
+  /// the added modules online, the balloon would take their share from the guest's remaining
+  /// memory.
   void deflate_for_boot() {
     const auto has = load_hardware(directory_ + run_name);
     if (!has || has->base.added_mib.empty()) return;
@@ -214,8 +217,8 @@ private:
   /// Cleans up after a start, snapshot or move whose process was killed.
   void clean_up_interrupted_work() {
     looked_ms_ = steady_ms();
-    if (::lseek(STDERR_FILENO, 0, SEEK_END) > log_bytes_max)  // a guest can make QEMU log errors
-      (void)!::ftruncate(STDERR_FILENO, 0);
+    // Truncate qemu.log when it is too large, because a guest can make QEMU log errors.
+    if (::lseek(STDERR_FILENO, 0, SEEK_END) > log_bytes_max) (void)!::ftruncate(STDERR_FILENO, 0);
     if (struct stat about{}; !has_begun_) {
       const bool is_left = is_incoming_
                                ? ::stat(directory_.c_str(), &about) != 0 ||

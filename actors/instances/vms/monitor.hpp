@@ -7,10 +7,12 @@
 namespace muster::instances::vms {
 
 constexpr const char* monitor_word = "machine-monitor";
-/// An incoming VM that has not taken over is killed when its directory is untouched for this long.
+/// An incoming VM that has not been resumed is killed when its directory has not changed for this
+/// long.
 constexpr int incoming_left_after_s = 600;
 
-/// Starts the monitor and a paused QEMU, and returns QEMU's pid. For the helper.
+/// Starts the monitor and a paused QEMU, and returns QEMU's pid. Runs in the helper process
+/// (muster-box).
 /// @param directory the run directory
 /// @param tree the directory with the VM's files
 result<pid_t> launch(const container& c, const base_hardware& of, const std::string& directory,

@@ -1,8 +1,9 @@
 #pragma once
 #include "schemas/attached_volumes.hpp"
 
-/// A new `source` of a disk takes effect at the next start. Until then QEMU keeps a volume open
-/// that no record names, so only the VM's member knows that it is in use.
+/// Finds the volumes that running VMs have open. A new `source` of a disk takes effect at the next
+/// start. Until then QEMU keeps a volume open that no record names, so only the VM's member knows
+/// that the volume is in use.
 namespace muster::instances::vms {
 
 /// Returns the volumes that the VM writes to although its devices no longer name them.

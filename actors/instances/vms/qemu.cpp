@@ -18,7 +18,8 @@ namespace muster::instances::vms {
 
 namespace {
 
-/// Above the ids that systemd and /etc/subuid give to containers.
+/// The first user id for QEMU processes. It is above the ids that systemd and /etc/subuid give to
+/// containers.
 constexpr unsigned first_user = 1'900'000'000;
 constexpr unsigned users = 200'000'000;
 

@@ -12,7 +12,8 @@ constexpr const char* firmware_directory = "/usr/share/OVMF/";
 status check_qemu();
 /// Returns a version such as "7.2.15"; empty if QEMU is not installed.
 std::string qemu_version();
-/// Describes this server. `has_kvm` is set: `choose_kvm` decides that for each VM.
+/// Returns the virtualization capabilities of this server. `has_kvm` is always true in the result,
+/// because `choose_kvm` decides that for each VM.
 host_facts inspect_host();
 
 /// Returns the user id for a VM's QEMU. Nothing else on this host uses the id, and it owns no file.

@@ -9,7 +9,7 @@ namespace {
 using namespace std::chrono_literals;
 constexpr const char* mirror_job = "mirror";
 constexpr auto copy_time_max = 24h;
-/// How often the whole memory may be sent before the move is given up.
+/// How many times the size of the VM's memory may be sent before the live move is aborted.
 constexpr std::int64_t memory_passes_max = 50;
 constexpr auto copy_silence_max = 60s;
 
@@ -55,8 +55,8 @@ result<bool> has_mirror_status(const result<json_object>& job, const char* wante
   return job->text("status") == wanted;
 }
 
-/// Pauses an emulated VM that has memory modules, because QEMU misses writes to memory of their
-/// size: see `arguments_for`.
+/// Pauses an emulated VM that has hot-plugged memory modules. During a migration, QEMU would miss
+/// writes to memory of the modules' size: see `arguments_for`.
 status stop_if_writes_are_missed(qmp& of) {
   const auto kvm = of.query("query-kvm");
   const auto modules = kvm ? of.query("query-memory-devices") : kvm;

@@ -14,12 +14,13 @@ result<std::uint64_t> node_bytes(qmp& of, const std::string& node);
 /// Called while a copy makes progress. A failure aborts the copy.
 using progress = std::function<status()>;
 
-/// Mirrors each node to its `copy_node_of`. From the return on, the copies follow every write.
+/// Starts mirroring each block node to the node named by `copy_node_of`, and waits until the copies
+/// are in sync. After that, the copies receive every write.
 status begin_mirrors(qmp& to, const std::vector<std::string>& nodes, const progress& keep_going);
-/// Ends the mirrors and closes the copies, which stay as they are.
+/// Completes the QEMU mirror jobs and closes the copies, which receive no further writes.
 status end_mirrors(qmp& to, const std::vector<std::string>& nodes);
-/// Sends the memory to a socket, and ends the mirrors when the guest has stopped. The guest does
-/// not resume by itself once this has succeeded.
+/// Sends the VM's memory to a socket, and ends the disk mirrors once the guest is paused for the
+/// switchover. After a success, the guest does not resume by itself.
 status send_memory(qmp& to, int socket, const std::vector<std::string>& nodes,
                    const progress& keep_going);
 /// Sets QEMU's migration options, which must match on source and target.

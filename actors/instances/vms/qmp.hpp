@@ -25,6 +25,7 @@ using arguments = std::vector<argument>;
 /// holder of the instance's lock.
 class qmp {
 public:
+  /// Connects to a QMP socket of a VM.
   /// @param of the VM's run directory
   explicit qmp(std::string of, const char* socket = "qmp");
 

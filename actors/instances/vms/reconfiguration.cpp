@@ -12,7 +12,7 @@ namespace muster::instances::vms {
 
 namespace {
 
-/// Returns where the tap of a running NIC is: its type, link and name.
+/// Returns a `nic` with the type, the link and the host-side name of a running NIC's tap.
 nic tap_of(const std::string& name, const vm_device& one) {
   const auto way = value_in(one.fixed, "way");
   const auto first = way.find(' ');
@@ -65,13 +65,16 @@ private:
     record(device_subject(name), "device " + in_quotes(name) + ": ", how);
   }
 
-  /// A guest that has ignored a request before does not delay every later edit.
+  /// Returns how long to wait for the guest to release a device or vCPU. The timeout is short if
+  /// the last attempt failed, so that a guest that ignores the request does not delay every later
+  /// edit.
   [[nodiscard]] std::chrono::seconds release_timeout(const std::string& subject) const {
     return std::chrono::seconds(failed_before_.contains(subject) ? 1 : 20);
   }
 
-  /// A guest may release a device long after the request timed out, or by itself. Such a device is
-  /// plugged in again if it is still configured.
+  /// Removes the devices that QEMU no longer has from the recorded hardware. A guest may release a
+  /// device long after the request timed out, or by itself. Such a device is plugged in again if it
+  /// is still configured.
   void forget_released_devices() {
     for (const auto& [name, one] : vm_device_map(has_.parts)) {
       if (name.starts_with('/')) continue;
@@ -126,9 +129,9 @@ private:
     if (auto found = find_slot(has_, one); !found) return found;
     const auto old = released_.find(name);
     if (old != released_.end() && old->second.fixed == one.fixed && is_slot_free(has_, old->second))
-      one = old->second;  // the guest knows it by its slot
+      one = old->second;  // reuse the slot, by which the guest identifies the device
     else if (one.kind() == "nic" || !value_in(one.fixed, "priority").empty())
-      one.fixed["priority"] = "";  // the boot order is set at the start
+      one.fixed["priority"] = "";  // the boot order changes only when the VM starts
     one.is_leaving = false;
     one.loose = wanted_.at(name).loose;
     if (auto plugged = plug_device(w_, name, one); !plugged) return plugged;
@@ -147,7 +150,7 @@ private:
     if (const auto all = present->objects("return")) base.cpus = all->size();
     const auto cpus = cpus_of(w_.c.config);
     if (cpus == base.cpus) return ok();
-    if (cpus < base.cpus && !base.has_kvm)  // QEMU 7.2 may hang then
+    if (cpus < base.cpus && !base.has_kvm)  // QEMU 7.2 may hang if an emulated vCPU is removed
       return fail(errc::refused,
                   "vCPUs cannot be removed from a running emulated VM: stop it first");
     // The firmware initializes a new vCPU in SMM, which hangs when QEMU 7.2 emulates it.

@@ -37,7 +37,8 @@ status connect_by_routes(const container& c, const nic& n) {
   return route_to_tap(c, n);
 }
 
-/// The bridge itself may get a new `bridge.mtu` a moment later than its ports.
+/// Returns the MTU for a tap on a bridge. The configured values take precedence over the bridge's
+/// current MTU, because the bridge may get a new `bridge.mtu` a moment later than its ports.
 std::string mtu_of_port(const nic& n) {
   if (!n.mtu.empty() || !n.bridge_mtu.empty()) return n.mtu.empty() ? n.bridge_mtu : n.mtu;
   const auto bridge = read_interface_settings(n.link);
@@ -116,7 +117,8 @@ status apply_tap_settings(const container& c, const nic& n) {
 }
 
 void clean_up_taps(const std::string& directory, const std::string& device) {
-  // What cannot be removed stays recorded, and is removed when the VM stops or starts.
+  // Rules and entries that cannot be removed stay recorded, and are removed when the VM stops or
+  // starts.
   if (device.empty())
     remove_all_device_rules(directory, device_rules::kind::filter);
   else

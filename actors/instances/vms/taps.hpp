@@ -2,7 +2,7 @@
 #include "actors/instances/container.hpp"
 
 /// The tap interfaces of VMs. A tap takes the place of a container's host-side veth, and disappears
-/// when its last descriptor is closed. For the helper.
+/// when its last descriptor is closed. Runs in the helper process (muster-box).
 namespace muster::instances::vms {
 
 /// Creates an unconnected tap and returns its descriptor.
@@ -11,11 +11,12 @@ result<int> open_tap(const container& c, const nic& n);
 status connect_tap(const container& c, const nic& n);
 /// Takes the tap out of its network. The guest keeps its NIC.
 status disconnect_tap(const container& c, const nic& n);
-/// Disconnects the tap of `was`, and gives it the namespace and the name of `n`.
+/// Disconnects the tap of the NIC `was`, and gives the tap the network namespace and the name that
+/// the NIC `n` needs.
 status move_tap(const container& c, const nic& was, const nic& n);
 /// Applies the tap's filter, rate limits, queue length and MTU.
 status apply_tap_settings(const container& c, const nic& n);
-/// Removes the host's rules and entries for taps that are gone.
+/// Removes the host's filter rules and proxy neighbour entries for taps that no longer exist.
 /// @param device empty: all devices
 void clean_up_taps(const std::string& directory, const std::string& device = {});
 

@@ -28,7 +28,7 @@ void report_vm_progress() {
   (void)storage::write_all(STDOUT_FILENO, ".");
 }
 
-/// Creates the VM's tree from its image. A VM without an image gets an empty disk.
+/// Creates the VM's files from its image. A VM without an image gets an empty disk.
 status make_first_tree(const helper_wish& w) {
   const auto& c = w.what;
   const auto image = unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image) + "/rootfs";
@@ -47,8 +47,9 @@ status make_first_tree(const helper_wish& w) {
   return made ? grow_root(files_of(c), bytes) : made;
 }
 
-/// Copies the tree `from`, or its own, to `to` unless that is empty. The command lists volumes to
-/// copy at the same point in time: pairs of a volume's directory and the copy's `files` directory.
+/// Copies the VM's subdirectory in the option `from`, or by default its current files, to the
+/// option `to`, unless `to` is empty. `w.command` lists volumes to copy at the same point in time:
+/// pairs of a volume's directory and the copy's `files` directory.
 status copy_vm_tree(const helper_wish& w) {
   auto c = w.what;
   const auto directory = container_directory(c.data_dir, c.id);
@@ -70,8 +71,8 @@ status copy_vm_tree(const helper_wish& w) {
   return files ? copy_tree(files_of(c), *files, report_vm_progress) : files.error();
 }
 
-/// Prepares what is sent ahead of a live move: the tree with an empty disk, the hardware and the
-/// CD-ROMs.
+/// Prepares the files that are sent before a live move: the VM's directory with an empty disk, the
+/// hardware description and the CD-ROMs.
 status prepare_live_move_files(const helper_wish& w) {
   const auto directory = container_directory(w.what.data_dir, w.what.id);
   auto has = load_hardware(directory + run_name);

@@ -3,7 +3,8 @@
 
 #include <optional>
 
-/// The helper commands for virtual machines: those of containers, and a few more.
+/// The commands of the helper process for virtual machines: the same commands as for containers,
+/// and a few more.
 namespace muster::instances::vms {
 
 /// Runs a command while the instance is locked, and returns the exit code.

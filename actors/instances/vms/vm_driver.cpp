@@ -34,7 +34,8 @@ std::pair<std::string, std::string> vm_driver::program() const {
   return version.empty() ? both : std::pair(both.first + " | qemu", both.second + " | " + version);
 }
 
-/// A VM that already has its tree, or receives it from elsewhere, needs no image.
+/// Creates the instance's files. Skips the image for a VM that already has its files, or has
+/// received them from another member.
 status vm_driver::create(const container& c) {
   const auto directory = container_directory(c.data_dir, c.id);
   if (!c.is_machine || (c.tree.empty() && !path_exists(directory + "/rootfs") &&

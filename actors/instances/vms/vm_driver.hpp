@@ -5,8 +5,9 @@
 
 namespace muster::instances::vms {
 
-/// Extends the container driver to virtual machines. Both types have the same directories, trees,
-/// processes and helper commands (vm_commands.hpp). This class holds what differs in musterd.
+/// Extends the container driver to virtual machines. Both instance types have the same directories,
+/// processes and helper commands (vm_commands.hpp). This class implements the differences within
+/// musterd.
 class vm_driver final : public lxc_driver {
 public:
   using lxc_driver::lxc_driver;
@@ -22,17 +23,18 @@ public:
 };
 
 /// Checks that VMs on this host can use KVM. Blocks for some seconds the first time.
-/// @errors errc::refused says why not
-/// @param data_dir records that KVM has worked; empty: nothing is recorded
+/// @param data_dir where to record that KVM has worked; if empty, nothing is recorded
+/// @errors errc::refused says why KVM cannot be used
 status check_kvm(const std::string& data_dir = {});
 
-/// Copies a VM's tree, as `instance_driver::keep` does, and volumes at the same point in time. The
-/// caller has the instance's turn and holds the volumes' locks.
-/// @param to empty: only the volumes are copied
+/// Copies a VM's files, as `instance_driver::keep` does, and its volumes at the same point in time.
+/// The caller must be the instance's running operation, and must hold the volumes' locks.
+/// @param to if empty, only the volumes are copied
 status copy_disks(const container& c, const std::string& to, const std::string& into,
                   const volume_copies& volumes);
-/// Locks a volume during an instance's turn. Whoever holds the lock may be waiting for that turn,
-/// so the wait ends after 30 s. @errors errc::timed_out
+/// Locks a volume from within an operation on an instance. The lock's holder may itself be waiting
+/// for that operation, so the wait times out after 30 s to avoid a deadlock.
+/// @errors errc::timed_out
 result<container_lock> lock_volume(const std::string& directory, const std::string& name);
 /// Returns whether the VM runs and has the volume in that directory open for writing.
 bool writes_to(const container& c, const std::string& volume);

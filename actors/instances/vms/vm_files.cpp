@@ -19,7 +19,7 @@ result<int> open_unix_socket(const std::string& directory, const std::string& na
   path.copy(at.sun_path, sizeof at.sun_path - 1);
   const auto* address = reinterpret_cast<const sockaddr*>(&at);
   storage::descriptor one(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const timeval timeout{10, 0};  // timeout for connecting and writing
+  const timeval timeout{10, 0};
   if (listens)
     ::unlink(path.c_str());
   else

@@ -5,19 +5,20 @@
 #include <unistd.h>
 
 /// The file locations of a virtual machine. Its directory is laid out like a container's: identity,
-/// run, lock, trees and snapshots. A tree holds the raw disk, the firmware variables, and the
-/// image's metadata and templates. So code that copies, moves or replicates trees also works for
-/// VMs.
+/// run and lock files, and a subdirectory (tree) for the current files and for each snapshot. A
+/// tree holds the raw disk, the firmware variables, and the image's metadata and templates. So code
+/// that copies, moves or replicates trees also works for VMs.
 namespace muster::instances::vms {
 
-/// The root disk, in a tree.
+/// The file name of the root disk among a VM's files.
 constexpr const char* root_name = "/root.img";
-/// The run directory, in the instance's directory: sockets, CD-ROMs, hardware and log of the last
-/// run.
+/// The run directory within the instance's directory. It holds the sockets, CD-ROMs, hardware
+/// description and log of the last run.
 constexpr const char* run_name = "/machine";
-/// The run directory of an incoming VM that has not taken over yet.
+/// The run directory of a VM that is arriving by a live move and has not been resumed yet.
 constexpr const char* incoming_name = "/arrived-machine";
-/// The directory that becomes `incoming_name`, in the tree that is sent ahead of a live move.
+/// A directory among the files that are sent before a live move. The target turns it into
+/// `incoming_name`.
 constexpr const char* ahead_name = "/ahead";
 
 /// Marker in the run directory: QEMU mirrors the disk for the holder of the instance's lock.
@@ -29,12 +30,15 @@ constexpr const char* last_copy_name = "/last-copy";
 /// File in an incoming VM's run directory: lines "OLD NEW" with the UUIDs of its moved volumes.
 constexpr const char* moved_volumes_name = "/volumes";
 
-/// Marker in the instance's directory: the VM is or may be paused. It holds one of the words below.
+/// Marker file in the instance's directory: the VM is or may be paused. It contains the reason, one
+/// of the `halted_*` values.
 constexpr const char* halted_name = "/halted";
 constexpr const char* halted_by_pause = "paused";
-/// No other member can run the VM yet, so it resumes here if the process that moves it dies.
+/// The VM is paused for a copy or a move. No other member can run it yet, so it resumes on this
+/// member if the copying process dies.
 constexpr const char* halted_to_send = "sending";
-/// Another member may have taken the VM over. Only the cluster state can decide that.
+/// The VM is paused at the end of a move. Another member may have taken it over, which only the
+/// cluster state can tell.
 constexpr const char* halted_to_hand_over = "handing over";
 
 inline bool path_exists(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
@@ -50,8 +54,8 @@ inline bool is_halted(const std::string& directory) { return path_exists(directo
 /// Returns a failure for the action `what`, with the text of errno.
 failure errno_failure(const std::string& what);
 
-/// Listen on or connect to a Unix socket in a directory with a path of any length. Both return a
-/// blocking descriptor.
+/// These two functions listen on or connect to a Unix socket in a directory whose path may have any
+/// length. Both return a blocking descriptor.
 result<int> listen_on_unix_socket(const std::string& directory, const std::string& name);
 result<int> connect_to_unix_socket(const std::string& directory, const std::string& name);
 

@@ -24,7 +24,7 @@ void update_vm_warnings(const instances_settings& with, const instance& row, con
       "The disks of " + row.name +
       " were copied without a file system freeze, as after a power cut: " + copy->reason;
   if (!copy->is_frozen) with.log(text);
-  // A guest without an agent is never frozen, which is no fault of the cluster.
+  // A guest without an agent can never be frozen, so that case raises no warning.
   if (copy->is_frozen || copy->is_fault)
     note(with, *me, copy_not_frozen, key_of(row),
          copy->is_frozen ? ok() : status(fail(errc::timed_out, text)));

@@ -1,15 +1,16 @@
 #pragma once
 #include "actors/instances/instances_actor.hpp"
 
-/// Reports what a virtual machine did not get as asked, as warnings and in the log.
+/// Raises warnings and writes log lines when a virtual machine lacks a configured change, was
+/// copied without a freeze, or is emulated.
 namespace muster::instances::vms {
 
 constexpr const char* changes_not_applied = "Virtual machine lacks configured changes";
 constexpr const char* copy_not_frozen = "Virtual machine was copied without a freeze";
-/// In the configuration of a running VM's snapshot: whether its file systems were frozen.
+/// Configuration key of a snapshot of a running VM: whether the guest's file systems were frozen.
 constexpr const char* snapshot_frozen_key = "volatile.snapshot.frozen";
 
-/// Raises or resolves the warnings about a VM after an order.
+/// Raises or resolves the warnings about a VM after an operation on it.
 void update_vm_warnings(const instances_settings& with, const instance& row, const container& c);
 /// Raises or resolves the warning about emulation after a start.
 void report_emulation(const instances_settings& with, const acting_member& me, const container& c);

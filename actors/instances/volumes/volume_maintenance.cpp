@@ -17,9 +17,10 @@ namespace muster::instances {
 
 namespace {
 
-constexpr std::uint64_t orphan_min_age_ms =
-    20'000;  ///< no record can still be pending after this time
-/// for received files whose record was announced
+/// How long a volume directory without a record is kept. After this time, no write of its record
+/// can still be pending.
+constexpr std::uint64_t orphan_min_age_ms = 20'000;
+/// How long a received volume directory is kept while its announced record is missing.
 constexpr std::uint64_t arrived_least_ms = 900'000;
 constexpr std::uint64_t minute_ms = 60'000;
 /// A new owner puts the files of a moved volume in place just after the commit.
@@ -46,17 +47,19 @@ bool should_take_snapshot(const instances_settings& with, const acting_member& m
 
 /// A directory without a record, and how long it must be kept.
 struct orphaned_directory {
-  std::string seen_as;  ///< changes when the sender announces another arrival
+  /// Identifies the directory and its transfer; changes when the sender announces another transfer.
+  std::string seen_as;
   std::uint64_t least_ms;
 };
 
-/// Describes a directory without a record.
-/// @param behind directories of volumes that have continued on another member and have a record
+/// Returns the identity and the minimum retention time of a volume directory without a record.
+/// @param behind the directories of volumes that still have a record but now live on another member
 orphaned_directory describe_orphan(const volumes::place& place,
                                    const std::set<std::string>& behind) {
   const auto directory = place.directory();
   const auto was = storage::load_provenance(place.data_dir, directory);
-  // A volume that was in use here may still carry the mark of its arrival.
+  // A volume that was in use on this member may still be marked as newly received. That mark is
+  // ignored.
   const auto last =
       behind.contains(directory) ? read_last_record(directory) : fail(errc::not_found, "");
   const auto* used = last ? std::get_if<volume>(&last->row) : nullptr;
@@ -72,7 +75,8 @@ std::set<std::string> superseded_directories(const state_view& s, const volumes:
   return volumes_left_behind(s, directories);
 }
 
-/// Locks the volume without waiting. If it is locked, its record may be about to be written.
+/// Tries to lock a volume's directory without waiting. If another operation holds the lock, the
+/// volume's record may be about to be written.
 result<volumes::volume_lock> try_lock_volume(const volumes::place& place) {
   return volumes::volume_lock::take(place.directory(), container_lock::when_held::refuse);
 }
@@ -95,8 +99,8 @@ std::optional<volume> volume_with_uuid(const state_view& s, const std::string& u
   return std::nullopt;
 }
 
-/// Keeps the files permanently. The moved volume was lost before its new owner confirmed the files,
-/// so these may be the only copy.
+/// Keeps the former files of a moved volume permanently. The volume was lost before its new owner
+/// confirmed the files, so they may be the only copy.
 void keep_permanently(const instances_settings& with, const volumes::place& files) {
   storage::remove_provenance(with.data_dir, files.directory());
   with.log(files.directory() +
@@ -117,15 +121,15 @@ void discard_moved_files(const instances_settings& with, const std::vector<volum
   const auto continued = superseded_directories(*me->view, sources);
   for (const auto& one : all) {
     const auto now = volume_with_uuid(*me->view, one.uuid);
-    // the move was interrupted, and the volume is still here
+    // The move was interrupted, and the volume is still on this member.
     if (const auto here = now ? std::nullopt : volume_with_uuid(*me->view, one.from.uuid)) {
       // A move in progress holds the lock of the volume, but not the locks of its snapshots.
       if (try_lock_volume({one.from.data_dir, one.from.pool, here->uuid}))
         volumes::note_move(one.from, "");
       continue;
     }
-    // The volume has moved on, or has failed over. `remove_orphaned_volumes` keeps such files for a
-    // week.
+    // The volume has been moved again, or has failed over. `remove_orphaned_volumes` keeps such
+    // files for a week.
     if (!now && continued.contains(one.from.directory())) {
       volumes::note_move(one.from, "");
       continue;
@@ -182,7 +186,7 @@ void remove_orphaned_volumes(const instances_settings& with, const acting_member
   const auto all = volumes::left_over(*me->view, with.data_dir);
   const auto behind = superseded_directories(*me->view, all);
   for (const auto& directory : behind)
-    // otherwise it is kept for an hour
+    // Without this marker, the trash would keep the directory for only an hour.
     (void)storage::write_passing_file(directory + lost_name, "").ok();
   for (const auto& place : all) {
     const auto alone = try_lock_volume(place);

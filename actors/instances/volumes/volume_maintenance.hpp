@@ -21,7 +21,7 @@ void maintain_volumes(
     const std::function<void(const std::string& pool, const status&)>& report_size,
     const std::function<void(std::function<void()>)>& begin);
 
-/// Type of the warning that a scheduled snapshot waits.
+/// Type of the warning that a scheduled volume snapshot is deferred.
 constexpr const char* snapshot_waits = "Scheduled snapshot of a storage volume waits";
 /// Type of the warning that the new owner of a moved volume has not confirmed that it has the
 /// files.

@@ -1,12 +1,13 @@
 #pragma once
 #include "actors/keeper/driver.hpp"
 
-/// Storage drivers. Each has a file in this directory and a row in pool_drivers.cpp.
+/// Storage drivers. Each has a file in this directory and an entry in pool_drivers.cpp.
 namespace muster::keeper {
 
 /// A storage driver. `make` and `remove` run programs; both block and are idempotent.
 struct pool_driver : driver {
-  /// Keys that `make` may choose. An unset key keeps its chosen value.
+  /// The configuration keys whose values `make` may choose. If the user unsets such a key, it keeps
+  /// the chosen value.
   std::vector<std::string_view> chosen{};
   /// Creates, verifies or updates the pool. Returns the member-specific keys that it chose.
   std::function<result<string_map>(const pool_request&)> make;
@@ -19,7 +20,8 @@ struct pool_driver : driver {
 };
 
 const std::vector<pool_driver>& pool_drivers();
-/// Returns the drivers whose programs are installed on this server. Clients are offered these.
+/// Returns the names of the drivers whose programs are installed on this server. Only these drivers
+/// are offered to clients.
 std::vector<std::string_view> available_pool_drivers();
 
 }  // namespace muster::keeper

@@ -10,7 +10,7 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
-/// Pools in memory. After a reboot they are recreated empty.
+/// The tmpfs storage driver keeps pools in memory. After a reboot they are recreated empty.
 namespace muster::keeper {
 
 namespace fs = std::filesystem;

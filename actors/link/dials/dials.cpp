@@ -13,8 +13,8 @@ using std::chrono::milliseconds;
 
 constexpr auto place_time = 1s;
 constexpr milliseconds first_pause = 50ms;
-constexpr milliseconds pause_max = 1s;       // while the peer is unreachable
-constexpr milliseconds slow_pause_max = 8s;  // while the peer is overloaded
+constexpr milliseconds pause_max = 1s;  // the longest retry delay while the peer is unreachable
+constexpr milliseconds slow_pause_max = 8s;  // the longest retry delay while the peer is overloaded
 constexpr milliseconds timeout_max = 30s;
 
 milliseconds doubled(milliseconds first, int times, milliseconds most) {

@@ -8,7 +8,7 @@
 #include <optional>
 
 /// Paces connection attempts to members, so that many simultaneous attempts do not make each other
-/// time out. Pure, except for the lock.
+/// time out. Does no I/O.
 namespace muster::link {
 
 /// Limits the number of concurrent TLS handshakes, the costly part of connecting. A slot is freed
@@ -17,9 +17,11 @@ class handshake_slots {
 public:
   using time = std::chrono::steady_clock::time_point;
 
-  /// Takes a slot and returns when it expires. Returns nothing if no slot is free.
+  /// Takes a slot and returns the time at which the slot expires. Returns nothing if no slot is
+  /// free.
   std::optional<time> take(time now);
-  /// Queues `then`, which is called once, when a slot is freed and it is first in the queue.
+  /// Queues the callback `then`. Each release of a slot calls and removes the first queued
+  /// callback.
   void wait(std::function<void()> then);
   void release(time until);
 
@@ -38,9 +40,9 @@ public:
   void failed(bool was_reached);
   /// Returns the timeout from reaching the peer to establishing the session.
   [[nodiscard]] std::chrono::milliseconds handshake_timeout() const;
-  /// Returns the delay before the next attempt. An unreachable member is cheap to try, and is tried
-  /// once a second.
-  /// @param random a random number
+  /// Returns the delay before the next attempt. An unreachable member is cheap to try, so it is
+  /// retried at least once a second.
+  /// @param random a random number for jitter
   [[nodiscard]] std::chrono::milliseconds retry_delay(std::uint64_t random) const;
 
 private:

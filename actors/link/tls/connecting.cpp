@@ -17,7 +17,8 @@ namespace {
 using connect_clock = std::chrono::steady_clock;
 constexpr connect_clock::duration attempt_delay_max = std::chrono::milliseconds(250);
 
-/// Keeps the resolver's order within each family.
+/// Reorders the addresses so that IPv6 and IPv4 alternate. Keeps the resolver's order within each
+/// family.
 std::vector<const addrinfo*> alternate_families(std::vector<const addrinfo*> addresses) {
   for (auto at = addresses.begin(); at != addresses.end(); ++at) {
     const auto other = std::find_if(at + 1, addresses.end(), [&](const addrinfo* a) {
@@ -34,7 +35,8 @@ std::string numeric_host(const addrinfo& address) {
   return host;
 }
 
-/// The attempts of one connection. Those that lose are closed.
+/// Concurrent attempts to connect to the addresses of one host. The attempts that lose the race are
+/// closed.
 class connection_race {
 public:
   explicit connection_race(const std::string& host_port) : host_port_(host_port) {}
@@ -44,7 +46,7 @@ public:
   connection_race(const connection_race&) = delete;
   connection_race& operator=(const connection_race&) = delete;
 
-  /// Returns false if the attempt has failed at once.
+  /// Starts a connection attempt to the address. Returns false if the attempt fails at once.
   bool begin(const addrinfo& to) {
     const int fd = ::socket(to.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0 || (::connect(fd, to.ai_addr, to.ai_addrlen) != 0 && errno != EINPROGRESS)) {

@@ -15,13 +15,13 @@ namespace {
 
 using clock = std::chrono::steady_clock;
 using lookup_result = result<address_list>;
-/// wait time if an earlier answer is cached
+/// How long to wait for the name server if an earlier answer is cached.
 constexpr auto timeout = std::chrono::milliseconds(500);
 constexpr std::size_t known_max = 4096;
 
 struct lookup_cache {
   std::mutex lock;
-  std::map<std::string, address_list> known;                        ///< last answers
+  std::map<std::string, address_list> known;  ///< the last answer for each name
   std::map<std::string, std::shared_future<lookup_result>> asking;  ///< one lookup thread per name
 };
 

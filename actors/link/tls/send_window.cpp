@@ -17,7 +17,9 @@ using std::chrono::microseconds;
 using std::chrono::steady_clock;
 constexpr std::uint64_t window_bytes_min = 16U << 10;
 constexpr std::uint64_t window_bytes_max = 32U << 20;
-constexpr std::uint64_t unlimited_bytes = 32U << 10;  ///< ordinary requests are left alone
+/// The send buffer is limited only after this many bytes, so that ordinary requests are not
+/// affected.
+constexpr std::uint64_t unlimited_bytes = 32U << 10;
 constexpr microseconds queue_delay = 10ms;
 constexpr microseconds period_min = 20ms;
 
@@ -32,8 +34,9 @@ std::string peer_host_of(int fd) {
   return {reinterpret_cast<const char*>(&address), sizeof address};
 }
 
-/// Returns the shortest round trip to that host in the last hour. A connection that opens during
-/// another transfer would otherwise mistake that transfer's queue for distance, and add to it.
+/// Returns the shortest round-trip time to the host in the last hour. A connection that opens
+/// during another transfer would otherwise mistake that transfer's queueing delay for the link's
+/// latency, and make the queue longer.
 microseconds idle_rtt_to(const std::string& host, microseconds seen) {
   static std::mutex lock;
   static std::map<std::string, std::pair<microseconds, steady_clock::time_point>> shortest;
@@ -45,8 +48,9 @@ microseconds idle_rtt_to(const std::string& host, microseconds seen) {
   return known.first;
 }
 
-/// The kernel doubles the value, and wakes the writer when a third is free. Without privileges
-/// `net.core.wmem_max` is the upper bound.
+/// Sizes the socket's send buffer so that about `window` bytes are in flight. The kernel doubles
+/// the value that is set, and wakes the writer when a third of the buffer is free. Without
+/// privileges, `net.core.wmem_max` is the upper bound.
 void set_send_buffer(int fd, std::uint64_t window) {
   const auto bytes = static_cast<int>(window * 5 / 8);
   if (::setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &bytes, sizeof bytes) != 0)
@@ -57,7 +61,7 @@ void set_send_buffer(int fd, std::uint64_t window) {
 
 std::uint64_t window_bytes(std::uint64_t bytes_per_second, microseconds idle_rtt,
                            std::uint64_t segment_bytes) {
-  constexpr std::uint64_t segments_min = 4;  // fewer would wait for delayed acknowledgements
+  constexpr std::uint64_t segments_min = 4;  // with fewer segments, TCP would wait for delayed ACKs
   const auto span_us = static_cast<std::uint64_t>((idle_rtt * 5 / 4 + queue_delay).count());
   const auto least = std::max(window_bytes_min, segments_min * segment_bytes);
   return std::min(window_bytes_max, least + bytes_per_second * span_us / std::micro::den);
@@ -73,14 +77,15 @@ void send_window::measure(int fd) {
   const auto now = steady_clock::now();
   tcp_info facts{};
   socklen_t size = sizeof facts;
-  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &facts, &size) != 0) return;  // it is not TCP
+  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &facts, &size) != 0) return;  // not a TCP socket
   const auto elapsed = std::chrono::duration_cast<microseconds>(now - measured_at_).count();
   const std::uint64_t rate = window_ == 0
                                  ? 0
                                  : (facts.tcpi_bytes_acked - acknowledged_) * std::micro::den /
                                        static_cast<std::uint64_t>(elapsed);
   const auto idle_rtt = idle_rtt_to(peer_host_of(fd), microseconds(facts.tcpi_min_rtt));
-  // A writer that had too little to send says nothing about the link.
+  // Resize the window only if the buffer was full: the rate of a writer that had little to send
+  // says nothing about the link.
   if (window_ == 0 || was_full_) {
     const auto wanted = window_bytes(rate, idle_rtt, facts.tcpi_snd_mss);
     window_ = window_ == 0 ? wanted : std::clamp(wanted, window_ / 2, window_ * 2);

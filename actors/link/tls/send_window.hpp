@@ -22,11 +22,11 @@ private:
   void measure(int fd);
 
   std::uint64_t written_ = 0;
-  std::uint64_t window_ = 0;  ///< 0: too little was written to limit it
+  std::uint64_t window_ = 0;  ///< 0 until enough has been written for the limit to apply
   std::uint64_t acknowledged_ = 0;
   std::chrono::steady_clock::time_point measured_at_;
   std::chrono::microseconds period_{};
-  bool was_full_ = false;  ///< since `measured_at_`
+  bool was_full_ = false;  ///< whether a write found the send buffer full since `measured_at_`
 };
 
 }  // namespace muster::tls

@@ -66,8 +66,8 @@ result<blocking_websocket::message> blocking_websocket::receive(deadline_at dead
   }
 }
 
-/// A client must mask its frames to protect proxies. TLS already hides the data, so the mask is
-/// zero.
+/// Sends one frame. RFC 6455 requires a client to mask its frames to protect proxies. TLS already
+/// hides the data, so the mask is zero.
 status blocking_websocket::send(ws_op op, std::string_view data, deadline_at deadline) {
   auto bytes = websocket::frame_of(op, data);
   if (has_asked_) {

@@ -157,7 +157,7 @@ bool websocket::ping_if_idle(std::chrono::steady_clock::time_point now) {
     if (keeps_up_ && !out_.empty() && now > last_taken_ + limits::listener_silence_max)
       return false;
     if (now < last_sent_ + limits::websocket_ping_period) return true;
-    // the queue is full, so the connection is not idle
+    // If the queue is full, the connection is not idle and needs no ping.
     if (!queue(frame_of(ws_op::ping, "keepalive"))) return true;
     if (!flush()) return false;
     more = !out_.empty();
@@ -194,7 +194,8 @@ bool websocket::parse_frame(bool& whole) {
   if (in_.size() < 2) return true;
   const bool is_last = byte(0) & 0x80;
   const auto op = static_cast<ws_op>(byte(0) & 15);
-  if ((byte(0) & 0x70) || !(byte(1) & 0x80)) return fail_with(1002);  // extensions; unmasked
+  // Extension bits and unmasked client frames are protocol errors.
+  if ((byte(0) & 0x70) || !(byte(1) & 0x80)) return fail_with(1002);
   std::uint64_t size = byte(1) & 127;
   std::size_t head = 2;
   const std::size_t length_bytes = size == 126 ? 2 : size == 127 ? 8 : 0;

@@ -21,7 +21,8 @@ enum class ws_op : unsigned char { more = 0, text = 1, binary = 2, close = 8, pi
 /// it, and any thread may send. Callbacks run on the loop and must not block.
 class websocket {
 public:
-  /// `want_write` asks the loop to call `write_more` when the socket takes bytes again.
+  /// Creates the WebSocket on an established stream.
+  /// @param want_write asks the event loop to call `write_more` when the socket is writable again
   websocket(std::shared_ptr<tls::stream> on, std::function<void()> want_write);
 
   ~websocket();
@@ -30,7 +31,8 @@ public:
   /// message.
   void disconnect_if_slow() { keeps_up_ = true; }
 
-  /// Set both before the socket is handed to the loop.
+  /// Callbacks for a received message and for the end of the connection. Set both before the socket
+  /// is handed to the event loop.
   std::function<void(ws_op, std::string)> on_message;
   std::function<void()> on_close;
 
@@ -69,9 +71,10 @@ private:
   std::function<void()> want_write_;
   mutable std::mutex lock_;
   std::string out_;
-  std::size_t written_ = 0;                          ///< bytes of `out_` already written
-  std::chrono::steady_clock::time_point last_sent_;  ///< or when the close frame was queued
-  /// when the peer last read, or the queue was empty
+  std::size_t written_ = 0;  ///< bytes of `out_` already written
+  /// When the last frame, including a close frame, was queued.
+  std::chrono::steady_clock::time_point last_sent_;
+  /// When the peer last accepted data, or the queue was last empty.
   std::chrono::steady_clock::time_point last_taken_;
   std::size_t counted_ = 0;  ///< this socket's share of the total backlog
   bool keeps_up_ = false;
@@ -79,7 +82,7 @@ private:
   bool ended_ = false;
   std::atomic<bool> paused_{false};
   std::string in_;       ///< bytes of incomplete frames
-  std::string message_;  ///< fragments so far
+  std::string message_;  ///< the fragments of the current message that have arrived so far
   ws_op message_op_ = ws_op::more;
 };
 
@@ -91,6 +94,7 @@ std::string websocket_key();
 /// Either end of a WebSocket, with blocking calls. One thread reads, and any number may write.
 class blocking_websocket {
 public:
+  /// Creates the WebSocket on an established stream.
   /// @param has_asked whether this is the client's end
   blocking_websocket(std::shared_ptr<tls::stream> on, bool has_asked)
       : on_(std::move(on)), has_asked_(has_asked) {}

@@ -10,7 +10,7 @@
 
 #include <unistd.h>
 
-/// A Linux bridge on each member, with the same subnet on all of them.
+/// The network type "bridge": a Linux bridge on each member, with the same subnet on all members.
 namespace muster::networks {
 
 namespace {
@@ -23,7 +23,8 @@ host_net::ruleset_part part_of(bridge_table which, const std::string& bridge) {
   return {{}, {family, "muster_" + bridge}};
 }
 
-/// Names a chain of another firewall that drops by default, and whose table ignores the bridge.
+/// Returns a warning text if another firewall has a chain that drops by default and whose table
+/// never mentions the bridge. Returns an empty string otherwise.
 result<std::string> blocking_chain(const std::string& bridge) {
   const auto chains = host_net::firewall_chains({});
   if (!chains) return chains.error();
@@ -61,10 +62,9 @@ public:
     const auto before = link.find();
     if (!before) return {before.error()};
     network_outcome outcome;
-    outcome.in_force = reconcile_rules(task);  // before the bridge carries anything
+    outcome.in_force = reconcile_rules(task);  // load the rules before the bridge carries traffic
     outcome.built = build(task, link, *name, outcome.missing);
-    if (!outcome.built && !*before &&
-        !task.previous)  // leave nothing of a network that never worked
+    if (!outcome.built && !*before && !task.previous)  // remove a new network that never worked
       if (auto undone = remove(row); !undone) outcome.in_force = undone;
     if (auto checked = check_other_firewalls(task.model); !checked && outcome.in_force)
       outcome.in_force = checked;
@@ -73,10 +73,11 @@ public:
   }
 
   status remove(const network& built) override {
-    if (::geteuid() != 0) return ok();  // it was never built
+    if (::geteuid() != 0) return ok();  // without root, the bridge was never created
     const bridge_link link(data_dir_, built.name);
     if (auto gone = link.remove(); !gone) return gone;
-    // The chains in the shared table may belong to a foreign bridge of this name.
+    // If an interface of this name belongs to someone else, the chains in the shared table may be
+    // theirs too, and are not deleted.
     if (link.find())
       for (const auto which :
            {bridge_table::filter, bridge_table::nat4, bridge_table::nat6, bridge_table::ports})

@@ -38,7 +38,8 @@ net::network_config previous_config(const network_task& task) {
   return net::parse_network_config(task.previous ? task.previous->config : string_map{});
 }
 
-/// An interface that becomes a port no longer answers at its own addresses.
+/// Fails if the interface has this member's cluster address. An interface that becomes a bridge
+/// port no longer answers at its own addresses.
 status check_not_cluster_link(const network_task& task, const host_net::link& port) {
   const auto addresses = host_net::addresses({});
   if (!addresses) return addresses.error();
@@ -63,7 +64,8 @@ result<std::optional<host_net::link>> bridge_link::find() const {
   return found;
 }
 
-/// The file says what may be in the kernel: it is written before an addition and after a removal.
+/// Reads the addresses and ports that muster may have added to the bridge. Their file is written
+/// before each addition and after each removal.
 bridge_link::additions bridge_link::recorded() const {
   additions added;
   const auto text = storage::read_file(network_directory(data_dir_, name_) + "/added");
@@ -88,7 +90,8 @@ status bridge_link::record(const additions& added) const {
 
 std::set<net::prefix> bridge_link::own_addresses() const { return recorded().addresses; }
 
-/// The bridge gets its name last: after a crash, one without the mark would count as foreign.
+/// Creates the bridge under a temporary name, sets its ownership alias, and renames it last. After
+/// a crash, a bridge with the final name but without the alias would count as foreign.
 status bridge_link::create(const network_task& task) const {
   const auto mark = interface_mark(data_dir_);
   const auto unmarked = "mu" + sha256_hex(mark + name_).substr(0, 10);
@@ -103,7 +106,8 @@ status bridge_link::create(const network_task& task) const {
   return commands.run({});
 }
 
-/// The host takes no address from what an instance advertises.
+/// Sets the bridge's MTU, IPv6 settings, netfilter flags and MAC address, and brings it up. The
+/// host must not take an address from an instance's router advertisements.
 status bridge_link::set_properties(const network_task& task, const host_net::link& bridge) const {
   const auto& config = task.model.config;
   const auto mtu = config.mtu.value_or(default_bridge_mtu);
@@ -112,7 +116,7 @@ status bridge_link::set_properties(const network_task& task, const host_net::lin
             host_net::run({}, {"ip", "link", "set", "dev", name_, "mtu", std::to_string(mtu)});
         !set)
       return set;
-  constexpr unsigned ipv6_mtu_min = 1280;  // below it, an interface has no IPv6 settings
+  constexpr unsigned ipv6_mtu_min = 1280;  // below this MTU, an interface has no IPv6 sysctls
   if (host_net::has_ipv6() && mtu >= ipv6_mtu_min)
     for (const auto& [key, value] : {std::pair{"/accept_ra", "0"}, std::pair{"/autoconf", "0"},
                                      std::pair{"/disable_ipv6", config.ipv6.gateway ? "0" : "1"}})
@@ -127,7 +131,8 @@ status bridge_link::set_properties(const network_task& task, const host_net::lin
     set({"type", "bridge", "nf_call_iptables", filters ? "1" : "0", "nf_call_ip6tables",
          filters ? "1" : "0"});
   }
-  // Bridges of the first release keep the address that they have until it is configured.
+  // A bridge that the first release created keeps its MAC address until `bridge.hwaddr` is
+  // configured.
   const bool needs_default =
       previous_config(task).hwaddr || (task.previous && task.previous->name != name_);
   const auto hwaddr = config.hwaddr   ? config.hwaddr
@@ -172,7 +177,8 @@ status bridge_link::set_addresses(const network_task& task, const host_net::link
     if (is_there && !is_wanted) commands.add({"addr", "del", address.text(), "dev", name_});
     if (is_there || !is_wanted) continue;
     host_net::arguments add{"addr", "add", address.text(), "dev", name_};
-    if (!address.host.is_v4()) add.emplace_back("nodad");  // a bridge without ports hears no answer
+    // Skip duplicate address detection, which gets no answer on a bridge without ports.
+    if (!address.host.is_v4()) add.emplace_back("nodad");
     new_addresses.add(add);
     if (missing.empty()) missing = "its address " + address.text() + " was missing";
   }
@@ -232,7 +238,7 @@ status bridge_link::reconcile(const network_task& task, std::string& missing) co
 
 status bridge_link::rename_to(const bridge_link& next) const {
   const auto bridge = find();
-  if (!bridge || !*bridge) return ok();  // there is nothing of ours to rename
+  if (!bridge || !*bridge) return ok();  // this member has no bridge to rename
   auto renamed = host_net::run({}, {"ip", "link", "set", "dev", name_, "down"});
   if (renamed) renamed = host_net::run({}, {"ip", "link", "set", "dev", name_, "name", next.name_});
   if (renamed) return next.record(recorded());

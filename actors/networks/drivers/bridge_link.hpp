@@ -14,10 +14,10 @@ public:
   /// @errors errc::refused: the interface does not belong to this member
   [[nodiscard]] result<std::optional<host_net::link>> find() const;
   /// Creates or updates the bridge.
-  /// @param missing receives what had to be created
+  /// @param missing receives a description of what was missing and had to be created
   status reconcile(const network_task& task, std::string& missing) const;
-  /// Renames the bridge, which keeps its ports and addresses. After a failure it has its former
-  /// name.
+  /// Renames the bridge, which keeps its ports and addresses. After a failure, the bridge has its
+  /// former name.
   status rename_to(const bridge_link& next) const;
   status remove() const;
   /// Returns the addresses that muster has added to the bridge, or is about to add.

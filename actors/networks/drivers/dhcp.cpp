@@ -28,7 +28,8 @@ dhcp_server::dhcp_server(std::string data_dir, std::string place)
       directory_(network_directory(data_dir_, place_)),
       program_(instances::dhcp_pid_file(data_dir_, place_)) {}
 
-/// Only dnsmasq's user may read the reservations. The directories belong to root, who writes there.
+/// Creates the directories for DHCP reservations and static names. Only dnsmasq's user (`reader`)
+/// may read the reservations. The directories belong to root, which writes the files.
 status dhcp_server::prepare_directories(uid_t reader) const {
   const auto hosts = instances::reservations_folder(data_dir_, place_);
   const auto names = directory_ + "/" + instances::static_names_folder;
@@ -76,7 +77,8 @@ status dhcp_server::reconcile(const host_net::netns& where, const host_net::argu
   const auto raw_lines = raw_config + "\n";
   if (program_.runs_as(where, command) && file_has(raw_file, raw_lines)) return ok();
   if (auto prepared = prepare_directories(user->second); !prepared) return prepared;
-  // A server that runs with the former configuration is better than none.
+  // Test the new configuration before stopping dnsmasq: a server with the former configuration is
+  // better than none.
   auto test = command;
   test[1] = "--test";
   test.push_back("--conf-file=" + raw_file + ".next");

@@ -15,7 +15,8 @@ class dns_relay {
 public:
   explicit dns_relay(const std::string& directory);
   /// Starts or stops the relay. Returns the arguments by which the router's dnsmasq finds its
-  /// upstream servers. @param link no value: the network has no uplink
+  /// upstream servers.
+  /// @param link the network's uplink; unset if it has none
   result<host_net::arguments> reconcile(const std::optional<uplink>& link) const;
   status stop() const { return program_.stop(); }
 

@@ -47,7 +47,8 @@ status load_bridge_netfilter() {
   if (auto loaded = host_net::run({}, {"modprobe", "br_netfilter"}); !loaded)
     return fail(errc::refused,
                 "security.acls needs the kernel module br_netfilter: " + loaded.error().detail);
-  for (const char* tables : {"iptables", "ip6tables", "arptables"})  // the module turns them on
+  // Loading the module enables these sysctls for all bridges, so disable them again.
+  for (const char* tables : {"iptables", "ip6tables", "arptables"})
     if (auto off = host_net::set_sysctl({}, switches + tables, "0"); !off) return off;
   return ok();
 }

@@ -1,10 +1,11 @@
 #pragma once
 #include "schemas/basic/result.hpp"
 
-/// Kernel settings that apply to the whole host, and the mark of this member's interfaces.
+/// Kernel settings that apply to the whole host, and the alias that marks this member's interfaces.
 namespace muster::networks {
 
-/// Returns the alias of this member's bridges and uplinks. Several members can share a host.
+/// Returns the interface alias that marks a bridge or uplink as this member's. It differs between
+/// members, because several members can share a host.
 std::string interface_mark(const std::string& data_dir);
 
 status enable_ipv4_forwarding();
@@ -12,7 +13,8 @@ status enable_ipv4_forwarding();
 /// accepted router advertisements keep doing so.
 status enable_ipv6_forwarding();
 bool forwards_ipv6();
-/// Makes it possible to pass bridged packets to the firewall, without doing so for other bridges.
+/// Loads the kernel module br_netfilter, so that single bridges can pass their packets to the
+/// firewall. Leaves that disabled for all other bridges.
 status load_bridge_netfilter();
 
 }  // namespace muster::networks

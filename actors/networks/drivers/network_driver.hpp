@@ -4,33 +4,36 @@
 
 #include <memory>
 
-/// The network types. Each has a file in this directory and a row in network_drivers.cpp. What the
-/// Raft log and instances need to know about a type is in schemas/network_kinds.hpp.
+/// The network types. Each has a file in this directory and an entry in network_drivers.cpp. What
+/// the Raft log and instances need to know about a type is in schemas/network_kinds.hpp.
 namespace muster::networks {
 
 class wireguard;
 
 /// An address that a network has given out on this member.
 struct lease {
-  std::string hostname;  ///< empty: the client sent none
+  std::string hostname;  ///< empty if the DHCP client sent no host name
   std::string hwaddr;
   std::string address;
-  const char* type = "dynamic";  ///< or "static", "gateway"
+  const char* type = "dynamic";  ///< "dynamic", "static" or "gateway"
 };
 
 /// The desired state of one network on this member.
 struct network_task {
   const network_model& model;
-  const std::string& cluster;  ///< uuid
+  const std::string& cluster;  ///< the cluster's UUID
   bool is_model_new = false;
-  /// The network as it was last built here, with this member's keys; null if it never was.
+  /// The network as it was last set up on this member, with the member-specific keys; null if it
+  /// never was.
   const network* previous = nullptr;
 };
 
 struct network_outcome {
-  status built = ok();     ///< interfaces, addresses and DHCP
-  status in_force = ok();  ///< rules, forwards and the routes to other members
-  /// What had to be created: "it was gone". For a network that was built before, it is a repair.
+  status built = ok();  ///< the result of setting up interfaces, addresses and DHCP
+  /// The result of applying firewall rules, forwards and the routes to other members.
+  status in_force = ok();
+  /// Describes what had to be created, such as "the bridge was missing". For a network that was set
+  /// up before, a non-empty value means that it was repaired.
   std::string missing{};
   std::string blocked_by_firewall{};
   string_map member_config{};  ///< keys that this member has chosen
@@ -51,11 +54,13 @@ public:
 };
 
 struct network_driver : keeper::driver {
-  /// @param encryption outlives the reconciler
+  /// Creates the reconciler for one network of this type.
+  /// @param encryption must outlive the reconciler
   std::function<std::unique_ptr<network_reconciler>(const std::string& data_dir,
                                                     wireguard& encryption)>
       create;
-  /// Null if the network does not give out addresses.
+  /// Returns the leases of a network on this member. Null if this network type does not assign
+  /// addresses.
   std::function<std::vector<lease>(const std::string& data_dir, const network&)> leases;
 };
 

@@ -37,7 +37,8 @@ std::vector<config_key> zone_keys() {
            "Reverse DNS zone for the IPv6 addresses of instances"}};
 }
 
-/// Returns a free /24 in 10.0.0.0/8, or in 172.16.0.0/12 if a member's link takes up the former.
+/// Returns a free /24 in 10.0.0.0/8. Falls back to 172.16.0.0/12, because a member's own network
+/// may occupy all of 10.0.0.0/8.
 net::prefix free_subnet4(const state_view& state, const keeper::random_source& random) {
   constexpr unsigned attempts = 256;
   const auto hosts = state::member_hosts(state);
@@ -58,7 +59,8 @@ net::prefix free_subnet4(const state_view& state, const keeper::random_source& r
         state::route_conflict(hosts, gateway).empty())
       break;
   }
-  return gateway;  // if none was free, apply refuses this subnet with the reason
+  // If no subnet was free, the state machine refuses this last candidate and gives the reason.
+  return gateway;
 }
 
 /// Returns a unique local subnet with 48 random bits.

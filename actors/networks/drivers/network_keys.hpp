@@ -2,7 +2,7 @@
 #include "actors/keeper/driver.hpp"
 #include "schemas/net/network_config.hpp"
 
-/// The configuration keys of bridges and overlay networks, and their default values. Pure.
+/// The configuration keys of bridges and overlay networks, and their default values. Does no I/O.
 namespace muster::networks {
 
 namespace network_values {
@@ -43,11 +43,14 @@ constexpr value_kind vlan{"integer", is_vlan};
 
 }  // namespace network_values
 
-/// Returns the keys for ACLs, isolation and zones, which both network types have.
+/// Returns the configuration keys for ACLs, isolation and DNS zones, which bridges and overlay
+/// networks share.
 std::vector<config_key> common_network_keys();
 /// Replaces "auto" by a subnet that no network and no member uses, and turns on NAT for it.
 void choose_subnets(const state_view& state, string_map& config,
                     const keeper::random_source& random);
+/// Checks changed DHCP settings: each list must fit into a DHCP option, and the ranges must be
+/// within the network's subnet.
 /// @errors errc::bad_request
 status check_dhcp(const string_map& before, const string_map& config);
 

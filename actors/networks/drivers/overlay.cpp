@@ -18,13 +18,14 @@
 
 #include <unistd.h>
 
-/// The network type "ovn": one network over all members. It needs no OVN, and has the name because
-/// tools know it.
+/// The network type "ovn": one overlay network that spans all members. It does not use OVN, and has
+/// that name because client tools know it.
 namespace muster::networks {
 
 namespace {
 
-/// Keeps the first failure. A step that fails does not keep independent steps from running.
+/// Stores `next` in `all` unless `all` already holds a failure. This lets independent steps run
+/// after one step has failed.
 void keep_first_failure(status& all, status next) {
   if (all) all = std::move(next);
 }
@@ -53,7 +54,8 @@ public:
       routes_.clear();
       if (auto created = router.space.create(); !created) return {created};
     }
-    outcome.in_force = reconcile_rules(task, router);  // before the router forwards anything
+    // The firewall rules are loaded before the router forwards any packet.
+    outcome.in_force = reconcile_rules(task, router);
     if (!outcome.in_force && !has_had_rules(router)) {
       outcome.built = outcome.in_force;
       return outcome;
@@ -71,9 +73,10 @@ public:
     return outcome;
   }
 
-  /// The interfaces go first, because the kernel destroys a namespace some time after its last use.
+  /// Removes the network's router and its DNS and DHCP servers. The interfaces are deleted first,
+  /// because the kernel destroys a namespace only some time after its last use.
   status remove(const network& built) override {
-    if (::geteuid() != 0) return ok();  // it was never built
+    if (::geteuid() != 0) return ok();  // without root, the network was never created
     const auto space = namespace_of(built);
     if (space.exists()) {
       const auto links = host_net::links(space);
@@ -105,7 +108,8 @@ private:
     return connections_.delete_stale(router.space, task.model);
   }
 
-  /// A member that cannot encrypt neither sends nor receives packets of an encrypted network.
+  /// Sets up the tunnel to the other members, through WireGuard if the network is encrypted. A
+  /// member that cannot encrypt neither sends nor receives packets of an encrypted network.
   status connect_members(const network_task& task, const overlay_router& router) {
     if (!task.model.config.is_encrypted || tunnel_peers(task.model).empty())
       return reconcile_tunnel(router, {});
@@ -140,7 +144,8 @@ private:
   std::set<host_net::route> routes_;
 };
 
-/// Returns only the addresses that the cluster assigned: dnsmasq also remembers deleted instances.
+/// Returns the leases of an overlay network, limited to the addresses that the cluster assigned.
+/// dnsmasq's dynamic leases are omitted, because they include deleted instances.
 std::vector<lease> overlay_leases(const std::string& data_dir, const network& row) {
   auto all = leases_on(data_dir, row);
   std::erase_if(all, [](const lease& one) { return std::string_view(one.type) == "dynamic"; });

@@ -7,7 +7,7 @@ namespace muster::networks {
 
 namespace {
 
-/// The payload that fits into a 1500-byte tunnel packet over IPv4 or IPv6.
+/// The default MTU: the payload that fits into a 1500-byte tunnel packet over IPv4 or IPv6.
 constexpr const char* usual_mtu = "1430";
 constexpr const char* encrypted_mtu = "1350";
 

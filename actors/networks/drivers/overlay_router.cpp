@@ -26,7 +26,8 @@ status enable_routing(const host_net::netns& space) {
   });
 }
 
-/// A bridge that never gets a port carries the gateway's addresses.
+/// Creates or updates the interface "gw0", a bridge without ports that carries the gateway's
+/// addresses.
 status set_gateway_link(const overlay_router& router) {
   const auto loopback = host_net::link_named(router.space, "lo");
   const auto gateway = host_net::link_named(router.space, "gw0");
@@ -37,7 +38,8 @@ status set_gateway_link(const overlay_router& router) {
   if (*loopback && !(*loopback)->is_up) commands.add({"link", "set", "dev", "lo", "up"});
   if (!*gateway) commands.add({"link", "add", "dev", "gw0", "type", "bridge"});
   const bool has_other_hwaddr = config.hwaddr && (!*gateway || (*gateway)->hwaddr != config.hwaddr);
-  if (has_other_hwaddr) {  // it gets its new link-local address when it comes up
+  // Take the interface down, so that it gets its new link-local address when it comes up.
+  if (has_other_hwaddr) {
     commands.add({"link", "set", "dev", "gw0", "down"});
     commands.add({"link", "set", "dev", "gw0", "address", config.hwaddr->text()});
   }
@@ -46,7 +48,8 @@ status set_gateway_link(const overlay_router& router) {
   return commands.run(router.space);
 }
 
-/// A NIC gets its routes when it is plugged in. Those that were lost since are added again.
+/// Adds the router's missing routes to this member's running NICs. A NIC gets its routes when it is
+/// plugged in, but they may have been lost since.
 status restore_nic_routes(const overlay_router& router,
                           const std::vector<host_net::route>& actual) {
   std::set<net::prefix> routed;
@@ -128,7 +131,7 @@ status reconcile_routes(const overlay_router& router, std::set<host_net::route>&
            one.link_index != indexes.tunnel;
   };
   status done = ok();
-  // An instance that starts or stops meanwhile can make a command fail.
+  // Try twice, because an instance that starts or stops meanwhile can make a command fail.
   for (int attempt = 0; attempt < 2; ++attempt) {
     const auto actual = host_net::routes(router.space);
     if (!actual) return actual.error();
@@ -136,7 +139,8 @@ status reconcile_routes(const overlay_router& router, std::set<host_net::route>&
     host_net::batch commands;
     for (const auto& one : changes.to_replace) {
       auto command = host_net::route_command("replace", one, "out0");
-      if (one.gateway) command.emplace_back("onlink");  // the route of the uplink may be lost, too
+      // "onlink" is needed because the route to the uplink's own subnet may be missing too.
+      if (one.gateway) command.emplace_back("onlink");
       commands.add(command);
     }
     for (const auto& one : changes.to_delete)

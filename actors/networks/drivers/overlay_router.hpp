@@ -2,9 +2,9 @@
 #include "actors/host/net/links.hpp"
 #include "actors/networks/rules/router_routes.hpp"
 
-/// The parts of an overlay network's router, a network namespace on each member. Each NIC has a
-/// veth pair of its own to the router and sees an ordinary subnet, because the router answers ARP
-/// for everybody. So every packet is routed, and passes the router's firewall.
+/// Sets up the router of an overlay network, which is a network namespace on each member. Each NIC
+/// has its own veth pair to the router and sees an ordinary subnet, because the router answers all
+/// ARP requests. So every packet is routed, and passes the router's firewall.
 namespace muster::networks {
 
 struct overlay_router {
@@ -30,8 +30,8 @@ status remove_plain_tunnel(const overlay_router& router);
 /// @param applied the routes of the last call; updated by this call
 status reconcile_routes(const overlay_router& router, std::set<host_net::route>& applied);
 
-/// Adds the commands that give the interface exactly these addresses, apart from those that the
-/// kernel assigns itself.
+/// Adds the `ip` commands that give the interface exactly the addresses in `wanted`, apart from
+/// those that the kernel assigns itself.
 void set_addresses(host_net::batch& commands, const std::vector<host_net::link_address>& actual,
                    const host_net::link& on, const std::vector<net::prefix>& wanted,
                    const host_net::arguments& options = {});

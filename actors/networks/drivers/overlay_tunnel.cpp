@@ -19,7 +19,8 @@ status delete_tunnel(const overlay_router& router) {
   return host_net::run(router.space, {"ip", "link", "del", "dev", "tun0"});
 }
 
-/// Returns the interface. It is created in the carrier's namespace, where its socket then stays.
+/// Creates or updates the VXLAN interface "tun0" and returns it. The interface is created from the
+/// namespace `carrier`, where its UDP socket then stays.
 result<host_net::link> set_tunnel_link(const overlay_router& router, const host_net::netns& carrier,
                                        const state::member_host& self) {
   const auto& model = router.model;
@@ -61,7 +62,8 @@ status compare_entries(const result<std::vector<Entry>>& actual, std::set<Entry>
   return ok();
 }
 
-/// The kernel's entries for the other members. Without a tunnel, none is wanted.
+/// Reconciles the router's forwarding entries, neighbours, next hops and policy rules for the other
+/// members. Without a tunnel, all of them are removed.
 class peer_entries {
 public:
   peer_entries(const overlay_router& router, const std::optional<host_net::link>& tunnel)
@@ -106,7 +108,7 @@ private:
     host_net::batch commands;
     const auto command = [&](const char* action) {
       return [&, action](const host_net::neighbour& one) {
-        if (one.link_index == tunnel_.index)  // the others are those of NICs
+        if (one.link_index == tunnel_.index)  // entries on other interfaces belong to NICs
           commands.add({"neigh", action, one.address.text(), "lladdr", one.hwaddr.text(), "dev",
                         "tun0", "nud", "permanent"});
       };
@@ -134,7 +136,9 @@ private:
     return read ? commands.run(router_.space) : read;
   }
 
-  /// The first rule spares unmarked packets the rules of all members.
+  /// Reconciles the policy rules that select a member's return route table by packet mark. The
+  /// first rule sends unmarked packets to the main table, so that they skip the rules of all
+  /// members.
   [[nodiscard]] status return_rules() const {
     constexpr unsigned first_priority = 100;
     std::set<host_net::mark_rule> wanted;
@@ -177,8 +181,8 @@ private:
   std::vector<int> families_{4};
 };
 
-/// A member resolves its own host name and reports the address, so one is missing only while its
-/// member is offline.
+/// Fails if a member has no tunnel address. Each member resolves its own host name and reports the
+/// address, so an address is normally missing only while its member is offline.
 status check_all_have_addresses(const network_model& model) {
   for (const auto& host : model.hosts)
     if (!host.tunnel_address && model.hosts.size() > 1)

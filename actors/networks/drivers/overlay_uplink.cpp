@@ -12,7 +12,8 @@ std::string uplink_mark(const overlay_router& router) {
   return interface_mark(router.data_dir) + ":" + std::to_string(router.model.row.head.id.value);
 }
 
-/// Deletes a pair that is not wanted or has another name, and creates a missing one.
+/// Reconciles the uplink's veth pair: deletes a pair that is not wanted or has another name, and
+/// creates a missing pair.
 status set_uplink_pair(const overlay_router& router, const uplink& link) {
   const auto inside = host_net::link_named(router.space, "out0");
   const auto outside = host_net::link_named({}, link.host_name);
@@ -34,7 +35,8 @@ status set_uplink_pair(const overlay_router& router, const uplink& link) {
                             "name", "out0", "netns", router.space.file()});
 }
 
-/// @param alias empty: the end needs none
+/// Brings one end of the uplink's veth pair up, and sets its addresses and its alias.
+/// @param alias empty if this end needs no alias
 status set_uplink_end(const host_net::netns& where, const std::string& name,
                       const std::vector<net::prefix>& wanted, const std::string& alias) {
   const auto end = host_net::link_named(where, name);
@@ -49,7 +51,8 @@ status set_uplink_end(const host_net::netns& where, const std::string& name,
   return commands.run(where);
 }
 
-/// Returns the subnets without NAT, the external routes of NICs, and the inner addresses.
+/// Returns the prefixes that the host routes into the uplink: the subnets without NAT, the external
+/// routes of NICs, and the internal addresses of forwards and load balancers.
 std::set<net::prefix> uplink_destinations(const network_model& model) {
   const auto routed = net::host_routes_of(model.row);
   std::set<net::prefix> all(routed.begin(), routed.end());
@@ -62,8 +65,9 @@ std::set<net::prefix> uplink_destinations(const network_model& model) {
   return all;
 }
 
-/// Apply has checked the members' reports, but a report can be old, and a network older than the
-/// checks.
+/// Returns why the host must not route `destination` into the uplink; empty if it may. The state
+/// machine has checked this against the members' host reports, but a report can be outdated, and a
+/// network can be older than those checks.
 std::string host_route_conflict(const network_model& model, const net::prefix& destination,
                                 const std::vector<host_net::route>& others) {
   for (const auto& host : model.hosts)

@@ -3,7 +3,8 @@
 
 #include <net/if.h>
 
-/// Networks that use an interface of the host, and create nothing there.
+/// The network types "physical" and "macvlan", which use an existing interface of the host and
+/// create nothing.
 namespace muster::networks {
 
 namespace {
@@ -13,7 +14,8 @@ public:
   [[nodiscard]] bool exists(const network&) const override { return false; }
   status remove(const network&) override { return ok(); }
 
-  /// A running instance may have taken the parent, so it is checked only until it was found.
+  /// Checks that the parent interface exists. After a success, the check is skipped until the
+  /// network changes, because a running instance may have taken the parent away.
   network_outcome reconcile(const network_task& task) override {
     const auto& row = task.model.row;
     if (checked_version_ == row.across.version) return {};

@@ -56,7 +56,8 @@ status stale_connections::delete_stale(const host_net::netns& where, const netwo
     if (std::any_of(with_other_nat.begin(), with_other_nat.end(), leaves)) return true;
     const auto* service = service_at(wanted.services, destination);
     if (is_router) return has_stale_target(service, connection);
-    // On the host, others translate addresses too, also at a forward's listen address.
+    // On the host, other software translates addresses too, even at a forward's listen address. So
+    // only connections to ports that muster forwards, or used to forward, can be stale.
     const auto* former = applied_ ? service_at(applied_->services, destination) : nullptr;
     const auto leads_somewhere = [&](const network_service* one) {
       return one &&

@@ -16,7 +16,8 @@ namespace muster::networks {
 
 namespace {
 
-/// Room for the largest `bridge.mtu`. What is too large for a link travels in fragments.
+/// The MTU of the WireGuard interface, large enough for the largest `bridge.mtu`. Packets that are
+/// too large for a physical link are fragmented.
 constexpr const char* wireguard_mtu = "16500";
 
 }  // namespace
@@ -26,8 +27,9 @@ wireguard::wireguard(std::string data_dir)
       directory_(data_dir_ + "/networks/.wireguard"),
       name_("muw" + sha256_hex(data_dir_).substr(0, 10)) {}
 
-/// The interface is created on the host, where its socket stays. If the kernel has no WireGuard,
-/// wireguard-go does the work, and ends with its interface.
+/// Creates the WireGuard interface on the host, where its UDP socket stays, and moves it into the
+/// namespace. If the kernel lacks WireGuard, wireguard-go is started, and exits when its interface
+/// is deleted.
 status wireguard::create_interface() const {
   if (::if_nametoindex(name_.c_str()) == 0 &&
       !host_net::run({}, {"ip", "link", "add", "dev", name_, "type", "wireguard"}))
@@ -36,7 +38,8 @@ status wireguard::create_interface() const {
         !started)
       return fail(errc::refused,
                   "the kernel does not support WireGuard, and " + started.error().detail);
-  // The program answers once it has found its interface, which must not move before that.
+  // Wait until wireguard-go answers, which it does once it has found its interface. The interface
+  // must not move to the namespace before that.
   if (auto runs = host_net::run({}, {"wg", "show", name_, "listen-port"}); !runs) return runs;
   return host_net::run({}, {"ip", "link", "set", "dev", name_, "netns", space().file()});
 }
@@ -63,7 +66,8 @@ status wireguard::open(const std::string& cluster, const network_model& model) {
   if (!link) return link.error();
   if (!*link || !(*link)->is_up) configured_.clear();
   if (auto made = *link ? ok() : create_interface(); !made) return made;
-  // Another network may have passed newer records.
+  // Skip the update if WireGuard was already configured from the same or a newer cluster state,
+  // possibly by another network.
   if (!configured_.empty() && model.applied <= configured_at_) return ok();
   const auto self = std::find_if(model.hosts.begin(), model.hosts.end(),
                                  [&](const auto& host) { return host.id == model.self; });

@@ -7,9 +7,9 @@
 namespace muster::networks {
 
 /// The encrypted path to the other members: a network namespace whose only interface is
-/// WireGuard's. A tunnel that is created there can neither send nor receive anything in the clear,
-/// whatever fails. It keeps working while musterd is stopped. All encrypted networks share it, so
-/// it is thread-safe.
+/// WireGuard's. A tunnel that is created in this namespace can neither send nor receive unencrypted
+/// packets, whatever fails. The path keeps working while musterd is stopped. All encrypted networks
+/// share one object, so the class is thread-safe.
 class wireguard {
 public:
   explicit wireguard(std::string data_dir);
@@ -17,7 +17,8 @@ public:
   /// Creates or updates the namespace and its interface. Cheap if nothing has changed.
   /// @errors errc::refused
   status open(const std::string& cluster, const network_model& model);
-  /// Removes the namespace, also that of an earlier run, unless `is_needed` returns true.
+  /// Removes the namespace, even if an earlier run of musterd created it, unless `is_needed`
+  /// returns true.
   status close(const std::function<bool()>& is_needed);
 
 private:

@@ -40,8 +40,8 @@ std::string wireguard_text(const std::vector<network>& networks,
     const auto key = public_key_of(networks, host.id);
     if (host.id == self.id || key.empty() || !host.tunnel_address) continue;
     const state::port_target endpoint{*host.tunnel_address, host.wireguard_port()};
-    // With the keepalive, a member that has rebooted greets the others at once. They would
-    // otherwise use its old session for 15 seconds.
+    // With the keepalive, a member that has rebooted starts a handshake with its peers at once. The
+    // peers would otherwise use its old session for 15 seconds.
     text += "[Peer]\nPublicKey = " + key + "\nEndpoint = " + endpoint.text() +
             "\nAllowedIPs = " + net::prefix::of(wireguard_address(host.id)).text() +
             "\nPersistentKeepalive = 25\n";

@@ -11,8 +11,9 @@ namespace muster::networks {
 
 namespace {
 
-/// Every member runs the check, so the interval limits a replica to twenty probes a second in
-/// total.
+/// Returns the settings of the default health check for an application's replicas. Every member
+/// runs the check, so the interval grows with the cluster, and a replica gets at most twenty probes
+/// a second in total.
 backend_check quick_check(std::size_t members) {
   using std::chrono::milliseconds;
   return {.protocol = {},
@@ -52,7 +53,7 @@ std::vector<backend_check> checks_of(const state_view& s, const network& n) {
     one.failures = static_cast<unsigned>(set("failure_count", 3));
     if (!is_asked) one = quick_check(s.all<member>().size());
     const auto published = state::parse_published(with_replicas(s, b), true);
-    if (!published) continue;  // the network's model reports it
+    if (!published) continue;  // an invalid load balancer is reported by the network's model
     for (const auto& mapping : published->ports)
       for (const auto& target : mapping.targets) {
         one.protocol = net::text_of(mapping.protocol);

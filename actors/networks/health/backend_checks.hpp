@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-/// Selects the load balancer backends to health-check, and evaluates the results. Pure.
+/// Selects the load balancer backends to health-check, and evaluates the results. Does no I/O.
 namespace muster::networks {
 
 enum class backend_health : unsigned char { unknown, online, offline };
@@ -17,8 +17,8 @@ struct backend_check {
   std::chrono::milliseconds timeout{30'000};
   unsigned successes = 3;  ///< consecutive successes until the backend is online
   unsigned failures = 3;   ///< consecutive failures until the backend is offline
-  /// For an application's replicas: the port that leads to them. A replica is left out until it has
-  /// answered, provided that another replica answers.
+  /// Set for an application's replicas: the load balancer port that leads to them. A replica gets
+  /// no traffic until it has answered a check, provided that another replica of this port answers.
   std::string among{};
   bool operator==(const backend_check&) const = default;
 };

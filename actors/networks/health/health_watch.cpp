@@ -17,7 +17,8 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr auto looked_at_every = 50ms;
-/// An empty datagram gets no reply, so only an error is informative.
+/// A UDP backend counts as healthy if no error arrives within this time. The probe is an empty
+/// datagram, which gets no reply.
 constexpr auto silence_of_udp = 1s;
 
 const char* health_text(backend_health is) {

@@ -16,8 +16,9 @@ namespace muster::networks {
 /// there are backends to check.
 class health_watch {
 public:
+  /// Creates a watch without checks.
   /// @param file stores the results for display: see `read_health_results`
-  /// @param on_news called on the checking thread; must not block
+  /// @param on_news called on the checking thread when a result changes; must not block
   health_watch(std::string file, std::function<void()> on_news)
       : file_(std::move(file)), on_news_(std::move(on_news)) {}
   health_watch(const health_watch&) = delete;
@@ -38,7 +39,8 @@ private:
     std::chrono::steady_clock::time_point due{};
     int socket = -1;  ///< open while a probe is in flight
   };
-  using key = std::pair<std::string, std::string>;  ///< router, text
+  /// The router's namespace file and the `text_of` the check.
+  using key = std::pair<std::string, std::string>;
 
   void run();
   void start_due_checks();

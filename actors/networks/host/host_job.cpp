@@ -85,7 +85,8 @@ private:
     return {.has_run = true, .has_failed = !done};
   }
 
-  /// Returns whether the host's report is in the records.
+  /// Reconciles the host's side of all networks. Returns false if the host report still has to be
+  /// written to the cluster state.
   bool reconcile_host(const acting_member& me, const job_request& request,
                       const std::vector<network>& networks, warning_set& found) {
     std::vector<network> overlays;
@@ -102,7 +103,8 @@ private:
       return true;
     }
     overlays_.reconcile(me, overlays, *host, found);
-    // Asked again under WireGuard's lock: a network may have been encrypted since this view.
+    // Check the newest cluster state under WireGuard's lock: a network may have become encrypted
+    // since `me.view` was taken.
     const auto closed = encryption_.close([&] {
       const auto now = access_.acting();
       const auto all = now ? now->view->all<network>() : std::vector<network>{};
@@ -113,7 +115,9 @@ private:
     return !reports || report_host_of(me, request.may_write, found);
   }
 
-  /// The interfaces are read again, because keepalived may just have released an address.
+  /// Writes this member's host report to the cluster state if it has changed. Returns false if that
+  /// write is still outstanding. The interfaces are read again, because keepalived may just have
+  /// released an address.
   bool report_host_of(const acting_member& me, bool may_write, warning_set& found) {
     const auto stored = me.view->row<host_report>({}, {me.self.value});
     const auto now = std::chrono::steady_clock::now();
@@ -134,7 +138,9 @@ private:
 
   void probe_tunnels(const acting_member& me, const std::vector<network>& overlays,
                      warning_set& found) {
-    tunnel_probes probes;  // the tunnels of all networks take one of two paths
+    // One probe for all plain networks and one for all encrypted networks, because their tunnels
+    // take the same path.
+    tunnel_probes probes;
     for (const auto& row : overlays)
       if (router_of(row).exists())
         probes.try_emplace(
@@ -157,7 +163,7 @@ private:
       found[{rules_missing, instance}] = why;
   }
 
-  /// Returns the namespaces in which a rule or a default action may log.
+  /// Returns the network namespaces in which an ACL rule or a default action may log packets.
   std::map<log_namespace, std::uint64_t> logging_namespaces(const acting_member& me,
                                                             const std::vector<network>& networks) {
     std::map<log_namespace, std::uint64_t> places;

@@ -89,7 +89,9 @@ std::optional<net::address> own_address_named(const std::string& name, const hos
   return ordinary != own.end() ? *ordinary : *own.begin();
 }
 
-/// A name that cannot be resolved now keeps its last address, while the host still has that.
+/// Returns the IP address that this member's host name resolves to; empty if the member's address
+/// is not a host name. If the name cannot be resolved now, the last reported address is kept as
+/// long as the host has it.
 std::string tunnel_address_of(const acting_member& me, const host_links& host, bool resolves_name) {
   const auto name = state::host_part(me.view->row<member>({}, {me.self.value})->address);
   if (name.empty() || net::address::parse(name)) return {};

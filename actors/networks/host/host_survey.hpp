@@ -2,10 +2,11 @@
 #include "actors/networks/host/shared_addresses.hpp"
 #include "schemas/acting_member.hpp"
 
-/// Finds the addresses, routes and ports that the host has without muster.
+/// Finds the host's addresses, routes and listening ports, other than those that muster has added
+/// to networks.
 namespace muster::networks {
 
-constexpr std::size_t reported_items_max = 512;  ///< limit for each list
+constexpr std::size_t reported_items_max = 512;  ///< the most entries in each list of a host report
 
 /// Returns the addresses of the host, without those that muster has added.
 std::vector<net::prefix> foreign_addresses(const std::string& data_dir, const state_view& s,

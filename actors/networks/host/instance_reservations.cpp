@@ -44,7 +44,8 @@ void instance_reservations::read_records(const acting_member& me, bool is_whole)
   for (const auto& i : me.view->referring<instance>(by_id(table::member, me.self))) {
     if (i.owner != me.self || (!is_whole && i.head.modified <= seen_)) continue;
     const auto c = instances::container_of(*me.view, i, data_dir_);
-    // The instance's start may have leased and reserved an address since these records were read.
+    // Do not write reservations for an overlay NIC without a lease: the instance's start may have
+    // leased and reserved an address since these records were read.
     const auto is_veth = [](const instances::nic& n) { return n.type == instances::wire_type; };
     if (std::none_of(c.nics.begin(), c.nics.end(), is_veth) || state::has_leases(*me.view, i))
       instances::reserve(c);
@@ -65,8 +66,8 @@ void instance_reservations::read_records(const acting_member& me, bool is_whole)
   links_ = std::move(links);
 }
 
-/// Removes reservation files that were unused in two passes. A file may be newer than the records
-/// of one pass.
+/// Removes DHCP reservation files that were unused in two consecutive passes. One pass is not
+/// enough, because a file may be newer than the cluster state of that pass.
 void instance_reservations::remove_orphans(const std::set<std::string>& wanted) {
   std::set<std::string> now;
   for (auto& file : instances::all_reservation_files(data_dir_)) {
@@ -77,12 +78,13 @@ void instance_reservations::remove_orphans(const std::set<std::string>& wanted) 
       now.insert(std::move(file));
   }
   strays_ = std::move(now);
-  if (!strays_.empty()) seen_ = {};  // check them again in the next pass
+  if (!strays_.empty()) seen_ = {};  // make the next pass check the unused files again
 }
 
 /// Updates the routes to instances. Routes that muster did not add are never replaced.
 status instance_reservations::reconcile_routes() const {
-  const auto mark = data_dir_ + "/networks/.routes";  // may be left from an earlier run
+  // This marker file says that routes may exist, possibly from an earlier run of musterd.
+  const auto mark = data_dir_ + "/networks/.routes";
   const bool is_marked = ::access(mark.c_str(), F_OK) == 0;
   if (routes_.empty() && (!is_marked || !seen_)) return ok();
   if (auto noted = is_marked ? ok() : storage::write_passing_file(mark, {}); !noted) return noted;

@@ -9,7 +9,8 @@ namespace muster::networks {
 
 namespace {
 
-/// The names come from the operator. nft has no way to quote others.
+/// Returns whether a table or chain name can be used in an nft command. The operator chooses these
+/// names, and nft cannot quote other characters.
 bool is_nft_identifier(const std::string& name) {
   return !name.empty() && std::all_of(name.begin(), name.end(), [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
@@ -23,7 +24,9 @@ other_firewalls::other_firewalls(const std::string& data_dir)
     : comment_("muster " + sha256_hex(data_dir).substr(0, 8) + " "),
       legacy_mark_(data_dir + "/networks/.doors") {}
 
-/// Each comment ends in a hash of its rule, by which the rule is recognized after a restore.
+/// Returns the nft commands that put muster's accept rules at the end of the chain; empty if they
+/// are already there. Each rule's comment ends in a hash of the rule, by which it is recognized
+/// after the ruleset was saved and restored.
 result<std::string> other_firewalls::changes_to(const host_net::firewall_chain& chain,
                                                 const std::vector<std::string>& matches) const {
   const auto rules = host_net::firewall_rules({}, chain.table, chain.name);

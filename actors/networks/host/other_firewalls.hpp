@@ -5,16 +5,17 @@
 
 namespace muster::networks {
 
-/// Matches in nftables syntax, without sets: iptables-save would lose those.
+/// The packets that other firewalls must accept, as matches in nftables syntax. The matches use no
+/// sets, because iptables-save would lose them.
 struct firewall_openings {
   std::vector<std::string> input;
   std::vector<std::string> forward;
   bool operator==(const firewall_openings&) const = default;
 };
 
-/// A chain of another firewall whose policy is to drop would drop the overlay's packets, whatever
-/// muster's own table says. Such a chain gets rules that accept them. They are kept at its end, so
-/// they override only the policy, never an explicit rule. For one thread at a time.
+/// Adds accept rules for overlay traffic to the chains of other firewalls whose policy is to drop.
+/// Such a chain would drop the packets whatever muster's own table says. The rules are kept at the
+/// chain's end, so they override only the policy, never an explicit rule. Not thread-safe.
 class other_firewalls {
 public:
   explicit other_firewalls(const std::string& data_dir);
@@ -27,8 +28,9 @@ private:
                                  const std::vector<std::string>& matches) const;
 
   std::string comment_;  ///< prefix of the comments of this member's rules
-  std::string
-      legacy_mark_;  ///< a file: an earlier release has added rules with the comment "muster"
+  /// The path of a marker file, which exists if an earlier release has added rules with the comment
+  /// "muster".
+  std::string legacy_mark_;
   firewall_openings applied_;
   std::optional<std::uint32_t> generation_;
 };

@@ -15,7 +15,8 @@ namespace muster::networks {
 
 namespace {
 
-/// Longer than a takeover, during which two reports can name the address.
+/// How long two members may report the same shared address before a warning is raised. It is longer
+/// than a VRRP takeover, during which that is normal.
 constexpr auto double_holding_tolerated = std::chrono::seconds(8);
 
 firewall_openings openings_for(const acting_member& me, const std::vector<network>& overlays,
@@ -38,7 +39,8 @@ firewall_openings openings_for(const acting_member& me, const std::vector<networ
   return openings;
 }
 
-/// Returns the inner address that the host's table gives the connection, if any.
+/// Returns the internal address to which the host's NAT rules translate the connection, or nothing
+/// if no forward or load balancer matches it.
 std::optional<net::address> inner_for(const std::vector<network_service>& services,
                                       const host_net::tracked_connection& connection) {
   for (const auto& [published, inner] : services) {
@@ -59,12 +61,15 @@ std::optional<net::address> inner_for(const std::vector<network_service>& servic
 overlay_host::overlay_host(std::string data_dir)
     : data_dir_(std::move(data_dir)), others_(data_dir_), shared_(data_dir_) {}
 
-/// A UDP flow keeps the translation of its first packet, or the lack of one, while it lasts.
+/// Deletes the host's tracked connections whose translation no longer matches the forwards and load
+/// balancers. A UDP flow would otherwise keep the translation of its first packet, or the lack of
+/// one, while it lasts.
 status overlay_host::delete_stale_connections(const host_model& model) {
   auto wanted = model.on_members;
   for (auto& service : wanted) service.published.default_target.reset();
   for (auto service : model.on_shared_addresses) {
-    service.published.default_target = service.inner;  // all ports
+    // A shared address is translated for all ports.
+    service.published.default_target = service.inner;
     wanted.push_back(std::move(service));
   }
   if (wanted == translated_) return ok();

@@ -9,14 +9,14 @@
 
 namespace muster::networks {
 
-/// What the host does for all overlay networks together: its firewall table, rules in other
-/// firewalls, and shared addresses. For one thread at a time.
+/// Maintains the host's state that all overlay networks share: its firewall table, rules in other
+/// firewalls, and shared addresses. Not thread-safe.
 class overlay_host {
 public:
   explicit overlay_host(std::string data_dir);
   /// Updates the host's rules and shared addresses.
-  /// @param overlays the networks that this member serves; empty: everything is removed
-  /// @param found receives warnings about what is not in force
+  /// @param overlays the networks that this member serves; if empty, everything is removed
+  /// @param found receives warnings about whatever could not be applied
   void reconcile(const acting_member& me, const std::vector<network>& overlays,
                  const host_links& host, warning_set& found);
   /// Removes all rules and shared addresses, for a member that was removed from its cluster.
@@ -35,7 +35,8 @@ private:
   host_net::maintained_ruleset ruleset_;
   other_firewalls others_;
   shared_addresses shared_;
-  std::vector<network_service> translated_;  ///< services that the table translates to the uplinks
+  /// The forwards and load balancers that the host's table translates to the uplinks.
+  std::vector<network_service> translated_;
   std::map<net::address, std::chrono::steady_clock::time_point> held_twice_since_;
 };
 

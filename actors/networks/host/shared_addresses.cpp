@@ -36,7 +36,8 @@ const host_net::link_address* address_on_link(const host_links& host, const net:
   return nullptr;
 }
 
-/// Each member sends to and from the lowest of its addresses on the link, so that all agree.
+/// Returns the member's lowest address on the link. VRRP messages are sent from and to these
+/// addresses, so that all members agree on them.
 std::optional<net::address> lowest_on_link(const state::member_host& host,
                                            const net::prefix& link) {
   std::optional<net::address> lowest;
@@ -45,8 +46,9 @@ std::optional<net::address> lowest_on_link(const state::member_host& host,
   return lowest;
 }
 
-/// Returns the problem with an address that is on none of this member's links. If it is on no
-/// member's link, a router sends it to any member, and no member has to hold it.
+/// Returns a warning text if the address is on the link of some member, but of no candidate for
+/// holding it; empty otherwise. An address on no member's link is no problem: a router sends its
+/// traffic to any member, and no member has to hold it.
 std::string unreachable_reason(const shared_addresses::task& wanted,
                                const std::vector<const state::member_host*>& candidates,
                                const net::address& address) {
@@ -62,7 +64,8 @@ std::string unreachable_reason(const shared_addresses::task& wanted,
          ": give that role to a member that is, such as " + able->name;
 }
 
-/// Members of an earlier release have one instance for each link, of IPv4.
+/// Moves the IPv6 addresses of each link into that link's IPv4 VRRP instance. Members of an earlier
+/// release have only one VRRP instance for each link, which uses IPv4.
 void join_ipv6_to_ipv4(std::vector<vrrp_instance>& instances) {
   for (auto& v6 : instances)
     for (auto& v4 : instances)
@@ -100,7 +103,8 @@ bool shared_addresses::is_shared(const net::prefix& address) const {
   return address.length == address.host.bit_count() && configured_.contains(address.host);
 }
 
-/// keepalived releases addresses when it reloads or ends, but not when it is killed.
+/// Deletes the shared addresses that the host still has, except those in `kept`. keepalived
+/// releases addresses when it reloads or exits, but not when it is killed.
 status shared_addresses::delete_leftovers(const std::set<net::address>& kept, bool may_wait) const {
   if (std::includes(kept.begin(), kept.end(), configured_.begin(), configured_.end())) return ok();
   const auto deadline = std::chrono::steady_clock::now() + reload_timeout;

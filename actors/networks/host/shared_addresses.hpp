@@ -16,15 +16,17 @@ struct host_links {
   [[nodiscard]] const host_net::link* by_index(unsigned index) const;
 };
 
-/// Has keepalived assign the listen addresses that no member owns to one of the candidates: the
-/// members with the role ovn-chassis, or all members if none has it. For one thread at a time.
+/// Runs keepalived, which assigns each listen address that no member owns to one of the candidates
+/// by VRRP. The candidates are the members with the role ovn-chassis, or all members if none has
+/// that role. Not thread-safe.
 class shared_addresses {
 public:
   struct task {
     member_id self;
     const std::vector<state::member_host>& hosts;
     std::set<net::address> addresses;
-    unsigned router_id = 0;  ///< 0: the cluster has members of an earlier release
+    /// The VRRP router id; 0 while the cluster has members of an earlier release.
+    unsigned router_id = 0;
   };
   explicit shared_addresses(const std::string& data_dir);
 
@@ -42,7 +44,7 @@ private:
   std::string directory_;
   std::string pid_file_;
   host_net::daemon_program keepalived_;
-  std::set<net::address> configured_;  ///< what keepalived may have added
+  std::set<net::address> configured_;  ///< the addresses that keepalived may have added to the host
   std::string loaded_;                 ///< the configuration that keepalived has read
 };
 

@@ -10,7 +10,8 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr auto sync_interval = 15s;
-/// A new network or member needs a moment until all members have their routes.
+/// The delay before the first tunnel test. After a network or member is added, all members need a
+/// moment to set up their routes.
 constexpr auto first_sync_after = 5s;
 constexpr std::uint64_t headers = 28;  ///< IPv4 and ICMP header bytes
 
@@ -27,7 +28,7 @@ std::string tunnel_problem(const tunnel_probe& by, const state::member_host& p, 
   constexpr std::uint64_t small = 56;
   if (is_answered(router, address, mtu - headers)) return {};
   const bool takes_small = is_answered(router, address, small);
-  // the tunnel has just come up
+  // Retry the large packet, because the tunnel may have come up only after the first attempt.
   if (takes_small && is_answered(router, address, mtu - headers)) return {};
   if (takes_small)
     return "packets of " + std::to_string(mtu) +

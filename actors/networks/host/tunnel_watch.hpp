@@ -29,7 +29,8 @@ public:
   /// Starts a test if one is due and the previous test has finished.
   void start_test_if_due(const tunnel_probes& by, const std::vector<state::member_host>& members,
                          member_id self);
-  /// Returns the problem that the last test found with the tunnel to each member; empty: none.
+  /// Returns the problem that the last test found with the tunnel to each member. The text is empty
+  /// for a working tunnel.
   [[nodiscard]] std::map<member_id, std::string> problems() const;
 
 private:

@@ -20,7 +20,8 @@ namespace muster::instances {
 namespace {
 
 constexpr const char* lent_name = "lent.";
-constexpr const char* held_name = "held.";  ///< pins the interface's network namespace
+/// Name prefix of the bind mount that pins the network namespace of a lent interface.
+constexpr const char* held_name = "held.";
 
 std::string borrowed_interface_file(const container& c, const std::string& device) {
   return container_directory(c.data_dir, c.id) + "/" + lent_name + device;
@@ -31,7 +32,7 @@ std::string borrowed_interface_file(const container& c, const std::string& devic
 struct borrowed_interface {
   std::string name;
   interface_settings was;
-  unsigned index = 0;  ///< 0: not recorded by an earlier build
+  unsigned index = 0;  ///< the interface's index on the host; 0 in records of earlier releases
   bool is_hardware = false;
   unsigned inside = 0;  ///< index inside the container; 0: not known yet
 };
@@ -62,7 +63,8 @@ result<std::string> name_in_container(const borrowed_interface& link, const netn
 /// Moves the interface `name` from `network` to the host, and renames it to `as`.
 status move_to_host(const std::string& name, const netns& network, const std::string& as) {
   if (auto down = set_interface(network, name, {"down"}); !down) return down;
-  // This process is in the other namespace while `ip` runs, so its id cannot name the host's.
+  // This process is inside the container's namespace while `ip` runs, so its pid cannot identify
+  // the host's namespace. An open descriptor is used instead.
   const storage::descriptor host(::open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
   const auto host_file = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(host.fd);
   return set_interface(network, name, {"name", as, "netns", host_file});
@@ -82,7 +84,8 @@ std::string pinned_namespace_path(const std::string& lent) {
   return lent.substr(0, slash) + held_name + lent.substr(slash + std::strlen(lent_name));
 }
 
-/// Restores an interface of a stopped container. It may still have the name that it had inside.
+/// Gives an interface that was lent to a container its original name and settings back, and deletes
+/// its record `file`. The interface may still have the name that it had in the container.
 void restore_interface(const std::string& file) {
   const auto link = read_borrowed_interface(file);
   unpin_network_namespace(link, pinned_namespace_path(file));

@@ -7,7 +7,8 @@
 /// Lends host interfaces to containers for exclusive use, and restores their settings afterwards.
 namespace muster::instances {
 
-/// The interface settings that can change while a container has the interface. Empty: unknown.
+/// The interface settings that can change while a container has the interface. An empty value is
+/// unknown.
 struct interface_settings {
   std::string hwaddr;
   std::string mtu;
@@ -16,7 +17,7 @@ struct interface_settings {
 
 /// Returns the settings of an interface in the host's namespace.
 std::optional<interface_settings> read_interface_settings(const std::string& link);
-/// Sets the values that are not empty.
+/// Applies the non-empty values of `to` to the interface.
 status apply_interface_settings(const netns& where, const std::string& name,
                                 const interface_settings& to);
 
@@ -27,7 +28,7 @@ interface_settings original_settings(const container& c, const nic& n);
 /// Moves the interface from a running container back to the host, even if it was renamed.
 /// @errors errc::refused: the interface is no longer in the container
 status return_interface_to_host(const container& c, const nic& n, pid_t init);
-/// Records the interface's index inside the container, which can differ from that on the host.
+/// Records the interface's index inside the container, which can differ from its index on the host.
 void record_container_ifindex(const container& c, const nic& n, pid_t init);
 /// Pins the network namespace that contains the interface. A virtual interface would otherwise be
 /// destroyed with the container.

@@ -12,7 +12,8 @@ namespace muster::instances {
 namespace {
 
 using namespace std::chrono_literals;
-/// The kernel removes a container's interfaces shortly after the container has stopped.
+/// How long to wait for the kernel to remove a container's interfaces, which it does shortly after
+/// the container has stopped.
 constexpr auto gone_within = 1s;
 constexpr auto try_every = 10ms;
 
@@ -20,7 +21,8 @@ std::string ownership_mark(const std::string& uuid, const nic& n) {
   return "muster " + uuid + "/" + n.device;
 }
 
-/// The kernel limits the length of an alias.
+/// Returns the interface alias that marks a NIC's host-side interface as belonging to the instance,
+/// cut to the kernel's length limit.
 std::string ownership_alias(const std::string& uuid, const nic& n) {
   constexpr std::size_t alias_max = 255;
   return ownership_mark(uuid, n).substr(0, alias_max);
@@ -61,7 +63,7 @@ bool owns_host_interface(const std::string& uuid, const nic& n) {
   const auto end = read_interface({}, n.host_name);
   if (!end) return false;
   if (!end->alias.empty() || n.link.empty()) return end->alias == ownership_alias(uuid, n);
-  // Earlier builds did not mark their interfaces.
+  // Earlier releases set no alias, so an interface on the NIC's bridge counts as the container's.
   return end->master != 0 && end->master == interface_index({}, n.link);
 }
 

@@ -3,9 +3,9 @@
 
 #include <set>
 
-/// The host-side interface of a container's veth pair. Users may choose its name, and another
-/// interface can take that name once the pair is gone. So only interfaces with the container's mark
-/// are modified.
+/// Manages the host-side interface of a container's veth pair. Users may choose its name, and
+/// another interface can take that name once the pair is gone. So only interfaces whose alias marks
+/// them as the container's are modified.
 namespace muster::instances {
 
 /// Returns whether muster generated the name: `veth` and 8 digits, or `inc` and 10. No other
@@ -13,8 +13,9 @@ namespace muster::instances {
 bool is_generated_name(const std::string& host_name);
 /// Returns whether a generated name derives from the MAC address rather than from the instance.
 bool is_named_by_address(const std::string& host_name);
-/// Returns the interface's name before it is renamed to the configured one. liblxc knows only this
-/// name, and deletes any interface that has it when the container reboots.
+/// Returns the name that the host-side interface has before it is renamed to the configured name.
+/// liblxc knows only this initial name, and deletes any interface of that name when the container
+/// reboots.
 std::string initial_name(const std::string& uuid, const nic& n);
 /// Generates the name of a host-side interface that has no configured name, from the instance and
 /// the device or from the MAC address.
@@ -25,13 +26,14 @@ std::set<std::string> possible_host_names(const std::string& uuid, const nic& n)
 /// Returns whether the interface that currently has the NIC's host name belongs to this container.
 /// @param uuid the instance's UUID
 bool owns_host_interface(const std::string& uuid, const nic& n);
-/// Returns whether the name or the mark alone proves that the interface belongs to this container.
-/// For stopped containers, where ownership must not be guessed.
+/// Returns whether the name or the alias of the host-side interface proves that it belongs to this
+/// container. Used for stopped containers, where ownership must not be guessed.
 bool provably_owns_host_interface(const std::string& uuid, const nic& n);
-/// Checks that the NIC's host name is available.
+/// Checks that no interface of the host has the NIC's `host_name`.
 /// @errors errc::refused: the host has an interface of that name
 status check_name_is_free(const std::string& uuid, const nic& n);
-/// Marks a host-side interface that already has its final name as belonging to the container.
+/// Sets the alias that marks a host-side interface as belonging to the container. The interface
+/// must already have its final name.
 status mark_host_interface(const std::string& uuid, const nic& n);
 /// Renames the host-side interface to the name in `n`.
 /// @param was the NIC with its current name

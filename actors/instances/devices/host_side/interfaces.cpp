@@ -36,7 +36,8 @@ status set_interface(const netns& where, const std::string& name,
 status delete_interface(const netns& where, const std::string& name) {
   if (interface_index(where, name) == 0) return ok();
   auto deleted = host_net::run(where, {"ip", "link", "delete", "dev", name});
-  // The kernel may have removed it meanwhile, together with a container's namespace.
+  // A failure is ignored if the interface is gone: the kernel may have removed it meanwhile,
+  // together with a container's namespace.
   return deleted || interface_index(where, name) == 0 ? ok() : deleted;
 }
 

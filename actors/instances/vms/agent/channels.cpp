@@ -70,15 +70,15 @@ void channels::handle_frame(kind what, std::uint32_t channel, std::string_view c
   if (at == ends_.end()) return;
   auto& one = at->second;
   if (what == kind::data && one.waiting.size() + content.size() > window_bytes)
-    one.is_closed = true;  // the guest is not trusted
+    one.is_closed = true;  // the peer exceeded its window; a guest is not trusted
   else if (what == kind::data && !one.is_closed)
     one.waiting += content;
   if (what == kind::credit) one.may_send = std::min(one.may_send + credit_bytes, window_bytes);
   if (what == kind::close) one.is_closed = true;
 }
 
-/// Parses frames up to the first control frame, because later ones may be for a channel that it
-/// opens.
+/// Parses the received frames, and stops after the first control frame, because later frames may
+/// belong to a channel that the control frame opens.
 void channels::read_port(std::vector<control_frame>& received) {
   std::size_t at = 0;
   while (received.empty()) {
@@ -141,7 +141,8 @@ std::vector<channels::control_frame> channels::poll_once(std::vector<pollfd>& ot
   std::copy_n(all.begin(), others.size(), others.begin());
   auto ready = all.begin() + static_cast<std::ptrdiff_t>(others.size());
   if (((ready++)->revents & ~POLLOUT) != 0 && received.empty()) {
-    constexpr int alone_ms = 20;  // a disconnected port always polls as ready
+    // A disconnected port always polls as ready, so sleep this long after a read without data.
+    constexpr int alone_ms = 20;
     char part[4 * frame_bytes_max];
     const auto n = ::read(line_, part, sizeof part);
     if (n > 0) in_.append(part, static_cast<std::size_t>(n));

@@ -9,17 +9,21 @@
 namespace muster::instances::vms {
 
 enum class message_type : char {
-  files = 'f',    ///< SFTP follows
-  state = 's',    ///< answered with lines
-  freeze = 'z',   ///< answered once file systems are frozen; closing the connection thaws them
-  wake = 'w',     ///< bring hot-plugged CPUs and memory online
-  ping = 'p',     ///< answered by closing the connection, like any unknown type
-  command = 'c',  ///< user, group, directory, terminal, variable count, variables, command
-  input = '0',    ///< empty: end of input
+  files = 'f',  ///< opens a file session; the SFTP protocol follows
+  state = 's',  ///< asks for the guest's state, which the agent sends as lines of text
+  /// Freezes the guest's file systems, and is answered once they are frozen; closing the connection
+  /// thaws them.
+  freeze = 'z',
+  wake = 'w',  ///< bring hot-plugged CPUs and memory online
+  ping = 'p',  ///< tests the agent, which closes the connection, as it does for any unknown type
+  /// Runs a command; carries user, group, directory, terminal, variable count, variables and
+  /// command.
+  command = 'c',
+  input = '0',  ///< data for the command's stdin; an empty message ends the input
   output = '1',
   errors = '2',
   taken = 't',  ///< acknowledges the last input
-  size = 'x',   ///< columns and rows
+  size = 'x',   ///< sets the terminal size; carries columns and rows
   signal = 'k',
   ended = 'e'  ///< carries the exit code, or the answer to another request
 };
@@ -36,8 +40,8 @@ constexpr char agent_is_there = '+';
 /// mode and content.
 constexpr const char* first_files_name = "first-files";
 
-/// Send and receive one message. Both block, and return false or nothing if the peer has
-/// disconnected, times out or sends invalid data.
+/// These two functions send and receive one message. Both block, and return false or nothing if the
+/// peer has disconnected, times out or sends invalid data.
 bool send_message(int line, message_type what, std::string_view content = {});
 std::optional<message> next_message(int line);
 

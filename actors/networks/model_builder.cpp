@@ -24,6 +24,7 @@ namespace muster::networks {
 
 namespace {
 
+/// Returns the ACL policy that the `security.acls*` keys of a network or NIC define.
 /// @param inherited the network's policy, if `config` belongs to a NIC
 acl_policy policy_of(const string_map& config, acl_policy inherited) {
   for (auto& name : units::words(value_in(config, "security.acls")))
@@ -113,7 +114,8 @@ private:
   void add_application_name(const instance& user, const network_port& port) {
     const auto id = units::number(value_in(user.config, replica_of_key));
     const auto application = id ? s_.row<profile>(user.head.project, {*id}) : std::nullopt;
-    // A name with a dot could stand for an instance of another project.
+    // Skip application names with a dot: such a name could stand for an instance of another
+    // project.
     if (!application || application->name.find('.') != std::string::npos || !is_serving(s_, user))
       return;
     auto named = user;
@@ -188,8 +190,9 @@ private:
     for (const auto& subject : subjects) model_.subjects[subject] = addresses_of(subject, home);
   }
 
-  /// The name of an ACL means the NICs that have it. On a bridge it also means the subnets of the
-  /// networks that have it.
+  /// Returns the addresses that a named subject of an ACL rule stands for. The name of an ACL means
+  /// the NICs that use the ACL. On a bridge it also means the subnets of the networks that use the
+  /// ACL.
   [[nodiscard]] std::vector<net::range> addresses_of(const std::string& subject,
                                                      project_id home) const {
     std::vector<net::range> ranges;
@@ -238,8 +241,9 @@ private:
     }
   }
 
-  /// A bridge's forward exists on one member. It is reached if that member has the address, or is
-  /// the one that the packet leaves from.
+  /// Exempts the forwards of a bridge from isolation if they listen on a member's address. Such a
+  /// forward exists on one member, and is reachable only if that member has the listen address or
+  /// is the member that the packet leaves from.
   void add_bridge_exceptions(const network& bridge) {
     if (kind_of_network(bridge.type).is_cluster_wide) return;
     for (const auto& forward : s_.all<network_forward>(project_id{bridge.head.id.value})) {
@@ -283,7 +287,8 @@ private:
 
   const state_view& s_;
   bool is_overlay_;
-  std::set<std::string> removed_nics_;  ///< interfaces that no NIC in the records has
+  /// Isolated interfaces whose NICs are no longer in the cluster state.
+  std::set<std::string> removed_nics_;
   network_model model_;
 };
 
@@ -315,7 +320,7 @@ void each_listen_address(const state_view& s, const network& overlay,
     for (const auto& port : is_on_member ? balancer.ports : std::vector<balancer_port>{}) {
       const auto protocol = net::parse_transport(port.protocol);
       const auto ranges = net::parse_ports(port.listen_port, net::number_syntax::lenient);
-      if (!protocol || !ranges) continue;  // the network's model reports it
+      if (!protocol || !ranges) continue;  // the network's own model reports the invalid port
       for (const auto& range : *ranges) published.ports.push_back({*protocol, range, {}});
     }
     visit({published, inner_address(balancer, listen->family)}, is_on_member);

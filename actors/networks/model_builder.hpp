@@ -1,24 +1,25 @@
 #pragma once
 #include "actors/networks/rules/network_model.hpp"
 
-/// Reads the records into the typed model of a network.
+/// Builds the typed model of a network from the cluster state.
 namespace muster::networks {
 
+/// Returns the model of the network `row` as the member `self` has to configure it.
 /// @param offline_backends targets that load balancers leave out, as `text_of(backend_check)`
-/// @param still_plugged interfaces of NICs that were isolated. Those that have left the records
-/// stay
-///   isolated, because the instance's worker unplugs them later.
+/// @param still_plugged interfaces of NICs that were isolated. NICs that were removed from the
+/// cluster state stay isolated, because the instance's worker unplugs them later.
 network_model build_model(const state_view& s, const network& row, member_id self,
                           const std::set<std::string>& offline_backends = {},
                           const std::set<std::string>& still_plugged = {});
 
-/// Calls `visit` with each forward and load balancer of an overlay network. `is_own` tells which
-/// listen addresses belong to a member; ports are read only for these.
+/// Calls `visit` with each forward and load balancer of an overlay network. `is_own` tells whether
+/// a listen address belongs to a member; ports are read only for such addresses.
 void each_listen_address(const state_view& s, const network& overlay,
                          const std::function<bool(const net::address&)>& is_own,
                          const std::function<void(const network_service&, bool is_own)>& visit);
 
-/// Returns whether the instance must not start before the rules of its networks know its NICs.
+/// Returns whether the instance's start must wait until the firewall rules of its networks cover
+/// its NICs.
 bool needs_rules_before_start(const state_view& s, const instance& row);
 
 }  // namespace muster::networks

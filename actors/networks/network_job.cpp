@@ -24,7 +24,8 @@ using steady_time = std::chrono::steady_clock::time_point;
 constexpr auto absence_tolerated = std::chrono::minutes(1);
 constexpr auto repair_reported_every = std::chrono::minutes(1);
 
-/// Returns the stored row, with this member's keys merged into its configuration.
+/// Returns the network's locally stored record, with this member's keys merged into its
+/// configuration.
 network with_own_keys(const keeper::made& built) {
   auto row = std::get<network>(built.row);
   for (const auto& [id, own] : row.across.parts)
@@ -70,7 +71,8 @@ public:
 private:
   [[nodiscard]] const member_access& access() const { return context_.access; }
 
-  /// @errors errc::refused: a newer release has created the network
+  /// Returns the reconciler for the network's type, and creates it on first use.
+  /// @errors errc::refused: a newer release has created the network, so its type is unknown
   result<network_reconciler*> reconciler_for(const std::string& type) {
     const auto* driver = keeper::find_driver(context_.drivers, type);
     if (!driver)
@@ -80,7 +82,9 @@ private:
     return reconciler_.get();
   }
 
-  /// A network that is only missing from the records is kept for a while: they may be old.
+  /// Returns whether a network that was built on this member may be torn down. A network that is
+  /// merely missing from the local cluster state is kept for a while, because that state may be
+  /// stale.
   bool may_remove(const acting_member& me, const keeper::made& built) {
     if (built.cluster != me.cluster) return true;
     for (const auto& left : me.view->all<leftover>())
@@ -113,8 +117,8 @@ private:
     return removed;
   }
 
-  /// Removes the network after this member was removed. Bridges stay while instances run on the
-  /// member.
+  /// Tears down the network after this member was removed from the cluster. Bridges stay while
+  /// instances run on the member.
   job_result remove_after_leaving(const std::optional<keeper::made>& built) {
     if (built && !kind_of_network(kind_of(built->row)).is_cluster_wide &&
         !instances::running_in(access().data_dir).empty())
@@ -130,7 +134,8 @@ private:
     return written.ok();
   }
 
-  /// Returns whether the records have the reports.
+  /// Reports the result of tearing down a deleted network to the cluster. Returns whether the
+  /// cluster state has the report.
   bool report_leftovers(const acting_member& me, const status& removed) const {
     const auto why = removed ? std::string{} : removed.error().detail;
     bool is_reported = true;
@@ -146,7 +151,9 @@ private:
     return is_reported;
   }
 
-  /// @param version 0: the network is about to be built, and has to be removed whatever happens
+  /// Records in a local file that this member has built the given version of the network.
+  /// @param version 0: the network is about to be built, and has to be torn down later even if the
+  /// build fails
   status store(const acting_member& me, network row, std::uint64_t version,
                const string_map& chosen) const {
     auto own = row.across.parts[me.self].config;
@@ -175,7 +182,8 @@ private:
     return plugged;
   }
 
-  /// Returns whether the model is new.
+  /// Rebuilds the network's model and its health checks if they may be outdated. Returns whether
+  /// the model was rebuilt.
   bool update_model(const acting_member& me, const network& row) {
     if (model_ && !has_new_records_ && !model_->has_removed_nics && model_->row == row)
       return false;
@@ -188,7 +196,8 @@ private:
     if (const auto plugged = still_plugged(model); !plugged.empty())
       model = build_model(*me.view, row, me.self, offline, plugged);
     model_ = std::move(model);
-    // All routers have the same IPv6 address, so the answers would end at another member.
+    // Check IPv6 backends only if they run on this member. All routers have the same IPv6 address,
+    // so the replies of a remote backend would end at that backend's member.
     std::set<std::string> local;
     for (const auto& port : model_->ports)
       for (const auto& address : port.addresses)
@@ -256,7 +265,8 @@ private:
       write(settle_warning{state::mended_network, me.self, key_});
   }
 
-  /// Returns whether the records have this member's status of the network.
+  /// Reports this member's status of the network if the status has changed. Returns whether the
+  /// cluster state has the current status.
   bool report_status(const acting_member& me, const network& row, const network_outcome& outcome,
                      bool may_write) {
     const auto why = outcome.built
@@ -267,7 +277,8 @@ private:
     logged_failure_ = why;
     const auto status = outcome.built ? part_state::created : part_state::errored;
     const auto own = row.across.parts.find(me.self);
-    // A member that was restored from a backup has another key than its records say.
+    // A member that was restored from a backup has a different tunnel key than the cluster state
+    // says.
     const auto key = value_in(outcome.member_config, public_tunnel_key);
     if (!is_due(row.across, me.self) && own != row.across.parts.end() &&
         own->second.state == status && own->second.reason == why &&
@@ -284,7 +295,7 @@ private:
   bool has_new_records_ = true;
   std::string router_;
   std::vector<backend_check> checks_;
-  std::uint64_t working_version_ = 0;  ///< row version that the last run built
+  std::uint64_t working_version_ = 0;  ///< version of the network's record that the last run built
   warning_reporter warnings_;
   std::string logged_failure_;
   std::optional<steady_time> absent_since_;

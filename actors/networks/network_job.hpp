@@ -9,13 +9,14 @@
 
 namespace muster::networks {
 
-/// The networks that this member has built, whatever the records say. Thread-safe.
+/// The networks that this member has built, including those that are no longer in the cluster
+/// state. Thread-safe.
 class built_networks {
 public:
   explicit built_networks(const std::string& data_dir) : files_(data_dir, table::network) {}
   [[nodiscard]] std::vector<row_key> keys() const;
   [[nodiscard]] std::optional<keeper::made> find(const row_key& key) const;
-  /// Returns whether another network that was built here has the same name.
+  /// Returns whether another network that this member has built has the same project and name.
   [[nodiscard]] bool has_name_conflict(const network& row) const;
   status store(const keeper::made& built);
   void forget(const row_key& key);
@@ -34,8 +35,8 @@ struct network_context {
   health_watch& health;
 };
 
-/// Creates the job that builds one network, reconciles it with the records, reports its status, and
-/// removes it once it is deleted.
+/// Creates the job that builds one network, reconciles the network with the cluster state, reports
+/// its status, and tears it down once it is deleted.
 std::unique_ptr<job> make_network_job(const network_context& context, const row_key& key);
 
 }  // namespace muster::networks

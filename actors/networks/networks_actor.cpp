@@ -25,7 +25,7 @@ constexpr row_key host_key{table::member, {}, {}};
 constexpr row_key zones_key{table::network_zone, {}, {}};
 constexpr row_key quorum_key{table::cluster, {}, {}};
 
-/// Waits for a quorum to confirm the records, so that no other job has to.
+/// Waits for a quorum to confirm the local cluster state, so that no other job has to wait.
 class quorum_job final : public job {
 public:
   explicit quorum_job(const member_access& access) : access_(access) {}
@@ -38,7 +38,8 @@ private:
   const member_access& access_;
 };
 
-/// Threads must not keep the actor alive: its state waits for them.
+/// Sends a message to the networks actor if the actor still exists. Worker threads hold only a weak
+/// reference, because the actor's destruction waits for them.
 template <class Message>
 void send_to(const caf::actor_addr& actor, Message message) {
   if (const auto handle = caf::actor_cast<networks_handle>(actor))
@@ -81,7 +82,8 @@ public:
     if (has_new_keys) watch_firewall();
   }
 
-  /// Only bridges, which belong to no project, and the host have rules in the host's ruleset.
+  /// Schedules the jobs that have rules in the host's nftables ruleset: the host's job, and those
+  /// of bridges, which belong to no project.
   void on_firewall_changed() {
     for (const auto& key : queue_.keys())
       if (key == host_key || (key.where == table::network && !key.project)) queue_.request(key, {});
@@ -90,8 +92,8 @@ public:
   void on_period() {
     if (find_networks(true)) watch_firewall();
     if (!is_confirmed_ && acts_as_member_) queue_.request(quorum_key, {});
-    // Until a quorum confirms the records, periods are short and most only request that
-    // confirmation.
+    // Until a quorum confirms the cluster state, the timer fires more often, and most ticks only
+    // request that confirmation.
     constexpr unsigned short_periods = check_period / period_until_confirmed;
     if (is_confirmed_ || unconfirmed_periods_++ % short_periods == 0) queue_.request_periodic();
   }
@@ -139,15 +141,16 @@ private:
     return *one;
   }
 
-  /// Adds a job for each network that is wanted, built or to be removed. Returns whether there is
-  /// a new one.
+  /// Adds a job for each network that is configured, built or awaiting removal. Returns whether a
+  /// job was added.
   bool find_networks(bool may_have_changed) {
     if (!may_have_changed) return false;
     const auto me = with_.access.acting();
     acts_as_member_ = me.has_value();
     auto keys = built_.keys();
     if (me) {
-      // A server that joins a cluster, or is reset, has new records.
+      // A server that joins a cluster or is reset has a new cluster state, which needs
+      // confirmation.
       const auto identity = std::pair(me->cluster, me->self);
       if (std::exchange(identity_, identity) != identity) is_confirmed_ = false;
       me->view->each(table::network, std::nullopt, [&](const object& row) {

@@ -15,12 +15,14 @@ namespace muster::networks {
 struct networks_settings {
   member_access access;
   std::vector<network_driver> drivers = network_drivers();
-  /// Tests of the scheduling run jobs on the actor's thread, and leave the host and zones alone.
+  /// For tests of the scheduling: jobs run on the actor's thread, and there are no jobs for the
+  /// host and the zones.
   bool is_simulated = false;
 };
 
-/// The records have changed. A waiter must have read current records itself. It is answered when
-/// the jobs in the scope have run, with whether warnings name everything that is not in force.
+/// Message: the cluster state has changed. A sender that sets `done` must have read the current
+/// state itself. `done` is fulfilled when the jobs in the scope have run; its value says whether
+/// every setting that is not in effect is reported by a warning.
 struct records_changed {
   reconcile_scope scope{};
   std::shared_ptr<std::promise<bool>> done{};
@@ -47,7 +49,8 @@ struct networks_state {
   static inline const char* name = "networks";
 };
 
-/// The networks actor. It is detached, because it waits for its workers when it ends.
+/// The networks actor. It runs on a thread of its own (detached), because it joins its worker
+/// threads when it ends.
 networks_handle::behavior_type networks_actor(
     networks_handle::stateful_pointer<networks_state> self, networks_settings with);
 

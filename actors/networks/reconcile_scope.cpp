@@ -15,7 +15,8 @@ reconcile_scope scope_in_query(std::string_view project, std::string_view zones)
 }
 
 std::optional<reconcile_scope> scope_of(const row_changes& changes) {
-  // Forwards at a member's address are exceptions to the isolation of all networks.
+  // Changes to these tables affect all networks. That includes forwards, because a forward at a
+  // member's address is an exception to the isolation of every network.
   for (const auto where :
        {table::cluster, table::server_config, table::member, table::member_standing,
         table::host_report, table::project, table::profile, table::network, table::leftover,

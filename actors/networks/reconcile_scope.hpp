@@ -6,10 +6,10 @@
 namespace muster::networks {
 
 /// The networks that a change can affect. The host and the shared networks are always included, so
-/// a tenant waits for these and for its own networks, but never for another tenant's.
+/// a tenant waits for them and for its own networks, but never for another tenant's networks.
 struct reconcile_scope {
   bool is_everything = true;
-  std::set<std::uint64_t> ids{};  ///< ids of projects and networks
+  std::set<std::uint64_t> ids{};  ///< ids of the affected projects and networks
   bool has_zones = true;
 
   static reconcile_scope of(project_id project, bool with_zones) {

@@ -15,14 +15,15 @@ result<std::shared_ptr<tls::stream>> node::dial_member(const std::string& addres
   with.own = &own_;
   with.deadline = deadline;
   auto stream = tls::dial(with);
-  // the link may fail while the leader still reaches both
+  // Probe the idle connection: it may fail while the leader still reaches both members.
   if (stream) (*stream)->probe_while_silent();
   return stream;
 }
 
 result<tls::way> node::way_to(const member& to, clock::time_point deadline) const {
   const auto r = now();
-  // A connection to an earlier run looks intact after a power cut, so it is never used again.
+  // Cached connections are keyed by the member's incarnation. After a power cut, a connection to
+  // the earlier run looks intact, and must never be used again.
   auto run = r ? (*r)->peers().run_of(to.id()) : incarnation{};
   if (r && !run) run = recorded_run(*(*r)->view(), to.id());
   const auto who = to.address + " " + to.fingerprint + " " + std::to_string(run.value);
@@ -39,7 +40,8 @@ result<tls::way> node::way_to(const member& to, clock::time_point deadline) cons
 
 result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
                                                      const link::dial_patience& timeouts) {
-  // The first dials begin a moment before the member runs, and their claims need its records.
+  // Wait until the member runs: the first dials begin slightly earlier, and their claims need the
+  // cluster state.
   while (!now() && !timeouts.stop.stop_requested() && clock::now() < timeouts.reached_by)
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   if (const auto r = now(); !r) return r.error();
@@ -64,7 +66,8 @@ result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
   if (up.error().code != errc::forbidden) return up.error();
   if (up.error().detail.starts_with("refused with 503"))
     return fail(errc::unavailable, up.error().detail);
-  if (knock(to) != 409) note_refusal(to);  // the answer says if this server is removed or excluded
+  // The answer to `knock` says whether this server is removed or excluded.
+  if (knock(to) != 409) note_refusal(to);
   return up.error();
 }
 
@@ -81,8 +84,8 @@ link::links_settings node::link_settings() {
   return links;
 }
 
-/// Reports, once per member, that it has another epoch: the cluster was recovered without that
-/// member or without this one.
+/// Logs, once per member, that the member `of` has another epoch: the cluster was recovered without
+/// that member or without this member.
 void node::note_epoch(const link::peer& of, const codec::hello& own, const codec::hello& theirs) {
   {
     const std::lock_guard guard(refused_lock_);
@@ -107,8 +110,8 @@ bool node::shows_known_certificate() const {
   return !known || known->fingerprint == *tls::fingerprint_of(own_.certificate);
 }
 
-/// Reports, once per member, that it keeps refusing this server. The first refusals are normal,
-/// because a new member is not known everywhere yet.
+/// Logs, once per member, that the member `by` keeps refusing this server. The first refusals are
+/// normal, because a new member is not known everywhere yet.
 void node::note_refusal(const link::peer& by) {
   if (is_removed_) return;
   {

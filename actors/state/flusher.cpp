@@ -35,7 +35,8 @@ caf::behavior flusher(caf::event_based_actor* self,
             last->flushed = flushed->index;
             caf::anon_send(m.whom, raft::state_flushed{*std::move(flushed)});
           },
-          // Raft is not notified, so it keeps as much log as before for members that are offline.
+          // An idle flush does not notify Raft, so Raft does not shorten the log that offline
+          // members may need.
           [=](flush_if_idle) {
             self->delayed_send(self, calm_time, flush_if_idle{});
             const auto now = replica_member->get()->meta().index;

@@ -8,12 +8,13 @@
 namespace muster::state {
 
 struct flush_for {
-  raft::raft_handle whom;  ///< is notified when the state is on disk
+  raft::raft_handle whom;  ///< the actor to notify when the state is on disk
 };
 struct flush_if_idle {};
 
-/// Flushes the state to disk while the applier continues: on request, and when the write rate is
-/// low and many writes are unflushed, since those take memory. Runs detached.
+/// The actor that flushes the cluster state to disk while entries continue to be applied. It
+/// flushes on request, and when the write rate is low and many writes are unflushed, since those
+/// take memory. Runs on a thread of its own.
 caf::behavior flusher(caf::event_based_actor* self,
                       const std::shared_ptr<state_holder>& replica_member,
                       const std::string& data_dir, const raft::stop_member& stop);

@@ -24,7 +24,8 @@ struct caller {
   [[nodiscard]] caller for_rollback() const {
     return {{who.username, who.protocol, who.address, principal_kind::system}, trace, until};
   }
-  /// Returns the deadline of a step that may take `most`, capped by the caller's deadline.
+  /// Returns the deadline of a step that may take up to the duration `most`, capped by the caller's
+  /// deadline.
   [[nodiscard]] clock::time_point deadline_for(clock::duration most) const {
     return std::min(until, clock::now() + most);
   }

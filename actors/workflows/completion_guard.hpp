@@ -6,7 +6,8 @@
 
 namespace muster::workflows {
 
-/// Reports the result of work to a callback once, even if an exception ends the work.
+/// Passes the result of some work to a callback exactly once, on destruction, even if an exception
+/// ends the work.
 class completion_guard {
 public:
   explicit completion_guard(std::function<void(status)> then) : then_(std::move(then)) {}

@@ -17,7 +17,7 @@ class replica_tracker;
 /// The dependencies of workflows. All of them outlive the workflows.
 struct services {
   node::node& server;
-  record_signal& rows;  ///< signals changes of pools, networks or their leftovers
+  record_signal& rows;  ///< signals changes of pools and networks, and of their pending removals
   instances::instances_handle instances;
   scheduler::scheduler_handle scheduler;
   images::fetcher& images;
@@ -28,7 +28,8 @@ struct services {
   /// Runs `instances.placement.scriptlet`. Returns the member that it chose, or none if it leaves
   /// the choice to the scheduler.
   std::function<result<member_id>(const state_view&, const placement_request&)> choose_by_script;
-  /// Blocks until the local networks match the records or have warnings. Returns false on timeout.
+  /// Blocks until this member's networks match the cluster state or have warnings. Returns false on
+  /// timeout.
   std::function<bool(const networks::reconcile_scope&)> follow_networks;
 };
 
@@ -47,6 +48,7 @@ public:
   [[nodiscard]] const scheduler::scheduler_handle& scheduler() const { return with_.scheduler; }
   [[nodiscard]] record_signal& change_signal() const { return with_.rows; }
   [[nodiscard]] liveness_watch& transfer_activity() const { return received_; }
+  /// Writes a line to the server's log.
   /// @param level info, warning or error
   void log(const std::string& level, const std::string& line) const { with_.log(level, line); }
   void when_files_dropped(std::function<void()> then) const {
@@ -59,20 +61,22 @@ public:
 
   // --- records, instances and operations of this member
   [[nodiscard]] result<outcome> submit(const caller& by, command_body body) const;
-  /// Sends an order to this member's instances actor and waits for the result.
+  /// Sends a command for one instance (an order) to this member's instances actor, and waits for
+  /// the result.
   [[nodiscard]] status order(const caller& by, const row_key& of,
                              instances::orders::any what) const;
   [[nodiscard]] node::operation new_operation(std::string description,
                                               std::string project = {}) const;
+  /// Starts an operation that runs `work` in the background.
   /// @errors errc::busy
   result<node::operation> begin(node::operation what,
                                 std::function<status(node::operations::handle&)> work,
                                 std::function<void()> on_cancel = {}) const;
-  /// Creates the links that let users find an object's files by name, or removes them if the object
-  /// is deleted.
+  /// Creates the links that let users find the files of the instance at `url` by name, or removes
+  /// the links if the instance is deleted.
   void update_name_links(const std::string& project, const std::string& url) const;
 
-  /// Returns the operations that other servers may connect to.
+  /// Returns the migration operations that other servers may connect to.
   [[nodiscard]] pending_connections_map& open_migrations() const { return *meetings_; }
 
   /// Returns the status of the replicas for which this member is the owner or a replica member.
@@ -93,26 +97,29 @@ public:
       const std::vector<member>& all, const std::function<std::string(const member&)>& target,
       clock::time_point deadline) const;
   /// Waits until every other online member has applied this member's writes, so that the next
-  /// request may go to any member. Blocks; use it for rare changes only.
+  /// request may go to any member. Blocks the calling thread; use it for rare changes only.
   void wait_until_replicated() const;
-  /// Like `wait_until_replicated`, but also waits until network rules, forwards and routes are in
-  /// effect on all those members and this one. Blocks. Returns the names of the online members that
-  /// have not confirmed: see networks/applied_changes.hpp.
+  /// Waits until all online members have applied this member's writes, and network rules, forwards
+  /// and routes are in effect on them and on this member. Returns the names of the online members
+  /// that have not confirmed: see networks/applied_changes.hpp.
   [[nodiscard]] std::vector<std::string> wait_for_networks(
       const networks::reconcile_scope& scope = {}) const;
   [[nodiscard]] bool reconcile_local_networks(const networks::reconcile_scope& scope = {}) const {
     return with_.follow_networks(scope);
   }
-  /// Waits until no role change is in progress and every online member shows the result. Blocks.
+  /// Waits until no role change is in progress and every online member shows the new roles.
   void wait_for_stable_roles() const;
-  /// On the leader: returns whether the roles settle within a second.
+  /// On the leader: waits up to a second for the members' roles to settle, and returns whether they
+  /// did.
   [[nodiscard]] bool wait_for_roles(log_index index) const;
-  /// On the leader: returns whether all online members apply the entry within a second.
+  /// On the leader: waits up to a second for all online members to apply the log entry, and returns
+  /// whether they did.
   [[nodiscard]] bool wait_until_applied(log_index index) const;
 
 private:
-  /// Waits until the leader answers `target` with 200, until `here` is true if this member leads,
-  /// or until the deadline. Returns false only if there is no leader.
+  /// Waits until the leader answers a request for `target` with status 200, or until the deadline.
+  /// If this member is the leader, waits until `here()` returns true instead. Returns false only if
+  /// there is no leader.
   bool ask_leader(const std::string& target, const std::function<bool()>& here,
                   clock::time_point deadline) const;
   [[nodiscard]] std::map<std::string, std::string> ask_until_answered(

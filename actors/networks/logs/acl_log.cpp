@@ -28,14 +28,16 @@ namespace muster::networks {
 
 namespace {
 
-constexpr std::size_t file_bytes_max = 1u << 20;  ///< per ACL; one older file is also kept
-constexpr std::uint32_t packet_bytes = 96;        ///< enough for the headers
+/// Size at which an ACL's log file is rotated; one older file is kept.
+constexpr std::size_t file_bytes_max = 1u << 20;
+/// Bytes copied from each logged packet: enough for the headers.
+constexpr std::uint32_t packet_bytes = 96;
 
 std::string log_file(const std::string& data_dir, project_id home, const std::string& acl) {
   return data_dir + "/network-logs/" + std::to_string(home.value) + "." + acl;
 }
 
-/// Sends a netlink message with one attribute to the kernel.
+/// Sends an nflog configuration message with one attribute to the kernel.
 template <class Value>
 bool send_log_config(int to, std::uint16_t attribute, const Value& value) {
   struct {
@@ -103,7 +105,8 @@ void append_line(const std::string& file, const std::string& line) {
   std::ofstream(file, std::ios::app) << line;
 }
 
-/// Logs one packet, given the attributes that follow the message header.
+/// Appends one logged packet to its ACL's log file, given the netlink attributes that follow the
+/// message header.
 void log_packet(const std::string& data_dir, project_id home, std::string_view attributes) {
   std::string_view prefix;
   std::string_view packet;

@@ -9,8 +9,8 @@ namespace muster::networks {
 
 /// A network namespace in which packets are logged: the host's, or a network's router.
 struct log_namespace {
-  std::string router;  ///< namespace file; empty: the host
-  project_id home;     ///< the project whose ACLs apply there
+  std::string router;  ///< path of the router's namespace file; empty for the host
+  project_id home;     ///< the project whose ACLs apply in this namespace
   auto operator<=>(const log_namespace&) const = default;
 };
 
@@ -29,8 +29,9 @@ private:
   void stop();
 
   std::string data_dir_;
-  std::map<log_namespace, std::uint64_t> places_;  ///< with the inode of each namespace
-  int ends_ = -1;                                  ///< closing this descriptor ends the thread
+  /// The namespaces that are being read, each with its inode.
+  std::map<log_namespace, std::uint64_t> places_;
+  int ends_ = -1;  ///< write end of a pipe; closing it stops the reader thread
   std::thread reader_;
 };
 

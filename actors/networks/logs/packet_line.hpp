@@ -4,11 +4,11 @@
 #include <string>
 #include <string_view>
 
-/// A packet that a rule with the state "logged" has reported. Pure.
+/// Parses and formats the packets that ACL rules with the state "logged" report. Does no I/O.
 namespace muster::networks {
 
 struct logged_packet {
-  std::string acl;  ///< "-": no rule matched
+  std::string acl;  ///< name of the ACL; "-" if no rule matched
   std::string action;
   std::string protocol;  ///< icmp4, icmp6, tcp, udp, or a number
   std::string source;

@@ -27,7 +27,8 @@ std::string verdict_of(acl_action action, const acl_dialect& dialect) {
                                       : dialect.reject;
 }
 
-/// The prefix is what logs/packet_line.hpp reads.
+/// Returns the nftables statement that logs a packet, with the prefix that logs/packet_line.hpp
+/// parses.
 std::string log_statement(const std::string& acl, direction which, const std::string& number,
                           const std::string& action) {
   return "log prefix \"" + acl + " " + name_of(which) + " " + number + " " + action + " \" group " +
@@ -91,7 +92,8 @@ public:
   }
 
 private:
-  /// Names are numbered: the names of ACLs and address sets never become identifiers.
+  /// Returns the next numbered name for a chain or set. The user's names of ACLs and address sets
+  /// never become nftables identifiers.
   std::string next_name(const char* kind) {
     return kind + std::to_string(name_count_++) + dialect_.suffix;
   }
@@ -101,7 +103,8 @@ private:
     return name;
   }
 
-  /// Returns "@NAME" for the addresses of a named subject; empty if it has none of the family.
+  /// Returns "@NAME" of the nftables set with the addresses of a named subject; empty if the
+  /// subject has no address of the family.
   std::string set_of(const std::string& subject, int family) {
     const auto [known, is_new] = set_names_.try_emplace({subject, family});
     const auto ranges = model_.subjects.find(subject);
@@ -115,7 +118,7 @@ private:
     return known->second;
   }
 
-  /// Returns the matches of which a packet must satisfy one.
+  /// Returns alternative nftables matches for the subjects; a packet must satisfy one of them.
   /// @param field "saddr" or "daddr"
   std::vector<std::string> alternatives(const state::acl_subjects& subjects, int family,
                                         const char* field) {
@@ -134,7 +137,8 @@ private:
     return matches;
   }
 
-  /// Several sources and several destinations take a chain, instead of a rule for each pair.
+  /// Returns the nftables rules for one ACL rule. Several sources or destinations get a chain,
+  /// which avoids a rule for each pair of source and destination.
   std::string rule_lines(const state::parsed_rule& rule, const std::string& statements) {
     const auto protocol = protocol_match(rule);
     if (rule.source.is_any() && rule.destination.is_any()) return protocol + statements + "\n";
@@ -159,7 +163,8 @@ private:
     return lines;
   }
 
-  /// Returns a jump to the rules of one ACL with one action; empty if it has none.
+  /// Returns a jump to the chain with an ACL's rules for one direction and action; empty if the ACL
+  /// has no such rules.
   std::string jump_to_rules(const std::string& acl, direction which, acl_action action,
                             bool may_log) {
     const auto& parsed = *model_.acls.at(acl);
@@ -183,8 +188,9 @@ private:
     return known->second;
   }
 
-  /// Returns a jump to a chain that accepts what an ingress rule of the receiving NIC allows. As in
-  /// Incus, such a rule counts before the sender's default, unless that default is configured.
+  /// Returns a jump to a chain that accepts the packets that an ingress rule of the receiving NIC
+  /// allows. As in Incus, such a rule takes precedence over the sender's default action, unless
+  /// that default is configured explicitly.
   std::string jump_to_receiver_rules() {
     if (invitations_) return *invitations_;
     std::string lines;

@@ -3,7 +3,7 @@
 
 /// Compiles the ACLs of a network to nftables chains, for bridges and overlay networks alike. Each
 /// rule is written once, however many NICs have it, so the output grows linearly with the input.
-/// Pure.
+/// Does no I/O.
 ///
 /// A connection passes if the sender's egress and the receiver's ingress both allow it. `accept`
 /// ends a base chain, so the caller evaluates the two directions in two base chains.
@@ -11,24 +11,27 @@ namespace muster::networks {
 
 enum class direction : unsigned char { egress, ingress };
 
-/// What differs between a bridge and an overlay router.
+/// The ways in which the compiled ACLs of a bridge and of an overlay router differ.
 struct acl_dialect {
   std::string suffix;  ///< suffix of all chain and set names
   std::string drop = "drop";
   std::string reject = "reject";
   std::string to_network;  ///< matches packets on their way to a NIC of this network
-  /// NICs are recognized by their interfaces, or else by their addresses.
+  /// True: NICs are matched by their interface names. False: by their addresses.
   bool selects_by_interface = false;
-  /// Rules that allow come first only if both defaults allow, or else if that direction's does.
+  /// Allow rules are evaluated first if the default action is to allow. True: the defaults of both
+  /// directions must allow. False: only the default of the rule's direction counts.
   bool orders_by_both_defaults = false;
 };
 
-/// Returns sets and chains for a table. Among them are "egress" and "ingress", with the dialect's
-/// suffix. These decide for NICs with a policy of their own, and apply the rules of the network's
-/// ACLs to all others; they return if no such rule matches. Empty if nothing has an ACL.
+/// Returns the nftables sets and chains for the network's ACLs; empty if neither the network nor a
+/// NIC has an ACL. The entry chains are "egress" and "ingress", with the dialect's suffix. They
+/// give the final verdict for NICs with a policy of their own. For other NICs they apply the
+/// network's ACLs, and return to the caller if no rule matches.
 std::string compile_acls(const network_model& model, const acl_dialect& dialect);
 
-/// Returns the statements for a packet that "egress" or "ingress" returns.
+/// Returns the nftables statements for the network's default action. They apply to a packet that no
+/// rule in the chain "egress" or "ingress" has matched.
 std::string network_default(const network_model& model, const acl_dialect& dialect,
                             direction which);
 

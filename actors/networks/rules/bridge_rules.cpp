@@ -22,7 +22,8 @@ struct bridge_writer {
   std::string from = "iifname " + name + " ";
   std::string to = "oifname " + name + " ";
 
-  /// Instances always reach DHCP and DNS at the gateway, and exchange ICMP errors with it.
+  /// Returns the rules that always let instances reach DHCP and DNS at the gateway, and send ICMP
+  /// errors to the gateway.
   [[nodiscard]] std::string to_gateway() const {
     return from + "tcp dport 53 accept\n" + from + "udp dport { 53, 67, 547 } accept\n" + from +
            "icmp type { 3, 11, 12 } accept\n" + from +
@@ -54,7 +55,8 @@ struct bridge_writer {
            nft::chain("aclfwd" + suffix, "filter hook forward priority filter",
                       established + discovery + evaluate(from, "egress") +
                           evaluate("iifname != " + name + " " + to, "ingress")) +
-           // Between two ports, the receiver decides after the sender has.
+           // Between two ports of the bridge, the receiver's ingress rules run after the sender's
+           // egress rules.
            nft::chain("aclport" + suffix, "filter hook forward priority filter + 1",
                       established + discovery + from + to + "jump ingress" + suffix + "\n" + from +
                           to + ingress_default);
@@ -93,7 +95,8 @@ struct bridge_writer {
                           isolation_rules(model.protect, "reject"));
   }
 
-  /// An instance that connects to its own forward must get the replies through the host.
+  /// Returns masquerade rules for hairpin traffic: an instance that connects to its own forward
+  /// must get the replies through the host.
   static std::string hairpin_rules(const state::published_address& published) {
     const auto family = nft::family_word(published.listen.family);
     const auto match = [&](const net::address& target, bool has_snat) {
@@ -142,7 +145,8 @@ struct bridge_writer {
            nft::chain("fwdpstrt" + suffix, "nat hook postrouting priority srcnat", hairpins);
   }
 
-  /// A family that is not routed reaches the host only.
+  /// Returns the chain that rejects forwarded traffic of an IP family whose routing is turned off,
+  /// so that instances reach only the host.
   [[nodiscard]] std::string routing_chain() const {
     std::string rules;
     for (const int family : {4, 6}) {
@@ -167,7 +171,9 @@ struct bridge_writer {
                       nft::chain("outgoing", "nat hook postrouting priority srcnat", rule + "\n"));
   }
 
-  /// The kernel does not pass tagged frames to the IP firewall, but a receiver accepts VLAN 0.
+  /// Returns the bridge-family table, which marks the packets of isolated NICs and drops
+  /// VLAN-tagged frames. Tagged frames would bypass the ACLs: the kernel does not pass them to the
+  /// IP firewall, but a receiver accepts VLAN 0.
   [[nodiscard]] std::string ports_table() const {
     std::string rules;
     if (const auto all = interfaces(false); !all.empty() && !model.policy.acls.empty())

@@ -8,7 +8,8 @@ namespace {
 
 using argument_list = std::vector<std::string>;
 
-/// Options are forced, because many clients do not ask for them.
+/// Adds a DHCP option unless `values` is empty. The option is always sent, because many clients do
+/// not ask for it.
 void add_option(argument_list& to, const std::string& option, const std::string& values) {
   if (!values.empty()) to.push_back("--dhcp-option-force=" + option + values);
 }
@@ -34,7 +35,8 @@ void add_dhcp4_options(argument_list& to, const net::network_config& config) {
   add_option(to, "6", name_servers_of(config, 4));
 }
 
-/// Instances derive their addresses from router advertisements, unless DHCPv6 is stateful.
+/// Adds the IPv6 arguments of a bridge's dnsmasq. Instances derive their addresses from router
+/// advertisements, unless DHCPv6 is stateful.
 void add_bridge_ipv6(argument_list& to, const net::interface_name& bridge,
                      const net::network_config& config) {
   const auto& gateway = *config.ipv6.gateway;
@@ -73,7 +75,8 @@ argument_list bridge_dnsmasq_arguments(const net::interface_name& bridge,
   return all;
 }
 
-/// All traffic is routed, so the IPv6 prefix is announced as off-link.
+/// Returns the arguments of an overlay router's dnsmasq. All traffic is routed, so the IPv6 prefix
+/// is announced as off-link.
 argument_list router_dnsmasq_arguments(const net::network_config& config) {
   argument_list all{"--interface=g*", "--interface=c*", "--bridge-interface=gw0,c*"};
   const auto mtu = std::to_string(config.mtu.value_or(default_overlay_mtu));
@@ -94,7 +97,8 @@ argument_list router_dnsmasq_arguments(const net::network_config& config) {
       all.push_back("--dhcp-option=option6:dns-server,[" + gateway->host.text() + "]");
   }
   const auto& domain = config.domain.text();
-  // dnsmasq always resolves the names of its leases. Without names, they go into a reserved domain.
+  // dnsmasq always resolves the names of its leases. With dns.mode=none, the names are hidden in
+  // the reserved domain "invalid".
   if (config.names == net::dns_mode::none)
     all.insert(all.end(), {"--dhcp-fqdn", "--domain=invalid", "--dhcp-option=15," + domain});
   else

@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/networks/rules/network_model.hpp"
 
-/// The arguments and the hosts file of a network's dnsmasq. Pure.
+/// The arguments and the hosts file of a network's dnsmasq. Does no I/O.
 namespace muster::networks {
 
 /// Returns the arguments of a bridge's dnsmasq; empty if the bridge needs none.
@@ -11,7 +11,8 @@ std::vector<std::string> router_dnsmasq_arguments(const net::network_config& con
 /// Returns the names of an overlay network's gateway and instances, in the format of /etc/hosts.
 std::string overlay_names(const network_model& model);
 
-/// The payload that fits into a 1500-byte tunnel packet over IPv4 or IPv6.
+/// The default MTU of an overlay network: the payload that fits into a 1500-byte tunnel packet over
+/// IPv4 or IPv6.
 constexpr unsigned default_overlay_mtu = 1430;
 
 }  // namespace muster::networks

@@ -8,7 +8,8 @@ namespace muster::networks {
 
 namespace {
 
-/// What an instance sends to a tunnel port would arrive with its member's address, after NAT.
+/// Returns the chains that admit only members to the tunnel ports. Packets from instances are
+/// dropped too, because after NAT they would arrive with their member's address.
 std::string tunnel_guard_chains(const host_model& model) {
   std::vector<net::range> addresses;
   std::vector<net::port_range> ports;

@@ -23,7 +23,7 @@ std::string keepalived_config(const std::vector<vrrp_instance>& instances, unsig
   std::string text = "global_defs {\nrouter_id muster\n}\n";
   for (const auto& one : instances) {
     const auto& link = one.interface.text();
-    // A holder counts as lost after three intervals without an advertisement.
+    // The VRRP master counts as lost after three intervals without an advertisement.
     text += std::string("vrrp_instance muster") + (one.source.is_v4() ? "_" : "6_") + link +
             " {\nstate BACKUP\nnopreempt\ninterface " + link + "\nversion 3\nvirtual_router_id " +
             std::to_string(router_id) + "\nadvert_int 0.1\npriority " +

@@ -2,11 +2,11 @@
 #include "schemas/net/address.hpp"
 #include "schemas/net/names.hpp"
 
-/// The configuration of keepalived, which moves shared addresses to another member when their
-/// holder is lost. It does so without musterd. Pure.
+/// Generates the configuration of keepalived, which moves shared addresses to another member when
+/// the member that has them is lost. That works without musterd. Does no I/O.
 namespace muster::networks {
 
-/// The shared addresses of one family on one link.
+/// One VRRP instance: the shared addresses of one IP family on one link.
 struct vrrp_instance {
   net::interface_name interface;
   net::address source;              ///< this member's address on the link
@@ -17,10 +17,12 @@ struct vrrp_instance {
 };
 
 /// Returns keepalived's configuration.
-/// @param rank this member's rank among the candidates; the first takes an unassigned address
+/// @param rank this member's rank among the candidates; the first candidate takes an address that
+/// no member has yet
 std::string keepalived_config(const std::vector<vrrp_instance>& instances, unsigned router_id,
                               std::size_t rank);
-/// Returns the shared addresses in a keepalived configuration, also in one of an earlier release.
+/// Returns the shared addresses in a keepalived configuration, which may also be from an earlier
+/// release.
 std::vector<net::address> addresses_in_config(const std::string& text);
 
 }  // namespace muster::networks

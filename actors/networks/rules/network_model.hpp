@@ -5,11 +5,11 @@
 #include "actors/state/networks/port_mappings.hpp"
 #include "schemas/net/network_config.hpp"
 
-/// Everything that the records say about one bridge or overlay network, as typed values. Rules,
-/// routes and generated files are written from this model alone. Pure.
+/// Everything that the cluster state says about one bridge or overlay network, as typed values.
+/// Rules, routes and generated files are written from this model alone. Does no I/O.
 namespace muster::networks {
 
-/// What happens to a connection that no rule matches.
+/// The action for a connection that no ACL rule matches.
 struct default_action {
   state::acl_action action = state::acl_action::reject;
   bool is_logged = false;
@@ -32,14 +32,15 @@ struct acl_policy {
 /// A NIC on the network.
 struct network_port {
   member_id owner;
-  std::optional<net::dns_name> name;  ///< not set: the instance's name is no DNS name
-  /// The host-side interface, by every name that it may have.
+  /// The instance's DNS name; unset if its name is not valid in DNS.
+  std::optional<net::dns_name> name;
+  /// Every name that the NIC's host-side interface may have.
   std::vector<net::interface_name> interfaces;
   std::vector<net::address> addresses;
-  /// On an overlay, the derived IPv6 address of a NIC that has a fixed one. An instance that an
-  /// earlier release started uses it.
+  /// On an overlay network, the MAC-derived IPv6 address of a NIC that also has a static address.
+  /// An instance that an earlier release started uses the derived address.
   std::optional<net::address> derived_address;
-  std::vector<net::prefix> routes;           ///< further subnets that lead to the NIC
+  std::vector<net::prefix> routes;           ///< further subnets that are routed to the NIC
   std::vector<net::prefix> external_routes;  ///< the subnets in `routes` that the host also routes
   acl_policy policy;
 
@@ -50,11 +51,12 @@ struct network_port {
 /// A forward or load balancer of the network.
 struct network_service {
   state::published_address published;
-  net::address inner;  ///< overlay networks: stands for the listen address on the uplink
+  /// On overlay networks, the address that stands for the listen address on the uplink.
+  net::address inner;
   bool operator==(const network_service&) const = default;
 };
 
-/// What an isolated NIC cannot connect to.
+/// The destinations that an isolated NIC cannot connect to.
 struct protected_addresses {
   std::vector<net::range> ranges;
   /// Forwarded ports at the members' own addresses, which stay reachable.
@@ -67,27 +69,32 @@ struct network_model {
   member_id self;
   log_index applied;  ///< log index from which the model was built
   std::vector<state::member_host> hosts;
-  /// if this network is encrypted; they hold the members' keys
+  /// All encrypted networks, whose records hold the members' keys. Empty unless this network is
+  /// encrypted.
   std::vector<network> encrypted_networks;
   std::vector<network_port> ports;
   acl_policy policy;
-  /// The ACLs that the policies name. One without a value is missing or does not parse.
+  /// The ACLs that the policies refer to, by name. The value is unset if the ACL is missing or does
+  /// not parse.
   std::map<std::string, std::optional<state::parsed_acl>> acls;
-  /// The addresses of the names in those ACLs: "$SET", "@internal" and the names of ACLs.
+  /// The addresses of each named subject in the ACL rules: "$SET", "@internal" or the name of an
+  /// ACL.
   std::map<std::string, std::vector<net::range>> subjects;
   std::vector<network_service> services;
-  /// The name of each application on an overlay network, with each address that serves it.
+  /// For an overlay network, pairs of an application's DNS name and the address of a serving
+  /// replica.
   std::vector<std::pair<net::dns_name, net::address>> application_names;
   state::isolation isolated = state::isolation::nobody;
   /// The host-side interfaces of this member's isolated NICs.
   std::set<std::string> isolated_interfaces;
-  /// Whether some isolated interfaces belong to NICs that have left the records but are still
-  /// plugged in.
+  /// Whether some isolated interfaces belong to NICs that were removed from the cluster state but
+  /// are still plugged in.
   bool has_removed_nics = false;
   protected_addresses protect;
-  /// Members of an earlier release do not check what arrives through the tunnel.
+  /// Whether the cluster may have members of an earlier release, which do not check the traffic
+  /// that arrives through the tunnel.
   bool has_older_members = false;
-  std::vector<std::string> problems;  ///< stored values that do not parse
+  std::vector<std::string> problems;  ///< messages about stored values that do not parse
 };
 
 }  // namespace muster::networks

@@ -2,7 +2,7 @@
 #include "schemas/net/address.hpp"
 #include "schemas/net/ports.hpp"
 
-/// Pieces of nftables syntax, written from typed values. Pure.
+/// Formats typed values as pieces of nftables syntax. Does no I/O.
 namespace muster::networks::nft {
 
 /// The kernel's log group for rules with the state "logged".
@@ -11,9 +11,11 @@ inline constexpr unsigned log_group = 28021;
 /// Returns "ip" or "ip6".
 std::string family_word(int family);
 std::string quoted(const std::string& interface_name);
-/// Returns a single item unchanged, and several in braces. An anonymous set takes time to load.
+/// Returns a single item unchanged, and several items as an anonymous set in braces. A single item
+/// gets no braces because each set takes time to load.
 std::string one_or_set(const std::vector<std::string>& items);
-/// Formats the ranges of one family, merged; empty if there are none.
+/// Formats the address ranges of one IP family, merged, for an nftables match; empty if there are
+/// none.
 std::string addresses(const std::vector<net::range>& ranges, int family);
 std::string ports(const std::vector<net::port_range>& ranges);
 /// Returns the definition of a chain.

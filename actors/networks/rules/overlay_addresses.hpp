@@ -3,12 +3,12 @@
 #include "schemas/records.hpp"
 
 /// The internal names and addresses of overlay networks. Nothing outside the members sees them.
-/// Pure.
+/// Does no I/O.
 namespace muster::networks {
 
 /// The veth pair between the host and a network's router.
 struct uplink {
-  std::string host_name;  ///< the router's end is "out0"
+  std::string host_name;  ///< name of the host's end; the router's end is "out0"
   net::prefix host4;
   net::prefix router4;
   net::prefix host6;
@@ -42,7 +42,7 @@ constexpr unsigned return_mark_mask = 0xffff0000;
 /// Returns the address of a member inside WireGuard.
 net::address wireguard_address(member_id of);
 
-/// The host's DNS relay listens at this port of an uplink: see drivers/dns_relay.hpp.
+/// The port at which the host's DNS relay listens on each uplink: see drivers/dns_relay.hpp.
 constexpr unsigned dns_relay_port = 28053;
 
 }  // namespace muster::networks

@@ -6,8 +6,8 @@ namespace {
 
 using host_net::route;
 
-/// After any route to a NIC. An address of the network that no NIC has must not leave by the
-/// uplink.
+/// Metric of the "unreachable" route for the network's subnet, which ranks after any route to a
+/// NIC. That route keeps packets for unassigned addresses from leaving by the uplink.
 constexpr unsigned subnet_metric = 4000;
 constexpr unsigned nic_route_metric = 4001;
 
@@ -28,7 +28,7 @@ route through_member(const net::prefix& destination, member_id member,
           .protocol = route_protocol};
 }
 
-/// The kernel keeps one route for each key.
+/// Returns the key that identifies a route: the kernel keeps one route for each key.
 auto route_key(const route& one) { return std::tuple(one.table, one.destination, one.metric); }
 
 }  // namespace

@@ -21,7 +21,8 @@ std::string verdict_chains() {
                         "reject with icmpv6 admin-prohibited\n");
 }
 
-/// A NIC sends only from addresses that are routed to it, and the router offers only DHCP and DNS.
+/// Returns the chains that let a NIC send only from addresses that are routed to the NIC, and limit
+/// the router's own services to DHCP, DNS and ICMP.
 std::string guard_chains() {
   return nft::chain("guard", "filter hook prerouting priority raw",
                     "iifname != \"c*\" accept\n"
@@ -35,8 +36,8 @@ std::string guard_chains() {
                     "iifname != \"lo\" goto do_reject\n");
 }
 
-/// Replies leave through the member by which the connection came, because only that member can
-/// undo its address translation.
+/// Returns the chains that send replies back through the member by which the connection came,
+/// because only that member can undo its address translation.
 std::string return_path_chains(const network_model& model) {
   std::string chains;
   std::string members;
@@ -81,7 +82,7 @@ std::string nat_chains(const network_model& model) {
   return chains + nft::chain("outgoing", "nat hook postrouting priority srcnat", outgoing);
 }
 
-/// Returns the match for packets that isolated NICs send to the uplink; empty if no NIC is
+/// Returns the nftables match for packets that isolated NICs send to the uplink; empty if no NIC is
 /// isolated.
 std::string from_isolated(const network_model& model) {
   if (model.isolated == state::isolation::everybody) return "oifname \"out0\" ";
@@ -125,16 +126,16 @@ std::string filter_chains(const network_model& model) {
   const auto is_allowed = "ct mark & 0xffff == " + version + " accept\n";
   const auto remember = "ct mark set ct mark & 0xffff0000 | " + version + "\n";
   const std::string replies = "ct direction reply accept\nct state related accept\n";
-  // The reply to a connection of another member's NIC may enter here, and is unknown to this
-  // router.
+  // A reply to a connection of another member's NIC may enter through this member's uplink. This
+  // router does not track that connection.
   const std::string transit = "iifname \"out0\" oifname \"tun0\" ct state invalid ";
   const auto first =
-      "iifname \"tun0\" oifname \"tun0\" drop\n"  // two members that do not agree yet
+      "iifname \"tun0\" oifname \"tun0\" drop\n"  // two members disagree about a NIC's place
       + is_allowed + "iifname \"out0\" ip saddr " + hop_subnet4().text() + " drop\n" + transit +
       (model.has_older_members && !acls.empty() ? "drop\n" : "accept\n") +
       "ct state invalid drop\nct direction reply ct mark & 0xffff == " + refused_mark + " drop\n" +
       replies +
-      "iifname \"out0\" oifname \"out0\" goto do_reject\n"  // a port that is not forwarded
+      "iifname \"out0\" oifname \"out0\" goto do_reject\n"  // the port is not forwarded
       "oifname \"out0\" ct state new tcp flags & (syn | ack) != syn drop\n" +
       sender;
   if (acls.empty())

@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/networks/rules/network_model.hpp"
 
-/// The firewall of an overlay network's router on one member. Pure.
+/// The firewall of an overlay network's router on one member. Does no I/O.
 ///
 /// The sender's member evaluates egress rules, the receiver's member ingress rules, and a member in
 /// between only routes. The low half of a connection's mark records which version of the rules has

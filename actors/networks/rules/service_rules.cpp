@@ -8,14 +8,15 @@ namespace muster::networks {
 
 namespace {
 
-/// Up to this many single ports get a rule each, as in Incus. More of them share a map.
+/// Up to this many single ports get a rule each, as in Incus. More ports share one nftables map.
 constexpr std::size_t single_rules_max = 32;
 
 bool is_single_port(const state::port_mapping& mapping) {
   return mapping.listen.count() == 1 && mapping.targets.size() == 1;
 }
 
-/// A client keeps its target, because the choice is a hash of its address and port.
+/// Returns the DNAT statement that picks one of the targets. A client keeps its target, because the
+/// choice is a hash of the client's address and port.
 std::string dnat_statement(const std::string& family, const state::port_mapping& mapping,
                            const std::vector<state::port_target>& targets, std::size_t count,
                            std::size_t first) {
@@ -30,8 +31,9 @@ std::string dnat_statement(const std::string& family, const state::port_mapping&
   return "dnat " + family + " to " + hash + " map { " + choices + " }";
 }
 
-/// Targets that keep the listen port and targets that name a port need maps of different types. A
-/// rule whose map lacks the hash value does not match.
+/// Returns the DNAT rules of one port mapping. Targets that keep the listen port and targets that
+/// name a port need maps of different types, so each kind gets a rule. A rule whose map lacks the
+/// hash value does not match.
 std::string mapping_rules(const std::string& match, const std::string& family,
                           const state::port_mapping& mapping) {
   std::vector<state::port_target> groups[2];

@@ -23,7 +23,7 @@ namespace {
 constexpr auto nsd_timeout = std::chrono::seconds(10);
 constexpr int nsd_exit_timeout_ms = 2000;
 
-/// A missing file reads as empty.
+/// Returns the content of a file, or an empty string if the file cannot be read.
 std::string nsd_file_text(const std::string& file) {
   const auto text = storage::read_file(file, 64U << 20);
   return text ? *text : std::string{};
@@ -35,7 +35,8 @@ std::optional<instances::process_mark> nsd_mark_in(const std::string& file) {
   return words >> mark.pid >> mark.since ? std::optional(mark) : std::nullopt;
 }
 
-/// nsd writes its pid file a moment after it has gone into the background.
+/// Waits for nsd's pid file, and returns the process that the file names. nsd writes the file
+/// shortly after it has daemonized.
 std::optional<instances::process_mark> wait_for_nsd_pid(const std::string& pid_file) {
   const auto deadline = std::chrono::steady_clock::now() + nsd_timeout;
   while (std::chrono::steady_clock::now() < deadline) {
@@ -47,7 +48,8 @@ std::optional<instances::process_mark> wait_for_nsd_pid(const std::string& pid_f
   return std::nullopt;
 }
 
-/// Finds the processes of nsd by their open log file. Children of a killed nsd keep its port.
+/// Returns the nsd processes that have this log file open. That includes the children of a killed
+/// nsd, which keep its port bound.
 std::vector<instances::process_mark> nsd_processes_with(const std::string& log_file) {
   namespace fs = std::filesystem;
   std::vector<instances::process_mark> found;
@@ -124,7 +126,8 @@ status nsd_process::check_clauses(const std::string& clauses) const {
 }
 
 bool nsd_process::reconfigure() const {
-  // nsd reads the file again after it has given up root. The file holds the TSIG secrets.
+  // nsd reads the configuration file again after it has dropped root privileges. The file holds the
+  // TSIG secrets, so only nsd's group may read it.
   const auto* user = ::getpwnam("nsd");
   if (control_socket().empty() || user == nullptr ||
       ::chown(config_file().c_str(), 0, user->pw_gid) != 0 ||
@@ -132,7 +135,7 @@ bool nsd_process::reconfigure() const {
     return false;
   const auto answer =
       instances::run_program({"nsd-control", "-c", config_file(), "reconfig"}, nsd_timeout, "nsd");
-  return answer && answer->ends_with("ok");  // its exit code is 0 also after an error
+  return answer && answer->ends_with("ok");  // nsd-control exits with 0 even after an error
 }
 
 status nsd_process::serve(const std::string& address, const std::string& zones,

@@ -5,13 +5,14 @@
 
 namespace muster::networks {
 
-/// The nsd of this member. It keeps running while musterd does not.
+/// Controls this member's nsd process, which keeps running while musterd is stopped.
 class nsd_process {
 public:
   explicit nsd_process(std::string directory) : directory_(std::move(directory)) {}
 
   /// Makes nsd run with this configuration. A running nsd is restarted only if the address changes.
-  /// @param zones "key:" and "zone:" clauses @param has_new_files some zone file has changed
+  /// @param zones the "key:" and "zone:" clauses of all zones
+  /// @param has_new_files whether a zone file has changed
   /// @errors errc::bad_request, errc::refused
   status serve(const std::string& address, const std::string& zones, bool has_new_files);
   /// Checks the clauses of one zone with nsd-checkconf. @errors errc::refused
@@ -21,7 +22,8 @@ public:
 
 private:
   status start();
-  /// Makes the running nsd read its configuration again. False: only a restart can apply it.
+  /// Makes the running nsd reload its configuration. Returns false if only a restart can apply the
+  /// configuration.
   [[nodiscard]] bool reconfigure() const;
   [[nodiscard]] std::string control_socket() const;
   [[nodiscard]] std::string writable_directory() const { return directory_ + "/own"; }
@@ -31,7 +33,8 @@ private:
   std::string directory_;
 };
 
-/// @errors errc::refused names the package to install
+/// Checks that the program nsd and its user account exist.
+/// @errors errc::refused, with a message that names the package to install
 status check_nsd_installed();
 
 }  // namespace muster::networks

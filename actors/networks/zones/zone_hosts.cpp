@@ -32,7 +32,7 @@ struct zone_network {
 
   void add(const std::string& name, const std::string& text) {
     const auto address = net::address::parse(net::without_leading_zeros(text));
-    if (!address) return;  // "none", or DHCP has not given one yet
+    if (!address) return;  // the text is "none", or DHCP has not assigned an address yet
     const bool is_v4 = address->is_v4();
     const auto forward = units::words(value_in(of.config, "dns.zone.forward"));
     const bool is_wanted =

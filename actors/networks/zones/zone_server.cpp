@@ -18,7 +18,8 @@ namespace muster::networks {
 namespace {
 
 constexpr auto zone_check_timeout = std::chrono::seconds(10);
-/// Zones that are written are published at this interval while larger zones are still waiting.
+/// The interval at which finished zone files are handed to nsd while larger zones are still waiting
+/// to be written.
 constexpr auto publish_interval = std::chrono::milliseconds(250);
 
 /// Replaces the zone file if nsd-checkzone accepts the new text.
@@ -54,7 +55,7 @@ std::string zone_server::file_of(const network_zone& zone) const {
 void zone_server::stop() {
   states_.clear();
   unreadable_.clear();
-  std::error_code failed;  // files that stay are removed by the next call
+  std::error_code failed;  // files that cannot be removed are retried by the next call
   if (!std::filesystem::exists(directory_, failed)) return;
   nsd_.stop();
   std::filesystem::remove_all(directory_, failed);
@@ -77,7 +78,8 @@ void zone_server::read_input(const acting_member& me, const network_zone& zone) 
   if (at->second.has_file && ::access(file_of(zone).c_str(), F_OK) != 0) at->second.written.reset();
 }
 
-/// Returns the valid zones that have peers. Of two zones with the same key name, the older stays.
+/// Returns the valid zones that have peers. If two zones have the same TSIG key name, only the
+/// older zone is returned.
 std::vector<zone_server::served_zone> zone_server::read_zones(const acting_member& me) {
   auto rows = me.view->all<network_zone>();
   std::sort(rows.begin(), rows.end(),
@@ -122,7 +124,7 @@ bool zone_server::write_zone(const acting_member& me, const served_zone& zone) {
 
 status zone_server::publish(const std::string& address, const std::vector<served_zone>& zones,
                             bool has_new_files) {
-  // nsd is asked about single zones only after it has rejected the configuration as a whole.
+  // Single zones are checked only after nsd has rejected the configuration as a whole.
   const auto serve = [&](bool checks_each) {
     std::string all;
     for (const auto& zone : zones) {
@@ -174,7 +176,8 @@ status zone_server::reconcile(const acting_member& me) {
   auto published_at = std::chrono::steady_clock::now();
   for (const auto& [size, zone] : by_size) {
     if (has_new_files && std::chrono::steady_clock::now() - published_at > publish_interval) {
-      has_new_files = !publish(address, zones, true);  // the last call below reports a failure
+      // The final `publish` below reports a failure.
+      has_new_files = !publish(address, zones, true);
       published_at = std::chrono::steady_clock::now();
     }
     has_new_files = write_zone(me, *zone) || has_new_files;

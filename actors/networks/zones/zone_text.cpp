@@ -32,7 +32,7 @@ void record_skipped(zone_body& of, const std::string& what, const std::string& w
   if (of.problem.empty()) of.problem = what + " is not served: " + why;
 }
 
-/// Returns a name such as "2.1.168.192.in-addr.arpa".
+/// Returns the reverse DNS name of an address, such as "2.1.168.192.in-addr.arpa".
 net::zone_name reverse_name(const net::address& address) {
   constexpr const char* digits = "0123456789abcdef";
   std::string name;

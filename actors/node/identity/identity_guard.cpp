@@ -16,7 +16,8 @@ namespace muster::node {
 
 namespace {
 
-/// Half of the time that the claiming server waits for its answer.
+/// Timeout for probing a member's recorded address: half of the time that the claiming server waits
+/// for its answer.
 constexpr auto replica_member_timeout = std::chrono::milliseconds(limits::dial_deadline) / 2;
 constexpr auto exclusion_reported_every = std::chrono::seconds(10);
 constexpr auto identity_warning_renewed_every = std::chrono::seconds(60);
@@ -68,7 +69,7 @@ void identity_guard::stop() {
   last = std::move(reporter_);
 }
 
-// --- this server
+// --- checks of this server's own identity
 
 std::optional<failure> identity_guard::exclusion() const {
   if (!is_excluded_) return std::nullopt;
@@ -94,7 +95,8 @@ void identity_guard::exclude(const std::string& reason) {
       reporter_, std::jthread([this](const std::stop_token& stop) { report_exclusion(stop); }));
 }
 
-/// Stores the exclusion, closes the links, and keeps the cluster's warning open.
+/// Stores the exclusion on disk, closes the links to other members, and repeats this server's claim
+/// so that the cluster's warning stays open.
 void identity_guard::report_exclusion(const std::stop_token& stop) {
   std::unique_lock guard(lock_);
   const auto history = history_;
@@ -160,11 +162,13 @@ status identity_guard::check_recorded_address(const state_view& view) {
   return fail(errc::conflict, duplicate_server_reason(recorded));
 }
 
-/// Any write records the run. This one also ends the warning about an outdated disk.
+/// Has the cluster record this run's incarnation. Any write does that; the write used here also
+/// resolves the warning about an outdated disk.
 void identity_guard::record_run() const {
   if (is_run_recorded_->exchange(true)) return;
   const auto r = server_.now();
-  if (!r || (*r)->facts()->members.size() < 2) return;  // it writes when another member joins
+  // The run is recorded when another member joins.
+  if (!r || (*r)->facts()->members.size() < 2) return;
   server_.begin_write(settle_warning{state::log_went_back, (*r)->who().member, {}}, {}, "start",
                       clock::now() + limits::write_deadline,
                       [is_recorded = is_run_recorded_](const result<outcome>& done) {
@@ -185,13 +189,14 @@ result<tls::http_response> identity_guard::request_with_claim(tls::stream& on, m
   const auto claimed = server_.address();
   request.headers[claim_header] = claim_for(receiver);
   auto answer = tls::ask(on, request, options);
-  // A server whose address changed meanwhile may have been taken for its own copy.
+  // Ignore a rejection if this server's address changed during the request: the receiver may have
+  // mistaken this server for a copy of itself.
   if (answer && answer->headers.contains(excluded_header) && claimed == server_.address())
     exclude(answer->body);
   return answer;
 }
 
-// --- other servers
+// --- checks of other servers' claims
 
 std::string identity_guard::recorded_address(const member& m) const {
   return address_of(m, load_edited(server_.data_dir()));
@@ -206,7 +211,8 @@ identity_guard::address_occupant identity_guard::occupant_of_address(const membe
   tls::http_request ask;
   ask.target = "/internal/status";
   const auto answer = tls::ask(**stream, ask, {deadline, limits::answer_bytes_max, {}});
-  if (answer && answer->status == 403) return {kind::nobody};  // it was reset
+  // The server at that address was reset.
+  if (answer && answer->status == 403) return {kind::nobody};
   if (!answer || answer->status != 200) return {kind::unknown};
   const auto field = [&](const std::string& name) {
     return json_at(answer->body, "metadata." + name).value_or("");
@@ -222,23 +228,26 @@ status identity_guard::admit(member_id who, const std::string& header,
   const auto view = (*r)->view();
   const auto m = view->row<member>({}, {who.value});
   const auto claim = parse_claim(header);
-  // The link's greeting refuses servers of another epoch, with its own explanation.
+  // Servers of another epoch are refused later by the link's handshake, which explains why.
   const bool is_comparable =
       claim && claim->member == who && claim->epoch == (*r)->who().epoch_random;
   if (is_comparable && claim->receiver == (*r)->who().member) check_run(claim->receiver_run);
   if (auto why = exclusion()) return *std::move(why);
-  if (!m) return ok();  // it is joining or leaving
+  if (!m) return ok();  // the sender is joining or leaving the cluster
   if (is_comparable)
     return check_claim(*m, *claim, recorded_run(*view, who), (*r)->peers().run_of(who));
   if (claim || new_address.empty() || new_address == m->address) return ok();
-  // The sender is an older build, so a newer build at the recorded address is another server.
+  // The sender is an older build, so a newer build at the recorded address must be a different
+  // server.
   const auto recorded = recorded_address(*m);
   if (!occupant_of_address(*m, recorded).run) return ok();
   return reject(*m, state::identity_duplicated,
                 duplicate_server_reason(recorded) + ", and this one is at " + new_address);
 }
 
-/// @param linked the run of that member that has a session here
+/// Checks that the claim comes from the member `m`, and not from a duplicate or an outdated copy of
+/// its disk.
+/// @param linked the incarnation of that member that has a link to this server; 0 if there is none
 status identity_guard::check_claim(const member& m, const member_claim& claim, incarnation recorded,
                                    incarnation linked) {
   using kind = address_occupant::kind;
@@ -267,13 +276,14 @@ status identity_guard::check_claim(const member& m, const member_claim& claim, i
   return ok();
 }
 
-/// A copy may have recorded its own address while the member was cut off. The member cannot learn
-/// that, because the others dial the copy.
+/// Records the claimed address as the member's address. A copy of the member may have recorded its
+/// own address while the member was cut off. The member cannot learn that, because the others dial
+/// the copy.
 void identity_guard::correct_address(const member& m, const std::string& claimed) const {
   if (!is_dialable(claimed)) return;
   server_.begin_write(relocate_member{m.id(), claimed}, {m.name, "cluster", claimed}, "address",
                       clock::now() + limits::write_deadline,
-                      [](const result<outcome>&) {});  // its next claim repeats a failed write
+                      [](const result<outcome>&) {});  // the next claim retries a failed write
 }
 
 failure identity_guard::reject(const member& m, const char* warning_type,
@@ -293,7 +303,8 @@ failure identity_guard::reject(const member& m, const char* warning_type,
   server_.begin_write(raise_warning{warning_type, m.id(), {}, message, severity::high}, {},
                       "identity", now + limits::write_deadline,
                       [name = m.name, message](const result<outcome>& done) {
-                        if (!done)  // else the warning's event is logged
+                        // After a successful write, the warning's event is logged instead.
+                        if (!done)
                           log_line(log_part::server, log_level::error,
                                    "Cluster member " + in_quotes(name) + ": " + message);
                       });

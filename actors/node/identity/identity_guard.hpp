@@ -13,11 +13,12 @@ namespace muster::node {
 
 class node;
 
-/// Keeps a copy of a member's disk from acting as that member. It checks the claims of other
-/// servers, and excludes this server when it turns out to be such a copy. An excluded server has no
-/// links, so it does not vote, and it serves nothing. Thread-safe.
+/// Keeps a copy of a member's disk from acting as that member. The guard checks the identity claims
+/// of other servers, and excludes this server if it turns out to be such a copy. An excluded server
+/// has no links, so it does not vote, and it serves nothing. Thread-safe.
 class identity_guard {
 public:
+  /// Creates the guard of `server`.
   /// @param request sends this server's claim to a member, and returns the HTTP status
   identity_guard(node& server, std::function<int(const member&)> request)
       : server_(server), request_(std::move(request)) {}
@@ -26,33 +27,36 @@ public:
   result<storage::identity> begin_run();
   void stop();
 
-  // --- this server
+  // --- checks of this server's own identity
   /// Returns why this server must not act as its member, and what to do about it.
   [[nodiscard]] std::optional<failure> exclusion() const;
   [[nodiscard]] bool is_excluded() const { return is_excluded_; }
   /// Excludes this server until it is reset or recovers the cluster. Does not block.
   void exclude(const std::string& reason);
-  /// Excludes this server if the records name a run of its member that this disk does not know.
+  /// Excludes this server if the cluster state records a run of this member that did not start from
+  /// this disk.
   void check_recorded_run(const state_view& view);
   void check_recorded_run(const row_changes& changes);
-  /// Excludes this server if another one answers at its member's recorded address. Blocks.
-  /// @errors errc::conflict if so; errc::busy if that cannot be told yet
+  /// Excludes this server if another server answers at this member's recorded address. Blocks the
+  /// calling thread.
+  /// @errors errc::conflict if this server was excluded; errc::busy if the result is not known yet
   status check_recorded_address(const state_view& view);
-  /// Has the cluster record this run, once. Does not block.
+  /// Has the cluster record the incarnation of this run, once per run. Does not block.
   void record_run() const;
-  /// Sends a request with this server's claim, and follows a rejection.
+  /// Sends a request with this server's claim, and excludes this server if the receiver rejects the
+  /// claim permanently.
   result<tls::http_response> request_with_claim(tls::stream& on, member_id receiver,
                                                 tls::http_request request,
                                                 const tls::http_options& options);
   [[nodiscard]] std::string claim_for(member_id receiver) const;
 
-  // --- other servers
-  /// Decides whether the sender of a claim may act as the member `who`. Blocks.
+  // --- checks of other servers' claims
+  /// Decides whether the sender of a claim may act as the member `who`. Blocks the calling thread.
   /// @param new_address the address that the sender asks to have recorded, if any
   /// @errors errc::conflict: rejected permanently, with a warning; errc::busy, errc::unavailable:
   /// try again later
   status admit(member_id who, const std::string& header, const std::string& new_address = {});
-  /// Leader: resolves the warnings about servers that have stopped making their claims.
+  /// On the leader: resolves the warnings about rejected servers that have stopped sending claims.
   void resolve_old_warnings(const state_view& view) const;
 
 private:
@@ -60,7 +64,7 @@ private:
   struct address_occupant {
     enum class kind : std::uint8_t { nobody, unknown, server };
     kind found = kind::nobody;
-    incarnation run{};  ///< 0: an older build
+    incarnation run{};  ///< the server's incarnation; 0 for an older build
     std::string address{};
   };
   [[nodiscard]] address_occupant occupant_of_address(const member& m, const std::string& at) const;
@@ -86,7 +90,7 @@ private:
 
 /// Returns whether other members could connect to this address.
 bool is_dialable(const std::string& address);
-/// Returns the incarnation of a member's last write; 0 if it has made none.
+/// Returns the incarnation of a member's last write; 0 if the member has never written.
 incarnation recorded_run(const state_view& view, member_id of);
 
 }  // namespace muster::node

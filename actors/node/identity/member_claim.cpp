@@ -18,7 +18,7 @@ std::string to_header(const member_claim& claim) {
 std::optional<member_claim> parse_claim(const std::string& header) {
   std::istringstream text(header);
   member_claim claim;
-  std::string address;  // "@" comes first, because it may be empty
+  std::string address;  // prefixed with "@" in the header, because the address may be empty
   bool is_excluded = false;
   text >> claim.member.value >> claim.epoch >> address >> is_excluded >> claim.receiver.value >>
       claim.receiver_run.value;

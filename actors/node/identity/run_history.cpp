@@ -8,7 +8,8 @@ namespace muster::node {
 namespace {
 
 constexpr std::size_t runs_kept = 64;
-/// Request numbers keep 24 bits of the incarnation, which must differ between successive runs.
+/// The largest step between two incarnations. Request numbers keep only 24 bits of the incarnation,
+/// and these bits must differ between successive runs.
 constexpr std::uint64_t incarnation_step_max = 1U << 22;
 
 constexpr std::string_view incarnation_field = "incarnation: ";
@@ -22,7 +23,8 @@ bool run_history::explains(incarnation recorded) const {
          std::find(runs.begin(), runs.end(), recorded) != runs.end();
 }
 
-/// Older builds, joins and recoveries write the file without a history, which then begins again.
+/// Older builds, joins and recoveries write the identity file without a history. The history then
+/// restarts with the current run.
 result<run_history> load_run_history(const std::string& data_dir, const storage::identity& who) {
   const auto text = storage::read_file(data_dir + "/identity");
   if (!text) return text.error();

@@ -11,11 +11,13 @@ namespace muster::node {
 /// numbers. The cluster records the incarnation of each member's last write. A disk that does not
 /// know that run is an outdated copy.
 struct run_history {
-  std::vector<incarnation> runs;  ///< the newest ones, ascending; the last is the current run
-  /// Why this disk must not act as the member any more. Empty: it may.
+  /// The most recent runs in ascending order; the last is the current run.
+  std::vector<incarnation> runs;
+  /// Why this disk must not act as the member any more; empty if the disk is not excluded.
   std::string exclusion;
 
-  /// Returns whether that run began from this disk, or is older than all runs that are kept.
+  /// Returns whether the run `recorded` began from this disk, or is older than all runs that are
+  /// kept.
   [[nodiscard]] bool explains(incarnation recorded) const;
 };
 
@@ -23,7 +25,7 @@ struct run_history {
 result<run_history> load_run_history(const std::string& data_dir, const storage::identity& who);
 /// Stores the history durably, with its last run as the identity's incarnation.
 status store_run_history(const std::string& data_dir, const run_history& history);
-/// Adds a run to the history. @param random a random number
+/// Appends a new run, whose incarnation exceeds the last by a step derived from `random`.
 void add_run(run_history& history, std::uint64_t random);
 
 }  // namespace muster::node

@@ -12,7 +12,7 @@ namespace {
 
 project_id project_of_share(const event_share& share) { return {share.head.id.value}; }
 
-/// Decides whether the oldest event of a share is dropped.
+/// Decides whether to drop the oldest event in a project's share of the event history.
 class share_rule {
 public:
   share_rule(const state_view& s, std::size_t shares, std::uint64_t now_ms)
@@ -23,7 +23,8 @@ public:
   [[nodiscard]] bool drops(const event_share& share, const event& oldest) const {
     return share.bytes > share_bytes_ || retention_.has_expired(oldest, now_ms_);
   }
-  /// Returns false if no reserved event of the share needs to be read.
+  /// Returns whether any reserved event of the share may have to be dropped. If not, the events
+  /// need not be read.
   [[nodiscard]] bool may_drop_reserved(const event_share& share) const {
     return share.reserved_bytes != 0 && (share.bytes > share_bytes_ || retention_.age_ms);
   }
@@ -39,7 +40,8 @@ void release_event(event_share& share, const event& dropped) {
   share.complete_after = std::max(share.complete_after, dropped.number);
 }
 
-/// Drops reserved events of one share, oldest first, and counts them off `budget`.
+/// Drops the reserved events of one share that `rule` selects, oldest first, and subtracts their
+/// number from `budget`.
 void trim_reserve(transaction& tx, const share_rule& rule, event_share& share,
                   std::uint64_t& budget) {
   if (!rule.may_drop_reserved(share)) return;

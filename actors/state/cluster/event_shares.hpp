@@ -1,15 +1,16 @@
 #pragma once
 #include "actors/state/transaction.hpp"
 
-/// Each project's share of the event history, from levels::sixth on. Half of cluster.events_kept is
-/// divided equally among the projects. An event that leaves the common history is reserved for as
-/// long as its project stays within its share. Events of the server count for the default project.
+/// Manages each project's share of the event history, from levels::sixth on. Half of
+/// cluster.events_kept is divided equally among the projects. An event that leaves the common
+/// history is kept ("reserved") for as long as its project stays within its share. Events of the
+/// server count for the default project.
 namespace muster::state {
 
 /// Counts a new event against the share of its project.
 void charge_event(transaction& tx, event& e);
-/// Reserves or drops the events with numbers in [from, to), and drops reserved events that have
-/// expired or exceed their share.
+/// Removes the events with numbers in [from, to) from the common history: each is reserved in its
+/// project's share or dropped. Also drops reserved events that have expired or exceed their share.
 void retire_events(transaction& tx, std::uint64_t from, std::uint64_t to);
 /// Drops the share of a deleted project with its reserved events.
 void erase_event_share(transaction& tx, project_id of);

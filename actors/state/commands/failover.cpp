@@ -25,7 +25,8 @@ status check_requested_promotion(const transaction& tx, const instance& row,
   return fail(errc::changed, "The instance has moved, or its cluster member is back");
 }
 
-/// Detaches the volumes that the replica lacks. They stay on their member. Returns them.
+/// Detaches the volumes that the replica lacks from the instance, and returns them. The volumes
+/// stay on their member.
 std::vector<volume> detach_missing_volumes(const state_view& s, instance& row,
                                            const string_map& present) {
   std::vector<volume> detached;
@@ -45,7 +46,8 @@ std::vector<volume> detach_missing_volumes(const state_view& s, instance& row,
 
 }  // namespace
 
-/// The lost member becomes a replica member, because it has nearly all of the data.
+/// Makes a replica member the owner of an instance. The lost owner becomes a replica member,
+/// because it has nearly all of the data.
 outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   auto row =
       b.key.where == table::instance ? tx.row<instance>(b.key.project, b.key.id) : std::nullopt;
@@ -65,7 +67,7 @@ outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   if (auto go = move_volumes_with_instance(tx, who, *row, b.owner, b.volumes, true); !go)
     return refuse(go.error());
   const bool was_kept = awaits_promotion(*row);
-  if (was_kept)  // their member is gone
+  if (was_kept)  // the member that stored the detached volumes was removed
     for (const auto& v : detached) erase_kept_volume(tx, v);
   const auto from = was_kept ? "" : tx.row<member>({}, {row->owner.value}).value_or(member{}).name;
   if (row->carried == 0) row->carried = row->generation;

@@ -8,8 +8,8 @@ namespace muster::state {
 
 namespace {
 
-/// Sets the record's uuid to its directory on the target. Returns false if no directory has
-/// arrived.
+/// Replaces the record's uuid with the name of its directory on the target member. Returns false if
+/// no such directory has arrived.
 template <class Row>
 bool set_target_uuid(Row& row, const string_map& directories) {
   const auto at = directories.find(row.uuid);

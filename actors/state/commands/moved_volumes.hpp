@@ -4,10 +4,10 @@
 
 namespace muster::state {
 
-/// Moves an instance's custom volumes with its files to another member, or changes nothing. Call it
-/// before the instance's owner changes.
+/// Moves the records of an instance's custom volumes to the member that received the instance's
+/// files. Changes nothing on failure. Call it before the instance's owner changes.
 /// @param directories the volumes' directories, as in `carry_instance`
-/// @param must_go false: the instance may use the target's volumes of the same names instead
+/// @param must_go if false, the instance may use the target's volumes of the same names instead
 /// @errors errc::changed, errc::conflict
 status move_volumes_with_instance(transaction& tx, const requestor& who, const instance& i,
                                   member_id to, const string_map& directories, bool must_go);

@@ -21,7 +21,8 @@ void change_owner(transaction& tx, instance& row, member_id owner) {
       stored.stored_on = on == owner ? member_id{} : on;
       tx.put(stored);
     }
-  // The new owner fences a marked instance before it starts it, so the mark can pass on at once.
+  // Carry the fencing confirmation over to the new generation. That is safe because the new owner
+  // sets up fencing for such an instance before starting it.
   const auto mark = row.config.find(fence::guarded_key);
   if (tx.level() >= levels::sixth && mark != row.config.end() &&
       mark->second == std::to_string(row.generation))

@@ -6,10 +6,11 @@ namespace muster::state {
 /// Checks that the instance may still fail over: its member may be back, or a user may have stopped
 /// the instance since the leader decided.
 status check_lost(const transaction& tx, const instance& row, std::uint64_t generation);
-/// Makes another member the owner, with a new generation of which no replica exists yet. The
-/// instance's backups stay on the former owner. The caller stores the record.
+/// Makes another member the owner of the instance, and begins a new generation, which has no
+/// replica yet. The instance's backups stay on the former owner. The caller stores the record.
 void change_owner(transaction& tx, instance& row, member_id owner);
-/// Ends the temporary stop of a restart or a move that a lost member could not finish.
+/// Restores the power state that the instance had before a restart or a move stopped it
+/// temporarily. Used when a lost member could not finish that operation.
 void resume_intent(transaction& tx, instance& row);
 
 }  // namespace muster::state

@@ -13,7 +13,7 @@ namespace {
 acl_subjects parse_subjects(const std::string& text) {
   acl_subjects parsed;
   for (auto& item : units::words(text)) {
-    if (item.starts_with('#')) item[0] = '@';  // as older clients write it
+    if (item.starts_with('#')) item[0] = '@';  // older clients write "#" instead of "@"
     if (const auto addresses = net::range::parse(item))
       parsed.addresses.push_back(*addresses);
     else
@@ -69,7 +69,8 @@ result<parsed_rule> parse_rule(const acl_rule& rule) {
   return parsed;
 }
 
-/// Counts without parsing, so that a project's total is cheap.
+/// Returns the number of subjects, port ranges and addresses in an ACL or address set. Does not
+/// parse them, so that summing up a project is cheap.
 std::size_t item_count(const object& row) {
   if (const auto* set = std::get_if<address_set>(&row)) return set->addresses.size();
   const auto& acl = std::get<network_acl>(row);

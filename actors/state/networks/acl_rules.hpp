@@ -5,17 +5,17 @@
 
 #include <set>
 
-/// ACL rules as typed values, and the limits on their size. Pure.
+/// ACL rules as typed values, and the limits on their size. Does no I/O.
 namespace muster::state {
 
-/// Listed in order of precedence.
+/// The action of an ACL rule. The values are listed in order of precedence.
 enum class acl_action : unsigned char { drop, reject, allow };
-/// Reads "allow-stateless" as `allow`.
+/// Parses the action of an ACL rule. "allow-stateless" yields `allow`.
 std::optional<acl_action> parse_acl_action(std::string_view text);
 
-/// The source or the destination of a rule: any of the listed subjects.
+/// The source or the destination of an ACL rule. A packet must match one of the listed subjects.
 struct acl_subjects {
-  std::vector<net::range> addresses;  ///< merged
+  std::vector<net::range> addresses;  ///< address ranges, with overlaps merged
   std::set<std::string> names;        ///< "$SET", "@internal", "@external" or the name of an ACL
   [[nodiscard]] bool is_any() const { return addresses.empty() && names.empty(); }
 };
@@ -30,7 +30,7 @@ struct parsed_rule {
   acl_subjects source;
   acl_subjects destination;
   acl_protocol protocol = acl_protocol::any;
-  std::vector<net::port_range> source_ports;  ///< merged; empty: any
+  std::vector<net::port_range> source_ports;  ///< merged port ranges; empty matches any port
   std::vector<net::port_range> destination_ports;
   std::optional<unsigned> icmp_type;
   std::optional<unsigned> icmp_code;
@@ -41,12 +41,15 @@ struct parsed_acl {
   std::vector<parsed_rule> egress;
 };
 
-/// Does not check that the named sets and ACLs exist. @errors errc::bad_request names the rule
+/// Parses the rules of an ACL. Does not check that the address sets and ACLs that they name exist.
+/// @errors errc::bad_request, with a message that names the invalid rule
 result<parsed_acl> parse_acl(const network_acl& acl);
 
-constexpr std::size_t rule_names_max = 64;             ///< of one source or destination
-constexpr std::size_t acl_items_max = 16'384;          ///< subjects and port ranges of one ACL
-constexpr std::size_t project_acl_items_max = 65'536;  ///< with the addresses of sets
+/// The most named subjects in one source or destination.
+constexpr std::size_t rule_names_max = 64;
+constexpr std::size_t acl_items_max = 16'384;  ///< the most subjects and port ranges in one ACL
+/// The most subjects, port ranges and set addresses in one restricted project.
+constexpr std::size_t project_acl_items_max = 65'536;
 
 /// Checks the syntax and the size of a new or changed ACL or address set.
 /// @errors errc::bad_request

@@ -16,12 +16,12 @@ namespace {
 
 failure acl_failure(std::string text) { return fail(errc::bad_request, std::move(text)); }
 
-constexpr std::size_t rules_max = 1000;      ///< per direction
-constexpr std::size_t addresses_max = 4096;  ///< per address set
-constexpr unsigned range_max = 256;          ///< addresses of one range in a set
+constexpr std::size_t rules_max = 1000;      ///< rules of one ACL in each direction
+constexpr std::size_t addresses_max = 4096;  ///< entries of one address set
+constexpr unsigned range_max = 256;          ///< addresses in one range of an address set
 
-/// Checks a name like a host name, since it appears in files and log lines. It must not begin with
-/// a character that has a meaning in rules.
+/// Checks the name of an ACL or address set. It must be like a host name, since it appears in files
+/// and log lines, and must not begin with a character that has a meaning in rules.
 status check_rule_name(std::string_view name) {
   if (!name.empty() && std::string_view("@%#$").find(name[0]) != std::string_view::npos)
     return acl_failure("Name cannot start with reserved character " + in_quotes(name.substr(0, 1)));
@@ -49,7 +49,8 @@ struct rule_check {
   const network_acl& acl;
   bool is_ingress;
 
-  /// Returns the families of the addresses in a subject list; empty if it has no addresses.
+  /// Validates a list of subjects, and returns the IP families of its addresses; empty if the list
+  /// has no addresses.
   [[nodiscard]] result<std::set<int>> subjects(const char* field, const std::string& text,
                                                bool may_name) const {
     std::set<int> families;
@@ -70,7 +71,8 @@ struct rule_check {
     return families;
   }
 
-  /// Returns whether a subject is a valid name. `@NETWORK/PEER` is not: there are no peers.
+  /// Returns whether a subject is a valid name. Incus's `@NETWORK/PEER` is invalid, because muster
+  /// has no network peers.
   [[nodiscard]] bool is_name(const std::string& one) const {
     if (one.starts_with('@') || one.starts_with('#'))
       return one.substr(1) == "internal" || one.substr(1) == "external";

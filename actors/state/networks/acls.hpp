@@ -1,13 +1,14 @@
 #pragma once
 #include "actors/state/rules/rules.hpp"
 
-/// Network ACLs and the address sets that they name. Pure.
+/// Validation of network ACLs and of the address sets that they name. Does no I/O.
 namespace muster::state {
 
 table_rules acl_rules();
 table_rules address_set_rules();
 
-/// Returns the project in which the ACLs of a network and its NICs are looked up: the network's.
+/// Returns the project in which the ACLs of a network and of its NICs are looked up: the network's
+/// project, or the default project for a shared network.
 project_id home_of_acls(const state_view& s, const network& n);
 /// Checks the comma-separated ACL names of `security.acls`.
 /// @errors errc::bad_request

@@ -21,7 +21,8 @@ failure forward_failure(std::string text) { return fail(errc::bad_request, std::
 
 constexpr std::size_t ports_max = 1000;
 
-/// Parses a port list as every level does. port_mappings.hpp has the stricter check of level 11.
+/// Parses a port list leniently, as clusters at every level do. port_mappings.hpp has the stricter
+/// check that applies from level 11 on.
 result<std::vector<net::port_range>> parse_port_list(const std::string& text) {
   return net::parse_ports(text, net::number_syntax::lenient);
 }
@@ -30,7 +31,7 @@ result<std::vector<net::port_range>> parse_port_list(const std::string& text) {
 struct listener_check {
   network on;
   ip_text::span listen;
-  const char* noun;  ///< "forward" or "load balancer"
+  const char* noun;  ///< for messages: "forward" or "load balancer"
 
   /// Checks a target address.
   /// @errors errc::bad_request with Incus's message, which includes `where`

@@ -1,8 +1,8 @@
 #pragma once
 #include "actors/state/rules/rules.hpp"
 
-/// External addresses that lead to instances: network forwards, and load balancers with several
-/// instances behind a port. Pure.
+/// Validation of network forwards and load balancers, which lead external addresses to instances.
+/// Does no I/O.
 namespace muster::state {
 
 table_rules forward_rules();

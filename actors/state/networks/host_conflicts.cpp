@@ -17,7 +17,8 @@ bool is_among(const std::vector<Value>& values, const Value& one) {
   return std::find(values.begin(), values.end(), one) != values.end();
 }
 
-/// Why routing the addresses elsewhere would cut a member off; empty if it would not.
+/// Returns which member address or gateway lies within `addresses`, so that routing them elsewhere
+/// would cut that member off; empty if there is none.
 std::string address_conflict(const std::vector<member_host>& hosts, const net::range& addresses) {
   for (const auto& host : hosts) {
     for (const auto& own : host.addresses)
@@ -28,7 +29,9 @@ std::string address_conflict(const std::vector<member_host>& hosts, const net::r
   return {};
 }
 
-/// The operator may publish an address of one shared network on another, but a project may not.
+/// Returns whether a forward or load balancer of `other` listens within `subnet`. Always false for
+/// two shared networks: the operator may publish an address of one on the other, but a project may
+/// not.
 bool has_listen_address_in(const state_view& s, const network& other, const network& next,
                            const net::prefix& subnet) {
   bool is_found = false;
@@ -42,7 +45,8 @@ bool has_listen_address_in(const state_view& s, const network& other, const netw
   return is_found;
 }
 
-/// Two bridges may have the same subnet, as in Incus.
+/// Checks that the subnet does not overlap with the host routes or listen addresses of other
+/// networks. Two bridges may have the same subnet, as in Incus.
 status check_other_networks(const state_view& s, const network& next, const net::prefix& subnet) {
   for (const auto& other : s.all<network>()) {
     if (other.head.id == next.head.id || (!kind_of_network(other.type).is_cluster_wide &&
@@ -60,7 +64,8 @@ status check_other_networks(const state_view& s, const network& next, const net:
   return ok();
 }
 
-/// Why nobody may claim the address on a link of the members; empty if it is free or a member's.
+/// Returns why the address cannot be a listen address on the members' links; empty if the address
+/// is free or belongs to a member.
 std::string listen_conflict(const std::vector<member_host>& hosts, const net::address& listen) {
   if (const auto use = net::reserved_use(net::range::of(listen)); !use.empty())
     return "it is a " + std::string(use) + " address";
@@ -78,7 +83,8 @@ std::string listen_conflict(const std::vector<member_host>& hosts, const net::ad
   return {};
 }
 
-/// Why the ports cannot be taken from the host; empty if they are free.
+/// Returns why the ports cannot be forwarded from the member's address; empty if no service of the
+/// host listens on them.
 std::string port_conflict(const member_host& host, const net::address& listen,
                           net::transport protocol, const net::port_range& ports) {
   for (const auto& taken : host.listeners)
@@ -106,7 +112,8 @@ std::string own_address_conflict(const member_host& host, const published_addres
   return {};
 }
 
-/// Another spelling of an IPv6 address is the same address.
+/// Returns whether a forward or load balancer already has this listen address. Compares parsed
+/// addresses, because an IPv6 address has several spellings.
 bool is_published_elsewhere(const state_view& s, const net::address& listen) {
   bool is_taken = false;
   for (const auto where : {table::network_forward, table::load_balancer})
@@ -134,7 +141,7 @@ status check_proxy_ports(const state_view& s, const string_map& device) {
   const auto address = net::address::parse(host_part(listen.substr(first + 1)));
   const auto ports =
       net::parse_ports(listen.substr(listen.rfind(':') + 1), net::number_syntax::lenient);
-  if (!address || !ports) return ok();  // the key table has refused it
+  if (!address || !ports) return ok();  // the validation of the device's keys rejects this value
   for (const auto& host : member_hosts(s))
     for (const auto& part : host.has_address(*address) ? *ports : std::vector<net::port_range>{})
       if (const auto why = port_conflict(host, *address, *protocol, part); !why.empty())

@@ -2,7 +2,8 @@
 #include "actors/state/networks/host_reports.hpp"
 #include "actors/state/networks/port_mappings.hpp"
 
-/// Checks that keep networks away from the addresses, routes and ports of the members. Pure.
+/// Checks that networks do not conflict with the addresses, routes and ports of the members. Does
+/// no I/O.
 namespace muster::state {
 
 /// Returns why the members cannot route the subnet to a network; empty if they can.

@@ -3,15 +3,15 @@
 #include "schemas/net/ports.hpp"
 #include "schemas/state_view.hpp"
 
-/// The members' host reports in the cluster state, as typed values. Pure.
+/// The members' host reports in the cluster state, as typed values. Does no I/O.
 namespace muster::state {
 
-/// A socket that a service of the host, or muster itself, listens at.
+/// A listening socket of a service on the host, or of muster itself.
 struct host_listener {
   net::transport protocol = net::transport::tcp;
-  std::optional<net::address> address;  ///< not set: all addresses
+  std::optional<net::address> address;  ///< unset if the socket listens on all addresses
   unsigned port = 0;
-  std::string use;  ///< for messages: "the API" and so on
+  std::string use;  ///< what the socket is for, in messages: "the API" and so on
 };
 
 struct member_host {
@@ -19,10 +19,13 @@ struct member_host {
   std::string name;
   bool is_chassis = false;  ///< the member has the role ovn-chassis
   bool is_offline = false;
-  /// The end of the member's tunnels. Not set: its address is a host name that it has not resolved.
+  /// The local address of the member's tunnels. Unset if the member's address is a host name that
+  /// the member has not resolved.
   std::optional<net::address> tunnel_address;
-  unsigned port = 0;                   ///< TCP for the API, UDP for tunnels; 0: the member has none
-  std::vector<net::prefix> addresses;  ///< the tunnel address is always among them
+  /// The member's TCP port for the API and UDP port for tunnels; 0 if it has none.
+  unsigned port = 0;
+  /// The host's addresses, which always include the tunnel address.
+  std::vector<net::prefix> addresses;
   std::vector<net::prefix> routes;
   std::vector<net::address> gateways;
   std::vector<host_listener> listeners;
@@ -38,8 +41,8 @@ std::string host_part(const std::string& address);
 /// Formats a listening socket as a host report lists it.
 std::string listener_text(net::transport protocol, const net::address& address, unsigned port);
 
-/// The names of the online members that answer for a listen address: its owner, or the members
-/// that keepalived has assigned it to.
+/// Returns the names of the online members that answer for a listen address: the member that owns
+/// the address, or the members that keepalived has assigned it to.
 std::vector<std::string> members_serving(const std::vector<member_host>& hosts,
                                          const net::address& listen);
 

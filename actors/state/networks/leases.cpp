@@ -21,7 +21,7 @@ namespace {
 struct lease_request {
   std::string device;
   network on;
-  std::string fixed;  ///< the requested address; empty: any
+  std::string fixed;  ///< the requested static address; empty if any address will do
   ip_text::span range{};
   std::vector<std::string> lent{};
   std::vector<std::string> held{};
@@ -79,7 +79,8 @@ std::string free_in(const state_view& s, const lease_request& w, const std::stri
     return others && ip_text::contains(*others, one);
   };
   for (; one.first <= all->last; one = ip_text::next(one)) {
-    if (one.first == w.range.first || one.first == w.range.last) continue;  // not assignable
+    // The network and broadcast addresses cannot be assigned.
+    if (one.first == w.range.first || one.first == w.range.last) continue;
     if (std::any_of(but.begin(), but.end(), is_in)) continue;
     auto address = ip_text::text_of(one);
     if (address != gateway && !w.excludes(address) && is_free(s, w.on, address)) return address;
@@ -88,7 +89,7 @@ std::string free_in(const state_view& s, const lease_request& w, const std::stri
 }
 
 /// Returns the lowest free address. A bridge's DHCP server assigns from its ranges without
-/// consulting the log, so addresses outside them are preferred.
+/// consulting the Raft log, so addresses outside those ranges are preferred.
 /// @errors errc::refused
 result<std::string> free_address(const state_view& s, const lease_request& w) {
   const auto whole = value_in(w.on.config, "ipv4.address");
@@ -122,7 +123,7 @@ void release_unused_leases(transaction& tx, const instance& of) {
   if (leases.empty()) return;
   const auto wants = lease_requests_of(tx, of);
   for (const auto& lease : leases) {
-    // A running instance uses its address until it takes the next one.
+    // An instance that is not stopped keeps using its old address until it gets the new lease.
     const auto is_used = [&](const lease_request& w) {
       return satisfies(lease, w) ||
              (of.status != instance_status::stopped && lease.device == w.device &&

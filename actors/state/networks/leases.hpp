@@ -2,7 +2,7 @@
 #include "actors/state/transaction.hpp"
 
 /// Address leases of cluster-wide networks. They are allocated through the Raft log, so that they
-/// are unique, and last as long as the NIC exists. Pure.
+/// are unique, and last as long as the NIC exists. Does no I/O.
 namespace muster::state {
 
 /// Volatile key of an instance: the addresses that a bridge's DHCP server had leased to others on
@@ -13,7 +13,7 @@ inline constexpr const char* lent_key = "volatile.ipv4.lent";
 /// is free.
 inline constexpr const char* held_key = "volatile.ipv4.held";
 
-/// Whether each interface of the instance has the lease that its configuration asks for.
+/// Returns whether each NIC of the instance has the lease that its configuration asks for.
 bool has_leases(const state_view& s, const instance& of);
 /// Erases the leases of NICs that the instance no longer has, or that now ask for another address.
 void release_unused_leases(transaction& tx, const instance& of);

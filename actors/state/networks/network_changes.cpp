@@ -31,7 +31,8 @@ result<published_address> published_in(const object& row) {
   return forward ? parse_published(*forward) : parse_published(std::get<load_balancer>(row));
 }
 
-/// A restricted client publishes only on networks of its projects, within their subnets.
+/// Checks that a restricted client changes forwards and load balancers only on networks of
+/// projects, and only within the project's allowed subnets.
 status check_publisher(const state_view& s, const requestor& who, const object& row) {
   if (!is_restricted_client(s, who)) return ok();
   const auto owner = s.row<project>({}, {parent_of(row).project.value});

@@ -13,7 +13,7 @@ bool refer_to_same_network(const state_view& s, project_id one, project_id other
                            std::string_view link);
 
 /// Checks that the objects a network refers to exist, and that the addresses it serves stay within
-/// its subnet. Pure.
+/// its subnet. Does no I/O.
 /// @param old null if the network is new
 /// @errors errc::bad_request
 status check_network(const state_view& s, const network* old, const network& next);

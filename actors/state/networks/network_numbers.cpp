@@ -9,7 +9,8 @@ namespace muster::state {
 
 namespace {
 
-/// The field of a network, forward or load balancer; null for other rows.
+/// Returns a pointer to the allocated number of a network, forward or load balancer; null for other
+/// records.
 template <class Row>
 auto* number_in_row(Row& row) {
   if (auto* overlay = std::get_if<network>(&row)) return &overlay->uplink_number;
@@ -25,7 +26,8 @@ bool needs_number(const state_view& s, const object& row) {
   return on && kind_of_network(on->type).is_cluster_wide;
 }
 
-/// The numbers of the uplinks, or those of the inner addresses.
+/// Allocates either the uplink numbers of networks, or the inner address numbers of forwards and
+/// load balancers.
 class number_pool {
 public:
   number_pool(const state_view& s, bool of_uplinks)
@@ -40,7 +42,8 @@ public:
         return true;
       });
   }
-  /// Takes the slot of the id if it is free, else the next free one. Returns 0 if there is none.
+  /// Allocates the slot derived from the id if it is free, or else the next free slot. Returns the
+  /// slot plus 1, or 0 if all tried slots are taken.
   std::uint32_t take(object_id id, std::size_t slots_to_try) {
     for (std::size_t i = 0; i < std::min(slots_to_try, is_taken_.size()); ++i) {
       const auto slot = (id.value + i) % is_taken_.size();

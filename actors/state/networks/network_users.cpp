@@ -23,14 +23,15 @@ bool is_nic_on(const network& on, const string_map& device) {
                                                   kind_of_network(on.type).nictype == "bridged");
 }
 
-/// Null unless the row is an instance or a profile.
+/// Returns the devices of an instance or a profile; null for other records.
 const device_map* own_devices(const object& row) {
   if (const auto* one = std::get_if<instance>(&row)) return &one->devices;
   const auto* one = std::get_if<profile>(&row);
   return one ? &one->devices : nullptr;
 }
 
-/// Whether the address may be the one that another NIC derives from its MAC address.
+/// Returns whether the address may be the EUI-64 address that another NIC derives from its MAC
+/// address.
 bool may_be_derived_by_another(const net::prefix& subnet, const net::address& address,
                                const string_map& nic) {
   const auto own = net::mac_address::parse(value_in(nic, "hwaddr"));
@@ -65,7 +66,8 @@ status check_nic_policy(const state_view& s, const instance& of, const string_ma
   return check_acl_names(s, home, value_in(nic, "security.acls"));
 }
 
-/// The overlay routes a NIC's IPv6 address to it, so the address must be the NIC's alone.
+/// Checks that a NIC's static IPv6 address is within the overlay network's subnet and unique. The
+/// overlay routes the address to exactly one NIC.
 status check_overlay_address6(const state_view& s, const instance& of, const string_map& nic,
                               const network& on) {
   const auto address = net::parse_address6(value_in(nic, "ipv6.address"));
@@ -91,7 +93,7 @@ status check_overlay_address6(const state_view& s, const instance& of, const str
                      " already defined on another NIC");
 }
 
-/// Why the NIC would not work on the changed network; empty if it would.
+/// Returns why the NIC would not work on the changed network; empty if it would work.
 std::string nic_incompatibility(const net::network_config& old, const net::network_config& next,
                                 const string_map& nic) {
   for (const int family : {4, 6}) {

@@ -1,22 +1,23 @@
 #pragma once
 #include "schemas/state_view.hpp"
 
-/// The NICs that are connected to a network. Pure.
+/// Finds and validates the NICs that are connected to a network. Does no I/O.
 namespace muster::state {
 
-/// Calls `visit` once for each instance with a NIC on the network, with only these devices. A NIC
-/// may name the network, or name a managed bridge as its parent.
+/// Calls `visit` once for each instance with a NIC on the network, and passes only the NICs on that
+/// network. A NIC may name the network, or name a managed bridge as its parent.
 void each_instance_on(const state_view& s, const network& on,
                       const std::function<void(const instance&, const device_map& nics)>& visit);
 
-/// Whether a NIC has ACLs or default actions of its own.
+/// Returns whether a NIC has ACLs or default actions of its own.
 bool has_own_policy(const string_map& nic);
 
 /// Checks the ACL and VLAN keys of a new or changed NIC, so that only ACLs that are enforced are
 /// accepted, and that its IPv6 address is free. @errors errc::bad_request
 status check_nic_on_network(const state_view& s, const instance& of, const string_map& nic);
-/// A restricted client must not weaken the operator's ACLs of a shared network by the keys of a
-/// NIC, in an instance or a profile. @errors errc::forbidden
+/// Checks that a restricted client does not weaken the operator's ACLs of a shared network through
+/// the keys of a NIC in an instance or a profile.
+/// @errors errc::forbidden
 status check_nic_policy_author(const state_view& s, const requestor& who, const object* old,
                                const object& next);
 /// Checks that a change of a network leaves its NICs valid. @errors errc::bad_request

@@ -14,7 +14,8 @@ namespace {
 
 using port_list = std::vector<net::port_range>;
 
-/// Ports were always written to nftables as numbers, so stored leading zeros are harmless here.
+/// Parses a stored port list; empty if the list is invalid. Leading zeros are accepted, because
+/// ports are written to nftables as numbers.
 port_list stored_ports(const std::string& text) {
   auto ports = net::parse_ports(text, net::number_syntax::lenient);
   return ports ? *std::move(ports) : port_list{};
@@ -25,13 +26,15 @@ failure unreadable(const std::string& listen, const char* what) {
               std::string("Invalid ") + what + " for listen address " + in_quotes(listen));
 }
 
-/// A target with the ports that its object lists for it: none, one, or one for each listen port.
+/// A target address with the ports that its forward or load balancer lists for it: no port, one
+/// port, or one for each listen port.
 struct listed_target {
   net::address address;
   std::vector<unsigned> ports;
 };
 
-/// Adds the mappings of one port specification.
+/// Adds the mappings of one port specification. Returns false if a target's list of ports differs
+/// in length from the listen ports.
 bool add_mappings(std::vector<port_mapping>& to, port_mapping base, const port_list& listen,
                   const std::vector<listed_target>& targets, bool by_port) {
   const auto count = net::count_of(listen);

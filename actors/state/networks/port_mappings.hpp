@@ -3,18 +3,18 @@
 #include "schemas/net/ports.hpp"
 #include "schemas/state_view.hpp"
 
-/// Forwards and load balancers as typed values, and the limits on what they expand to. Pure.
+/// Forwards and load balancers as typed values, and the limits on what they expand to. Does no I/O.
 namespace muster::state {
 
 struct port_target {
   net::address address;
-  unsigned port = 0;  ///< 0: the listen port
+  unsigned port = 0;  ///< the target port; 0 keeps the listen port
   auto operator<=>(const port_target&) const = default;
-  /// "10.0.0.5", "10.0.0.5:80" or "[fd42::5]:80".
+  /// Returns "10.0.0.5", "10.0.0.5:80" or "[fd42::5]:80".
   [[nodiscard]] std::string text() const;
 };
 
-/// Connections to any of the listen ports go to one of the targets.
+/// A range of listen ports, whose connections each go to one of the targets.
 struct port_mapping {
   net::transport protocol = net::transport::tcp;
   net::port_range listen;
@@ -27,21 +27,24 @@ struct port_mapping {
 struct published_address {
   net::address listen;
   std::vector<port_mapping> ports;
-  std::optional<net::address> default_target{};  ///< of all other ports and protocols
+  std::optional<net::address> default_target{};  ///< the target for all other ports and protocols
   bool operator==(const published_address&) const = default;
 };
 
+/// Parses a forward into its listen address and port mappings.
 /// @errors errc::bad_request
 result<published_address> parse_published(const network_forward& forward);
-/// Backends that name an application are left out: see `with_replicas`.
-/// @param by_port every mapping has one listen port, and every target names its port
+/// Parses a load balancer into its listen address and port mappings. Backends that name an
+/// application are left out: see `with_replicas`.
+/// @param by_port if true, every mapping has one listen port, and every target names its port
 result<published_address> parse_published(const load_balancer& balancer, bool by_port = false);
 
-/// The size of a forward or load balancer. A listen range costs `entries_per_rule`, and so does
-/// each port of each backend that is health-checked or mapped to a list of ports. A forwarded port
-/// that is mapped to a list costs 1.
+/// The unit for measuring the size of a forward or load balancer. A listen range costs
+/// `entries_per_rule` entries, and so does each port of each backend that is health-checked or
+/// mapped to a list of ports. A forwarded port that is mapped to a list costs 1 entry.
 constexpr std::uint64_t entries_per_rule = 32;
-constexpr std::uint64_t published_entries_max = 65'536;  ///< of one object, or a restricted project
+/// The most entries of one forward or load balancer, and of all in a restricted project.
+constexpr std::uint64_t published_entries_max = 65'536;
 constexpr std::size_t project_listen_addresses_max = 256;
 
 /// Checks the syntax and the size of a new or changed forward or load balancer.

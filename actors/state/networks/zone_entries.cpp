@@ -13,8 +13,9 @@ namespace muster::state {
 
 namespace {
 
-/// The syntax of a record type's value: 4 and 6 an address; d a name; n a 16-bit number; w a word;
-/// x hexadecimal digits and t texts, both up to the end.
+/// The syntax of a DNS record type's value. Each character of `parts` stands for one field: '4' and
+/// '6' an IP address, 'd' a domain name, 'n' a 16-bit number, 'w' a word, 'x' hexadecimal digits
+/// and 't' a text. 'x' and 't' may repeat up to the end of the value.
 struct entry_form {
   std::string_view type;
   std::string_view parts;
@@ -23,7 +24,7 @@ constexpr entry_form forms[]{{"A", "4"},      {"AAAA", "6"},    {"CAA", "nwt"}, 
                              {"DS", "nnnx"},  {"MX", "nd"},     {"NS", "d"},      {"PTR", "d"},
                              {"SRV", "nnnd"}, {"SSHFP", "nnx"}, {"TLSA", "nnnx"}, {"TXT", "t"}};
 
-constexpr std::size_t text_max = 255;  ///< maximum length of one text
+constexpr std::size_t text_max = 255;  ///< maximum length of one character string in a record
 
 struct word {
   std::string text;
@@ -59,7 +60,8 @@ std::string quoted_text(const std::string& text) {
   return all + "\"";
 }
 
-/// Returns the word formatted as a part of this form; empty if it is not valid.
+/// Returns the word in zone file syntax for the field type `form` (see `entry_form`); empty if the
+/// word is invalid.
 std::string part_of(char form, const word& w) {
   const auto address = form == '4' || form == '6' ? ip_text::parse_one(w.text) : std::nullopt;
   if (address) return address->family == form - '0' ? ip_text::text_of(*address) : std::string{};

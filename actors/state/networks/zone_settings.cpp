@@ -19,7 +19,8 @@ std::string not_a_dns_name(const std::string& name) {
          " is not a valid DNS name (at most 63 characters between dots, 253 in all)";
 }
 
-/// nsd refuses Base64 whose unused last bits are not zero.
+/// Returns whether the text is canonical Base64. nsd refuses Base64 whose unused last bits are not
+/// zero.
 bool is_canonical_base64(std::string_view text) {
   constexpr std::string_view alphabet =
       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";

@@ -4,25 +4,28 @@
 #include "schemas/net/zone_name.hpp"
 #include "schemas/records.hpp"
 
-/// A zone's configuration and records as typed values. Apply checks them with these functions, and
-/// the DNS server's files are written from their results. Pure.
+/// A zone's configuration and records as typed values. The state machine validates zones with these
+/// functions, and the DNS server's files are written from their results. Does no I/O.
 namespace muster::state {
 
 /// A DNS server that may query and transfer a zone: `peers.NAME.address` and `peers.NAME.key`.
 struct zone_peer {
-  std::optional<net::address> address{};     ///< none: any address
-  std::optional<net::zone_name> key_name{};  ///< "ZONE_NAME"; none: TSIG is not required
-  std::string secret{};                      ///< for HMAC-SHA256, in canonical Base64
+  std::optional<net::address> address{};  ///< the peer's address; unset allows any address
+  /// Name of the TSIG key, "<zone>_<peer>"; unset if TSIG is not required.
+  std::optional<net::zone_name> key_name{};
+  std::string secret{};  ///< the TSIG secret for HMAC-SHA256, in canonical Base64
 };
 
 struct zone_settings {
   net::zone_name origin;
-  std::vector<net::zone_name> name_servers;  ///< at least one
+  std::vector<net::zone_name> name_servers;  ///< never empty
   net::zone_name contact;
   std::vector<zone_peer> peers;
 };
 
-/// @errors errc::bad_request names the key whose value, or the name generated from it, is invalid
+/// Parses the configuration of a zone.
+/// @errors errc::bad_request, with a message that names the key whose value, or the name generated
+/// from it, is invalid
 result<zone_settings> parse_zone(const network_zone& zone);
 
 /// Returns the names of the zone's TSIG keys in lower case. All zones share one key namespace.

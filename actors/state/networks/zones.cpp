@@ -29,12 +29,14 @@ constexpr std::size_t zone_name_servers_max = 32;
 constexpr std::size_t zone_entries_max = 5000;
 constexpr std::size_t zone_bytes_max = 1U << 20;
 
-/// Whether apply checks the names and the size that a zone expands to.
+/// Returns whether the cluster's level lets the state machine check the full names and the total
+/// size of a zone.
 bool checks_expanded_zones(const state_view& s) {
   return s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
 }
 
-/// Checks for labels separated by dots. Classless reverse zones contain slashes.
+/// Checks that a zone's name consists of labels separated by dots. Slashes are allowed, because
+/// classless reverse zones contain them.
 status check_zone_name(std::string_view name) {
   const auto fits = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
@@ -50,7 +52,7 @@ status check_zone_name(std::string_view name) {
   return is_name && !has_long ? ok() : status(bad_zone("Invalid name of a network zone"));
 }
 
-/// "@" is the zone itself, "*" any name.
+/// Checks the name of a zone record. "@" stands for the zone itself, and "*" for any name.
 status check_record_name(std::string_view name) {
   if (name == "@" || name == "*") return ok();
   if (name.starts_with("*.")) name.remove_prefix(2);
@@ -124,7 +126,8 @@ status check_zone_of_network(const state_view& s, const network& n, const networ
   return check_zone_of_project(s, of, z);
 }
 
-/// nsd has one namespace for the TSIG keys of all zones.
+/// Checks that the zone's TSIG key names are unique among all zones, because nsd has one namespace
+/// for all keys.
 status check_key_names(const state_view& s, const network_zone& z, const zone_settings& settings) {
   const auto taken = [](const std::string& name) {
     return bad_zone("The TSIG key name " + in_quotes(name) +
@@ -186,10 +189,11 @@ status check_entry(const zone_entry& e) {
   return text ? ok() : status(text.error());
 }
 
-/// What records add to the file of their zone. A record without entries counts as one entry.
+/// The size that records add to the file of their zone. A record without entries counts as one
+/// entry.
 struct zone_size {
   std::size_t entries = 0;
-  std::size_t bytes = 0;  ///< of each entry's full name and value
+  std::size_t bytes = 0;  ///< total length of each entry's full name and value
 
   void add(const network_zone& z, const zone_record& r) {
     entries += std::max<std::size_t>(r.entries.size(), 1);
@@ -197,7 +201,8 @@ struct zone_size {
   }
 };
 
-/// A zone of an earlier release that exceeds the limits may still shrink.
+/// Checks that the zone stays within its size limits with the record `r`. A zone of an earlier
+/// release that exceeds the limits may still shrink.
 status check_zone_size(const state_view& s, const network_zone& z, const zone_record& r) {
   zone_size before;
   zone_size after;

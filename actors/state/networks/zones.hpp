@@ -1,7 +1,7 @@
 #pragma once
 #include "actors/state/rules/rules.hpp"
 
-/// Network zones, which publish instance names to external DNS servers. Pure.
+/// Network zones, which publish instance names to external DNS servers. Does no I/O.
 namespace muster::state {
 
 table_rules zone_rules();

@@ -69,12 +69,14 @@ bool is_in_pool(const object& row, const object& target) {
   return std::get<volume>(row).pool == head_of(target).id;
 }
 
-/// Snapshots and backups have the id of their instance or volume in place of a project.
+/// Returns whether `row` belongs to `target`. Snapshots and backups have the id of their instance
+/// or volume in place of a project.
 bool is_child_of(const object& row, const object& target) {
   return head_of(row).project.value == head_of(target).id.value;
 }
 
-/// Incus's API defines these references as names in the configuration.
+/// Returns whether `row` refers to `named` by name. Incus's API defines these references as names
+/// in the configuration.
 bool names_target(const object& row, const object& named) {
   const target wanted{table_of(named), std::string(name_of(named))};
   return std::ranges::count(targets_of(row), wanted) != 0;
@@ -187,7 +189,8 @@ void follow_rename(transaction& tx, const object& before, const object& renamed)
       retarget_all(tx, reference, before, &renamed);
 }
 
-/// Instances and volumes have snapshots and events, so the caller has dealt with them before.
+/// Instances and volumes are not erased by this function: they have snapshots and events, so the
+/// caller has dealt with them before.
 void release_member(transaction& tx, const member& gone, const member* successor) {
   if (tx.level() < levels::sixth) return;
   const object target = gone;
@@ -207,7 +210,7 @@ bool is_image_pinned(const state_view& s, const std::string& fingerprint) {
   wanted.fingerprint = fingerprint;
   return std::ranges::any_of(reference_rows, [&](const declared_reference& reference) {
     if (reference.on_removal != reaction::pin) return false;
-    return may_refer(reference.from)  // then the store has an index
+    return may_refer(reference.from)  // if true, the state has an index for the table
                ? !s.referrers({table::image, fingerprint}, reference.from, std::nullopt, 1).empty()
                : !rows_referring(s, reference, wanted).empty();
   });

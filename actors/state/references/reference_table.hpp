@@ -21,20 +21,22 @@ struct declared_reference {
   table from;
   table to;
   reaction on_rename;
-  /// A forced removal of a member turns `refuse` into `erase`, except for instances with replicas.
+  /// The reaction when the target is deleted. A forced removal of a member turns `refuse` into
+  /// `erase`, except for instances with replicas.
   reaction on_removal;
-  reaction on_replacement;  ///< a new server joins in place of a member
+  reaction on_replacement;  ///< the reaction when a new server joins in place of the target member
   bool (*refers)(const object& row, const object& target);
-  /// Points the reference at `next`, or drops it if `next` is null. Null where the rules of the
-  /// target's table carry out the reactions.
+  /// Points the reference at `next`, or drops the reference if `next` is null. This pointer is null
+  /// if the rules of the target's table carry out the reactions.
   void (*retarget)(object& row, const object& target, const object* next);
 };
 
 std::span<const declared_reference> declared_references();
 
-/// Applies `on_rename` of all references to the target.
+/// Applies the `on_rename` reaction of every reference to the renamed record.
 void follow_rename(transaction& tx, const object& before, const object& renamed);
-/// Applies `on_removal` of all references to the member, or `on_replacement` if it has a successor.
+/// Applies the `on_removal` reaction of every reference to the member, or `on_replacement` if the
+/// member has a successor.
 void release_member(transaction& tx, const member& gone, const member* successor);
 /// Returns whether any record still needs the files of this image, on any member.
 bool is_image_pinned(const state_view& s, const std::string& fingerprint);

@@ -26,7 +26,8 @@ struct instance_change {
   expanded now;
   expanded was;
   bool is_renamed = false;
-  const profile* under = nullptr;  ///< the profile that is changed
+  /// The new version of a profile, if the change is to that profile.
+  const profile* under = nullptr;
 };
 
 failure bad_device(const std::string& name, const std::string& why) {
@@ -100,7 +101,7 @@ bool is_taken(const state_view& s, const instance_change& i, const std::string& 
 status check_addresses(const state_view& s, const instance_change& i, const std::string& name,
                        const string_map& device, const string_map& before) {
   const auto link = link_of(device);
-  if (link.empty()) return ok();  // the NIC shares no network with others
+  if (link.empty()) return ok();  // the NIC shares no network with other NICs
   const bool may_be_none = s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
   for (const auto& [key, what] : {std::pair{"ipv4.address", "IP"}, std::pair{"hwaddr", "MAC"}}) {
     const auto all = text_rules::lower(value_in(device, key));
@@ -167,7 +168,8 @@ status check_nic_acls(const state_view& s, const instance_change& i, const std::
   return there ? ok() : status(bad_device(name, there.error().detail));
 }
 
-/// Refuses `vlan` where it has no effect, because users rely on it to separate NICs.
+/// Refuses a NIC's `vlan` key where the key would have no effect, because users rely on it to
+/// separate NICs.
 status check_vlan_of(const state_view& s, const instance_change& i, const std::string& name,
                      const string_map& device) {
   if (value_in(device, "vlan").empty() ||
@@ -182,7 +184,7 @@ status check_vlan_of(const state_view& s, const instance_change& i, const std::s
   return ok();
 }
 
-/// Returns why a VM cannot have the device; empty if it can.
+/// Returns why a VM cannot have the device; empty if the device is supported.
 std::string vm_device_obstacle(const state_view& s, const instance& i, const string_map& device) {
   const auto type = value_in(device, "type");
   if (type.starts_with("unix-")) return "Virtual machines do not support devices of type " + type;
@@ -236,7 +238,8 @@ status check_instance(const state_view& s, const instance* old, const instance& 
       if (other.id != next.head.id)
         return fail(errc::changed, "Another instance has the uuid " + next.uuid);
   if (auto good = check_profiles(s, old, next); !good) return good;
-  const bool stays = old && old->head.project == next.head.project;  // else the volumes differ
+  // In another project, the same names refer to other volumes.
+  const bool stays = old && old->head.project == next.head.project;
   return check_devices(s, {next, expand(s, next), stays ? expand(s, *old) : expanded{},
                            old && old->name != next.name});
 }

@@ -2,7 +2,7 @@
 #include "schemas/expanded.hpp"
 
 /// Checks an instance's references: the objects it names must exist, and its identifiers on a
-/// network must be unique across all projects. Pure.
+/// network must be unique across all projects. Does no I/O.
 namespace muster::state {
 
 /// Checks an instance, or all instances that use a profile. Only what the change introduces is

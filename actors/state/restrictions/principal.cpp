@@ -8,7 +8,7 @@ namespace muster::state {
 
 namespace {
 
-/// What a principal may do at commit.
+/// The rights that a principal has at the time when its command is applied.
 struct current_rights {
   principal_kind kind = principal_kind::untrusted;
   std::vector<std::string> projects{};
@@ -33,8 +33,8 @@ current_rights rights_by_identity(const state_view& s, const requestor& who) {
   return {is_member ? principal_kind::system : principal_kind::untrusted};
 }
 
-/// Returns whether a certificate grants less than its client was admitted with. A project that was
-/// deleted or renamed in the meantime is no loss.
+/// Returns whether a certificate grants fewer rights than its client had when the request was
+/// admitted. A project that was deleted or renamed in the meantime does not count as a lost right.
 bool has_lost_rights(const state_view& s, const requestor& who, const certificate& now) {
   if (now.type != "client") return true;
   if (!now.restricted) return false;

@@ -2,11 +2,11 @@
 #include "schemas/commands.hpp"
 #include "schemas/state_view.hpp"
 
-/// Decides at commit what the principal of a command may still do. Pure.
+/// Decides, when a command is applied, which rights its principal still has. Does no I/O.
 namespace muster::state {
 
-/// Returns false only for the cluster itself and for administrators that are still trusted. An
-/// unknown client counts as restricted.
+/// Returns whether the principal is restricted. Only the cluster itself and administrators that are
+/// still trusted are unrestricted; an unknown client counts as restricted.
 bool is_restricted_client(const state_view& s, const requestor& who);
 
 /// Returns whether the principal may see the project with this name. An unknown client sees none.
@@ -17,8 +17,9 @@ bool sees_project(const state_view& s, const requestor& who, const std::string& 
 /// @errors errc::forbidden
 status check_principal(const state_view& s, const requestor& who, const command_body& body);
 
-/// Prepares the principal of a command for a cluster below levels::sixth, whose apply finds clients
-/// only by their current fingerprint. The member that proposes the command checks it instead.
+/// Checks a command's principal and converts it for a cluster below levels::sixth. At those levels
+/// the state machine finds clients only by their current fingerprint, so the member that proposes
+/// the command checks the principal instead.
 /// @errors errc::forbidden
 result<requestor> principal_before_upgrade(const state_view& s, requestor who,
                                            const command_body& body);

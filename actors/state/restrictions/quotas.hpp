@@ -3,14 +3,15 @@
 
 #include <array>
 
-/// Limits on the number of a project's objects, from levels::sixth on. Pure.
+/// Limits on the number of a project's objects, from levels::sixth on. Does no I/O.
 namespace muster::state {
 
 struct project_quota {
   table where;
   std::string_view key;
-  std::string_view noun;  ///< plural, for errors
-  /// Applies to restricted projects that do not set the key. A change needs a level.
+  std::string_view noun;  ///< plural name of the objects, for error messages
+  /// The limit for restricted projects that do not set the key. Changing a value requires a new
+  /// cluster level.
   std::uint64_t restricted_default;
 };
 

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::string_view volatile_keys = "volatile.";
 
-/// The classes of volatile keys. A name that ends in a dot is a prefix.
+/// The scope of each known volatile key. A name that ends in a dot is a prefix.
 constexpr std::pair<std::string_view, volatile_scope> noted[]{
     {"image.", volatile_scope::of_files},
     {"volume.", volatile_scope::of_files},
@@ -36,12 +36,14 @@ constexpr std::pair<std::string_view, volatile_scope> noted[]{
     {"last_state.ready", volatile_scope::none},
 };
 
-/// Incus's volatile keys of devices. Clients bring them along from Incus, and they have no effect.
+/// The suffixes of Incus's volatile device keys. Clients bring such keys along from Incus, and they
+/// have no effect in muster.
 constexpr std::array of_devices{".apply_quota", ".ceph_rbd", ".created",    ".driver",
                                 ".host_name",   ".hwaddr",   ".id",         ".mtu",
                                 ".name",        ".uuid",     ".spoofcheck", ".vlan"};
 
-/// Returns the devices `then` with the current root disk's pool, where the files stay.
+/// Returns a snapshot's devices `then` with the pool of the current root disk, because a restore
+/// leaves the files in that pool.
 device_map with_root_of(const device_map& now, device_map then) {
   const auto is_root = [](const auto& device) { return value_in(device.second, "path") == "/"; };
   const auto own = std::find_if(now.begin(), now.end(), is_root);

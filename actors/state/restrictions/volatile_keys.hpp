@@ -5,9 +5,9 @@
 namespace muster::state {
 
 enum class volatile_scope : unsigned char {
-  none,       ///< not volatile, or writable by users, as in Incus
-  of_files,   ///< follows the files to copies, snapshots and restores
-  of_itself,  ///< describes only this instance in its current state
+  none,       ///< the key is not volatile, or users may write it, as in Incus
+  of_files,   ///< the key follows the files to copies, snapshots and restores
+  of_itself,  ///< the key describes only this instance in its current state
   unknown,    ///< the server writes no key of this name
 };
 volatile_scope volatile_scope_of(std::string_view key);

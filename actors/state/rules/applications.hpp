@@ -1,7 +1,8 @@
 #pragma once
 #include "actors/state/transaction.hpp"
 
-/// What apply does for applications: it stores their revisions and keeps references to them valid.
+/// The state machine's rules for applications: storing their revisions, and keeping references to
+/// them valid.
 namespace muster::state {
 
 /// Refuses to delete an image that an application runs, or needs for an undo.

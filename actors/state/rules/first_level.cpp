@@ -20,7 +20,8 @@ bool is_letter_or_digit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
 }
 
-/// The first release ignored the instances of other projects.
+/// Checks that a profile may be deleted, as the first release did: instances of other projects are
+/// ignored.
 status may_erase_profile(const state_view& s, const object& row) {
   if (is_default(row)) return fail(errc::forbidden, "The \"default\" profile cannot be deleted");
   bool is_used = false;
@@ -32,8 +33,9 @@ status may_erase_profile(const state_view& s, const object& row) {
   return is_used ? status(fail(errc::bad_request, "Profile is currently in use")) : ok();
 }
 
-/// If the project has its own profiles, only those count: the member that got the request has
-/// checked the rest before.
+/// Checks that a project is empty, as the first release did. If the project has its own profiles,
+/// only those profiles count: the member that received the request has checked for instances and
+/// images.
 status may_erase_project(const state_view& s, const object& row) {
   if (is_default(row)) return fail(errc::forbidden, "The 'default' project cannot be deleted");
   bool is_empty = true;
@@ -55,7 +57,8 @@ status may_rename_member(const state_view&, const object&, std::string_view name
                               : status(fail(errc::bad_request, "Invalid name of a cluster member"));
 }
 
-/// The first release differed only in how it validated the name.
+/// Checks the renaming of a cluster group as the first release did, which differed only in how it
+/// validated the name.
 status may_rename_group_at_first_level(const state_view& s, const object& row,
                                        std::string_view name) {
   return may_rename_group(s, row, was_valid_name(name) ? "valid" : "");
@@ -72,7 +75,8 @@ status may_create_instance(const state_view& s, const object& row) {
   return ok();
 }
 
-/// In the first release, the update carried the time of the last use.
+/// Preserves an instance's server-managed fields in an update, except the time of the last use,
+/// which the first release took from the update.
 void keep_instance(const object& old, object& next) {
   const auto used = std::get<instance>(next).last_used_ms;
   rules_of(table::instance).keep(old, next);
@@ -91,7 +95,7 @@ status may_create_pool_or_network(const state_view&, const object& row) {
   return ok();
 }
 
-/// Whether a device of any kind has the name under the key.
+/// Returns whether any device of an instance or a profile has `name` as the value of `key`.
 bool is_named_by_devices(const state_view& s, const std::string& key, std::string_view name) {
   bool found = false;
   const auto look = [&](const device_map& devices) {

@@ -13,7 +13,8 @@ constexpr std::string_view advisory_warning_types[]{
     network_not_isolated, too_few_voters, "Image could not be updated",
     "Vault for part of the cluster holds all its secrets"};
 
-/// Faults that follow from the configuration or the programs of the warning's object.
+/// Types of warnings about faults that are caused by the configuration or the programs of the
+/// warning's own object.
 constexpr std::string_view workload_warning_types[]{"Application container ends by itself",
                                                     "Application container is unhealthy",
                                                     "Application is not as its profile says",

@@ -1,17 +1,21 @@
 #pragma once
 #include "schemas/state_view.hpp"
 
-/// Whom a warning concerns. Apply uses `project_of_warning` for the warning's events. Pure.
+/// Decides which project a warning concerns, and whether the warning affects the cluster's health.
+/// The state machine uses `project_of_warning` for the warning's events. Does no I/O.
 namespace muster::state {
 
-/// Type of the advisory warning about a network that tenants' traffic is not isolated on.
+/// Type of the advisory warning about a network that does not isolate the instances of restricted
+/// projects.
 inline constexpr const char* network_not_isolated = "Network is not isolated";
 inline constexpr const char* failover_impossible = "Instance cannot fail over";
-inline constexpr const char* too_few_voters = "Failover needs three voters";  ///< advisory
+/// Type of an advisory warning.
+inline constexpr const char* too_few_voters = "Failover needs three voters";
 
 /// Returns whether warnings of this type recommend a setting and report no fault.
 bool is_advisory(std::string_view type);
-/// Returns the name of the project of a warning's object. It is empty for the server's own objects.
+/// Returns the name of the project that a warning's object belongs to; empty for the server's own
+/// objects.
 std::string project_of_warning(const state_view& s, const warning& w);
 /// Returns whether an open warning makes the cluster degraded. Advisory warnings do not, nor do
 /// faults that a restricted project causes with its own workloads.

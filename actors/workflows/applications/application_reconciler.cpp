@@ -10,6 +10,7 @@ namespace {
 using namespace std::chrono_literals;
 constexpr const char* backend_dangles = "Load balancer backend names no application";
 
+/// Raises or resolves the warnings about load balancer backends that name a missing application.
 /// Returns false if a warning could not be stored.
 bool report_dangling_backends(const context& ctx, const state_view& s) {
   bool is_stored = true;
@@ -32,10 +33,11 @@ bool report_dangling_backends(const context& ctx, const state_view& s) {
   return is_stored;
 }
 
-/// All applications, while this member leads. Profiles are read again only after a change.
+/// Reconciles all applications while this member is the leader. Profiles are read again only after
+/// the cluster state has changed.
 class application_reconciler {
 public:
-  /// Returns the time until the next call.
+  /// Advances the rollout of each application. Returns the time until the next call.
   std::chrono::milliseconds reconcile(const context& ctx) {
     if (!is_leader_with_quorum(ctx)) {
       *this = {};
@@ -46,7 +48,8 @@ public:
     const bool was_empty = profiles_.empty();
     if (has_changed) read_profiles(ctx);
     if (profiles_.empty()) return 1s;
-    if (was_empty) return 1ms;  // acts only after the read index above
+    // Act only in the next call, after `wait_readable` has confirmed the state.
+    if (was_empty) return 1ms;
     for (const auto& [p, settings] : profiles_)
       if (auto& one = rollouts_.try_emplace(p.head.id, ctx).first->second;
           has_changed || !one.waits_for_change())
@@ -65,8 +68,9 @@ private:
         seen.insert(p.head.id);
         profiles_.emplace_back(std::move(p), *settings);
       } else if (!open_warning(*s, application_lacks, key_of(p)).empty()) {
-        rollout(ctx).report(p, "");  // its instances stay, and are not reconciled any more
-        read_at_ = {};               // checks again that the warning is resolved
+        // The former application's instances stay, and are not reconciled any more.
+        rollout(ctx).report(p, "");
+        read_at_ = {};  // makes the next call check that the warning is resolved
       }
     }
     std::erase_if(rollouts_, [&](const auto& one) { return !seen.contains(one.first); });

@@ -15,8 +15,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Returns the ids of the volumes that the instance would write to on this member, or nothing if
-/// the member lacks a volume that the instance needs.
+/// Returns the ids of the volumes that the instance would write to on the member `on`, or nothing
+/// if that member lacks a volume that the instance needs.
 std::optional<std::vector<std::uint64_t>> written_volumes(const state_view& s, const instance& i,
                                                           member_id on) {
   std::vector<std::uint64_t> ids;
@@ -33,7 +33,8 @@ std::optional<std::vector<std::uint64_t>> written_volumes(const state_view& s, c
   return ids;
 }
 
-/// Puts the items in use last, and otherwise keeps the order, so that a repeat changes nothing.
+/// Moves or appends the items of `in_use` to the end of `all`. The order is otherwise kept, so that
+/// a repeated call changes nothing.
 template <class T>
 void put_last(std::vector<T>& all, const std::vector<T>& in_use) {
   for (const auto& one : in_use)
@@ -42,7 +43,8 @@ void put_last(std::vector<T>& all, const std::vector<T>& in_use) {
                         [&](const T& one) { return std::ranges::count(in_use, one) == 0; });
 }
 
-/// Returns the position of the last item that is wanted, counted from 1, or 0.
+/// Returns the 1-based position of the last item of `all` that is in `wanted`, or 0 if there is
+/// none.
 template <class T>
 std::size_t last_position(const std::vector<T>& all, const std::vector<T>& wanted) {
   auto position = all.size();
@@ -50,7 +52,8 @@ std::size_t last_position(const std::vector<T>& all, const std::vector<T>& wante
   return position;
 }
 
-/// Returns the position of the last item that is not kept, counted from 1, or 0.
+/// Returns the 1-based position of the last item of `all` that is not in `kept`, or 0 if there is
+/// none.
 template <class T>
 std::size_t last_lost(const std::vector<T>& all, const std::vector<T>& kept) {
   auto lost = all;
@@ -90,11 +93,12 @@ bool may_run_again(const instance& i) {
   return intent_of(i) != power::stopped || i.config.contains(was_running_key);
 }
 
-/// What a member means for a new replica.
+/// A candidate member for a new replica, with the state of the application's data on that member.
 struct data_site {
   member_id on;
-  std::size_t rank = 0;  ///< greater: its data is more recent. 0: it has none
-  std::string rival{};   ///< names who else writes to that data
+  std::size_t rank = 0;  ///< higher for more recent data; 0 if the member has no data
+  /// Describes another instance or application that writes to the data; empty if none does.
+  std::string rival{};
 };
 
 class data_survey {
@@ -120,10 +124,11 @@ public:
   }
 
   [[nodiscard]] const exclusive_resources& needs() const { return needs_; }
-  /// Returns the rank that the most recent data would have that no longer exists, or 0.
+  /// Returns the rank that the most recent lost data would have, or 0 if no data was lost.
   [[nodiscard]] std::size_t lost_rank() const { return lost_rank_; }
 
-  /// Returns nothing if the member lacks a volume, or another replica has its resources.
+  /// Evaluates the member `on` as the place for the new replica. Returns nothing if the member
+  /// lacks a volume, or if another replica uses the member's exclusive resources.
   [[nodiscard]] std::optional<data_site> site_on(member_id on,
                                                  const std::vector<instance>& others) const {
     const auto volumes = written_volumes(s_, next_, on);
@@ -169,14 +174,17 @@ private:
                                                       : last_position(revision.data_members, {on});
   }
 
-  /// The names of objects in other projects are not shown.
+  /// Describes an instance or application for a message. The names of objects in other projects are
+  /// not shown.
   template <class Row>
   [[nodiscard]] std::string named(const std::string& kind, const Row& row) const {
     return row.head.project == application_.head.project ? "the " + kind + " " + in_quotes(row.name)
                                                          : "an " + kind + " of another project";
   }
 
-  /// A former replica, detached or restored from a backup, marks where the data is.
+  /// Updates `site` for an instance that uses the same data but is not managed by this application.
+  /// A former replica, detached or restored from a backup, shows that the member has the data. An
+  /// instance that may run again becomes the site's rival.
   void consider_instance(const instance& i, bool is_new_here, data_site& site) const {
     const auto keeper = application_managing(s_, i);
     if (keeper && keeper->head.id == application_.head.id) return;
@@ -193,8 +201,9 @@ private:
       site.rival = named("instance", i);
   }
 
-  /// Another application keeps its data between two of its replicas. Of two applications that both
-  /// wait for their first replica, the older one goes first.
+  /// Returns whether the application `other` has a claim to the data on the member. An application
+  /// keeps its claim while it replaces a replica. If two applications both wait for their first
+  /// replica, the older application wins.
   [[nodiscard]] bool claims(const profile& other, member_id on,
                             const std::vector<std::uint64_t>& volumes) const {
     const auto revisions = revisions_of(s_, other);
@@ -303,7 +312,8 @@ result<std::vector<member_id>> unsuitable_members(const state_view& s, const pro
     if (auto site = survey.site_on(m.id(), others)) vacant.push_back(*std::move(site));
   }
   if (vacant.empty()) return no_vacant_member(needs);
-  // Only the most recent data will do: a replica on older data would seem to have lost writes.
+  // Only the most recent data is acceptable: a replica on older data would seem to have lost
+  // writes.
   const auto best = std::ranges::max(vacant, {}, &data_site::rank);
   if (best.rank < survey.lost_rank()) return lost_data(s, application, latest, needs);
   const auto allowed = std::erase_if(unsuitable, [&](member_id m) {

@@ -4,30 +4,36 @@
 
 #include <set>
 
-/// What two replicas of an application cannot use at the same time. Pure.
+/// Finds the resources that two replicas of an application cannot use at the same time. Does no
+/// I/O.
 namespace muster::workflows {
 
 /// Returns "POOL/VOLUME" or "/PATH" for a writable disk, and an empty text for any other device.
 std::string written_source(const string_map& device);
 
-/// The first four fields name a device or key, and are empty if there is no such resource.
+/// The resources that a replica cannot share. Each of the first four fields names the device or key
+/// that uses such a resource, and is empty if there is none.
 struct exclusive_resources {
-  std::string volume;     ///< a writable storage volume: one replica on each member that has it
-  std::string directory;  ///< a writable path of the host: one replica on each member
-  std::string port;       ///< a port or interface of the host: one replica on each member
-  std::string address;    ///< a fixed address: one replica in the cluster
-  std::set<std::string> sources;  ///< of all those volumes and paths: see `written_source`
+  /// A writable storage volume, which allows one replica on each member that has the volume.
+  std::string volume;
+  std::string directory;  ///< a writable path of the host, which allows one replica on each member
+  std::string port;  ///< a port or interface of the host, which allows one replica on each member
+  std::string address;  ///< a fixed address, which allows one replica in the cluster
+  /// All exclusive volumes and paths, as `written_source` returns them.
+  std::set<std::string> sources;
 
   [[nodiscard]] bool holds_data() const { return !volume.empty() || !directory.empty(); }
   [[nodiscard]] bool has_any() const { return holds_data() || !address.empty(); }
-  /// Describes the first resource, or returns an empty text.
+  /// Describes the first exclusive resource for a message; empty if there is none.
   [[nodiscard]] std::string text() const;
 };
-/// Disks are not exclusive if the strategy is start-first, or if the profile "default" gives them
-/// to all instances.
+/// Returns the resources that the replica cannot share with another replica. Disks are not
+/// exclusive if the strategy is start-first, or if the profile "default" gives them to all
+/// instances.
 exclusive_resources exclusive_resources_of(const state_view& s, const profile& application,
                                            const instance& replica);
-/// Returns the parts of the policy that follow from the settings and the resources.
+/// Returns a rollout policy with the fields that follow from the application's settings and
+/// exclusive resources.
 rollout_policy policy_for(const application_settings& settings, const exclusive_resources& uses);
 
 }  // namespace muster::workflows

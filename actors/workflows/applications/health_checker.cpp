@@ -17,8 +17,8 @@ namespace muster::workflows {
 namespace {
 
 using namespace std::chrono_literals;
-constexpr auto while_ready = 2s;    ///< between two readiness probes
-constexpr int stop_timeout_s = 10;  ///< for an unhealthy container, as in Docker
+constexpr auto while_ready = 2s;    ///< interval between readiness probes of a ready replica
+constexpr int stop_timeout_s = 10;  ///< time that an unhealthy container gets to stop, as in Docker
 
 struct watched_instance {
   instance row;
@@ -26,7 +26,7 @@ struct watched_instance {
   readiness_probes probes;
 };
 
-/// One run of a container.
+/// The health and readiness state of one run of a container, from its start to its exit.
 struct checked_run {
   pid_t init = 0;
   std::string health = "starting";
@@ -36,7 +36,8 @@ struct checked_run {
   std::uint64_t failures = 0;
   std::future<status> answer{};
   readiness ready{"it is starting"};
-  bool has_missed_once = false;  ///< a single failed readiness probe changes nothing
+  /// The last readiness probe failed; only a second failure in a row counts.
+  bool has_missed_once = false;
   clock::time_point readiness_due{};
   std::future<readiness> readiness_answer{};
   std::string log_failure{};
@@ -52,7 +53,8 @@ bool has_answered(const std::future<T>& answer) {
   return answer.valid() && answer.wait_for(0s) == std::future_status::ready;
 }
 
-/// Each probe has a thread of its own, because it enters the container's network namespace.
+/// Starts a probe, and returns its future result. Each probe has a thread of its own, because it
+/// enters the container's network namespace.
 template <class Probe>
 auto begin_probe(Probe probe) {
   std::packaged_task<decltype(probe())()> task(std::move(probe));
@@ -61,9 +63,9 @@ auto begin_probe(Probe probe) {
   return answer;
 }
 
-/// Takes the result of a health check. Returns why the container is unhealthy, if it has just
-/// become so. A starting container is probed more often than its interval, but its failures count
-/// only once in each interval, and not before the start period has ended.
+/// Records the result of a health check. Returns why the container is unhealthy, if it has just
+/// become unhealthy. A starting container is probed more often than its interval, but its failures
+/// count only once in each interval, and not before the start period has ended.
 std::string record_health(checked_run& run, const health_check& how, const status& result) {
   const auto now = clock::now();
   const std::chrono::seconds interval(how.every_s);
@@ -106,7 +108,8 @@ public:
   }
 
 private:
-  /// After a restart of musterd, the record describes the run that it finds.
+  /// Restores the health and readiness of a running container from its record, after a restart of
+  /// musterd.
   static checked_run run_from_record(const instance& row, pid_t init) {
     checked_run run{init};
     if (value_in(row.config, health_key) == "healthy") run.health = "healthy";
@@ -114,7 +117,8 @@ private:
     return run;
   }
 
-  /// The record of an instance that stops is left alone: a move needs it unchanged.
+  /// Lists this member's instances that need checks. Instances that are being stopped are skipped,
+  /// because a move needs their records unchanged.
   void list_watched(const acting_member& me) {
     watched_.clear();
     std::optional<std::vector<load_balancer>> balancers;
@@ -182,17 +186,20 @@ private:
         notes, [&](const auto& note) { return value_in(row.config, note.first) == note.second; });
     if (is_stored || !ctx_.server().wait_readable()) return;
     const auto by = internal_caller("health");
-    (void)edit_config(ctx_, by, key_of(row), notes).ok();  // else the next call tries again
+    // After a failure, the next call tries again.
+    (void)edit_config(ctx_, by, key_of(row), notes).ok();
     if ((health == "healthy" || health.empty()) &&
         state::is_raised(*me.view, application_unhealthy, me.self, key_of(row)))
       (void)ctx_.submit(by, settle_warning{application_unhealthy, me.self, key_of(row)}).ok();
   }
 
-  /// Sends the stop signal first, and kills the container if it does not end.
+  /// Raises a warning, and restarts the unhealthy container if its restart policy allows that.
+  /// Sends the stop signal first, and kills the container if it does not exit.
   void restart_unhealthy(const acting_member& me, const instance& row, pid_t init,
                          const std::string& why) const {
     const auto by = internal_caller("health");
-    // Without a quorum it would not be started again.
+    // Restart only if the warning was committed: without a quorum, the container would not be
+    // started again.
     const auto raised = ctx_.submit(
         by, raise_warning{application_unhealthy, me.self, key_of(row), why, severity::moderate});
     if (!raised || !instances::should_restart(row, expand(*me.view, row).config, true)) return;

@@ -11,7 +11,7 @@ namespace {
 
 struct fetched_logs {
   struct entry {
-    std::uint64_t generation = 0;  ///< that the instance has after the move
+    std::uint64_t generation = 0;  ///< the generation that the instance has after the move
     std::string text;
   };
   std::mutex lock;
@@ -40,7 +40,7 @@ void offer_log(const context& ctx, const caller& by, const instance& i, const me
 }
 
 status fetch_log(const context& ctx, const caller& by, const instance& i) {
-  constexpr std::size_t logs_max = 32;  // those of failed moves are dropped in the end
+  constexpr std::size_t logs_max = 32;  // limit that eventually evicts the logs of failed moves
   const auto owner = ctx.server().local_view()->row<member>({}, {i.owner.value});
   auto text = fetch_from_member(ctx, by, owner.value_or(member{}), "GET", log_path_of(i),
                                 std::chrono::seconds(30));

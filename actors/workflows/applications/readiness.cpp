@@ -19,7 +19,7 @@ readiness_probes readiness_probes_of(const state_view& s, const instance& replic
     const auto own = with_only(s, balancer, replica);
     if (own.backends.empty()) continue;
     const auto published = state::parse_published(own, true);
-    if (!published) continue;  // the network's model reports it
+    if (!published) continue;  // the network's model reports the invalid load balancer
     for (const auto& mapping : published->ports)
       for (const auto& target : mapping.targets)
         if (const std::pair port{target.address.text(), target.port};
@@ -32,7 +32,8 @@ readiness_probes readiness_probes_of(const state_view& s, const instance& replic
 
 readiness probe_readiness(const instances::instance_driver& driver, const instances::container& c,
                           const readiness_probes& probes) {
-  // A command is started first, while this thread is still in the server's network namespace.
+  // Run the readiness check first, so that its command starts while this thread is still in the
+  // server's network namespace.
   if (const auto passed = probes.check ? instances::probe_health(driver, c, *probes.check) : ok();
       !passed)
     return {"its readiness check fails"};

@@ -59,7 +59,8 @@ status check_successor(const context& ctx, const profile& p, const application_r
   auto others = replicas_of(*s, p);
   std::erase_if(others, [&](const instance& i) { return i.head.id == predecessor.head.id; });
   auto next = replica_from(*s, p, latest);
-  // The scheduler counts the memory and disk of the predecessor, so it is not asked.
+  // The scheduler is not asked, because it would still count the memory and disk of the
+  // predecessor.
   const auto unsuitable = next ? unsuitable_members(*s, p, latest, others, *next) : next.error();
   if (unsuitable) return ok();
   return fail(unsuitable.error().code,
@@ -104,7 +105,8 @@ status reconcile_replica(const context& ctx, const caller& by, const row_key& ke
   if (!i->config.contains(replica_leaves_key))
     return has_never_run(*i) ? ensure_running(ctx, by, *i) : ok();
   const auto timeout_s = instances::shutdown_patience_s(expand(*now->state, *i).config);
-  (void)ctx.order(by, key, instances::orders::stop{false, timeout_s}).ok();  // else by force
+  // If the stop fails, the deletion stops the replica by force.
+  (void)ctx.order(by, key, instances::orders::stop{false, timeout_s}).ok();
   return force_delete_instance(ctx, by, key);
 }
 
@@ -132,7 +134,8 @@ bool holds_application_data(const state_view& s, const instance& i) {
 
 status await_replacement(const context& ctx, const instance& replica) {
   using namespace std::chrono_literals;
-  constexpr auto for_new_warning = 2s;  // an open warning may be about an earlier situation
+  // Grace period, because an open warning may describe an earlier situation.
+  constexpr auto for_new_warning = 2s;
   const auto began = clock::now();
   for (;; std::this_thread::sleep_for(100ms)) {
     const auto s = ctx.server().local_view();

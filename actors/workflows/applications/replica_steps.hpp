@@ -1,14 +1,15 @@
 #pragma once
 #include "actors/workflows/context.hpp"
 
-/// Creates, starts and retires single replicas of applications. All functions block.
+/// Creates, starts and retires single replicas of applications. All functions block the calling
+/// thread.
 namespace muster::workflows {
 
 /// Returns whether the replica's first start is outstanding, or has failed.
 bool has_never_run(const instance& replica);
 
 /// Creates and starts a replica of the revision `from`.
-/// @param latest says where the application's data is
+/// @param latest the newest revision, which lists where the application's data is
 status add_replica(const context& ctx, const caller& by, const profile& p,
                    const application_revision& from, const application_revision& latest);
 /// Checks that a replica of the revision could take the place of `predecessor`.
@@ -17,23 +18,23 @@ status check_successor(const context& ctx, const profile& p, const application_r
 /// Takes the replica out of the load balancers, waits for `drain`, then stops and deletes it.
 status retire_replica(const context& ctx, const caller& by, const instance& replica,
                       std::chrono::seconds drain);
-/// Gives one replica that an earlier release has created the settings of its revision. The replica
-/// keeps running. Returns whether there was such a replica.
+/// Finds one replica that an earlier release created, and stores the settings of its revision in
+/// the replica's record. The replica keeps running. Returns whether there was such a replica.
 result<bool> pin_earlier_replica(const context& ctx, const std::vector<instance>& replicas,
                                  const application_revision& revision);
 
 /// Stops and deletes a retired replica of this member, or starts one that has never run.
 status reconcile_replica(const context& ctx, const caller& by, const row_key& key);
-/// Has the replica's member call `reconcile_replica`.
+/// Asks the replica's member to call `reconcile_replica`.
 status request_replica_reconcile(const context& ctx, const caller& by, const instance& replica);
 
-/// Returns whether an evacuation waits for the leader to replace this instance. It does not if the
-/// requested mode is to stop.
+/// Returns whether an evacuation waits for the leader to replace this instance with a new replica.
+/// The evacuation does not wait if the requested mode is to stop.
 bool waits_for_successor(const state_view& s, const instance& i, const evacuation_step& step);
 /// Returns whether the instance is a replica whose volumes hold its application's data.
 bool holds_application_data(const state_view& s, const instance& i);
 /// Waits until the leader has replaced and deleted the replica.
-/// @errors errc::refused, errc::timed_out, with the reason why it has not
+/// @errors errc::refused, errc::timed_out, with the reason why the replica was not replaced
 status await_replacement(const context& ctx, const instance& replica);
 
 }  // namespace muster::workflows

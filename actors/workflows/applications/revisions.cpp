@@ -39,7 +39,7 @@ instance with_profiles_of(const profile& p) {
   return i;
 }
 
-/// Returns the version that releases without revisions give to a replica.
+/// Returns the version hash that earlier releases, which store no revisions, give to a replica.
 std::string version_without_revision(const application_revision& revision) {
   auto text = revision.image;
   for (const auto& [key, value] : revision.config)
@@ -73,8 +73,8 @@ application_revision revision_with_image(const state_view& s, const profile& p,
   return revision;
 }
 
-/// Makes `own` override what differs between two expansions. Returns the first name that only `now`
-/// has, which `own` cannot take away.
+/// Adds to `own` each entry of `then` that is missing or different in `now`. If `now` has a key
+/// that `then` lacks, returns that key instead, because an override cannot remove a key.
 template <class Map>
 std::string override_differences(const Map& then, const Map& now, Map& own) {
   for (const auto& [name, value] : now)
@@ -159,7 +159,7 @@ result<instance> replica_from(const state_view& s, const profile& p,
   i.image_fingerprint = of->fingerprint;
   for (const auto& [key, value] : of->properties) i.config["image." + key] = value;
   record_due_templates(s, i, "create");
-  i.config[health_key] = "new";  // until it has run
+  i.config[health_key] = "new";  // the value stays "new" until the replica has run
   i.config[replica_of_key] = std::to_string(p.head.id.value);
   if (s.only<cluster>().value_or(cluster{}).level >= levels::sixth) {
     pin_to(i, revision);

@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-/// Derives revisions from a profile, and replicas and profiles from a revision. Pure.
+/// Derives revisions from a profile, and replicas and profiles from a revision. Does no I/O.
 namespace muster::workflows {
 
 enum class rollout_strategy : unsigned char { automatic, start_first, stop_first };
@@ -18,9 +18,10 @@ struct application_settings {
   std::chrono::seconds timeout{120};
   std::optional<std::chrono::seconds> min_healthy{};
 };
-/// Returns nothing if the profile is no application.
+/// Parses the `application.*` keys of a profile. Returns nothing if the profile is not an
+/// application.
 std::optional<application_settings> settings_of(const profile& p);
-/// Returns the application that would replace this instance, or nothing.
+/// Returns the application that manages this instance as a replica, or nothing.
 std::optional<profile> application_managing(const state_view& s, const instance& i);
 
 /// Returns the revision that the profile describes now, without a number.
@@ -28,9 +29,11 @@ std::optional<profile> application_managing(const state_view& s, const instance&
 result<application_revision> described_revision(const state_view& s, const profile& p);
 /// Returns whether the replica was created from a revision with the same version.
 bool has_version(const instance& replica, const application_revision& revision);
-/// Gives an instance the settings of a revision, so that profiles no longer change them.
+/// Copies a revision's settings into the instance's own configuration and devices, so that changes
+/// of profiles no longer affect those settings.
 void pin_to(instance& replica, const application_revision& revision);
-/// Returns a new replica without a name. @errors errc::not_found: the revision's image is gone
+/// Returns the record of a new replica of the revision, without a name.
+/// @errors errc::not_found: the revision's image was deleted
 result<instance> replica_from(const state_view& s, const profile& p,
                               const application_revision& revision);
 

@@ -21,8 +21,10 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr auto after_a_failed_step = 10s;
-constexpr std::size_t failed_steps_max = 3;  ///< until the rollout counts as failed
-constexpr std::uint64_t exits_max = 4;       ///< of a new replica's program, until then
+/// Consecutive failed steps after which the rollout counts as failed.
+constexpr std::size_t failed_steps_max = 3;
+/// Exits of a new replica's program after which the rollout counts as failed.
+constexpr std::uint64_t exits_max = 4;
 
 std::optional<warning> find_open_warning(const state_view& s, std::string_view type,
                                          const row_key& about) {
@@ -39,15 +41,16 @@ bool is_on_evacuated_member(const state_view& s, const instance& i) {
   return !may_receive(s.row<member>({}, {i.owner.value}).value_or(member{}));
 }
 
-/// Returns whether a user has stopped the replica. With `boot.autorestart=false` its program may
-/// have ended, and a successor would end as well.
+/// Returns whether a user has stopped the replica. False with `boot.autorestart=false`, where the
+/// program may have exited by itself and a successor would exit as well.
 bool was_stopped(const state_view& s, const instance& i) {
   return intent_of(i) == power::stopped && i.status == instance_status::stopped &&
          !has_never_run(i) && !i.config.contains(was_running_key) &&
          units::flag(value_in(expand(s, i).config, "boot.autorestart")).value_or(true);
 }
 
-/// Returns a load balancer port at which only the replicas of other versions answer.
+/// Returns a load balancer port that is closed on `successor` but open on a serving replica of
+/// another version; empty if there is none.
 std::string port_lost_by(const instance& successor, const std::vector<instance>& serving) {
   for (const auto& port : units::words(value_in(successor.config, closed_ports_key)))
     for (const auto& other : serving)
@@ -58,7 +61,8 @@ std::string port_lost_by(const instance& successor, const std::vector<instance>&
   return {};
 }
 
-/// Returns whether the step belongs to an update, and not to keeping the number of replicas.
+/// Returns whether the step updates replicas to a new revision, as opposed to maintaining their
+/// number.
 bool is_update_step(const rollout_step& step, std::size_t wanted,
                     const std::vector<application_replica>& all) {
   const auto present = static_cast<std::size_t>(std::ranges::count_if(all, [](const auto& r) {
@@ -70,8 +74,9 @@ bool is_update_step(const rollout_step& step, std::size_t wanted,
          });
 }
 
-/// An update may arrive before the first replicas have served for `application.min_healthy`.
-/// Returns their revision as served, as there is no other one to fall back to.
+/// Returns an earlier revision with `has_served` set, if no revision has served yet but a replica
+/// of that revision is serving. An update may arrive before the first replicas have served for
+/// `application.min_healthy`, and there would be no other revision to fall back to.
 std::optional<application_revision> overtaken_revision(const state_view& s,
                                                        std::vector<application_revision> stored,
                                                        const std::vector<instance>& replicas) {
@@ -89,7 +94,9 @@ std::optional<application_revision> overtaken_revision(const state_view& s,
   return std::nullopt;
 }
 
-/// Its record may be all that leads to the data's last copy, in a failover replica or a vault.
+/// Returns whether a replica that held the application's data has lost its files. The replica's
+/// record may be the only reference to the data's last copy, in a failover replica or a backup
+/// vault.
 bool has_lost_its_data(const state_view& s, const profile& application, const instance& i) {
   return i.status == instance_status::error &&
          exclusive_resources_of(s, application, i).holds_data();
@@ -139,7 +146,7 @@ std::string why_not_serving(const state_view& s, const instance& replica) {
   return unready.empty() ? "its health check has not passed yet" : unready;
 }
 
-/// What one reconciliation has found.
+/// The state of an application and its replicas, as one call of `reconcile` sees it.
 struct rollout::observation {
   const state_view& s;
   const profile& application;
@@ -148,14 +155,16 @@ struct rollout::observation {
   std::optional<application_revision> last_good{};
   std::vector<instance> rows{};
   std::vector<instance> serving{};
-  std::vector<application_replica> replicas{};  ///< in the order of `rows`
+  /// The state of each instance in `rows`, in the same order.
+  std::vector<application_replica> replicas{};
   rollout_policy policy{};
 };
 
 void rollout::report(const profile& p, const std::string& text) {
   if (open_warning(*ctx_.server().local_view(), application_lacks, key_of(p)) == text) return;
   const auto by = internal_caller("application");
-  // If this fails, the next reconciliation finds the same difference.
+  // A failed write is ignored, because the next reconciliation finds the same difference and
+  // retries.
   (void)(text.empty()
              ? ctx_.submit(by, settle_warning{application_lacks, {}, key_of(p)})
              : ctx_.submit(by,
@@ -163,7 +172,8 @@ void rollout::report(const profile& p, const std::string& text) {
       .ok();
 }
 
-/// Returns false while a step is under way.
+/// Records the result of the step that has finished, if any. Returns false while a step is still
+/// running.
 bool rollout::collect_step_result() {
   if (!step_.valid()) return true;
   if (step_.wait_for(0s) != std::future_status::ready) return false;
@@ -198,7 +208,7 @@ std::optional<application_revision> rollout::target_revision(const state_view& s
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return *described;
   described->head.id = {stored.empty() ? 1 : stored.back().number() + 1};
   if (!stored.empty()) inherit_data(s, stored.back(), *described);
-  report(p, "");  // it was about the revision before
+  report(p, "");  // resolves the warning, which was about the previous revision
   if (const auto done = ctx_.submit(internal_caller("application"), record_revision{*described});
       !done)
     report(p, "Failed to store a new revision: " + done.error().detail);
@@ -208,7 +218,8 @@ std::optional<application_revision> rollout::target_revision(const state_view& s
   return std::nullopt;
 }
 
-/// A new replica counts when it has served for a while: without a check, it may be about to end.
+/// Fills in the state of each replica in `seen`. A new replica counts as serving only after it has
+/// served for a while, because without a health check it may be about to exit.
 void rollout::observe_replicas(observation& seen) {
   decltype(serving_since_) still;
   decltype(awaited_since_) awaited;
@@ -227,7 +238,7 @@ void rollout::observe_replicas(observation& seen) {
     r.is_broken = i.status == instance_status::error && !r.is_away;
     r.leaves = i.config.contains(replica_leaves_key);
     if (is_serving(seen.s, i)) {
-      // A new leader takes the time of the last change for the start of the service.
+      // A new leader assumes that the replica has been serving since its record last changed.
       const std::chrono::milliseconds unchanged(wall_ms() -
                                                 std::min(wall_ms(), i.head.modified_ms));
       const std::pair run{i.head.id, i.last_used_ms};
@@ -245,7 +256,8 @@ void rollout::observe_replicas(observation& seen) {
                    value_in(i.config, health_key) == "unhealthy" ||
                    (exits && exits->count >= exits_max) ||
                    (has_never_run(i) && failed_steps_ >= failed_steps_max);
-    if (r.is_overdue) awaited[r.id] = clock::time_point{} - seen.settings.timeout;  // and stays so
+    // Backdate the wait, so that the replica stays overdue.
+    if (r.is_overdue) awaited[r.id] = clock::time_point{} - seen.settings.timeout;
   }
   serving_since_ = std::move(still);
   awaited_since_ = std::move(awaited);
@@ -267,8 +279,8 @@ std::string rollout::stall_reason(const observation& seen) const {
                                                                                  : "";
 }
 
-/// Stores whether the revision has served or failed, and where the data is. Returns whether the
-/// stored revision was up to date.
+/// Stores in the revision whether it has served or failed, and where the data is. Returns whether
+/// the stored revision was already up to date.
 bool rollout::store_progress(const observation& seen, const std::string& stall) {
   if (seen.target.number() == 0) return true;
   auto next = seen.target;
@@ -310,7 +322,7 @@ rollout::step_work rollout::work_for(const observation& seen, const rollout_step
     const auto& i = seen.rows[n];
     const auto& r = seen.replicas[n];
     if (step.retires == i.head.id) {
-      // The successor's place is checked while this replica still runs.
+      // Check that a successor can be placed while this replica still runs.
       const bool frees_space = seen.policy.stops_first && r.serves && !r.is_current &&
                                seen.serving.size() <= seen.settings.replicas && !r.is_displaced;
       return [&ctx, p, i, frees_space, latest = seen.target,

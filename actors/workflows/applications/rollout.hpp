@@ -15,14 +15,14 @@ std::string failure_text(const profile& p, const application_revision& failed);
 /// Returns the message of the open warning of this type about the object, or an empty text.
 std::string open_warning(const state_view& s, std::string_view type, const row_key& about);
 
-/// Brings the replicas of one application to its latest revision. It takes one step at a time, on a
-/// thread of its own.
+/// Brings the replicas of one application to its latest revision. Runs one step at a time, each on
+/// a separate thread.
 class rollout {
 public:
   explicit rollout(const context& ctx) : ctx_(ctx) {}
 
   void reconcile(const profile& p, const application_settings& settings);
-  /// Returns whether the rollout is idle until the records change.
+  /// Returns whether the rollout is idle until the cluster state changes.
   [[nodiscard]] bool waits_for_change() const { return lacks_image_; }
   /// Raises the application's warning, or resolves it if the text is empty.
   void report(const profile& p, const std::string& text);
@@ -45,11 +45,12 @@ private:
   std::future<status> step_;
   clock::time_point not_before_;
   std::string step_failure_;
-  std::size_t failed_steps_ = 0;  ///< consecutive failures
+  std::size_t failed_steps_ = 0;  ///< number of consecutive failed steps
   bool adds_last_good_ = false;   ///< the current step adds a replica of the last good revision
   bool lacks_last_good_ = false;  ///< a replica of the last good revision could not be created
   bool lacks_image_ = false;      ///< the image is missing, and the warning is raised
-  std::string version_;           ///< the version that these fields describe
+  /// The revision's version and the replica count that the failure fields above refer to.
+  std::string version_;
   std::map<std::pair<object_id, std::uint64_t>, clock::time_point> serving_since_;
   std::map<object_id, clock::time_point> awaited_since_;
 };

@@ -15,8 +15,8 @@ struct replica_counts {
   std::size_t whole = 0;
   std::size_t serving = 0;
   std::size_t current = 0;
-  std::size_t proven = 0;      ///< current and serving
-  std::size_t dependable = 0;  ///< serving, or of the last good version
+  std::size_t proven = 0;      ///< replicas of the wanted version that serve
+  std::size_t dependable = 0;  ///< replicas that serve, or are of the last good version
   std::map<member_id, std::size_t> by_member;
 
   explicit replica_counts(const replica_list& all) {
@@ -35,7 +35,7 @@ struct replica_counts {
   }
 };
 
-/// Returns the replica that is needed least among those that may go.
+/// Returns the replica that is needed least among those for which `may_go` is true.
 template <class Test>
 std::optional<object_id> least_needed(const replica_list& all, const replica_counts& n,
                                       Test may_go) {
@@ -65,7 +65,8 @@ rollout_step start_first(std::size_t wanted, const replica_list& all,
     if (r.serves) return n.serving > wanted;
     if (r.is_current && has_several_unproven && (falls_back || (is_in_doubt && has_surplus)))
       return true;
-    // A replica whose member is back is waited for: then one of a member with more can go.
+    // Wait for a replica whose member has just come back online. Once it serves, a replica can be
+    // retired on a member that has more of them.
     if (r.is_current) return n.current > wanted && (r.is_overdue || n.on(r.on) == largest);
     if (r.is_last_good && falls_back) return n.serving >= wanted;
     return n.serving >= wanted || n.proven != 0 || (has_surplus && !has_several_unproven);

@@ -31,7 +31,8 @@ void add_verdicts(const state_view& s, const std::vector<instance>& all, const f
 
 }  // namespace
 
-/// Most instances want none, and that shows without expanding their profiles.
+/// Most instances ask for no protection, which the keys show without expanding the profiles of each
+/// instance.
 std::vector<instance> instances_with_protection(const state_view& s, member_id owner) {
   std::set<std::uint64_t> projects;
   std::set<std::string> profiles;

@@ -2,7 +2,8 @@
 #include "actors/workflows/context.hpp"
 #include "actors/workflows/failover/verdict.hpp"
 
-/// Gathers the facts about instances and judges them. These functions block.
+/// Gathers the facts about instances, and decides whether they can fail over. These functions block
+/// the calling thread.
 namespace muster::failover {
 
 struct assessed {
@@ -11,17 +12,19 @@ struct assessed {
 };
 
 /// Returns the instances that have replicas, or ask for replicas or a failover.
-/// @param owner none: on all members
+/// @param owner limits the result to this member's instances; unset for all members
 std::vector<instance> instances_with_protection(const state_view& s, member_id owner = {});
-/// Judges instances that are lost together.
+/// Returns the failover verdicts for instances that are assumed to be lost at the same time.
 result<std::vector<assessed>> assess(const workflows::context& ctx, const state_view& s,
                                      const std::vector<instance>& all, const outage& assumed);
-/// Judges each instance as if only its own member were lost. @param gathered receives the facts
+/// Returns the failover verdict for each instance, assuming that only the instance's own member is
+/// lost.
+/// @param gathered receives the facts that the members reported
 result<std::vector<assessed>> assess_each_member(const workflows::context& ctx, const state_view& s,
                                                  const std::vector<instance>& all,
                                                  facts* gathered = nullptr);
-/// Returns for how long the member has been silent, or 0 if nobody knows. If this member has not
-/// heard it since its own start, it asks the others.
+/// Returns for how long the member `other` has been silent, or 0 if nobody knows. Asks the
+/// remaining members if this process has never heard from `other`.
 std::uint64_t silent_ms_of(const workflows::context& ctx, member_id other);
 
 }  // namespace muster::failover

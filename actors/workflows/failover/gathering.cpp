@@ -28,7 +28,8 @@ using workflows::context;
 using fact_requests = std::map<member_id, fact_request>;
 constexpr auto answer_timeout = std::chrono::seconds(2);
 
-/// Trying KVM starts a process, so the result is kept for a minute.
+/// Returns whether this host can run VMs with KVM. The check starts a process, so the result is
+/// cached for a minute.
 bool has_local_kvm() {
   static std::mutex lock;
   static clock::time_point valid_until;
@@ -40,7 +41,8 @@ bool has_local_kvm() {
   return has_kvm;
 }
 
-/// A replica from before the instance moved to another pool cannot be opened, so it counts as none.
+/// Returns the JSON description of this member's replica of an instance. A replica from before the
+/// instance moved to another pool cannot be opened, so its description is "{}".
 std::string usable_description(const context& ctx, const state_view& s, object_id id) {
   auto description = workflows::describe_replica(ctx, id);
   const auto rows = s.referring<instance>(by_id(table::instance, id));
@@ -49,7 +51,8 @@ std::string usable_description(const context& ctx, const state_view& s, object_i
                                                                                    : "{}";
 }
 
-/// A start writes a few small files beside the replica.
+/// Returns whether the pool lacks the space for the few small files that a start writes beside the
+/// replica.
 bool is_pool_full(const context& ctx, const std::string& pool) {
   constexpr std::uint64_t start_bytes = 512U << 10;
   const auto disk = storage::space_of(ctx.server().data_dir() + "/storage-pools/" + pool);
@@ -86,7 +89,8 @@ std::string page_of(const std::vector<object_id>& ids, std::size_t first) {
   return list;
 }
 
-/// Asks all members at the same time, one page of ids after the other.
+/// Asks all members in `waiting` for their facts in parallel, in batches of `ids_per_request`
+/// instances.
 void ask_in_pages(const context& ctx, std::vector<member> waiting, const fact_requests& asked,
                   facts& known) {
   for (std::size_t first = 0; !waiting.empty(); first += ids_per_request) {
@@ -111,7 +115,8 @@ void ask_in_pages(const context& ctx, std::vector<member> waiting, const fact_re
   }
 }
 
-/// A member of an older release describes one replica per request, and cannot check its host.
+/// Asks a member of an older release for its facts. Such a member describes one replica per
+/// request, and cannot check its host.
 void ask_older_member(const context& ctx, const member& m, const fact_request& asked,
                       facts& known) {
   member_facts host;

@@ -2,32 +2,37 @@
 #include "actors/workflows/context.hpp"
 #include "actors/workflows/failover/facts.hpp"
 
-/// Asks members for the facts that verdicts and plans need.
+/// Asks members for the facts that failover verdicts and evacuation plans need.
 namespace muster::failover {
 
-/// What one member is asked about.
+/// The facts that one member is asked for.
 struct fact_request {
-  std::vector<object_id> replicas{};  ///< instances whose replica it is to describe
-  std::vector<object_id> starts{};    ///< instances whose start it is to check
+  std::vector<object_id> replicas{};  ///< instances whose replicas the member is to describe
+  /// Instances for which the member is to check whether it could start them.
+  std::vector<object_id> starts{};
   bool about_vms = false;
-  member_id about_member{};  ///< whose silence it is to report
+  /// A member for which the time since it was last heard is to be reported.
+  member_id about_member{};
 };
 constexpr std::size_t ids_per_request = 200;
-/// Answers for this member, as JSON.
+/// Returns this member's answer to a request for facts, as JSON.
 std::string answer_fact_request(const workflows::context& ctx, const fact_request& asked);
 
-/// Returns for how long this member has not heard the other; 0: not since this process started.
+/// Returns the milliseconds since this member last heard from `other`; 0 if this process has never
+/// heard from it.
 std::uint64_t own_silent_ms(const workflows::context& ctx, member_id other);
-/// Returns the shortest silence that other members report; 0: none has heard it. Blocks for 1 s at
-/// most.
+/// Asks the online members how long `other` has been silent, and returns the shortest time; 0 if no
+/// member has heard from it. Blocks for at most 1 s.
 std::uint64_t reported_silent_ms(const workflows::context& ctx, member_id other);
 
 struct inquiry {
-  std::vector<instance> replicated{};  ///< their replica members are asked
-  std::vector<instance> placed{};      ///< any member may become their target
-  std::set<member_id> lost{};          ///< not asked
+  std::vector<instance> replicated{};  ///< instances whose replica members are asked
+  std::vector<instance> placed{};      ///< instances that any member may receive
+  std::set<member_id> lost{};          ///< members that are assumed to be lost, and are not asked
 };
-/// Blocks; a silent member costs two seconds. @errors errc::unavailable, errc::timed_out
+/// Asks the members for the facts about the instances in `about`. Blocks the calling thread; a
+/// member that does not answer delays it by two seconds.
+/// @errors errc::unavailable, errc::timed_out
 result<facts> gather_facts(const workflows::context& ctx, const state_view& s,
                            const inquiry& about);
 

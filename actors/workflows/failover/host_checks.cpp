@@ -19,8 +19,8 @@ namespace muster::failover {
 
 namespace {
 
-/// Binds the address without listening, and returns the error number. With SO_REUSEADDR such a
-/// socket cannot keep a real listener from starting at the same time.
+/// Binds the address without listening, and returns errno, or 0 on success. With SO_REUSEADDR such
+/// a socket cannot keep a real listener from starting at the same time.
 int bind_error(const instances::proxy_address& at, std::uint16_t port) {
   const bool is_udp = at.how == instances::proxy_address::kind::udp;
   const int fd = ::socket(at.is_v6() ? AF_INET6 : AF_INET,
@@ -50,7 +50,7 @@ std::string proxy_obstacle(const instances::proxy& device) {
   const auto at = instances::parse_proxy_address(device.listen);
   if (!at)
     return "the proxy device " + in_quotes(device.device) + " is invalid: " + at.error().detail;
-  if (!at->address) return {};  // a Unix socket
+  if (!at->address) return {};  // a Unix socket has no port to conflict on
   for (std::size_t n = 0; n < std::min(at->ports.size(), probed_ports_max); ++n)
     if (const int error = bind_error(*at, at->ports[n]); error != 0)
       return "the proxy device " + in_quotes(device.device) + " cannot listen on " + at->host +
@@ -64,7 +64,7 @@ std::string nic_obstacle(const state_view& s, const instance& i, const instances
   if (device.type == instances::wire_type || link.empty() || ::if_nametoindex(link.c_str()) != 0)
     return {};
   if (device.type == "veth" && find_network(s, i.head.project, link))
-    return {};  // the records decide this
+    return {};  // managed networks are checked in the cluster state
   return "it lacks the interface " + in_quotes(link) + " for the device " +
          in_quotes(device.device);
 }

@@ -20,7 +20,8 @@ using workflows::context;
 using workflows::within;
 constexpr const char* data_lost_warning = "Instance went on from a replica";
 
-/// Returns the uuids that the volumes and their snapshots have on the replica's member.
+/// Maps the uuid of each replicated volume and volume snapshot to the uuid that it has on the
+/// replica's member after the failover.
 string_map promoted_volumes(const state_view& s, const instance& i, const replica_status& from) {
   const instances::sync_number sync{from.contents.generation, from.contents.sync};
   string_map all;
@@ -33,13 +34,15 @@ string_map promoted_volumes(const state_view& s, const instance& i, const replic
   return all;
 }
 
-/// Deletes the records of snapshots that are newer than the replica. Returns what is missing.
+/// Deletes the records of snapshots that are newer than the replica. Returns a message that lists
+/// the missing snapshots and volumes.
 std::string drop_missing_snapshots(const context& ctx, const caller& by, const state_view& s,
                                    const instance& i, const replica_status& from) {
   std::string snapshots;
   std::string volumes;
   const auto drop_if_missing = [&](const auto& one) {
-    const auto& parts = from.contents.parts;  // empty: the member has not listed them
+    // Empty if the member did not list the replica's directories.
+    const auto& parts = from.contents.parts;
     if (parts.empty() || parts.contains(instances::snapshot_part(one.uuid))) return;
     snapshots += (snapshots.empty() ? "" : ", ") + one.name;
     if (const auto erased = ctx.submit(by, erase_object{key_of(one), {}}); !erased)
@@ -77,7 +80,8 @@ status open_replica_on(const context& ctx, const caller& by, const instance& i, 
                                    "&round=" + std::to_string(sync));
 }
 
-/// Commits the change of the owner. The replica has been opened.
+/// Commits the change of the instance's owner to the replica's member, which must have opened the
+/// replica already.
 status commit_promotion(const context& ctx, const caller& by, const state_view& s,
                         const instance& i, const replica_status& from, const promotion& how) {
   const auto on = s.row<member>({}, {from.on.value}).value_or(member{});
@@ -98,8 +102,8 @@ status commit_promotion(const context& ctx, const caller& by, const state_view& 
   return ok();
 }
 
-/// Members of an older release apply only the promotion of a running instance from a current
-/// replica.
+/// Checks that the cluster's level supports this promotion. Members of an older release apply only
+/// the promotion of a running instance from a current replica.
 status check_level_allows(const state_view& s, const instance& i, const replica_status& from) {
   const bool is_plain = i.wanted != power::stopped && from.data != lineage::outdated &&
                         from.volumes.size() == volumes_of(s, i).size();
@@ -110,7 +114,8 @@ status check_level_allows(const state_view& s, const instance& i, const replica_
 
 }  // namespace
 
-/// A member that is asked to open a sync may complete a later one first, so each is tried twice.
+/// Each replica member is tried twice: a member that is asked to open one sync may complete a later
+/// sync first.
 status promote_replica(const context& ctx, const caller& by, assessed what, const promotion& how) {
   constexpr std::size_t attempts_per_member = 2;
   std::multiset<member_id> failed;

@@ -13,8 +13,10 @@ using namespace std::chrono_literals;
 using workflows::clock;
 using workflows::context;
 constexpr std::chrono::milliseconds placement_interval = 2s;
-constexpr auto verdict_interval = 3s;  ///< in effect, every second placement
-/// A launch, a move or a restore ends the protection until the next sync; that needs no warning.
+/// Time between verdicts; in effect, they run in every second placement pass.
+constexpr auto verdict_interval = 3s;
+/// How long an instance may be unprotected before a warning is raised. A launch, a move or a
+/// restore interrupts the protection until the next sync, which needs no warning.
 constexpr auto warning_delay = 15s;
 
 class protection_monitor {
@@ -60,8 +62,8 @@ private:
     return wanted;
   }
 
-  /// The warning about a failover that has failed stays open while the instance is on its lost
-  /// member, whatever the verdict says.
+  /// Adds the open warnings about failed failovers to `wanted`. Such a warning stays open while the
+  /// instance is on its lost member, whatever the verdict says.
   void keep_failed_failovers(const state_view& s, const std::vector<assessed>& judged,
                              warnings& wanted) const {
     for (const auto& [row, outcome] : judged) {
@@ -89,7 +91,8 @@ private:
         severity::moderate};
   }
 
-  /// Returns whether all changes were committed. The next pass repeats those that were not.
+  /// Raises and resolves warnings until the open warnings match `wanted`. Returns whether all
+  /// changes were committed; the next pass retries the rest.
   bool update_warnings(const state_view& s, warnings wanted) {
     std::vector<command_body> changes;
     for (const auto& w : s.all<warning>()) {
@@ -99,7 +102,7 @@ private:
       const auto still = wanted.extract(w.about);
       if (!still)
         changes.emplace_back(settle_warning{w.type, w.location, w.about});
-      else if (!still.mapped().message.starts_with(w.message))  // a stored message may be cut off
+      else if (!still.mapped().message.starts_with(w.message))  // a stored message may be truncated
         changes.emplace_back(still.mapped());
     }
     for (auto& [key, fresh] : wanted)
@@ -114,7 +117,7 @@ private:
 
   const context& ctx_;
   facts known_;
-  log_index idle_at_;  ///< no instance needed anything in this state
+  log_index idle_at_;  ///< the applied log index at which the last pass found nothing to do
   clock::time_point next_verdicts_;
   std::map<row_key, clock::time_point> unprotected_since_;
 };

@@ -3,8 +3,8 @@
 
 namespace muster::failover {
 
-/// On the leader: chooses the replica members of instances, and keeps a warning for each protected
-/// instance that cannot fail over.
+/// Returns the periodic task that, on the leader, chooses the replica members of instances and
+/// keeps a warning open for each protected instance that cannot fail over.
 workflows::periodic_settings make_protection_monitor(const workflows::context& ctx,
                                                      raft::stop_member stop);
 

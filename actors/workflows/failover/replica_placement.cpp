@@ -31,7 +31,9 @@ public:
   }
 
   void place(const instance& i) {
-    if (!online_.contains(i.owner)) return;  // no new replica could be filled, and all are needed
+    // While the owner is offline, no new replica can be filled, and all existing replicas are
+    // needed.
+    if (!online_.contains(i.owner)) return;
     const auto request = replica_policy_of(state_, i);
     const auto wanted = request.barred_by.empty() ? request.count : 0;
     const auto next = keep_reachable(i, wanted, choose(i, wanted));
@@ -47,8 +49,9 @@ public:
   }
 
 private:
-  /// Gives up a complete replica only if the verdict accepts enough others now: a member that has
-  /// just died still counts as present.
+  /// Returns `next`, or the current replica members if `next` would drop a complete replica while
+  /// too few others are usable. The members are asked now, because a member that has just died
+  /// still counts as present.
   std::vector<member_id> keep_reachable(const instance& i, std::size_t wanted,
                                         const std::vector<member_id>& next) {
     const auto is_in = [](const std::vector<member_id>& all, member_id id) {
@@ -64,15 +67,16 @@ private:
     return may_drop ? next : i.holders;
   }
 
-  /// Members that can start the instance come first. If there are too few, a member that cannot
-  /// start it still keeps its data safe.
+  /// Chooses `wanted` replica members for the instance. Members that can start the instance come
+  /// first. If there are too few, a member that cannot start the instance still keeps its data
+  /// safe.
   std::vector<member_id> choose(const instance& i, std::size_t wanted) {
     std::vector<current_replica_member> now;
     std::size_t storing = 0;
     for (const auto id : i.holders) {
       const auto m = state_.row<member>({}, {id.value});
-      // A member that the project may not use gets no more data. It keeps its replica until
-      // another one is complete.
+      // A member that the project may not use gets no more data. The member keeps its replica until
+      // a replacement is complete.
       if (!m || !group_obstacle(state_, i, *m).empty()) continue;
       const bool stores = can_store(i, *m);
       storing += stores ? 1U : 0U;
@@ -102,7 +106,9 @@ private:
   }
 
   bool can_store(const instance& i, const member& m) {
-    constexpr std::uint64_t away_ms_max = 300'000;  // a reboot is no reason to copy everything
+    // How long a member may be offline before its replicas are replaced; a reboot is no reason to
+    // copy everything.
+    constexpr std::uint64_t away_ms_max = 300'000;
     const auto progress = state_.row<member_standing>({}, m.head.id).value_or(member_standing{});
     const bool is_present = online_.contains(m.id()) || !progress.is_offline ||
                             wall_ms() < progress.silent_since_ms + away_ms_max;
@@ -110,7 +116,8 @@ private:
            !is_full(i, m.id());
   }
 
-  /// Asks the scheduler once for each pool.
+  /// Returns whether the instance's pool is full on the member. Asks the scheduler only once for
+  /// each pool.
   bool is_full(const instance& i, member_id on) {
     scheduler::placement_wish asked{i.head.project, i.name, {}};
     asked.bounds.takes.pool = scheduler::wish_of(state_, i).takes.pool;
@@ -122,8 +129,8 @@ private:
     return full->second.contains(on);
   }
 
-  /// Returns the members that could get a new replica, in the scheduler's order: those whose host
-  /// can start the instance, and the others.
+  /// Returns the members that could get a new replica, in the scheduler's order, as two lists: the
+  /// members whose host can start the instance, and the others.
   std::pair<std::vector<replica_candidate>, std::vector<replica_candidate>> find_candidates(
       const instance& i) {
     scheduler::placement_wish asked{i.head.project, i.name, scheduler::wish_of(state_, i)};
@@ -158,7 +165,8 @@ private:
   const facts& known_;
   std::set<member_id> online_;
   std::map<member_id, std::size_t> replica_counts_;
-  std::map<std::string, std::set<member_id>> full_members_;  ///< by pool
+  /// The members whose disk is full, by pool name.
+  std::map<std::string, std::set<member_id>> full_members_;
 };
 
 }  // namespace

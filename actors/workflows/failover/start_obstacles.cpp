@@ -73,7 +73,7 @@ bool listens_on_any(const state_view& s, const instance& i,
 }
 
 /// Returns the other instances that the member is about to start, such as those that have just
-/// failed over to it. Its host does not show their ports and memory yet.
+/// failed over to the member. The host does not show their ports and memory as used yet.
 std::vector<instance> pending_starts(const state_view& s, const instance& i, member_id on) {
   auto all = s.referring<instance>(by_id(table::member, on));
   std::erase_if(all, [&](const instance& other) {
@@ -92,7 +92,8 @@ std::string pending_port_obstacle(const state_view& s, const instance& i, member
   return is_taken ? "another instance that is starting there listens on the same port" : "";
 }
 
-/// Checks the instance against those that were decided before it and have not moved yet.
+/// Returns why the instance conflicts on this member with an instance whose target was chosen
+/// earlier and that has not moved yet; empty if there is no conflict.
 std::string reservation_obstacle(const state_view& s, const instance& i, const member& on,
                                  const facts& known) {
   if (known.reserved.empty()) return {};
@@ -114,7 +115,8 @@ std::string reservation_obstacle(const state_view& s, const instance& i, const m
   return {};
 }
 
-/// A strict group that spreads its instances allows one in each member or failure domain.
+/// Returns why the instance's placement group excludes the member; empty if it does not. A strict
+/// group that spreads its instances allows one instance on each member or in each failure domain.
 std::string placement_group_obstacle(const state_view& s, const instance& i, const member& on) {
   const auto request = scheduler::wish_of(s, i);
   if (!is_strictly_spread(request)) return {};
@@ -130,7 +132,9 @@ std::string placement_group_obstacle(const state_view& s, const instance& i, con
   return {};
 }
 
-/// A VM takes its memory at the start. A container takes only what it uses, up to its limit.
+/// Returns why the member lacks the memory or the KVM support for the instance; empty if it has
+/// both. A VM takes its memory at the start, whereas a container takes only what it uses, up to its
+/// limit.
 std::string resource_obstacle(const state_view& s, const instance& i, member_id on,
                               const facts& known) {
   const auto& host = known.members.at(on);

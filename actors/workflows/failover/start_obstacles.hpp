@@ -3,27 +3,35 @@
 #include "actors/workflows/failover/facts.hpp"
 #include "schemas/state_view.hpp"
 
-/// Whether an instance can start on another member. Failover, replica placement and evacuation
-/// share these rules. Pure. An obstacle is a clause about the member; empty means none.
+/// Decides whether an instance can start on another member. Failover, replica placement and
+/// evacuation share these rules, which do no I/O. An obstacle is a clause about the member for use
+/// in messages, such as "it is offline"; an empty string means that there is no obstacle.
 namespace muster::failover {
 
-/// Returns whether a start depends on the host in a way that only that member can check.
+/// Returns whether the instance needs something of its host that only the host itself can check,
+/// such as KVM, a port or a path.
 bool has_host_needs(const state_view& s, const instance& i);
-/// Returns the obstacle if the project or the instance's cluster group excludes the member.
+/// Returns why the project or the instance's cluster group excludes the member; empty if neither
+/// does.
 std::string group_obstacle(const state_view& s, const instance& i, const member& on);
-/// Returns the obstacle if the member cannot even own the instance while it is stopped.
+/// Returns why the member cannot own the instance, even while the instance is stopped; empty if it
+/// can.
 std::string ownership_obstacle(const state_view& s, const instance& i, const member& on);
-/// Returns the first obstacle that the records show.
+/// Returns the first reason in the cluster state why the instance cannot start on the member; empty
+/// if there is none.
 std::string record_obstacle(const state_view& s, const instance& i, const member& on);
-/// Returns the first obstacle of any kind.
+/// Returns the first reason, in the cluster state or in the reported facts, why the instance cannot
+/// start on the member; empty if there is none.
 std::string start_obstacle(const state_view& s, const instance& i, const member& on,
                            const facts& known);
 
 using obstacle_of_member = std::function<std::string(const member&)>;
-/// Ranks all members as the scheduler does, and rejects those with an obstacle.
+/// Ranks all members for the instance as the scheduler does, and rejects the members on which the
+/// instance cannot start.
 scheduler::placement rank_targets(const state_view& s, const instance& i, const facts& known,
                                   const obstacle_of_member& further);
-/// Counts the instance on the target, so that the next decision sees it there.
+/// Accounts for the instance's resources on the target in `known`, so that later decisions take
+/// them into account.
 void reserve_start(const state_view& s, const instance& i, member_id target, facts& known);
 /// Describes a ranking in one line.
 std::string describe_ranking(scheduler::placement ranked);

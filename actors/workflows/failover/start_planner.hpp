@@ -6,17 +6,21 @@ namespace muster::failover {
 
 struct planned_start {
   member target;
-  std::string reason;  ///< for `volatile.placement`
+  std::string reason;  ///< why the target was chosen; stored in `volatile.placement`
 };
 
-/// Chooses members for instances that leave theirs, one after the other. The scheduler and the
-/// placement scriptlet see each instance that was decided before at its destination.
+/// Chooses target members for instances that leave their member, one instance after the other. The
+/// scheduler and the placement scriptlet see each instance that was decided earlier as being on its
+/// target.
 class start_planner {
 public:
-  /// Asks the members whether they can start these instances. The view must outlive the planner.
+  /// Creates a planner after asking the members whether they can start these instances. The view
+  /// `s` must outlive the planner.
   static result<start_planner> gather(const workflows::context& ctx, const state_view& s,
                                       const std::vector<instance>& all,
                                       const std::set<member_id>& lost);
+  /// Chooses the target member for one instance, and reserves the instance's resources on that
+  /// member.
   /// @errors errc::unavailable with each member's obstacle; the error of the scriptlet
   result<planned_start> choose(const instance& i, const obstacle_of_member& further);
 

@@ -27,7 +27,9 @@ lineage lineage_of(const instance& i, const replica_contents& held) {
   return is_carried && held.generation + 1 == i.generation ? lineage::previous : lineage::outdated;
 }
 
-/// A volume gets a new uuid when it changes its member, and when it is restored.
+/// Matches the instance's volumes with those in the replica, and records any mismatch in `replica`.
+/// Volumes are matched by id, because a volume gets a new uuid when it changes its member or is
+/// restored.
 void match_volumes(const state_view& s, const instance& i, replica_status& replica) {
   for (const auto& v : volumes_of(s, i)) {
     const auto name = in_quotes(v.row.name);
@@ -68,16 +70,18 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
   const auto obstacle = start_obstacle(s, i, on, known);
   if (replica.data == lineage::none)
     replica.unusable = obstacle.empty() ? "its first sync has not completed" : obstacle;
-  // An operator can promote the replica to rescue its data, and then repair the configuration.
+  // If the member can at least own the instance, an operator can promote the replica to rescue its
+  // data, and then repair the configuration.
   const bool can_own = known.online.contains(on.id()) && !known.silent.contains(on.id()) &&
                        ownership_obstacle(s, i, on).empty();
   if (!obstacle.empty()) (can_own ? replica.objection : replica.unusable) = obstacle;
   return replica;
 }
 
-/// While the owner is online, the leader may give up a surplus replica at any moment, so no verdict
-/// relies on it. As in `choose_replica_members`, the first complete ones stay, and so does the one
-/// on the instance's original member.
+/// Excludes the replicas beyond `cluster.replicas` from automatic failover. While the owner is
+/// online, the leader may drop a surplus replica at any moment, so no verdict relies on it. As in
+/// `choose_replica_members`, the first complete replicas stay, and so does the replica on the
+/// instance's original member.
 void reject_surplus_replicas(const state_view& s, const instance& i,
                              std::vector<replica_status>& all) {
   const auto wanted = replica_policy_of(s, i).count;
@@ -117,7 +121,8 @@ std::string offline_voters(const state_view& s, const instance& i, const facts& 
   return names;
 }
 
-/// Returns why the cluster would not act by itself, whatever the target.
+/// Returns why the cluster would not fail the instance over automatically, whatever the target;
+/// empty if it would.
 std::string why_not_automatic(const state_view& s, const instance& i, const facts& known,
                               const outage& assumed) {
   const auto config = s.only<server_config>().value_or(server_config{}).config;
@@ -147,7 +152,7 @@ void choose_replica(const state_view& s, const instance& i, const outage& assume
   if (!v.replicas.empty()) {
     const auto& best = v.replicas.front();
     const bool is_wanted =
-        request.count != 0 && request.barred_by.empty();  // else it is being dropped
+        request.count != 0 && request.barred_by.empty();  // if false, the replica will be dropped
     if (best.unusable.empty() && (assumed.is_requested || (best.objection.empty() && is_wanted))) {
       v.target = best.on;
       v.loss_ms = best.loss_ms;

@@ -2,25 +2,28 @@
 #include "actors/workflows/failover/facts.hpp"
 #include "schemas/state_view.hpp"
 
-/// Can an instance fail over now, to which member, and losing how much? Status, metrics, warnings,
-/// `what-if`, member removal and the failover itself all ask here. Pure.
+/// Decides whether an instance can fail over now, to which member, and how much data it would lose.
+/// Status, metrics, warnings, `what-if`, member removal and the failover itself all use these
+/// functions, which do no I/O.
 namespace muster::failover {
 
-/// The loss that a verdict assumes. The instance's owner is always lost.
+/// The failure that a verdict assumes. The instance's owner always counts as lost.
 struct outage {
   std::set<member_id> lost{};
-  std::uint64_t silent_ms = 0;  ///< how long the owner has been silent; it wrote nothing since
-  bool has_quorum = false;      ///< true if it is known that the others have one
-  /// An operator asks: no fence, threshold or policy is needed, and any usable replica will do.
+  /// How long the owner has been silent; the owner has written nothing in that time.
+  std::uint64_t silent_ms = 0;
+  bool has_quorum = false;  ///< true if the remaining members are known to have a quorum
+  /// Whether an operator requests the failover. Then no fencing, threshold or policy is required,
+  /// and any usable replica is accepted.
   bool is_requested = false;
 };
 
 /// How a replica's data relates to the instance's current files.
 enum class lineage : unsigned char {
   none,      ///< no sync has completed
-  current,   ///< from the current owner
-  previous,  ///< from the previous owner
-  outdated,  ///< from before a snapshot restore, a rebuild or several changes of the owner
+  current,   ///< the data is from the current owner
+  previous,  ///< the data is from the previous owner
+  outdated,  ///< the data predates a snapshot restore, a rebuild or several changes of the owner
 };
 
 struct replica_status {
@@ -28,38 +31,43 @@ struct replica_status {
   lineage data = lineage::none;
   replica_contents contents{};
   std::uint64_t loss_ms = 0;
-  /// For each volume that the replica holds: its uuid in the replica, by its uuid now.
+  /// Maps the current uuid of each volume that the replica holds to the volume's uuid in the
+  /// replica.
   string_map volumes{};
-  std::string unusable{};   ///< why the instance cannot start from it at all
-  std::string objection{};  ///< why only an operator can promote it
+  std::string unusable{};   ///< why the instance cannot start from this replica at all
+  std::string objection{};  ///< why only an operator can promote this replica
   [[nodiscard]] const std::string& problem() const {
     return unusable.empty() ? objection : unusable;
   }
 };
 
 struct verdict {
-  bool is_protected = false;  ///< it is to run, and has `cluster.healing`
-  bool recreates = false;     ///< it starts from its image, without its files
-  member_id target{};         ///< none: it cannot fail over
+  bool is_protected = false;  ///< the instance is supposed to run, and has `cluster.healing`
+  /// The failover recreates the instance from its image, without its files.
+  bool recreates = false;
+  member_id target{};  ///< the member to fail over to; unset if no failover is possible
   std::uint64_t loss_ms = 0;
-  std::string reason{};                    ///< why it cannot fail over
-  std::vector<replica_status> replicas{};  ///< the best first
+  std::string reason{};                    ///< why the instance cannot fail over
+  std::vector<replica_status> replicas{};  ///< the instance's replicas, the best first
   [[nodiscard]] bool is_possible() const { return static_cast<bool>(target); }
 };
 
 verdict judge(const state_view& s, const instance& i, const facts& known, const outage& assumed);
-/// Judges instances that are lost together. Each verdict counts with the starts before it. Lost
-/// members fail over in any order, so each is judged as if it were the last.
+/// Returns the verdicts for instances that are lost at the same time. Each verdict accounts for the
+/// resources of the instances that start before it. Lost members fail over in any order, so each
+/// member is judged as if it were the last.
 std::vector<verdict> judge_together(const state_view& s, const std::vector<instance>& all,
                                     const facts& known, const outage& assumed);
 /// Returns whether the instance keeps as many replicas for an automatic failover as it asks for, if
 /// only the members in `kept` keep theirs.
 bool has_enough_replicas(const state_view& s, instance i, const facts& known,
                          std::vector<member_id> kept);
-/// Returns whether the instance's verdict needs a placement, not replicas.
+/// Returns whether a failover recreates the instance from its image, so that its verdict needs a
+/// placement instead of replicas.
 bool is_recreated(const state_view& s, const instance& i);
 
-/// Rounds up, so that a stated loss is never too small.
+/// Converts a loss from milliseconds to seconds. Rounds up, so that a stated loss is never too
+/// small.
 constexpr std::uint64_t loss_seconds(std::uint64_t ms) { return (ms + 999) / 1000; }
 
 }  // namespace muster::failover

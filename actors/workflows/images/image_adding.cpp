@@ -54,13 +54,14 @@ status add_aliases(const context& ctx, const caller& by, const image_request& w,
 
 namespace {
 
-/// Repairs an image without an intact copy from this identical upload. Returns whether it did.
+/// Replaces the file of an existing image with this identical upload if no member has an intact
+/// copy. Returns whether the file was replaced.
 result<bool> repair_image(const context& ctx, storage::image_upload& file) {
   const auto fingerprint = file.finish();
   if (ctx.images().is_whole_somewhere(fingerprint)) return false;
   if (auto kept = file.keep(); !kept) return kept.error();
   if (auto noted = ctx.images().fetch_file(fingerprint, {}); !noted) return noted.error();
-  // The damaged copies are no longer the last ones.
+  // A second check deletes the damaged copies, which were kept while they were the only copies.
   (void)ctx.images().is_whole_somewhere(fingerprint);
   return true;
 }
@@ -103,7 +104,7 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
   }
   record_origin(*view, w, i);
   if (view->only<cluster>().value_or(cluster{}).level >=
-      levels::second)  // older members would lose it
+      levels::second)  // older members would drop the field
     i.last_used_ms = w.last_used_ms;
   if (view->by_name<image>(i.head.project, i.fingerprint)) {
     const auto is_repaired = repair_image(ctx, file);
@@ -114,8 +115,10 @@ status add_image(const context& ctx, const caller& by, const image_request& w,
             (*is_repaired ? ". Its missing or damaged file was replaced, and it can be used again"
                           : ""));
   }
-  const auto cut = storage::describe_image(file.path());  // overlaps with the disk write
-  if (auto kept = file.keep(); !kept) return kept;        // a record never names a missing file
+  // Runs while the file is still being written to disk.
+  const auto cut = storage::describe_image(file.path());
+  // Store the file first, so that a record never names a missing file.
+  if (auto kept = file.keep(); !kept) return kept;
   if (cut) storage::note_chunks(ctx.server().data_dir(), i.fingerprint, *cut);
   auto done = ctx.submit(by, create_object{i});
   if (!done) return done.error();

@@ -10,16 +10,17 @@ namespace muster::workflows {
 /// root file system.
 class image_body {
 public:
-  /// Both arguments must outlive this object.
+  /// Creates a reader that writes the body to `into`. Both arguments must outlive this object.
   image_body(const std::string& content_type, storage::image_upload& into);
   image_body(const image_body&) = delete;
   image_body& operator=(const image_body&) = delete;
+  /// Consumes the next chunk of the body.
   /// @errors errc::bad_request, errc::too_large, errc::unavailable
   status write(std::string_view part) { return form_ ? form_->write(part) : into_.take(part); }
   /// Ends the body.
   /// @errors errc::bad_request if it is incomplete
   [[nodiscard]] status finish() const;
-  /// Returns the sender's name for the second file.
+  /// Returns the file name that the sender gave for the root file system of a multipart upload.
   [[nodiscard]] const std::string& file_name() const { return file_name_; }
 
 private:

@@ -71,7 +71,8 @@ void await_copies(const context& ctx, const std::string& fingerprint,
                   const std::function<void(const string_map&)>& show) {
   const auto deadline = clock::now() + copies_time_max;
   auto moved = clock::now();
-  std::map<std::string, std::uint64_t> best;  // a transfer that keeps restarting is no progress
+  // Highest progress of each transfer, so that a restarting transfer does not count as progress.
+  std::map<std::string, std::uint64_t> best;
   const auto note = [&](const std::string& what, std::uint64_t reached) {
     const auto [at, is_new] = best.try_emplace(what, reached);
     if (!is_new && reached <= at->second) return;

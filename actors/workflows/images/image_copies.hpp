@@ -22,14 +22,14 @@ using transfer_progress = std::map<std::string, percents>;
 transfer_progress all_transfer_progress(const context& ctx, const state_view& s);
 
 /// Waits until the image's file is on the required number of members, as far as they are online.
-/// Blocks; gives up if there is no progress.
+/// Gives up if there is no progress.
 /// @param show receives the progress, and the final status if copies are still missing
 void await_copies(const context& ctx, const std::string& fingerprint,
                   const std::function<void(const string_map&)>& show);
-/// Waits for this member's pending image file deletions, and returns whether they have finished.
-/// Blocks for seconds.
+/// Waits a few seconds at most for this member's pending deletions of image files, and returns
+/// whether they have finished.
 bool await_local_deletions(const context& ctx);
-/// After an image record is deleted: waits until every online member has deleted the file. Blocks.
+/// Waits until every online member has deleted the file of an image whose record was just deleted.
 void await_file_deleted(const context& ctx);
 
 }  // namespace muster::workflows

@@ -13,7 +13,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// Downloads the image into its own file, and reports the progress.
+/// Downloads the image into `into`, and reports the progress in the operation's metadata.
 status download(const remote_image& from, storage::image_upload& into,
                 node::operations::handle& h) {
   auto shown = clock::now();
@@ -31,8 +31,8 @@ status download(const remote_image& from, storage::image_upload& into,
 }
 
 /// Returns whether the request may set the image's update source. Caching an image for an instance
-/// does not fix the source for others, and a restricted client never replaces the source that an
-/// unrestricted one named.
+/// does not fix the source for later requests, and a restricted client never replaces the source
+/// that an unrestricted client named.
 bool may_set_origin(const image_request& w, const image& there) {
   if (w.origin.server.empty() || (there.origin_is_trusted && !w.is_trusted)) return false;
   return there.cached || there.origin.server.empty() || !there.origin_is_trusted;

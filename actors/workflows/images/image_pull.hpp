@@ -12,22 +12,24 @@ bool may_be_local_server(const context& ctx, bool is_trusted, const std::string&
 /// Completes an image request with the project's and the server's settings.
 /// @param in the project that the image is for
 void apply_image_defaults(const context& ctx, const caller& by, project_id in, image_query& query);
-/// Returns those of `names` that are existing profiles for the project.
+/// Returns the entries of `names` that are existing profiles of the project.
 std::vector<std::string> known_profiles(const state_view& s, project_id in,
                                         std::vector<std::string> names);
 
-/// Downloads a new image from another server. Blocks.
+/// Downloads a new image from another server. Blocks the calling thread.
 status download_new_image(const context& ctx, const caller& by, const remote_image& from,
                           const image_request& w, node::operations::handle& h);
 /// Downloads an image from another server. If the image exists already, only applies the rest of
-/// the request. Blocks.
+/// the request. Blocks the calling thread.
 status copy_image(const context& ctx, const caller& by, const remote_image& from,
                   const image_request& w, node::operations::handle& h);
-/// Like `copy_image`, but pulls from an OCI registry.
+/// Pulls an image from an OCI registry. If the image exists already, only applies the rest of the
+/// request.
 status copy_from_registry(const context& ctx, const caller& by, const image_query& query,
                           image_request w, node::operations::handle& h);
-/// Ensures that this member has the file of an instance's image, and the project its record.
-/// Fetches from other members, or else from the server that `query` names. Blocks.
+/// Ensures that this member has the file of an instance's image, and that the project has the
+/// image's record. Fetches from other members, or else from the server that `query` names. Blocks
+/// the calling thread.
 /// @param in the instance's project
 status ensure_image(const context& ctx, const caller& by, const image_query& query, project_id in,
                     const std::string& fingerprint, node::operations::handle& h);

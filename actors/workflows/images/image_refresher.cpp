@@ -21,7 +21,8 @@ bool start_update(refresher_pointer self, const settings_pointer& with, std::vec
   return self->state.is_busy;
 }
 
-/// Starts the due updates. Unused images are deleted even while an update runs.
+/// Starts the image updates that are due, and deletes unused images. The deletion happens even
+/// while an update runs.
 void start_due_updates(refresher_pointer self, const settings_pointer& with) {
   if (!with->leads()) return;
   std::vector<image> unused;
@@ -42,8 +43,8 @@ void start_due_updates(refresher_pointer self, const settings_pointer& with) {
   if (!due.empty()) start_update(self, with, std::move(due));
 }
 
-/// Starts one update for all waiting requests, so that each is answered by an update that began
-/// after it arrived.
+/// Starts one update for all waiting requests, so that each request is answered by an update that
+/// began after the request arrived.
 void update_all(refresher_pointer self, const settings_pointer& with) {
   auto& state = self->state;
   if (state.is_busy || state.next.empty()) return;

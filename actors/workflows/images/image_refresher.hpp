@@ -21,7 +21,8 @@ struct refresher_settings {
   std::function<bool()> leads;
   std::function<std::vector<image>()> all;
   std::function<bool(const image&)> is_unused;
-  std::function<std::chrono::hours(const image&)> period;  ///< update interval; 0: no updates
+  /// Returns an image's update interval; 0 disables updates.
+  std::function<std::chrono::hours(const image&)> period;
   /// Starts deleting the images, without waiting.
   std::function<void(std::vector<image>)> remove;
   /// Checks for newer versions of the images and downloads them on another thread, since that may
@@ -32,7 +33,7 @@ struct refresher_settings {
   std::function<std::chrono::steady_clock::time_point()> now = std::chrono::steady_clock::now;
 };
 
-/// A minute has passed.
+/// Timer message, sent once a minute: check for due updates and unused images.
 struct check_images {};
 /// Requests an immediate update of all images. Answered when the update is done.
 struct update_images {};
@@ -42,8 +43,8 @@ using refresher_handle =
                      caf::reacts_to<images_updated>>;
 
 struct refresher_state {
-  /// Time of each image's last update check. Must precede `is_busy`: CAF offers the actor's address
-  /// to the first member, and a flag would accept it.
+  /// Time of each image's last update check. Must precede `is_busy`: CAF tries to initialize the
+  /// first field with the actor's address, and a bool would accept that pointer.
   std::map<row_key, std::chrono::steady_clock::time_point> seen;
   bool is_busy = false;
   /// Requests that the running update answers.
@@ -52,7 +53,8 @@ struct refresher_state {
   static inline const char* name = "image refresher";
 };
 
-/// Maintains images while this member leads. A new leader continues the remaining work.
+/// The actor that updates and expires images while this member is the leader. A new leader
+/// continues the remaining work.
 refresher_handle::behavior_type image_refresher(
     refresher_handle::stateful_pointer<refresher_state> self, refresher_settings with);
 

@@ -36,8 +36,8 @@ status move_aliases(const context& ctx, const caller& by, const image& from, con
   return ok();
 }
 
-/// Gives the newer version the old image's settings, since it may have been cached for an instance
-/// meanwhile.
+/// Copies the old image's settings to its newer version `to`, which may already exist because it
+/// was cached for an instance.
 status inherit(const context& ctx, const caller& by, const image& from, image to) {
   const auto before = to;
   to.is_public = to.is_public || from.is_public;
@@ -65,7 +65,8 @@ bool is_cached_for(const image& cached, const std::string& architecture) {
          architectures::kernel_name(alias.substr(alias.rfind('/') + 1)) == cached.architecture;
 }
 
-/// Aliases and applications follow an update, so it must keep the architecture.
+/// Checks that an update keeps the image's architecture, because aliases and applications switch to
+/// the new image.
 status check_same_architecture(const image& old, const image& next) {
   if (next.architecture.empty() || next.architecture == old.architecture) return ok();
   return fail(errc::refused, "Cannot update the image: \"" + old.origin.alias +
@@ -105,8 +106,8 @@ result<std::string> download_newest(const context& ctx, const caller& by, const 
   return w.fingerprint;
 }
 
-/// Deletes an image that a newer one has replaced. One that an application needs stays as a cached
-/// image without updates, and expires when it is no longer needed.
+/// Deletes an image that a newer version has replaced. An image that an application needs stays as
+/// a cached image without updates, and expires when it is no longer needed.
 status retire_image(const context& ctx, const caller& by, const image& old) {
   const auto s = ctx.server().local_view();
   auto kept = s->row<image>(old.head.project, old.head.id);
@@ -133,7 +134,8 @@ bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms) {
 bool has_restricted_source(const state_view& s, const image& i) {
   if (i.origin_is_trusted) return false;
   const auto clients = s.all<certificate>();
-  const auto is_restricted = [&](project_id id) {  // the image may be stored in another project
+  // The image may be stored in another project than its users.
+  const auto is_restricted = [&](project_id id) {
     const auto in = s.row<project>({}, {id.value}).value_or(project{});
     return state::is_restricted(in) ||
            std::any_of(clients.begin(), clients.end(), [&](const certificate& c) {
@@ -218,7 +220,8 @@ void record_use(const context& ctx, const caller& by, project_id where,
   const auto view = ctx.server().local_view();
   auto i = view->by_name<image>(where, fingerprint);
   if (!i || view->only<cluster>().value_or(cluster{}).level < levels::second) return;
-  if (i->last_used_ms + hour_ms > wall_ms()) return;  // an approximate time is enough
+  // The time of the last use is updated at most once an hour.
+  if (i->last_used_ms + hour_ms > wall_ms()) return;
   i->last_used_ms = wall_ms();
   const auto seen = i->head.modified;
   (void)ctx.submit(by, replace_object{*std::move(i), seen}).ok();

@@ -16,7 +16,7 @@ web_proxy web_proxy_of(const state_view& s);
 /// Returns the hours between checks for newer images; 0: no checks.
 std::uint64_t update_hours(const state_view& s, project_id where);
 /// Returns whether a restricted client may have named the image's source. Older images do not
-/// record who did.
+/// record who named it.
 bool has_restricted_source(const state_view& s, const image& i);
 /// Returns whether the image was cached for an instance and has long been unused. Explicitly copied
 /// images never expire.
@@ -27,8 +27,8 @@ bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms);
 /// @errors errc::not_found if the source is unknown; errc::unavailable
 result<bool> refresh_image(const context& ctx, const caller& by, const image& old,
                            node::operations::handle& h);
-/// Returns an auto-updated cached image with the same name from the same server. It counts as that
-/// server's current version.
+/// Returns a cached, auto-updated image with the same name from the same server. Such an image
+/// counts as that server's current version.
 std::optional<image> find_cached_image(const state_view& s, project_id where,
                                        const image_origin& from, bool of_vm,
                                        const std::string& architecture);

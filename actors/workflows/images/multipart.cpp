@@ -9,7 +9,7 @@ namespace muster::workflows {
 namespace {
 
 constexpr std::string_view type_name = "multipart/form-data";
-constexpr std::size_t boundary_bytes_max = 70;  // RFC 2046
+constexpr std::size_t boundary_bytes_max = 70;  // the limit of RFC 2046
 constexpr std::size_t head_bytes_max = 4096;
 
 failure truncated_form() {

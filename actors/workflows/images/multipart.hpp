@@ -15,10 +15,12 @@ public:
     std::function<status(std::string_view)> take;
   };
   static bool is_multipart(std::string_view content_type);
-  /// @param content_type contains the boundary between the parts
+  /// Creates a reader that passes each part to the sink `to`.
+  /// @param content_type the Content-Type header, which contains the boundary between the parts
   multipart_reader(std::string_view content_type, sink to);
 
-  /// @errors errc::bad_request, errc::too_large, and those of the sink
+  /// Parses the next chunk of the body.
+  /// @errors errc::bad_request, errc::too_large, and the errors of the sink
   status write(std::string_view part);
   /// Ends the body.
   /// @errors errc::bad_request if it is incomplete
@@ -29,10 +31,11 @@ private:
   result<bool> step();
   result<bool> read_content();
 
-  std::string between_;  ///< line break, dashes and boundary
+  std::string between_;  ///< the delimiter between parts: line break, dashes and boundary
   sink to_;
   place at_ = place::before;
-  std::string kept_{"\r\n"};  ///< the first boundary may lack a preceding line break
+  /// Unparsed input; starts with a line break because the first boundary may lack one.
+  std::string kept_{"\r\n"};
 };
 
 }  // namespace muster::workflows

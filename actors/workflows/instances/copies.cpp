@@ -33,7 +33,8 @@ void replace_source_addresses(const instance& from, const instance& to, device_m
 status copy_instance(const context& ctx, const caller& by, const instance& i,
                      const copy_source& from, const member& to, bool start) {
   std::vector<object> kept;
-  auto directories = std::make_shared<instances::backup_request>();  // source → destination
+  // Pairs of source and destination directories.
+  auto directories = std::make_shared<instances::backup_request>();
   for (auto one : from.kept) {
     const auto old = instances::snapshot_tree(one);
     one.head = head_of_copy(one);

@@ -12,7 +12,7 @@ struct copy_source {
 };
 
 /// Creates the copy on the source's member, then moves it to `to`. A failure leaves nothing behind.
-/// Blocks.
+/// Blocks the calling thread.
 status copy_instance(const context& ctx, const caller& by, const instance& i,
                      const copy_source& from, const member& to, bool start);
 

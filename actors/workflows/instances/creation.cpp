@@ -80,9 +80,9 @@ status create_with_files(const context& ctx, const caller& by, instance i,
     return ctx.order(by, key_of(i), orders::start{});
   if (done || done.error().code == errc::unknown_outcome) return done;
   const auto now = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
-  if (now && now->owner != i.owner) return done;  // it has moved, and only the start failed
-  // If the record is not here, the files are not ours to delete: the instance is in another
-  // project, or was deleted with its files.
+  if (now && now->owner != i.owner) return done;  // the copy has moved, and only its start failed
+  // Delete the files only if the record could be erased. Otherwise the instance is in another
+  // project, or was already deleted with its files.
   if (!ctx.submit(by.for_rollback(), erase_object{key_of(i), {}})) return done;
   (void)ctx.order(by, key_of(i), orders::remove{i}).ok();
   return done;
@@ -106,9 +106,9 @@ status check_deletion(const context& ctx, const state_view& s, const instance& i
 }
 
 status delete_instance(const context& ctx, const caller& by, const instance& i) {
-  if (i.wanted != power::stopped)  // it was to be restarted
+  if (i.wanted != power::stopped)  // the instance is down, but was about to be restarted
     if (auto given_up = ctx.order(by, key_of(i), orders::stop{true, 0}); !given_up) return given_up;
-  log_index noted;  // recorded with its snapshots, for `muster undelete`
+  log_index noted;  // save the record and its snapshots with the files, for `muster undelete`
   const auto directory = instances::container_directory(ctx.server().data_dir(), i.head.id);
   instances::note_record(*ctx.server().local_view(), i, directory, noted);
   auto done = ctx.submit(by, erase_object{key_of(i), {}});
@@ -125,8 +125,8 @@ status apply_instance_devices(const context& ctx, const caller& by, const row_ke
   return fits ? ok() : ctx.order(by, key, orders::apply_devices{});
 }
 
-/// Returns whether all that a VM could not apply stems from earlier changes, such as of a profile.
-/// Those stay pending, and do not take this edit back.
+/// Returns whether all settings that a running VM failed to apply stem from earlier changes, such
+/// as changes of a profile. Those settings stay pending, and are no reason to revert this edit.
 bool only_others_failed(const context& ctx, const instance& before, const instance& written) {
   namespace machines = instances::vms;
   const auto s = ctx.server().local_view();
@@ -152,7 +152,8 @@ bool is_unchanged_since_write(const instance& now, const instance& written) {
          now.profiles == written.profiles;
 }
 
-/// Waits for the network rules, so that they are in effect when the change is answered.
+/// Waits until the network rules for the instance's NICs are in effect, so that the change is
+/// complete when the client gets its response.
 /// @errors errc::refused
 status wait_for_network_rules(const context& ctx, const row_key& key) {
   const auto state = ctx.server().local_view();
@@ -181,7 +182,8 @@ status apply_to_running_instance(const context& ctx, const caller& by, const ins
                                  const instance& written) {
   const auto key = key_of(before);
   if (ctx.driver().pid_of(key.id) == 0) {
-    // Updates the DHCP reservations now. If that is late, the instance's start does it.
+    // Wait for the DHCP reservations to be updated. After a timeout, the instance's start updates
+    // them.
     if (before.devices != written.devices &&
         !instances::container_of(*ctx.server().local_view(), written, ctx.server().data_dir())
              .reservations.empty())
@@ -216,7 +218,8 @@ status apply_to_running_instance(const context& ctx, const caller& by, const ins
   return fitted;
 }
 
-/// Builds of the first format would never remove the key.
+/// The key is not set below levels::second, because builds of the first release would never remove
+/// it.
 void record_due_templates(const state_view& s, instance& i, const char* trigger) {
   if (s.only<cluster>().value_or(cluster{}).level >= levels::second)
     i.config[due_templates_key] = trigger;

@@ -10,7 +10,7 @@ inline project_id within(const instance& i) { return {i.head.id.value}; }
 /// Fetches the image of a new instance from another server.
 using image_source = std::function<status(node::operations::handle&)>;
 /// Creates an instance from an image on this member, and starts it if `start` is set. A failure
-/// leaves nothing behind. Blocks.
+/// leaves nothing behind. Blocks the calling thread.
 /// @param bring_image empty if the cluster has the image
 status create_instance(const context& ctx, const caller& by, instance i, bool start,
                        const image_source& bring_image, node::operations::handle& h);
@@ -19,8 +19,8 @@ status create_instance(const context& ctx, const caller& by, instance i, bool st
 /// start is kept; if the creation fails, its owner retries it.
 status create_on(const context& ctx, const caller& by, instance i, const member& owner, bool start);
 
-/// Creates an instance with its snapshots from the files that the order `how` names, then moves it
-/// to `to`. A failure leaves nothing behind. Blocks.
+/// Creates an instance with its snapshots from the files that `how` names, then moves the instance
+/// to `to`. A failure leaves nothing behind. Blocks the calling thread.
 status create_with_files(const context& ctx, const caller& by, instance i,
                          const std::vector<object>& kept, instances::orders::create how,
                          const member& to, bool start);
@@ -31,11 +31,11 @@ status check_protection(const state_view& s, const instance& i);
 /// Checks that the instance may be deleted.
 /// @errors errc::bad_request
 status check_deletion(const context& ctx, const state_view& s, const instance& i);
-/// Deletes the instance's record, then moves its files to the trash. Blocks.
+/// Deletes the instance's record, then moves its files to the trash. Blocks the calling thread.
 status delete_instance(const context& ctx, const caller& by, const instance& i);
 
-/// Applies the current record to a running instance. A change whose device cannot be attached is
-/// reverted; limits that the instance exceeds are kept.
+/// Applies a changed record to the running instance. The change is reverted if a device cannot be
+/// attached. A new limit that the instance already exceeds stays in the record.
 status apply_to_running_instance(const context& ctx, const caller& by, const instance& before,
                                  const instance& written);
 

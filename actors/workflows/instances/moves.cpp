@@ -34,8 +34,9 @@ std::string arrival_path(const instance& i) {
          "?home=" + std::to_string(i.head.project.value) + "&image_is=" + i.image_fingerprint;
 }
 
-/// Checks the instance's custom volumes for a move.
-/// @param go_along see `check_volumes_movable`
+/// Checks that each custom volume of the instance either exists on the target member or can move
+/// there.
+/// @param go_along whether volumes may move with the instance: see `check_volumes_movable`
 status check_volumes_on(const state_view& s, const instance& i, const member& to, bool go_along) {
   const auto devices = expand(s, i).devices;
   const auto root_pool = root_pool_of(devices);
@@ -44,7 +45,9 @@ status check_volumes_on(const state_view& s, const instance& i, const member& to
   const auto own = volumes_of(s, i);
   auto there = i;
   there.owner = to.id();
-  const auto others = volumes_of(s, there);  // same-named volumes; is_shared: in use
+  // The target's volumes of the same names; `is_shared` means that another instance uses the
+  // volume.
+  const auto others = volumes_of(s, there);
   go_along = go_along && (is_live || pool_sync_obstacle(s, root_pool).empty()) &&
              s.only<cluster>().value_or(cluster{}).level >= levels::fourth;
   for (const auto& [name, device] : devices) {
@@ -148,8 +151,8 @@ status complete_arrival(const context& ctx, const caller& by, const instance& i,
 
 namespace {
 
-/// Asks the new owner `to` to complete the arrival. If the request fails, that member does so by
-/// itself.
+/// Asks the new owner `to` to run `complete_arrival`. If the request fails, that member completes
+/// the move by itself.
 status complete_arrival_on(const context& ctx, const caller& by, const instance& i,
                            const member& to, bool start) {
   return ask_member(ctx, by, to, "POST", arrival_path(i) + (start ? "&start=1" : ""));
@@ -228,7 +231,8 @@ status send_trees(const context& ctx, const caller& by, const outgoing_transfer&
 
 namespace {
 
-/// Removes the local files of an instance that has moved. A later reconciliation retries a failure.
+/// Removes the local files of an instance that has moved. If the removal fails, a later
+/// reconciliation retries it.
 void remove_moved_files(const context& ctx, const caller& by, const instance& i) {
   auto row = ctx.server().local_view()->row<instance>(i.head.project, i.head.id);
   if (!row || row->owner == i.owner) return;
@@ -239,7 +243,8 @@ void remove_moved_files(const context& ctx, const caller& by, const instance& i)
 
 status move_stopped_instance(const context& ctx, const caller& by, const instance& i,
                              const member& to, bool start) {
-  constexpr int attempts_max = 3;  // earlier requests may still change its files
+  // A move is retried because earlier requests may still change the instance's files.
+  constexpr int attempts_max = 3;
   for (int attempt = 1;; ++attempt) {
     const auto s = ctx.server().local_view();
     const auto now = s->row<instance>(i.head.project, i.head.id);
@@ -252,14 +257,16 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
     offer_log(ctx, by, *now, to);
     const bool by_sync = moves_by_sync(ctx, *now, to);
     auto sent = by_sync ? send_final_sync(ctx, by, *now, to, is_there) : ok();
-    // A tarball can carry what a sync refuses, such as very deep directories.
+    // Fall back to a tarball, which can carry files that a sync refuses, such as very deep
+    // directories.
     if (!by_sync || (!sent && sent.error().code == errc::refused && !moves_volumes(ctx, *now, to)))
       sent = send_trees(ctx, by, {*now, *now, to, arrival_path(*now), "", true, to.id()});
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
     if (!sent) return sent;
     if (auto settled = complete_arrival_on(ctx, by, *now, to, start); !settled) return settled;
     remove_moved_files(ctx, by, *now);
-    // The move is complete either way, and `make_backup_cleaner` tries again.
+    // If the volumes' backups cannot be handed over, the move is still complete, and the task of
+    // `make_backup_cleaner` retries.
     if (const auto passed = volumes_of(*s, *now).empty() ? ok() : hand_over_volume_backups(ctx);
         !passed)
       ctx.log("warning", passed.error().detail);
@@ -308,7 +315,8 @@ status shut_down_or_kill(const context& ctx, const caller& by, const instance& i
 }  // namespace
 
 status stop_for_move(const context& ctx, const caller& by, const instance& i, bool force) {
-  const bool is_wanted = intent_of(i) != power::stopped;  // else its stop may have been interrupted
+  // If false and the instance still runs, an earlier stop may have been interrupted.
+  const bool is_wanted = intent_of(i) != power::stopped;
   if (!is_wanted && ctx.driver().pid_of(i.head.id) == 0) return ok();
   if (is_wanted)
     if (auto noted = edit_config(ctx, by, key_of(i), {{was_running_key, stopped_from(i)}}); !noted)
@@ -320,7 +328,7 @@ namespace {
 
 constexpr const char* restarted_by_move = "Virtual machine was restarted by a move";
 
-/// Returns the instance's current record, if nothing keeps it from going to `to`.
+/// Returns the instance's current record, or the error that keeps the instance from moving to `to`.
 result<instance> movable_record(const context& ctx, const instance& asked, const member& to,
                                 bool is_live) {
   const auto s = ctx.server().local_view();
@@ -335,7 +343,8 @@ result<instance> movable_record(const context& ctx, const instance& asked, const
   return may ? result<instance>(*now) : may.error();
 }
 
-/// Records on the new owner whether the VM was restarted although it was to move live.
+/// Resolves earlier warnings about restarts of the VM by a move. If `reason` is not empty, raises a
+/// warning on the new owner that the VM was restarted instead of moved live.
 void record_restart(const context& ctx, const caller& by, const instance& i, const member& to,
                     const std::string& reason) {
   for (const auto& m : ctx.server().local_view()->all<member>())
@@ -345,7 +354,7 @@ void record_restart(const context& ctx, const caller& by, const instance& i, con
   const auto text = i.name + " was restarted on " + to.name + " and not moved live: " + reason;
   ctx.log("warning", text);
   (void)ctx.submit(by, raise_warning{restarted_by_move, to.id(), key_of(i), text, severity::low})
-      .ok();  // already logged
+      .ok();  // logged above
 }
 
 status move_running_vm(const context& ctx, const caller& by, const instance& i, const member& to,
@@ -361,8 +370,8 @@ status move_running_vm(const context& ctx, const caller& by, const instance& i, 
   return edit_config(ctx, by, key_of(i), after);
 }
 
-/// Stops the instance and moves it.
-/// @param ran the value of `was_running_key` while it is stopped
+/// Moves the instance, live if possible, or else after stopping it.
+/// @param ran the value of `was_running_key` while the instance is stopped
 status stop_and_move(const context& ctx, const caller& by, const instance& asked, const member& to,
                      const string_map& notes, const char* ran, start_after_move start,
                      const move_policy& policy) {
@@ -385,7 +394,8 @@ status stop_and_move(const context& ctx, const caller& by, const instance& asked
     if (policy.is_live_only)
       return fail(errc::bad_request, "The instance cannot be moved while it runs, as " + reason);
   }
-  if (i) i = movable_record(ctx, asked, to, false);  // checked before a needless stop
+  // Check first, so that the instance is not stopped needlessly.
+  if (i) i = movable_record(ctx, asked, to, false);
   if (i && ctx.driver().pid_of(i->head.id) != 0) {
     presync_to_target(ctx, by, *i, to);
     i = movable_record(ctx, asked, to, false);

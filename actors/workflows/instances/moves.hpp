@@ -7,25 +7,29 @@
 /// Moves instances to other members.
 namespace muster::workflows {
 
-/// When a running instance starts on its new member. `later`: the caller starts it, in order.
+/// When an instance that was running starts on its new member. With `later`, the caller starts the
+/// instance, in boot order.
 enum class start_after_move : unsigned char { at_once, later };
 
-/// What a move does with a running virtual machine.
+/// How a move treats a running virtual machine.
 struct move_policy {
-  bool is_live_only = false;      ///< refuse the move rather than restart the VM
-  std::string restart_reason{};   ///< not empty: restart the VM, and record this as the reason
-  bool is_aimed_by_user = false;  ///< see `check_keeps_disks`
+  bool is_live_only = false;  ///< refuse the move rather than restart the VM
+  /// If not empty, the VM is restarted, and this text is recorded as the reason.
+  std::string restart_reason{};
+  bool is_aimed_by_user = false;  ///< a user chose the target, so `check_keeps_disks` is skipped
 };
 
 /// Checks that nothing prevents the instance from moving to the member.
-/// @param with_volumes its custom volumes may move too; otherwise it uses the target's volumes
+/// @param with_volumes whether the instance's custom volumes may move too; otherwise the instance
+/// uses the target's volumes
 /// @errors errc::bad_request, errc::unavailable
 status check_move(const state_view& s, const instance& i, const member& to,
                   bool with_volumes = false);
-/// Refuses a member that has another volume with the name of one that this VM writes to. A user
-/// may aim a VM at such a copy, but no automatic move does. @errors errc::bad_request
+/// Refuses a target member that has a different volume with the same name as a volume that this VM
+/// writes to. A user may move a VM to such a member, but automatic moves never do.
+/// @errors errc::bad_request
 status check_keeps_disks(const state_view& s, const instance& i, const member& to);
-/// Moves a stopped instance of this member to `to`. Blocks.
+/// Moves a stopped instance of this member to `to`. Blocks the calling thread.
 /// @param start whether to start the instance there
 /// @errors errc::bad_request with the obstacle
 status move_stopped_instance(const context& ctx, const caller& by, const instance& i,
@@ -36,28 +40,32 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
 status relocate(const context& ctx, const caller& by, const instance& i, const member& to,
                 const string_map& notes, start_after_move start = start_after_move::at_once,
                 const move_policy& policy = {});
-/// Like `relocate`, but an instance that cannot move keeps running on its current member.
+/// Moves the instance to `to` as `relocate` does. If the move fails, an instance that was running
+/// keeps running on its current member.
 status relocate_or_stay(const context& ctx, const caller& by, const instance& i, const member& to,
                         start_after_move start = start_after_move::at_once,
                         const move_policy& policy = {});
-/// Has the owner `from`, which may be this member, run `relocate_or_stay`. Blocks.
+/// Asks the owner `from`, which may be this member, to run `relocate_or_stay`. Blocks the calling
+/// thread.
 status request_relocation(const context& ctx, const caller& by, const instance& i,
                           const member& from, const std::string& to,
                           start_after_move start = start_after_move::at_once);
-/// Stops the instance on this member, and records that it was running. Idempotent. Blocks.
+/// Stops the instance on this member, and records that it was running. Idempotent. Blocks the
+/// calling thread.
 status stop_for_move(const context& ctx, const caller& by, const instance& i, bool force);
-/// Ensures that the instance runs on this member. It may be running already, started by a requestor
-/// that has since been killed. Blocks.
+/// Ensures that the instance runs on this member. The instance may be running already, if the
+/// process that requested its start was killed afterwards. Blocks the calling thread.
 status ensure_running(const context& ctx, const caller& by, const instance& i);
 /// Finishes a move whose coordinator is gone: starts the instance on its new owner if it was
 /// running.
 status start_on_new_owner(const context& ctx, const caller& by, const instance& i);
-/// Sets configuration keys of an instance; an empty value removes the key. Blocks.
+/// Sets configuration keys of an instance; an empty value removes the key. Blocks the calling
+/// thread.
 status edit_config(const context& ctx, const caller& by, const row_key& key,
                    const string_map& changes);
 
 /// Ensures that the target has the instance's image before the instance's files are sent. If the
-/// image was deleted, its unpacked files are sent from the local `box`.
+/// image was deleted, its unpacked files are sent from the local container `box`.
 status ensure_image_on_target(const context& ctx, const caller& by, const instance& i,
                               const member& to, const instances::container& box,
                               const transfer_kind_now& kind = {});
@@ -65,15 +73,17 @@ status ensure_image_on_target(const context& ctx, const caller& by, const instan
 /// A transfer of a local instance's files to another member.
 struct outgoing_transfer {
   instance of;
-  instance becomes;  ///< the instance that gets the files, and needs its image
+  instance becomes;  ///< the instance that receives the files, whose image the target needs
   member to;
-  std::string path;        ///< path of the receiving request
-  std::string own_tree{};  ///< name of the instance's directory there; empty: unchanged
+  std::string path;        ///< URL path to which the files are sent
+  std::string own_tree{};  ///< name of the instance's directory on the target; empty keeps the name
   bool with_snapshots = true;
-  member_id owner{};   ///< the new owner; none: the instance stays, and may run
-  std::string list{};  ///< as in `transfer_request`
+  /// The new owner; unset if the instance stays on this member, where it may keep running.
+  member_id owner{};
+  /// Path of the list of the target's files, if only differences are sent: see `transfer_request`.
+  std::string list{};
 };
-/// Sends the instance's files. Blocks.
+/// Sends the instance's files. Blocks the calling thread.
 /// @errors errc::unavailable, errc::unknown_outcome
 status send_trees(const context& ctx, const caller& by, const outgoing_transfer& d);
 
@@ -87,13 +97,14 @@ status ensure_local_image(const context& ctx, const instance& i);
 /// @errors errc::conflict
 status check_arrived_files(const context& ctx, const instance& i);
 /// Receives the instance's files.
-/// @param is_image the files are those of the instance's image
+/// @param is_image whether the files are those of the instance's image
 status receive_files(const context& ctx, const instance& i, instances::layout how, bool is_image,
                      const instances::part_source& read);
-/// Completes an arrival once all files are on this member, and starts the instance if `start` is
-/// set.
+/// Completes a move on the target once all files have arrived, and starts the instance if `start`
+/// is set.
 status complete_arrival(const context& ctx, const caller& by, const instance& i, bool start);
-/// Has the instance's owner, which may be this member, run `complete_arrival`. Blocks.
+/// Asks the instance's owner, which may be this member, to run `complete_arrival`. Blocks the
+/// calling thread.
 status request_arrival_completion(const context& ctx, const caller& by, const instance& i,
                                   const member& owner, bool start);
 

@@ -1,14 +1,15 @@
 #pragma once
 #include "actors/workflows/instances/moves.hpp"
 
-/// Refreshes a copy on another member by sending only the differences. All functions block.
+/// Refreshes a copy of an instance on another member by sending only the differences. All functions
+/// block the calling thread.
 namespace muster::workflows {
 
-/// On the source's member: sends the differences. Sends all files if the other member lists none,
-/// or if they cannot be compared.
+/// On the source's member: sends the files that differ from the copy's. Sends all files if the
+/// other member returns no list of its files, or if the files cannot be compared.
 status send_refresh(const context& ctx, const caller& by, const outgoing_transfer& files);
-/// On the member of the copy `i`: lists its files for each directory of `from`, as a
-/// `storage::tree_list`.
+/// On the member of the copy `i`: returns a `storage::tree_list` of the copy's files, with a
+/// section for each directory of `from`.
 /// @param own_tree name of the directory for the copy's new files
 result<std::string> list_for_refresh(const context& ctx, const instance& i, const instance& from,
                                      const std::string& own_tree, bool with_snapshots);

@@ -20,8 +20,8 @@ status order_remake(const context& ctx, const caller& by, const row_key& key, re
                    instances::orders::remake{std::make_shared<const remake>(std::move(request))});
 }
 
-/// Applies one change, and returns the resulting record. A change without files is a single log
-/// entry.
+/// Applies one change to the instance, and returns the resulting record. A change that moves no
+/// files is a single log entry.
 result<instance> remake_once(const context& ctx, const caller& by, const instance& i,
                              const remake& request) {
   const auto& next = std::get<instance>(request.what.value);
@@ -38,8 +38,9 @@ result<instance> remake_once(const context& ctx, const caller& by, const instanc
   return *std::move(row);
 }
 
-/// The file transfer looks the instance up in its project, so the project changes only after the
-/// files have arrived.
+/// Applies the change to an instance of this member, and returns the resulting record. If both pool
+/// and project change, the project changes last, because the file transfer looks the instance up in
+/// its project.
 result<instance> remake_locally(const context& ctx, const caller& by, const instance& i,
                                 const remake& request) {
   const auto& wanted = std::get<instance>(request.what.value);
@@ -91,7 +92,7 @@ std::optional<remake> remake_for(const context& ctx, const state_view& s, const 
   const auto pool = root_pool_of(expand(s, next).devices);
   const bool is_another = asks_for_pool || pool != root_pool_of(expand(s, i).devices);
   if (is_another && pool != instances::pool_of(ctx.server().data_dir(), i.head.id)) {
-    ++next.generation;  // the old generation's files stay behind
+    ++next.generation;  // the files in the old pool keep the old generation
     next.status = instance_status::creating;
     request.how = remake::files::in_another_pool;
   } else if (next == i && !drops_snapshots) {
@@ -136,7 +137,7 @@ status rebuild_instance(const context& ctx, const caller& by, const instance& i,
 namespace {
 
 /// Returns the change that refreshes `i` from `from`.
-/// @param own_tree name of the directory for its new files
+/// @param own_tree name of the directory for the new files of `i`
 remake refreshed(const state_view& s, const instance& i, const instance& from, bool with_snapshots,
                  const std::string& own_tree) {
   string_map properties;
@@ -185,7 +186,7 @@ status refresh_on_other_member(const context& ctx, const caller& by, instance i,
   return ask_member(ctx, by, *to, "POST", path);
 }
 
-/// Returns the change that the refresh means for the instance's current record.
+/// Returns the change that the refresh makes to the instance's current record.
 /// @errors errc::changed
 result<remake> requested_refresh(const context& ctx, const refresh_notice& about) {
   if (about.of.owner != ctx.server().self())

@@ -11,8 +11,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Remembers the files of backups that this member stores. A file is deleted only
-/// if this process has seen its record, and then the deletion of that record.
+/// Cleans up the files of the backups that this member stores. A file is deleted only if this
+/// process has seen the backup's record, and then the deletion of that record.
 class stored_backups {
 public:
   explicit stored_backups(const context& ctx) : ctx_(ctx) {}
@@ -42,7 +42,8 @@ private:
     std::erase_if(files_, [&](const auto& one) {
       if (me->view->get(one.first)) return false;
       const auto of = me->view->referring<instance>(by_id(table::instance, one.first.project));
-      if (!of.empty() && of.front().owner == me->self) return true;  // the owner removes it itself
+      // The instance's owner removes the file as part of the deletion.
+      if (!of.empty() && of.front().owner == me->self) return true;
       if (!std::filesystem::exists(one.second, absent)) return true;
       const auto moved = instances::move_backup_to_trash(data_dir, one.second);
       if (!moved)

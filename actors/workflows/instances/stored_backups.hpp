@@ -3,9 +3,10 @@
 
 namespace muster::workflows {
 
-/// On every member: the backups of an instance stay here when the instance moves. This moves their
-/// files to the trash once the backups, or the instance, have been deleted. The backups of a volume
-/// follow it to its new member.
+/// Returns the periodic task that cleans up backups on every member. The backups of an instance
+/// stay on their member when the instance moves, and the task moves their files to the trash once
+/// the backups or the instance have been deleted. The task also hands the backups of a volume over
+/// to the volume's new member.
 periodic_settings make_backup_cleaner(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows

@@ -16,7 +16,8 @@ bool stores_plans(const state_view& s) {
   return s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
 }
 
-/// Takes the member out of service. The mode is stored in the same entry, so it survives a crash.
+/// Sets the member's state to "evacuating". The mode is stored in the same log entry, so it
+/// survives a crash.
 status enter_evacuation(const context& ctx, const caller& by, const member& me,
                         const std::string& mode) {
   if (auto cleared = clear_lost_state(ctx, by); !cleared) return cleared;
@@ -29,7 +30,7 @@ status enter_evacuation(const context& ctx, const caller& by, const member& me,
   return done ? ok() : status(done.error());
 }
 
-/// Returns the stored plan, or makes and stores one.
+/// Returns the stored evacuation plan, or makes and stores a new plan.
 result<evacuation_plan> decided_plan(const context& ctx, const caller& by, const state_view& s,
                                      const member& me, const std::string& mode) {
   const auto stored = s.row<evacuation_plan>({}, me.head.id);
@@ -50,7 +51,8 @@ void log_start(const context& ctx, const caller& by, const member& me,
                       events::describe_requestor(by.who));
 }
 
-/// The member returns to service if an instance does not stop. What has moved stays where it is.
+/// Evacuates this member's instances, and sets the member's final state. The member returns to
+/// service if an instance does not stop; instances that have moved stay on their new members.
 status carry_out_evacuation(const context& ctx, const caller& by, const std::string& mode,
                             node::operations::handle& h) {
   const auto s = confirmed_view(ctx, h);
@@ -90,7 +92,8 @@ result<node::operation> evacuate(const context& ctx, const caller& by, const mem
   o.resources["cluster_members"] = {"/1.0/cluster/members/" + me.name};
   const auto held = std::make_shared<std::shared_ptr<void>>(std::move(reserved));
   return ctx.begin(std::move(o), [&ctx, by, mode, held](node::operations::handle& h) {
-    const auto until_the_end = std::move(*held);  // the operation's record outlives its work
+    // Releases the reservation when the work ends; the operation's record lives longer.
+    const auto until_the_end = std::move(*held);
     return carry_out_evacuation(ctx, by, mode, h);
   });
 }

@@ -14,7 +14,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Only VMs with `migration.stateful` move while they run. No mode keeps the memory of a stop.
+/// The evacuation modes that move or stop an instance. Only VMs with `migration.stateful` move
+/// while they run. No mode saves the memory of an instance that is stopped.
 constexpr std::string_view moving_modes[]{"auto", "migrate", "live-migrate", "refresh-migrate"};
 constexpr std::string_view stopping_modes[]{"stop", "stateful-stop", "force-stop"};
 
@@ -31,7 +32,7 @@ bool has_movable_data(const state_view& s, const instance& i) {
          });
 }
 
-/// Returns the name of a device that only this server has, or nothing.
+/// Returns the name of a device that ties the instance to this server; empty if there is none.
 std::string local_device(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
   const auto request = replica_policy_of(s, i);
@@ -47,7 +48,8 @@ std::string local_device(const state_view& s, const instance& i) {
   return {};
 }
 
-/// A VM with `migration.stateful` takes its volumes along, but no writable file of this server.
+/// Returns whether the instance is a VM with `migration.stateful` whose disks can all move. Such a
+/// VM takes its volumes along, but no writable file of this server.
 bool has_movable_disks(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
   return wants_live_move(s, i) && std::ranges::none_of(devices, [](const auto& device) {
@@ -118,7 +120,7 @@ result<failover::planned_start> plan_again(const context& ctx, const state_view&
                                            const std::map<member_id, std::string>& failed) {
   auto to_run = i;
   if (i.config.contains(was_running_key))
-    to_run.wanted = power::running;  // so that hosts are checked
+    to_run.wanted = power::running;  // target hosts are checked only for instances that are to run
   auto planner = failover::start_planner::gather(ctx, s, {to_run}, {});
   if (!planner) return planner.error();
   return planner->choose(i, [&](const member& m) {

@@ -38,15 +38,16 @@ public:
   }
 
 private:
-  /// Other members write to these records, so the local copy must be confirmed. Without a quorum
-  /// it is used as it is: then every step fails, and `read_result` says so.
+  /// Returns the instance's record from a state that a quorum has confirmed, because other members
+  /// also write to these records. Without a quorum the local state is used: then every step fails,
+  /// and `read_result` reports that.
   [[nodiscard]] std::optional<instance> current(const row_key& key) const {
     const auto confirmed = ctx_.server().read(node::freshness::strict);
     if (confirmed) return confirmed->state->row<instance>(key.project, key.id);
     return ctx_.server().local_view()->row<instance>(key.project, key.id);
   }
 
-  /// Somebody may have deleted some of them meanwhile.
+  /// Returns the instances in the plan that still exist.
   [[nodiscard]] std::vector<instance> planned_instances() const {
     const auto s = ctx_.server().local_view();
     std::vector<instance> all;
@@ -70,7 +71,8 @@ private:
     return errors_.contains(i.head.id) ? errors_.at(i.head.id) : "";
   }
 
-  /// Waits for the successor of an application's replica. If none comes, the plan applies.
+  /// Waits for the successor of an application's replica, and returns whether the replica was
+  /// replaced. If not, the planned step applies.
   bool is_replaced(const instance& i, const evacuation_step& step) {
     if (!waits_for_successor(*ctx_.server().local_view(), i, step)) return false;
     report_progress(operation_, "Replacing \"" + i.name + "\" on another member");
@@ -87,8 +89,9 @@ private:
     return wants_live_move(*ctx_.server().local_view(), i) && ctx_.driver().pid_of(i.head.id) != 0;
   }
 
-  /// With the mode "live-migrate", a VM that has `migration.stateful` moves live or keeps running
-  /// here. Every other restart of a VM that was to move live is recorded.
+  /// Returns how a move treats the instance if it is a running VM. With the mode "live-migrate", a
+  /// VM that has `migration.stateful` moves live or keeps running on this member. Every other
+  /// restart of a VM that was to move live is recorded.
   [[nodiscard]] move_policy policy_for(const instance& i) const {
     if (!is_machine(i) || ctx_.driver().pid_of(i.head.id) == 0) return {};
     const bool asks_live =
@@ -107,7 +110,8 @@ private:
     auto i = current(step.instance);
     if (step.target && i && i->owner == self_ && is_live_candidate(*i) && !policy.is_live_only &&
         policy.restart_reason.empty()) {
-      policy.restart_reason = error_of(*i);  // a restart elsewhere is better than a stop here
+      // A restart on another member is better than a stop on this member.
+      policy.restart_reason = error_of(*i);
       move_out(step, policy);
       i = current(step.instance);
     }
@@ -117,7 +121,7 @@ private:
       set_error(*i, down.error().detail);
   }
 
-  /// Tries the planned target first, and others if the move fails.
+  /// Moves the instance to its planned target, and tries other members if the move fails.
   void move_out(const evacuation_step& step, const move_policy& policy) {
     std::map<member_id, std::string> failed;
     for (auto i = current(step.instance);
@@ -154,11 +158,13 @@ private:
     start_on_another(step_of(i), {{i.owner, started.error().detail}});
   }
 
-  /// The instance has moved and does not start. If it starts nowhere, its record still says that
-  /// it ran, so that a restore starts it at home.
+  /// Tries further members for an instance that has moved but does not start. If the instance
+  /// starts nowhere, its record still says that it was running, so that a restore starts it on its
+  /// original member.
   void start_on_another(const evacuation_step& step, std::map<member_id, std::string> failed) {
     for (auto i = current(step.instance); i && step.was_running; i = current(step.instance)) {
-      if (i->wanted != power::stopped) return set_error(*i, "");  // only the answer was lost
+      // The instance has started, and only the response was lost.
+      if (i->wanted != power::stopped) return set_error(*i, "");
       const string_map marks{{was_running_key, stopped_running},
                              {origin_key, value_in(i->config, origin_key)}};
       if (const auto noted = edit_config(ctx_, by_, step.instance, marks); !noted)
@@ -185,7 +191,7 @@ private:
       ctx_.log("warning", "Instance " + i.name + " is stopped by the evacuation: " + why);
   }
 
-  /// Judges by the final state of each instance.
+  /// Returns the result of the evacuation, judged by the final state of each instance.
   evacuation_result read_result() {
     if (auto fresh = ctx_.server().wait_readable(); !fresh) return {false, fresh.error()};
     const auto s = ctx_.server().local_view();
@@ -235,7 +241,8 @@ private:
       text += "; stopped there until it is restored, as no other member could take them: " +
               unplaced.text();
     if (!down.empty()) text += "; these instances have moved, and did not start: " + down.text();
-    return {true, fail(errc::refused, text)};  // not "unavailable": a repetition changes nothing
+    // Not errc::unavailable, because a retry would change nothing.
+    return {true, fail(errc::refused, text)};
   }
 
   const context& ctx_;

@@ -16,7 +16,8 @@ namespace {
 using std::chrono::milliseconds;
 using healer_pointer = healer_handle::stateful_pointer<healer_state>;
 constexpr auto poll_interval = milliseconds(200);
-constexpr auto again_after = std::chrono::seconds(10);  ///< before a failed failover is retried
+/// Delay before a failed failover is retried.
+constexpr auto again_after = std::chrono::seconds(10);
 constexpr std::uint64_t threshold_s_max = 1u << 31;
 
 std::uint64_t to_ms(clock::time_point t) {
@@ -30,11 +31,13 @@ clock::time_point last_heard(node::runtime& r, member_id id) {
   return {};
 }
 
-/// A leader that has just started has not heard a lost member, but the others may have. Then it was
-/// no power cut of all, and the usual threshold applies. Never blocks the healer.
+/// Asks other members when they last heard from a lost member, without blocking the healer. A
+/// leader that has just started has never heard from that member, but the others may have. In that
+/// case the whole cluster did not lose power, and the usual threshold applies.
 class silence_reports {
 public:
-  /// Returns when another member last heard it, as `to_ms`; 0 while that is not known.
+  /// Returns when another member last heard from the member `id`, in the unit of `to_ms`; 0 while
+  /// that is not known.
   std::uint64_t last_heard_ms(const context& ctx, member_id id) {
     constexpr auto ask_interval = std::chrono::seconds(3);
     auto& one = reports_[id];
@@ -74,9 +77,10 @@ member_silence measure_silence(const context& ctx, silence_reports& others) {
     if (!m) continue;
     const auto lease =
         units::number(value_in(m->own_config, fence::lease_key), threshold_s_max * 1000);
-    auto last_ms = peer.level == 0 ? 0 : to_ms(peer.last_heard);  // 0: never heard
+    auto last_ms = peer.level == 0 ? 0 : to_ms(peer.last_heard);  // 0 means never heard
     if (last_ms == 0 && lease && !is_lost(*m)) last_ms = others.last_heard_ms(ctx, peer.id);
-    if (last_ms == 0 && is_lost(*m)) last_ms = 1;  // an earlier leader has waited for it
+    // An earlier leader has already waited for this member.
+    if (last_ms == 0 && is_lost(*m)) last_ms = 1;
     now.received.push_back({peer.id, last_ms, lease.value_or(0)});
   }
   return now;
@@ -85,7 +89,8 @@ member_silence measure_silence(const context& ctx, silence_reports& others) {
 void find_lost_members(healer_pointer self, const std::shared_ptr<const healer_settings>& with) {
   auto& state = self->state;
   const auto now = with->listen();
-  if (now.is_healing && !state.in_progress) with->take_back();  // else both decide on one member
+  // Not during a failover, or both would decide about the same member.
+  if (now.is_healing && !state.in_progress) with->take_back();
   const auto at = with->now();
   for (const auto id :
        state.watch.lost(to_ms(at), now.is_healing, now.received, now.threshold_ms)) {

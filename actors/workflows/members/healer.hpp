@@ -15,7 +15,7 @@ namespace muster::workflows {
 
 /// How long the other members have been silent, as seen by this member.
 struct member_silence {
-  bool is_healing = false;  ///< this member leads, and failover is enabled
+  bool is_healing = false;  ///< this member is the leader, and failover is enabled
   std::uint64_t threshold_ms = 0;
   std::vector<fence::heard> received{};
 };
@@ -43,17 +43,18 @@ using healer_handle = caf::typed_actor<caf::reacts_to<check_lost_members>, caf::
 
 struct healer_state {
   fence::silence_watch watch;
-  std::optional<member_id> in_progress;  ///< one member at a time
+  /// The member being failed over; only one is handled at a time.
+  std::optional<member_id> in_progress;
   std::map<member_id, std::chrono::steady_clock::time_point> not_before;
   static inline const char* name = "healer";
 };
 
-/// Fails over the instances of lost members while this member leads.
+/// The actor that fails over the instances of lost members while this member is the leader.
 healer_handle::behavior_type healer(healer_handle::stateful_pointer<healer_state> self,
                                     healer_settings with);
 
-/// Returns the healer's settings for a running member.
 class context;
+/// Returns the healer's settings for a running member.
 healer_settings make_healer_settings(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows

@@ -34,12 +34,13 @@ status recreate_elsewhere(const context& ctx, const caller& by, const state_view
       !noted)
     return noted;
   if (s.only<cluster>().value_or(cluster{}).level <
-      levels::third)  // else the next entry records it
+      levels::third)  // later levels do this in the move
     if (auto creating =
             ctx.submit(by, report_instance{key_of(i), i.generation, instance_status::creating, ""});
         !creating)
       return creating.error();
-  // The new owner starts it by itself, so a silent owner holds up no other instance.
+  // The new owner starts the instance by itself, so an unresponsive owner holds up no other
+  // instance.
   const auto moved = ctx.submit(by, move_instance{key_of(i), to->target.id(), i.generation});
   return moved ? ok() : status(moved.error());
 }
@@ -52,7 +53,8 @@ std::vector<instance> healable_on(const state_view& s, const member& lost) {
   return all;
 }
 
-/// From this entry on, nothing starts on the member until it has read the entry and has returned.
+/// Marks the member as lost and evacuated. From this log entry on, nothing starts on the member
+/// until the member has applied the entry and has returned to service.
 status mark_lost(const context& ctx, const caller& by, const member& lost) {
   if (lost.state == member_state::evacuated) return ok();
   if (auto noted =
@@ -105,7 +107,8 @@ private:
     }
   }
 
-  /// The verdict has not foreseen this failure. The protection monitor resolves the warning.
+  /// Raises a warning about a failover that failed although its verdict allowed it. The protection
+  /// monitor resolves the warning.
   void warn(const instance& i, const failure& why) const {
     const auto text = "its failover has failed, and is retried: " + why.detail;
     const auto raised = ctx_.submit(
@@ -122,12 +125,13 @@ private:
     return ok();
   }
 
-  /// The instances that have not moved yet stay with their files.
+  /// Ends the failover of a member that has come back, and restores its state. The instances that
+  /// have not moved yet stay on that member with their files.
   status cancel_failover() {
     const auto turned =
         ctx_.submit(by_, turn_member{lost_.id(), member_state::evacuated, lost_.state});
     if (!turned && turned.error().code != errc::changed)
-      return turned.error();  // changed: the member has returned
+      return turned.error();  // errc::changed means that the member has returned by itself
     return fail(errc::busy,
                 "Cluster member " + lost_.name + " is back, and keeps its other instances");
   }
@@ -242,7 +246,8 @@ void heal(const context& ctx, const member& lost, const std::function<bool()>& i
   const auto s = ctx.server().local_view();
   const auto judged = failover::assess(ctx, *s, healable_on(*s, lost), how.assumed);
   if (!judged) return then(judged.error());
-  // The protection monitor warns of each such instance, with the reason.
+  // No warning is raised here: the protection monitor warns about each instance that cannot fail
+  // over.
   if (std::ranges::none_of(*judged, [](const assessed& one) { return one.outcome.is_possible(); }))
     return then(fail(errc::unavailable, "No instance of " + lost.name + " can fail over now"));
   auto o = make_failover_operation(ctx, lost);

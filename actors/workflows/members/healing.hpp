@@ -6,17 +6,20 @@ namespace muster::workflows {
 
 /// Returns whether the member has fenced instances that are to run elsewhere.
 bool is_healable(const state_view& s, const member& lost);
-/// Fails over those whose verdict allows it, as an operation. @param is_back ends the failover
+/// Starts an operation that fails over each instance of the lost member whose verdict allows a
+/// failover.
+/// @param is_back returns whether the member has come back, which ends the failover
 /// @param then called once, with the result
 void heal(const context& ctx, const member& lost, const std::function<bool()>& is_back,
           const std::function<void(status)>& then);
-/// An operator says that the member is off: promotes the replicas of all its instances, as an
-/// operation. The operation fails with the names of the instances that stay.
+/// Starts an operation that promotes the replicas of all instances of a member that an operator has
+/// declared to be powered off. If instances stay on the member, the operation fails with their
+/// names.
 /// @errors errc::bad_request: the member is not offline
 result<node::operation> heal_at_request(const context& ctx, const caller& by, const member& lost);
 
 struct promotion_request {
-  member_id from{};  ///< none: the best replica
+  member_id from{};  ///< the member whose replica to promote; unset selects the best replica
   bool starts = true;
 };
 /// Promotes a replica of one instance whose member is offline or was removed, as an operation.
@@ -24,8 +27,9 @@ struct promotion_request {
 result<node::operation> promote_at_request(const context& ctx, const caller& by, const instance& i,
                                            const promotion_request& asked);
 
-/// While members of an older release are in the cluster: gives a lost member that is back the
-/// instances that have not failed over yet. Newer members return by themselves.
+/// Returns a lost member that is online again to service, with the instances that have not failed
+/// over yet. Acts only while the cluster has members of an older release; newer members return by
+/// themselves.
 void return_instances_to_lost_member(const context& ctx);
 
 }  // namespace muster::workflows

@@ -3,32 +3,36 @@
 
 #include <mutex>
 
-/// What evacuation, restore and failover share: the member's state, and work on many instances.
+/// Helpers that evacuation, restore and failover share: changing a member's state, and working on
+/// many instances.
 namespace muster::workflows {
 
 /// Returns the value of `lost_key` for a member that is lost in this state.
 const char* name_of_state(member_state state);
 /// Returns the state that the value of the member's `lost_key` stands for.
 member_state state_before_loss(const member& m);
-/// Clears this member's `lost_key`: an operator decides now whether the member is in service.
+/// Clears this member's `lost_key`, so that from then on only an operator decides whether the
+/// member is in service.
 status clear_lost_state(const context& ctx, const caller& by);
-/// Changes the state of this member. @errors errc::changed if it is not in the state `from`
+/// Changes the state of this member.
+/// @errors errc::changed if the member is not in the state `from`
 status change_own_state(const context& ctx, const caller& by, member_state from, member_state to);
 
-/// Reserves this process for one evacuation or restore. Returns null if one is running, or has
-/// ended since `me` was read.
+/// Reserves this process for one evacuation or restore, until the returned pointer is released.
+/// Returns null if such an operation is running, or has ended since `me` was read.
 std::shared_ptr<void> begin_maintenance(const context& ctx, const member& me);
-/// Returns a view that a quorum has confirmed. After a start, that can take minutes.
+/// Returns a view of the cluster state that a quorum has confirmed. After the server starts, that
+/// can take minutes.
 result<std::unique_ptr<state_view>> confirmed_view(const context& ctx,
                                                    const node::operations::handle& h);
 void report_progress(node::operations::handle& h, const std::string& text);
 
-/// Collects what failed for which instance. Thread-safe.
+/// Collects an error message for each instance that failed. Thread-safe.
 class instance_failures {
 public:
   void add(const state_view& s, const instance& i, const std::string& why);
   [[nodiscard]] bool empty() const { return text().empty(); }
-  /// Returns "project/name: why; …".
+  /// Returns all failures as "project/name: why; …".
   [[nodiscard]] std::string text() const;
 
 private:
@@ -37,14 +41,16 @@ private:
 };
 
 using instance_work = std::function<void(const instance&)>;
-/// Does the work for all instances of one `boot.stop.priority` before it begins with the next.
+/// Calls `work` for the instances in stop order: all instances of one `boot.stop.priority` finish
+/// before the next priority begins.
 void in_stop_order(const state_view& s, const std::vector<instance>& all,
                    const instance_work& work);
-/// Does the work in the order of a boot, with the delays. @errors errc::refused if it is cancelled
+/// Calls `work` for the instances in boot order, with their boot delays.
+/// @errors errc::refused if the operation is cancelled
 status in_start_order(const state_view& s, const std::vector<instance>& all,
                       const node::operations::handle& h, const instance_work& work);
-/// Returns the instances that must wait for `in_start_order`: those that ask for a position in it,
-/// if there are at least two.
+/// Returns the instances whose start must wait for `in_start_order`: those that ask for a position
+/// in the boot order, if there are at least two.
 std::set<object_id> ordered_starts(const state_view& s, const std::vector<instance>& all);
 
 }  // namespace muster::workflows

@@ -11,7 +11,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// A member that fails again and again gets no instances back.
+/// How long a returned member must stay up before it gets its instances back, so that a member that
+/// keeps failing gets none.
 constexpr auto stable_after = std::chrono::seconds(30);
 
 class member_return {
@@ -24,7 +25,8 @@ public:
     if (!me || me->state == member_state::created ||
         (me->state == member_state::evacuated && !is_lost(*me)))
       return;
-    if (!ctx_.server().wait_readable()) return up_since_.reset();  // the record may be outdated
+    // Without a quorum, the member's record may be outdated.
+    if (!ctx_.server().wait_readable()) return up_since_.reset();
     me = own_record();
     const auto done = me ? advance(*me) : ok();
     const auto error = done ? "" : done.error().detail;
@@ -41,7 +43,7 @@ private:
   static status result_of(const result<node::operation>& begun) {
     return begun || begun.error().code == errc::conflict
                ? ok()
-               : status(begun.error());  // conflict: already running
+               : status(begun.error());  // a conflict means it already runs
   }
 
   status advance(const member& me) {

@@ -3,8 +3,8 @@
 
 namespace muster::workflows {
 
-/// On every member: returns it to service after it was lost, and continues an evacuation or a
-/// restore that was interrupted.
+/// Returns the periodic task that returns this member to service after it was lost, and continues
+/// an interrupted evacuation or restore. Runs on every member.
 periodic_settings make_member_return(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows

@@ -14,7 +14,8 @@ namespace muster::workflows {
 
 namespace {
 
-constexpr const char* last_move_key = "volatile.rebalance.last_move";  ///< seconds since the epoch
+/// Key for the time of an instance's last move by rebalancing, in seconds since the Unix epoch.
+constexpr const char* last_move_key = "volatile.rebalance.last_move";
 constexpr std::uint64_t number_max = 1u << 31;
 
 std::uint64_t number_of(const state_view& s, const char* key, std::uint64_t otherwise) {
@@ -78,7 +79,8 @@ status run_balance_plan(const context& ctx, const caller& by, const state_view& 
   const auto p = plan_balance(ctx, s);
   for (const auto& m : p.moves) {
     const auto& what = p.movable[m.which];
-    const auto there = ctx.server().local_view();  // moves take a while
+    // Read the state again, because the earlier moves took a while.
+    const auto there = ctx.server().local_view();
     const auto from = there->row<member>({}, {what.on.value});
     const auto i = there->row<instance>(what.home, what.id);
     if (!from || !i || i->owner != what.on || h.is_cancelled()) continue;

@@ -5,7 +5,7 @@
 /// Moves instances that allow it from heavily loaded members to others.
 namespace muster::workflows {
 
-/// What a rebalancing would do now.
+/// The moves that a rebalancing would make now, with the data that they are based on.
 struct balance_plan {
   std::vector<scheduler::host> hosts;
   std::vector<scheduler::movable> movable;
@@ -14,9 +14,10 @@ struct balance_plan {
 balance_plan plan_balance(const context& ctx, const state_view& s);
 std::string name_of_host(const balance_plan& p, member_id id);
 
-/// Carries the plan out, as an operation.
+/// Starts an operation that plans a rebalancing and carries out its moves.
 result<node::operation> rebalance(const context& ctx, const caller& by);
-/// Rebalances if this member leads and `cluster.rebalance.interval` says that it is due.
+/// Starts a rebalancing if this member is the leader and `cluster.rebalance.interval` says that a
+/// rebalancing is due.
 /// @param minute minutes since this server started
 void rebalance_if_due(const context& ctx, std::uint64_t minute);
 

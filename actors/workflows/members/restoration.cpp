@@ -26,7 +26,8 @@ std::vector<instance> instances_to_restore(const state_view& s, member_id home) 
   return all;
 }
 
-/// Checks this member before the instance is stopped where it is.
+/// Moves an instance back to this member. Checks that the instance can start on this member before
+/// stopping it on its current member.
 status move_instance_back(const context& ctx, const caller& by, const instance& i,
                           start_after_move start) {
   const auto s = ctx.server().local_view();
@@ -102,7 +103,8 @@ status restore_instances(const context& ctx, const caller& by, node::operations:
                           : fail(errc::refused, failures.text());
 }
 
-/// A member that was lost changes its state by itself when it is back, perhaps just now.
+/// Sets this member's state to "restoring". A member that was lost changes its state by itself when
+/// it is back, perhaps concurrently, so the change is then retried from that next state.
 status enter_restore(const context& ctx, const caller& by, const member& me) {
   auto turned = change_own_state(ctx, by, me.state, member_state::restoring);
   if (!turned && turned.error().code == errc::changed &&
@@ -128,7 +130,7 @@ result<node::operation> restore(const context& ctx, const caller& by, const memb
   if (!reserved) return fail(errc::conflict, "Cluster member is being restored");
   if (me.state != member_state::restoring)
     if (auto entered = enter_restore(ctx, by, me); !entered) return entered.error();
-  // After a failure, a member that an operator had evacuated is evacuated again.
+  // If the restore fails, a member that an operator had evacuated returns to the state "evacuated".
   const auto on_failure = was_lost || me.state == member_state::created ? member_state::created
                                                                         : member_state::evacuated;
   auto o = ctx.new_operation("Restoring cluster member");
@@ -136,7 +138,8 @@ result<node::operation> restore(const context& ctx, const caller& by, const memb
   const auto held = std::make_shared<std::shared_ptr<void>>(std::move(reserved));
   return ctx.begin(
       std::move(o), [&ctx, by, only_state, on_failure, held](node::operations::handle& h) {
-        const auto until_the_end = std::move(*held);  // the operation's record outlives its work
+        // Releases the reservation when the work ends; the operation's record lives longer.
+        const auto until_the_end = std::move(*held);
         const auto back = only_state ? ok() : restore_instances(ctx, by, h);
         const auto turned = change_own_state(ctx, by, member_state::restoring,
                                              back ? member_state::created : on_failure);

@@ -3,10 +3,11 @@
 
 namespace muster::workflows {
 
-/// Returns this member to service and brings back the instances that left it in an evacuation or a
-/// failover, as an operation. It also continues a restore that was interrupted.
-/// @param me the current record @param only_state the instances stay as they are
-/// @errors errc::bad_request, errc::conflict if the member's state does not allow it
+/// Starts an operation that returns this member to service and brings back the instances that left
+/// it in an evacuation or a failover. Also continues a restore that was interrupted.
+/// @param me this member's current record
+/// @param only_state if true, only the member's state changes, and the instances stay as they are
+/// @errors errc::bad_request, errc::conflict if the member's state does not allow a restore
 result<node::operation> restore(const context& ctx, const caller& by, const member& me,
                                 bool only_state);
 

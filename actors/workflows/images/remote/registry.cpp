@@ -28,7 +28,8 @@ namespace {
 
 using registry_arguments = std::vector<std::string>;
 constexpr std::size_t config_bytes_max = std::size_t{4} << 20;
-constexpr std::size_t layer_digits = 16;  ///< of a digest, in the property oci.layers
+/// Hex digits of each layer's digest that the property oci.layers keeps.
+constexpr std::size_t layer_digits = 16;
 constexpr std::pair<std::string_view, const char*> architectures_of_oci[]{
     {"x86_64", "amd64"},    {"aarch64", "arm64"},      {"i686", "386"},
     {"armv7l", "arm"},      {"s390x", "s390x"},        {"ppc64le", "ppc64le"},
@@ -55,8 +56,9 @@ bool may_have_field(const std::string& manifest, const std::string& name) {
   return text.find('"' + name + '"') != std::string::npos;
 }
 
-/// Returns how much skopeo may read and write, since it accepts a layer of any length. The limit
-/// allows for retries and for converting zstd to gzip. Schema 1 manifests state no sizes.
+/// Returns how many bytes skopeo may read and write, since skopeo itself accepts a layer of any
+/// length. The limit allows for retries and for converting zstd to gzip. Schema 1 manifests state
+/// no sizes, and get a fixed limit.
 std::uint64_t traffic_max(const std::string& manifest) {
   constexpr std::uint64_t beside = 256U << 20;
   constexpr std::uint64_t times = 32;
@@ -81,14 +83,14 @@ std::string incus_architecture(const std::string& name) {
   return name;
 }
 
-/// Returns the directory of the layer caches. Each project has its own, so that knowing a layer's
-/// digest does not give access to it.
+/// Returns the directory of the layer caches. Each project has its own cache, so that knowing a
+/// layer's digest does not give access to another project's layer.
 std::string layers_folder(const std::string& data_dir) { return data_dir + "/layers"; }
 
-/// An image in its registry.
+/// The parsed reference to an image in an OCI registry.
 struct registry_name {
   std::string host;
-  std::string repository;  ///< with the host
+  std::string repository;  ///< the repository's path, prefixed with the host
   std::string version;     ///< :TAG or @DIGEST
   std::string login;       ///< USER:PASSWORD
 };
@@ -130,7 +132,8 @@ status check_registry(const state_view& s, const image_query& query, const regis
                                    ": an administrator can add it to images.registries");
 }
 
-/// Converts a tool's failure to an error. The last line of its output has the cause.
+/// Converts the failure of skopeo or umoci to an error. The last line of the tool's output has the
+/// cause.
 failure tool_failure(const failure& why) {
   auto text = why.detail;
   text.erase(text.find_last_not_of("\"\r\n ") + 1);
@@ -157,7 +160,7 @@ failure tool_failure(const failure& why) {
               text.substr(0, 1000));
 }
 
-/// Returns whether every processor of the architecture runs this variant of it.
+/// Returns whether every processor of the architecture can run this architecture variant.
 bool is_baseline_variant(const std::string& architecture, const std::string& variant) {
   return variant.empty() || (architecture == "x86_64" && variant == "v1") ||
          (architecture == "aarch64" && variant == "v8") ||
@@ -219,7 +222,7 @@ public:
     if (!written) return written.error();
     const auto manifest = skopeo({"inspect", "--raw", source()}, "--cert-dir=");
     if (!manifest && manifest.error().code == errc::refused &&
-        keep_going_())  // not a definite refusal
+        keep_going_())  // an unrecognized error is no definite refusal
       return fail(errc::unavailable, manifest.error().detail);
     if (!manifest) return manifest.error();
     if (!name_.version.starts_with('@')) name_.version = "@sha256:" + sha256_hex(*manifest);
@@ -293,7 +296,7 @@ private:
       if (!one) return one.error();
       manifest_ = *std::move(one);
     }
-    // skopeo would fetch any URL that the manifest names.
+    // Refuse manifests with external parts: skopeo would fetch any URL that the manifest names.
     if (!may_have_field(manifest_, "urls") && !may_have_field(manifest_, "manifests")) return ok();
     return fail(
         errc::bad_request,
@@ -302,7 +305,7 @@ private:
 
   /// Downloads the layers that the project's cache lacks, and returns the image's configuration.
   /// Each run of skopeo costs a request for the manifest, which registries meter. An image in OCI
-  /// format is stored unchanged, with its configuration. The conversion of one in Docker's format
+  /// format is stored unchanged, with its configuration. Converting an image in Docker's format
   /// drops the health check, so its configuration needs a further run.
   result<std::string> download() const {
     const auto manifest = json_object::parse(manifest_);
@@ -325,8 +328,8 @@ private:
                   : config;
   }
 
-  /// umoci reads no zstd. The cache keeps such layers as the registry has them, so that the next
-  /// image finds them, and this pull continues with a converted copy.
+  /// Converts zstd layers to gzip, because umoci cannot read zstd. The cache keeps the original
+  /// layers, so that the next image finds them, and this pull continues with the converted copy.
   status recompress_zstd() {
     if (manifest_.find("+zstd") == std::string::npos) return ok();
     if (::rename(in("oci").c_str(), in("zstd").c_str()) != 0 ||
@@ -466,7 +469,8 @@ result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
   const auto find = [&] {
     return ctx.server().local_view()->by_name<image>(w.project, (*file)->finish());
   };
-  if (auto same = find()) return pulled_image{*std::move(same)};  // same image, another manifest
+  // A different manifest has produced an image that already exists.
+  if (auto same = find()) return pulled_image{*std::move(same)};
   if (auto added = add_image(ctx, by, w, **file, h); !added) return added.error();
   const auto made = find();
   if (!made)

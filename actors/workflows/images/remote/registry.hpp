@@ -15,13 +15,13 @@ struct pulled_image {
   bool is_new = false;
 };
 /// Pulls the image that the name currently refers to into the project of `w`. A member runs one
-/// pull at a time, and downloads no layer twice. Blocks.
+/// pull at a time, and downloads no layer twice. Blocks the calling thread.
 /// @errors errc::forbidden: restricted clients may not use that registry
 result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
                                         const image_query& query, image_request w,
                                         node::operations::handle& h);
-/// Pulls an image for an instance. If the registry is unreachable, uses the newest image pulled
-/// from it.
+/// Pulls an image for an instance. If the registry is unreachable, uses the newest image that was
+/// pulled earlier under the same name.
 result<image> pull_for_instance(const context& ctx, const caller& by, const image_query& query,
                                 project_id where, node::operations::handle& h);
 /// Deletes the layers that no image uses any more.

@@ -49,7 +49,7 @@ result<image> facts_of(const json_object& shown) {
   return i;
 }
 
-// --- one function for each protocol
+// --- image lookup, with one function for each protocol
 
 result<remote_image> find_on_incus(const web_server& at, const image_query& quest) {
   auto query = "?project=" +
@@ -93,7 +93,8 @@ result<remote_image> find_by_url(const web_server& at, const image_query& query)
   return found;
 }
 
-/// Always fails: pulled again, the image would have another fingerprint. See registry.hpp.
+/// Always fails, because an image that is pulled again from an OCI registry would have another
+/// fingerprint. See registry.hpp.
 result<remote_image> find_in_registry(const web_server&, const image_query&) {
   return fail(errc::unavailable,
               "no online member has the image's file: delete the image so that it is pulled again");
@@ -152,8 +153,8 @@ result<remote_image> find_remote_image(const image_query& query) {
   if (!found) return found;
   if (!storage::is_fingerprint(found->what.fingerprint))
     return fail(errc::unavailable, "the image server returned no fingerprint");
-  // Records an update source only for aliases, which may later name another image. A secret works
-  // only once.
+  // Record an update source only for aliases, which may later name another image. An image that
+  // needs a secret gets none, because a secret works only once.
   if (query.secret.empty() && !found->what.fingerprint.starts_with(query.from.alias))
     found->what.origin = query.from;
   return found;

@@ -7,11 +7,13 @@ namespace muster::workflows {
 
 /// A request for an image from a remote server.
 struct image_query {
-  image_origin from;  ///< alias: the name on that server, or a fingerprint
+  /// The source; its `alias` is the image's name on that server, or a fingerprint.
+  image_origin from;
   std::string secret;
   std::string project;
-  bool is_near = false;        ///< the server is allowed to be this host
-  std::string architecture{};  ///< used if the name has none; empty: this host's
+  bool is_near = false;  ///< the server is allowed to be this host
+  /// Used if the image's name has no architecture; empty for this host's architecture.
+  std::string architecture{};
   web_proxy by{};
   bool of_vm = false;  ///< selects the VM image if the name has both types
 };

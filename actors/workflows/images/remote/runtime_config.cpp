@@ -11,7 +11,8 @@ namespace {
 
 using config_strings = std::vector<std::string>;
 
-/// Parses a signal such as "15", "TERM" or "SIGRTMIN+3". Returns an empty string if it is invalid.
+/// Returns a signal such as "15", "TERM" or "SIGRTMIN+3" as a number or with the prefix "SIG".
+/// Returns an empty string if the name is invalid.
 std::string parse_signal(const std::string& name) {
   if (name.empty() ||
       name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-") != std::string::npos)
@@ -19,7 +20,8 @@ std::string parse_signal(const std::string& name) {
   return units::number(name) || name.starts_with("SIG") ? name : "SIG" + name;
 }
 
-/// Returns the image's volumes. They appear as mounts, besides those that every container has.
+/// Returns the paths of the image's volumes. The runtime configuration lists them as mounts,
+/// besides the mounts that every container has.
 config_strings volumes_in(const json_object& all) {
   config_strings directories;
   for (const auto& mount : all.objects("mounts").value_or(std::vector<json_object>{}))
@@ -46,7 +48,8 @@ result<string_map> properties_in_runtime_config(const std::string& json) {
       {"oci.signal", parse_signal(value_in(all->map("annotations").value_or(string_map{}),
                                            "org.opencontainers.image.stopSignal"))},
       {"oci.volumes", join_command(volumes_in(*all))}};
-  auto& empty = said["oci.empty_variables"];  // a key cannot have an empty value
+  // Lists the variables with empty values, because a key cannot have an empty value.
+  auto& empty = said["oci.empty_variables"];
   for (const auto& one : process.list("env").value_or(config_strings{})) {
     const auto equals = one.find('=');
     if (equals == std::string::npos || equals == 0) continue;

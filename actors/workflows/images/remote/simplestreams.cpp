@@ -25,7 +25,8 @@ result<json_object> fetch_list(const web_server& at, const std::string& path) {
   return list;
 }
 
-/// Returns the name that these lists use. @param name empty: this host's architecture
+/// Returns the architecture's name in simplestreams lists, which use Debian's names.
+/// @param name empty for this host's architecture
 std::string listed_architecture(const std::string& name) {
   return architectures::debian_name(name.empty() ? node::machine() : name);
 }
@@ -46,7 +47,7 @@ bool has_name(const json_object& product, const listed_name& wanted) {
   });
 }
 
-/// The files of a version that make an image.
+/// The files of a product version that together form one image.
 struct file_set {
   std::string fingerprint;
   std::vector<std::string> files;
@@ -54,7 +55,7 @@ struct file_set {
   bool of_vm = false;
 };
 
-/// Returns the file sets of a version that have a fingerprint, the preferred one first.
+/// Returns the file sets of a product version that have a fingerprint, in order of preference.
 std::vector<file_set> file_sets_of(const json_object& version) {
   const auto items = version.object("items");
   std::map<std::string, json_object> by_type;

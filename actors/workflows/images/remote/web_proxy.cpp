@@ -23,8 +23,8 @@ bool is_loopback_host(const std::string& host) {
   return host == "localhost" || host == "::1" || host.starts_with("127.");
 }
 
-/// Returns whether a host matches an entry. `example.org` also matches its subdomains;
-/// `.example.org` matches only those.
+/// Returns whether a host matches an entry of the no-proxy list. `example.org` also matches its
+/// subdomains; `.example.org` matches only the subdomains.
 bool matches_no_proxy_entry(const std::string& host, const std::string& word) {
   if (const auto subnet = net::prefix::parse(word)) {
     const auto address = net::address::parse(host);

@@ -9,8 +9,8 @@
 namespace muster::workflows {
 
 struct web_proxy {
-  std::string url;      ///< http://[USER:PASSWORD@]HOST[:PORT]; empty: there is none
-  std::string ignored;  ///< hosts, domains and IPv4 subnets that bypass it; *: all
+  std::string url;      ///< http://[USER:PASSWORD@]HOST[:PORT]; empty if there is no proxy
+  std::string ignored;  ///< hosts, domains and IPv4 subnets that bypass the proxy; "*" matches all
 };
 
 /// Parses a proxy URL. Returns nothing if it is malformed.

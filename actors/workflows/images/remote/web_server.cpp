@@ -23,7 +23,8 @@ failure server_failure(const web_server& where, errc code, const std::string& wh
   return fail(code, "the server " + where.host_port + ": " + why);
 }
 
-/// Returns the server that a redirect points to. Another server must prove its own identity.
+/// Returns the server that a redirect points to, and sets `target` to the new path. A redirect to
+/// an absolute URL does not inherit the pinned certificate.
 result<web_server> redirect_target(const web_server& here, const tls::http_response& answer,
                                    std::string& target) {
   const auto at = answer.headers.find("location");

@@ -9,8 +9,9 @@ namespace muster::workflows {
 /// A server from which image files are downloaded.
 struct web_server {
   std::string host_port;
-  std::string path;      ///< prefix of all request targets, without a trailing slash
-  std::string pin;       ///< certificate fingerprint; empty: verify by CA and host name
+  std::string path;  ///< prefix of all request targets, without a trailing slash
+  /// The pinned certificate fingerprint; if empty, the CA and the host name are verified.
+  std::string pin;
   bool is_near = false;  ///< the server may be this host, or link-local
   web_proxy by{};
 };

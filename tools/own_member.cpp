@@ -3,6 +3,7 @@
 #include "actors/link/tls/https_client.hpp"
 #include "schemas/json/json_reader.hpp"
 #include "tools/incus_remote.hpp"
+#include "tools/progress.hpp"
 
 namespace muster::tools {
 
@@ -68,11 +69,13 @@ status have_member_do(const std::string& data_dir, const std::string& method,
                       const std::string& target, const std::string& body) {
   const auto end = tls::clock::now() + operation_within;
   auto shown = ask_member(data_dir, method, target, body);
+  progress_printer progress;
   while (shown) {
     const auto operation = json_object::parse(*shown);
     if (!operation) return operation.error();
     if (operation->text("status") != "Running") return ok();
     const auto id = operation->text("id");
+    progress.update(operation->text("description"));
     if (tls::clock::now() > end)
       return fail(errc::unknown_outcome,
                   "The operation is still running after two minutes. Follow it with: incus "

@@ -1,10 +1,12 @@
 """Tests revisions and rollouts of applications on three members, with a registry and a load balancer."""
 import json
+import os
+import subprocess
 import unittest
 from typing import Any
 
 from applications import LISTEN_ADDRESS, ApplicationCluster, ask, asked
-from loopback import wait_for
+from loopback import BIN, wait_for
 from registry import command, file, directory
 from replicas_test import kill_server
 
@@ -93,6 +95,18 @@ class Rollouts(WithApplications):
         self.app("undo", "early")
         self.incus("profile", "set", "early", "application.min_healthy=0")
         wait_for(lambda: [i["name"] for i in self.status("early")["instances"]] == [first["name"]], 60, 0.2)
+
+    def test_waiting_for_a_rollout_prints_progress_only_at_a_terminal(self) -> None:
+        self.create("slow")
+        self.rolled_out("slow")
+        self.incus("profile", "set", "slow", "environment.DELAY=5")
+        wait_for(lambda: self.status("slow")["revision"] == 2)
+        command_line = [f"{BIN}/muster", "app", "status", "slow", "--wait", "--data-dir", self.c[0].dir]
+        reader, terminal = os.openpty()
+        with open(reader, "rb", 0) as screen, subprocess.Popen(command_line, stdout=subprocess.DEVNULL, stderr=terminal):
+            os.close(terminal)
+            self.assertEqual(subprocess.run(command_line, capture_output=True, timeout=200, check=True).stderr, b"")
+            self.assertRegex(screen.read(4096).decode(), r"Rolling out revision 2: \d/1 replicas are serving \(\d+ s\)")
 
     def test_restart_command_replaces_replicas_with_a_new_revision(self) -> None:
         """Also checks that a paused application ignores changes, and that a stopped replica is replaced."""

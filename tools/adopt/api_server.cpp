@@ -2,6 +2,7 @@
 
 #include "storage/disk/descriptor.hpp"
 #include "storage/disk/write_all.hpp"
+#include "tools/progress.hpp"
 
 #include <fcntl.h>
 #include <future>
@@ -62,6 +63,7 @@ result<std::vector<json_object>> api_server::list(const std::string& target) con
 status api_server::await(const result<json_object>& answer) const {
   if (!answer || answer->text("type") != "async") return answer ? ok() : status(answer.error());
   const auto operation = "/1.0/operations/" + answer->object("metadata").text("id");
+  progress_printer progress;
   for (const auto end = from_now(24h); tls::clock::now() < end;) {
     const auto now = show(operation + "/wait?timeout=20");
     // Incus answers a wait that has timed out with an error.
@@ -69,6 +71,7 @@ status api_server::await(const result<json_object>& answer) const {
     if (!still) return now.error();
     if (still->text("status") == "Success") return ok();
     if (still->text("status") != "Running") return fail(errc::refused, still->text("err"));
+    progress.update(still->text("description"));
   }
   return fail(errc::unknown_outcome, "The operation is still running: see " + operation);
 }

@@ -3,6 +3,7 @@
 #include "schemas/json/json_writer.hpp"
 #include "tools/commands/commands.hpp"
 #include "tools/own_member.hpp"
+#include "tools/progress.hpp"
 #include "tools/status/screen.hpp"
 
 #include <iostream>
@@ -90,6 +91,7 @@ status show_status(const app_options& with) {
   using clock = std::chrono::steady_clock;
   constexpr std::chrono::seconds degraded_max{15};  // the leader repeats a failed step after 10 s
   const auto deadline = clock::now() + std::chrono::seconds(with.timeout_s);
+  progress_printer progress;
   for (auto well_at = clock::now();; std::this_thread::sleep_for(std::chrono::milliseconds(250))) {
     std::string text;
     const auto answer = fetch_applications(with, text);
@@ -100,6 +102,9 @@ status show_status(const app_options& with) {
     if (!answer) continue;  // the cluster may be electing a leader
     const auto application = with.name.empty() ? *answer : answer->object("metadata");
     const auto state = with.name.empty() ? "" : application.text("state");
+    if (may_wait && state == "rolling-out")
+      progress.update("Rolling out revision " + number_in(application, "revision") + ": " +
+                      serving_of(application) + " replicas are serving");
     if (state != "degraded") well_at = clock::now();
     if (may_wait &&
         (state == "rolling-out" || (state == "degraded" && clock::now() - well_at < degraded_max)))

@@ -54,6 +54,7 @@ class OnOneMember(unittest.TestCase):
         self.assertIn('Profile "from-laptop" created', remotely("history").stdout)
         self.assertEqual(remotely("vault", "list", "--json").stdout, "[]\n")
         self.assertIn('The remote "typo" is not in', remotely("status", remote="typo").stderr)
+        self.assertIn("--remote excludes --data-dir", remotely("status", "--data-dir", self.cluster[0].dir).stderr)
         certificates = workstation.env["INCUS_CONF"]
         os.replace(f"{certificates}/servercerts/prod.crt", f"{certificates}/right.crt")
         os.link(f"{certificates}/client.crt", f"{certificates}/servercerts/prod.crt")

@@ -14,8 +14,14 @@ std::array<CLI::Option*, 2> add_format(CLI::App* to, bool& as_json) {
 }
 
 CLI::Option* add_remote(CLI::App* to) {
+  const auto connect = [to](const std::string& remote) {
+    // INCUS_DIR also sets --data-dir, so `excludes` would refuse too much.
+    for (const auto* given : to->parse_order())
+      if (given->check_lname("data-dir")) throw CLI::ExcludesError("--remote", "--data-dir");
+    use_remote(remote);
+  };
   return to->add_option_function<std::string>(
-      "--remote", use_remote, "Connect to this remote of the incus client, not to this server");
+      "--remote", connect, "Connect to this remote of the incus client, not to this server");
 }
 
 }  // namespace muster::tools

@@ -14,8 +14,8 @@ std::string mark_of(const std::string& data_dir) { return data_dir + "/condemned
 
 status mark_condemned(const std::string& data_dir) {
   return write_file_durably(mark_of(data_dir),
-                            "The state of this member differs from the one of most voters. It "
-                            "fetches the leader's, and then removes this file.\n");
+                            "The state of this member differs from that of most voters. The member "
+                            "fetches the leader's state, and then removes this file.\n");
 }
 
 bool is_condemned(const std::string& data_dir) {

@@ -128,7 +128,9 @@ void daemon::spawn_event_hub() {
   for (int i = 0; i < event_hubs; ++i)
     events_.hubs.push_back(system_.spawn<caf::detached>(events::event_hub, h, events_.heard));
   event_log_ = std::make_unique<events::event_log>([this]() -> events::logging_member {
-    const auto r = node_ ? node_->now() : fail(errc::unavailable, "no member runs");
+    const auto r = node_
+                       ? node_->now()
+                       : fail(errc::unavailable, "this server is not running as a cluster member");
     if (!r) return {};
     return {(*r)->view(), (*r)->who().member, (*r)->replayed_to()};
   });

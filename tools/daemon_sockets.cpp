@@ -59,7 +59,7 @@ status daemon::give_to_group(const std::string& path) const {
   const auto* group = ::getgrnam(with_.group.c_str());
   if (!group) return fail(errc::bad_request, "there is no group " + with_.group);
   if (::chown(path.c_str(), static_cast<uid_t>(-1), group->gr_gid) != 0)
-    return fail(errc::refused, "cannot give " + path + " to the group: " + std::strerror(errno));
+    return fail(errc::refused, "cannot change the group of " + path + ": " + std::strerror(errno));
   return ok();
 }
 

@@ -38,7 +38,7 @@ result<std::string> address_of_remote(const std::string& file, const std::string
     if (!url.starts_with(scheme) || remote["protocol"].as<std::string>("incus") != "incus" ||
         remote["auth_type"].as<std::string>("tls") != "tls")
       return fail(errc::bad_request, "Cannot use the remote " + in_quotes(name) +
-                                         ": it is no HTTPS server with TLS authentication");
+                                         ": it is not an HTTPS server with TLS authentication");
     return tls::canonical_address(
         url.substr(scheme.size(), url.find('/', scheme.size()) - scheme.size()));
   } catch (const YAML::Exception& e) {

@@ -59,8 +59,9 @@ void fence::ensure_guard() {
   if (board_->has_guard()) return;
   auto begun = instances::run_box({guard_word, with_.data_dir}, std::chrono::seconds(5));
   if (!begun)
-    log_line(log_part::instances, log_level::error,
-             "Failed to start the guard of protected instances: " + begun.error().detail);
+    log_line(
+        log_part::instances, log_level::error,
+        "Failed to start the process that fences protected instances: " + begun.error().detail);
 }
 
 void fence::set_until(std::uint64_t ms) {

@@ -319,8 +319,8 @@ std::optional<acting_member> certain_member(instances_state& state) {
   if (me && as(*me) == state.looked_as) return me;
   if (!state.looked_as.empty() && !state.known.empty())
     with.log(
-        "this server is no longer the cluster member that it was: its containers here are left "
-        "alone");
+        "this server's member identity has changed: the containers of its former identity are left "
+        "untouched");
   state.looked_as.clear();
   for (auto& [id, m] : state.known) m.absent_since_ms = 0;
   if (!me || !with.readable()) return std::nullopt;  // the records may be old

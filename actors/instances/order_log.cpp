@@ -8,10 +8,25 @@ namespace muster::instances {
 namespace {
 
 /// The name that the log uses for each type of operation, in the sequence of `orders::any`.
-constexpr const char* order_words[]{"create",   "start",   "stop",   "restart", "freeze",
-                                    "unfreeze", "fit",     "tidy",   "publish", "snapshot",
-                                    "restore",  "back up", "drop",   "tend",    "stand still",
-                                    "send",     "leave",   "remake", "remove"};
+constexpr const char* order_words[]{"create",
+                                    "start",
+                                    "stop",
+                                    "restart",
+                                    "freeze",
+                                    "unfreeze",
+                                    "apply devices",
+                                    "clean up",
+                                    "publish",
+                                    "snapshot",
+                                    "restore",
+                                    "back up",
+                                    "delete files",
+                                    "maintain",
+                                    "freeze for a copy",
+                                    "send",
+                                    "discard old files",
+                                    "replace",
+                                    "remove"};
 static_assert(std::size(order_words) == std::variant_size_v<orders::any>);
 
 }  // namespace

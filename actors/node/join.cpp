@@ -333,7 +333,7 @@ status node::take_over(const codec::join_accepted& accepted) {
   }
   return fail(errc::timed_out,
               "the join is committed, but the leader has not replicated it to this server yet; the "
-              "join goes on by itself");
+              "join continues automatically");
 }
 
 void node::finish_join_if_applied() {

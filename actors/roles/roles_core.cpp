@@ -31,7 +31,7 @@ std::ptrdiff_t count_in(const chosen& all, const std::string& domain) {
 /// Why somebody has lost its place.
 std::string state_of(const candidate* lost) {
   if (!lost) return "which is no longer a member";
-  return lost->is_leaving ? "which is stopping" : "which is offline";
+  return lost->is_leaving ? "which is stopping or evacuated" : "which is offline";
 }
 
 /// One plan in the making.
@@ -172,7 +172,7 @@ private:
       if (std::string_view(role_name(now_, m.id)) == role_name(c.next, m.id)) continue;
       auto& why = reasons_[m.id];
       if (why.empty() && m.is_leaving)
-        why = "it is stopping";
+        why = "it is stopping or evacuated";
       else if (why.empty() && !m.is_online)
         why = "it is offline";
       else if (why.empty())

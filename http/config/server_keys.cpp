@@ -164,7 +164,7 @@ verdict ip_addresses(std::string& value) {
     std::array<char, INET6_ADDRSTRLEN> shown{};
     if (::inet_pton(family, one.c_str(), &bytes) != 1 ||
         !::inet_ntop(family, &bytes, shown.data(), shown.size()))
-      return "\"" + one + "\" is no IP address: list single addresses, separated by commas";
+      return "\"" + one + "\" is not an IP address: list single addresses, separated by commas";
     all += (all.empty() ? "" : ",") + std::string(shown.data());
   }
   value = all;

@@ -30,22 +30,22 @@ private:
 // clang-format off
 /// What `/1.0/metrics` shows of them: member, name, text.
 #define SHOWN_COUNTS(F) \
-  F(writes_submitted, "muster_writes_total", "Writes that were asked for here.") \
-  F(writes_refused, "muster_writes_refused_total", "Writes that were not done, for want of a quorum.") \
-  F(writes_unknown, "muster_writes_unknown_total", "Writes that may have been done.") \
-  F(reads_indexed, "muster_reads_total", "Reads behind a read index.") \
+  F(writes_submitted, "muster_writes_total", "Writes that were submitted on this member.") \
+  F(writes_refused, "muster_writes_refused_total", "Writes that were refused because there was no quorum.") \
+  F(writes_unknown, "muster_writes_unknown_total", "Writes whose outcome is unknown.") \
+  F(reads_indexed, "muster_reads_total", "Linearizable reads, which waited for a Raft read index.") \
   F(reads_stale, "muster_reads_stale_total", "Reads that were marked stale.") \
-  F(entries_applied, "muster_entries_applied_total", "Entries applied here.") \
-  F(sessions_opened, "muster_sessions_opened_total", "Sessions with other members.") \
-  F(sessions_closed, "muster_sessions_closed_total", "Sessions that ended.") \
-  F(link_messages_sent, "muster_link_messages_sent_total", "Messages to other members, over links.") \
-  F(member_requests, "muster_member_requests_total", "Requests to other members, over HTTPS.") \
+  F(entries_applied, "muster_entries_applied_total", "Log entries applied on this member.") \
+  F(sessions_opened, "muster_sessions_opened_total", "Sessions opened with other members.") \
+  F(sessions_closed, "muster_sessions_closed_total", "Sessions with other members that were closed.") \
+  F(link_messages_sent, "muster_link_messages_sent_total", "Messages sent over the persistent connections to other members.") \
+  F(member_requests, "muster_member_requests_total", "HTTPS requests sent to other members.") \
   F(member_handshakes, "muster_member_handshakes_total", "Connections that were opened to other members.") \
-  F(link_messages_dropped, "muster_link_messages_dropped_total", "Messages that a full link did not take.") \
-  F(events_cut, "muster_events_cut_total", "Listeners to events that were too slow and cut off.")
+  F(link_messages_dropped, "muster_link_messages_dropped_total", "Messages to other members that were dropped because the send queue was full.") \
+  F(events_cut, "muster_events_cut_total", "Event listeners that were disconnected because they were too slow.")
 #define SHOWN_TIMES(F) \
-  F(log_writes_took, "muster_log_write_seconds", "How long writes to the log took, synced.") \
-  F(commits_took, "muster_commit_seconds", "From a write here until it was applied here.") \
+  F(log_writes_took, "muster_log_write_seconds", "Time to write entries to the Raft log and sync them to disk.") \
+  F(commits_took, "muster_commit_seconds", "Time from the submission of a write on this member until this member applied it.") \
   F(applies_took, "muster_apply_seconds", "How long it took to apply a group of entries.") \
   F(requests_took, "muster_request_seconds", "How long requests took to be answered.")
 // clang-format on

@@ -133,7 +133,7 @@ status check_name(std::string_view what, std::string_view name) {
   if (name.empty()) return bad("No name provided");
   if (name.size() > limits::label_bytes_max || !is_line(name))
     return bad("Invalid " + std::string(what) + " name \"" + shown(name) +
-               "\": it is one line of at most " + std::to_string(limits::label_bytes_max) +
+               "\": it must be one line of at most " + std::to_string(limits::label_bytes_max) +
                " bytes");
   return ok();
 }

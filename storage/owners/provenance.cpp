@@ -49,8 +49,8 @@ status begin_new_lineage(const std::string& data_dir) {
   if (!life) return life.error();
   return write_file_durably(data_dir + note,
                             std::string(life_label) + *life +
-                                "What was here before and has no record is kept: `incus admin "
-                                "recover` takes it up. Without this file it goes.\n");
+                                "While this file exists, older directories without a record are "
+                                "kept, so that `incus admin recover` can recover them.\n");
 }
 
 std::string lineage_id_of(const std::string& data_dir) {

@@ -416,7 +416,8 @@ result<raft::snapshot_meta> state_store::flush() {
   {
     const std::lock_guard guard(content_->lock);
     auto& layers = content_->layers;
-    if (layers.leaving) return fail(errc::corrupt, "an earlier write of the state has failed");
+    if (layers.leaving)
+      return fail(errc::corrupt, "an earlier write to the state store has failed");
     leaving = layers.leaving = std::exchange(layers.fresh, std::make_shared<fresh_rows>());
     at = content_->meta;
   }

@@ -107,7 +107,7 @@ class Vaults(unittest.TestCase):
             self.assertIn(why, c.vault("run", "small", fails=True))
             self.assertIn(why, c.warnings())
         c.inside("kept", "head -c 30000000 /dev/urandom >/root/much")
-        fails("no room is left")
+        fails("no space is left")
         self.assertIn(b'muster_vault_failing{vault="small"} 1', c[1].unix().get("/1.0/metrics").body)
         self.assertIn("Backup to a vault has failed", c[1].muster("status").stdout)
         subprocess.run(["mount", "-o", "remount,size=200M", disk], check=True)
@@ -153,7 +153,7 @@ class Vaults(unittest.TestCase):
         c.fill("daily", "n2")
         place = self.create("auto", "--every", "1d", "daily")
         wait_for(lambda: not c.shown("auto")["restorable_at"].startswith("0001"), 120, 0.2)
-        self.assertRegex(c[2].muster("status").stdout, r"vault    auto: saved 2\S+ \S+, restorable 2")
+        self.assertRegex(c[2].muster("status").stdout, r"vault    auto: last backup 2\S+ \S+, last verified 2")
         self.assertRegex(c[2].unix().get("/1.0/metrics").body.decode(), r'muster_vault_restorable_timestamp_seconds\{vault="auto"\} \d{10}')
         with open(os.path.join(ROOT, "docs/reference/api.md")) as f:
             listed = set(re.findall(r"^\| `vaults\.(\w+)` \|", f.read(), re.M))

@@ -37,7 +37,7 @@ class Balance(WithImage):
         self.launch("c1", **{"cluster.rebalance": "restart"})
         self.launch("c2")
         run_in(self.unix, "c1", "dd", "if=/dev/zero", "of=/full", "bs=1M", "count=100")  # is kept in memory
-        self.assertIn("default/c1 goes from n1", self.rebalance("--dry-run"))
+        self.assertIn("default/c1 moves from n1", self.rebalance("--dry-run"))
         self.assertEqual(self.where("c1"), ("n1", "Running"))
         self.rebalance()
         wait_for(lambda: self.where("c1") == ("n3", "Running"))

@@ -171,7 +171,7 @@ class Bounded(unittest.TestCase):
         change = {"config": {"security.nesting": "true"}}
         refused = self.cluster[0].tls(*pair, timeout=60).ask("PATCH", "/1.0/profiles/default", change)
         self.assertEqual((refused.status, refused.json["error"]),
-                         (400, "Another project has instances with this profile, and does not allow the change"))
+                         (400, "The profile is also used by instances of another project, whose limits or restrictions do not allow this change"))
         self.assertIn('"payroll" of project "hidden"', unix.ask("PATCH", "/1.0/profiles/default", change).json["error"])
         unix.done("DELETE", "/1.0/instances/payroll?project=hidden")
         unix.done("DELETE", "/1.0/projects/hidden")

@@ -54,7 +54,7 @@ class MemoryPools(Holding):
         for name, disk in (("root", {"path": "/"}), ("data", {"path": "/mnt", "source": "v"})):
             with self.subTest(name):
                 self.launch(name, start=False, devices={name: {"type": "disk", "pool": "plain", **disk}})
-                self.assertRegex(self.change(name, "start"), "has no idmapped mounts in this kernel.*security.privileged=true")
+                self.assertRegex(self.change(name, "start"), "does not support idmapped mounts with this kernel.*security.privileged=true")
                 self.client().done("PATCH", "/1.0/instances/" + name, {"config": {"security.privileged": "true"}})
                 self.assertIsNone(self.change(name, "start"))
                 self.write_file(name)

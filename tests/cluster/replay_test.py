@@ -66,7 +66,7 @@ DIFFERS = {
     "030": (WORDS, {"error": 'Cluster group "nope" doesn\'t exist'}),
     "032": (WORDS, {"error": "bad JSON at line 1 column 2 (byte 1): The JSON document has an improper structure: "
                              "missing or superfluous commas, braces, missing keys, etc."}),
-    "036": (NAMELESS, refused(400, "The name of a member is 1 to 64 characters, without white space or slashes")),
+    "036": (NAMELESS, refused(400, "The name of a member must have 1 to 64 characters, without white space or slashes")),
     "044": (NAMELESS, NOT_ASKED),
     "051": (WORDS, refused(409, 'Cluster group "gpu" already exists')),
     "054": (WORDS, refused(404, 'Cluster member "zz" not found')),

@@ -39,12 +39,12 @@ class Undelete(Holding):
         client.done("POST", f"{VOLUMES}/v/backups", {"name": "b"})
         client.done("DELETE", f"{VOLUMES}/v")
         self.assertEqual(self.undelete().count("on n2"), 4)
-        self.assertIn("c1 is back on n2, stopped", self.undelete("c1"))
+        self.assertIn("c1 was restored on n2, stopped", self.undelete("c1"))
         client.done("PUT", "/1.0/instances/c1/state", {"action": "start"})
         self.check_file("c1")
         self.assertEqual([s["name"] for s in client.get("/1.0/instances/c1/snapshots?recursion=1").metadata], ["s"])
         refused = self.member.muster("undelete", "c1", timeout=60)
-        self.assertIn("there is an instance", refused.stderr)
+        self.assertIn("another instance named", refused.stderr)
         self.assertIn("volume v is back", self.undelete("v", "--type", "volume"))
         self.assertEqual(client.get(f"{VOLUMES}/v").metadata["config"]["user.a"], "b")
         wait_for(lambda: len(client.get(f"{VOLUMES}/v/snapshots").metadata) == 1)
@@ -92,7 +92,7 @@ class Undelete(Holding):
         self.assertIn("nothing was deleted", self.undelete())
         client.done("DELETE", f"{moved}/v")
         self.assertEqual(self.undelete().count("volume"), 1)
-        self.assertIn("volume v is back on n2", self.undelete("v"))
+        self.assertIn("volume v was restored on n2", self.undelete("v"))
 
     def test_contents_of_a_deleted_pool_can_be_undeleted(self) -> None:
         client = self.client()

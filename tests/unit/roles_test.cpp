@@ -197,8 +197,8 @@ BOOST_AUTO_TEST_CASE(who_leaves_hands_its_role_over) {
   BOOST_REQUIRE(plan);
   BOOST_CHECK((plan->next.voters == std::vector<member_id>{{1}, {3}, {4}}));
   BOOST_CHECK((plan->next.spares == std::vector<member_id>{{2}}));
-  BOOST_TEST(plan->reasons.at({4}) == "in place of n2, which is stopping");
-  BOOST_TEST(plan->reasons.at({2}) == "it is stopping");
+  BOOST_TEST(plan->reasons.at({4}) == "in place of n2, which is stopping or evacuated");
+  BOOST_TEST(plan->reasons.at({2}) == "it is stopping or evacuated");
   all.pop_back();  // nobody is there to take it
   BOOST_CHECK(!roles::plan(voters({{1}, {2}, {3}}), all, {1}, {}));
 }

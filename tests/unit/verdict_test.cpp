@@ -233,7 +233,7 @@ BOOST_AUTO_TEST_CASE(instances_that_are_lost_together_cannot_share_a_port) {
     return failover::judge_together(state, {row, other}, known, assumed)[1];
   };
   BOOST_TEST(second_verdict("tcp:10.0.0.1:79-81", {}).reason ==
-             "n2: another instance that goes there listens on the same port");
+             "n2: another instance that is assigned to that member listens on the same port");
   BOOST_TEST(second_verdict("tcp:10.0.0.1:79-81", {.is_requested = true}).is_possible());
   BOOST_TEST(second_verdict("udp:0.0.0.0:80", {}).is_possible());
   BOOST_TEST(second_verdict("tcp:0.0.0.0:81", {}).is_possible());
@@ -253,7 +253,8 @@ BOOST_AUTO_TEST_CASE(instances_of_two_lost_members_are_not_promised_the_same_por
   known.members[second_member].replicas[other.head.id] = replica(second_member);
   BOOST_REQUIRE(apply(set_config{{}, {}, third_member, {{fence::lease_key, "5000"}}}).done);
   for (const auto& v : failover::judge_together(state, {row, other}, known, {.has_quorum = true}))
-    BOOST_TEST(v.reason == "n2: another instance that goes there listens on the same port");
+    BOOST_TEST(v.reason ==
+               "n2: another instance that is assigned to that member listens on the same port");
 }
 
 BOOST_AUTO_TEST_CASE(an_instance_that_is_starting_on_the_target_holds_its_port_and_memory) {

@@ -48,8 +48,8 @@ status check_extents(const json_object& about, const std::filesystem::path& file
     const bool is_beside = at.parent_path() == file.parent_path() && has_extension(at, ".vmdk") &&
                            !std::filesystem::is_symlink(at, unknown);
     if (at != file && !is_beside)
-      return fail(errc::bad_request,
-                  "the disk needs " + at.string() + ", which is no .vmdk file beside it");
+      return fail(errc::bad_request, "the disk needs " + at.string() +
+                                         ", which is not a .vmdk file in the same directory");
   }
   return ok();
 }

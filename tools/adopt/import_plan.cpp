@@ -221,7 +221,7 @@ std::string in_project(const std::string& name) {
 status check_import(const adopt_context& with, const import_plan& one) {
   if (exists_locally(with, "instances", one.name))
     return fail(errc::conflict,
-                "there is an instance " + one.name + " already: choose another --name");
+                "an instance named " + one.name + " already exists: choose another --name");
   const auto server = with.here.show("/1.0");
   if (!server) return server.error();
   const auto about = server->object("environment");

@@ -178,7 +178,7 @@ private:
                                       "InstallSection", "StartupSection"})
       if (!elements_named(system, section).empty()) one_.left_out.push_back("its " + section);
     if (!elements_named(system, "Machine").empty())
-      one_.left_out.emplace_back("the settings of VirtualBox, but for the firmware");
+      one_.left_out.emplace_back("the VirtualBox settings, except for the firmware");
     return text_rules::lower(firmware);
   }
 

@@ -41,8 +41,9 @@ public:
     const auto addresses =
         ours->object("environment").list("addresses").value_or(std::vector<std::string>{});
     if (addresses.empty())
-      return fail(errc::refused,
-                  "the other server sends its files by HTTPS: set core.https_address here");
+      return fail(
+          errc::refused,
+          "the source server sends its files over HTTPS: set core.https_address on this member");
     address_ = addresses.front();
     certificate_ = ours->object("environment").text("certificate");
     server_ = theirs->object("environment").text("certificate_fingerprint");

@@ -72,11 +72,11 @@ result<vma_header> read_vma_header(archive* from) {
   auto head = read_bytes(from, fixed_bytes);
   if (!head) return head.error();
   if (head->size() != fixed_bytes || big_endian(*head, 4, 4) != 1)
-    return damaged_vma("it is not of version 1");
+    return damaged_vma("only version 1 of the VMA format is supported");
   const auto size = big_endian(*head, 56, 4);
   const auto rest = size >= fixed_bytes && size <= bytes_max
                         ? read_bytes(from, size - fixed_bytes)
-                        : damaged_vma("its header has no size");
+                        : damaged_vma("its header has an invalid size");
   if (!rest) return rest.error();
   *head += *rest;
   const auto blobs_at = big_endian(*head, 48, 4);
@@ -110,7 +110,7 @@ status read_vma_disks(archive* from, const vma_header& of) {
       const auto number = static_cast<unsigned>(big_endian(*head, at + 3, 1));
       if (number == 0) continue;
       const auto disk = of.disks.find(number);
-      if (disk == of.disks.end()) return damaged_vma("an extent belongs to no disk");
+      if (disk == of.disks.end()) return damaged_vma("an extent refers to an unknown disk");
       const auto mask = static_cast<std::uint16_t>(big_endian(*head, at, 2));
       if (auto written = write_cluster(from, disk->second, big_endian(*head, at + 4, 4), mask);
           !written)

@@ -83,8 +83,9 @@ result<disk_file> disk_beside(const adopt_context& with, const std::filesystem::
   const auto file = descriptor.parent_path() / name;
   if (std::error_code none; name.find('/') != std::string::npos ||
                             !is_regular_file(std::filesystem::symlink_status(file, none)))
-    return fail(errc::bad_request, "Cannot adopt " + with.what + ": its disk " + name +
-                                       " is no regular file beside the descriptor; copy it there");
+    return fail(errc::bad_request,
+                "Cannot adopt " + with.what + ": its disk " + name +
+                    " is not a regular file in the descriptor's directory; copy it there");
   return inspect_disk(with, file, of.left_out);
 }
 

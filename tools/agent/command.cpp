@@ -78,11 +78,11 @@ public:
     const int ends = ::signalfd(-1, &ended, SFD_CLOEXEC);
     has_terminal_ = !words[3].empty();
     if (has_terminal_ ? !open_terminal(theirs) : !open_pipes(theirs))
-      return refuse("no pipe or terminal could be made");
+      return refuse("failed to create a pipe or terminal");
     if (has_terminal_) read_message();  // reads the terminal size
     child_ = ::fork();
     if (child_ == 0) exec_command(words, theirs);
-    if (child_ < 0) return refuse("no process could be started");
+    if (child_ < 0) return refuse("failed to start a process");
     for (int n = 0; n < (has_terminal_ ? 1 : 3); ++n) ::close(theirs[n]);
     for (const int fd : {in_, out_[0], out_[1]}) ::fcntl(fd, F_SETFL, O_NONBLOCK);
     int state = 0;

@@ -107,7 +107,7 @@ int run() {
   }
   const int port = open_port();
   if (port < 0) {
-    (void)storage::write_all(STDERR_FILENO, "the port to the server is not there, or in use\n");
+    (void)storage::write_all(STDERR_FILENO, "the virtio port to the host is missing or in use\n");
     return 1;
   }
   for (const int number : {SIGCHLD, SIGPIPE}) (void)::signal(number, SIG_IGN);

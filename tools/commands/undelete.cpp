@@ -75,7 +75,8 @@ status undelete(const undelete_options& with) {
   w.field("type", newest->text("type")).field("member", newest->text("member")).end_object();
   const auto done = ask_member(with.data_dir, "POST", "/internal/deleted", w.take());
   if (!done) return done.error();
-  std::cout << newest->text("type") << " " << with.name << " is back on " << newest->text("member")
+  std::cout << newest->text("type") << " " << with.name << " was restored on "
+            << newest->text("member")
             << (newest->text("type") == "instance" ? ", stopped\n" : "\n");
   return ok();
 }

@@ -212,8 +212,8 @@ status delete_vault(const vault_options& with) {
   const auto key = key_of_vault(with);
   const auto done = key ? ask_member(with.data_dir, "DELETE", with.url(), "") : key;
   if (!done) return done.error();
-  std::cout << "Nothing goes to vault " << with.name
-            << " any more. Its repository is kept, and this key opens it:\n\n  " << *key << "\n";
+  std::cout << "No more backups are made to vault " << with.name
+            << ". Its repository is kept, and this key opens it:\n\n  " << *key << "\n";
   return ok();
 }
 
@@ -291,13 +291,13 @@ void add_create_options(CLI::App* to, vault_options& with) {
       "--expire", with.config["expire"],
       "Remove the backups of deleted instances and volumes after this time: 90d; default: never");
   to->add_option("--bandwidth", with.config["bandwidth"],
-                 "Limit each member to so many bytes per second: 10MiB");
+                 "Limit each member to this many bytes per second, such as 10MiB");
   to->add_option("--exclude", with.lists["exclude"],
-                 "Leave this path of containers out: /var/cache")
+                 "Exclude this path from container backups, such as /var/cache")
       ->allow_extra_args(false);
   to->add_flag(
       "--records", with.saves_records,
-      "Save the cluster's records, with all its secrets, although only a part is selected");
+      "Also save the cluster's records and secrets in a vault that selects only some instances");
   to->add_flag("--existing", with.flags["existing"], "Fail instead of creating a new repository");
   to->add_flag("--yes", with.is_confirmed,
                "Do not ask about a directory on this server's own disk");
@@ -310,7 +310,9 @@ std::vector<CLI::Option*> add_destination_options(CLI::App* to, vault_options& w
                  "Restore into the pool NEW, or replace one: OLD=NEW. With --everything, set a key "
                  "of this member: NAME:KEY=VALUE")
       ->allow_extra_args(false);
-  to->add_option("--network", with.networks, "Do the same as --pool, for networks")
+  to->add_option("--network", with.networks,
+                 "Restore onto the network NEW, or replace one: OLD=NEW. With --everything, set a "
+                 "key of this member: NAME:KEY=VALUE")
       ->allow_extra_args(false);
   to->add_flag("--ignore-space", with.flags["ignore_space"],
                "Try even if the plan finds too little space");
@@ -387,7 +389,7 @@ void add_vault(CLI::App& app, ended& how) {
   add("run", "Back up now", run_vault);
   add("check", "Read and verify one backup now", check_vault);
   add("cancel", "Cancel the runs, checks and restores that are under way", cancel_vault)
-      ->add_flag("--forget", with->flags["forget"], "Also give up the outstanding restores");
+      ->add_flag("--forget", with->flags["forget"], "Also discard the unfinished restores");
   add("rotate-key", "Replace the key that opens the repository", rotate_key)
       ->add_option("--key-file", with->secret_files[vault_key],
                    "Use this key instead of a new random one");

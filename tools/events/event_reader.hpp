@@ -46,7 +46,7 @@ public:
       auto text = in_.substr(2 + more, size);
       in_.erase(0, 2 + more + size);
       if (op == ws_op::text) return text;
-      if (op == ws_op::close) return fail(errc::unavailable, "the member has ended it");
+      if (op == ws_op::close) return fail(errc::unavailable, "the member closed the event stream");
     }
   }
 
@@ -59,7 +59,7 @@ private:
     char part[65536];
     const auto got = on_->read(part, sizeof part, until);
     if (!got) return got.error();
-    if (*got == 0) return fail(errc::unavailable, "the member has gone");
+    if (*got == 0) return fail(errc::unavailable, "the connection to the member was lost");
     in_.append(part, *got);
     return ok();
   }

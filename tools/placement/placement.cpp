@@ -48,7 +48,8 @@ status explain_new(const explain_options& with) {
                      "&target=" + http::percent_encode(with.target),
                  *body);
   if (!answer) return answer.error();
-  std::printf("it would go to %s\n", json_at(*answer, "location").value_or("").c_str());
+  std::printf("the instance would be placed on %s\n",
+              json_at(*answer, "location").value_or("").c_str());
   print_reasons(json_at(*answer, "placement").value_or(""));
   return ok();
 }
@@ -149,7 +150,7 @@ status rebalance(const std::string& data_dir, bool only_look) {
   for (const auto& m : all("members"))
     std::printf("%-20s %5.1f %% full\n", m.text("name").c_str(), percent(m, "score"));
   for (const auto& m : all("moves"))
-    std::printf("%s goes from %s (%.1f %%) to %s (%.1f %%)\n", m.text("name").c_str(),
+    std::printf("%s moves from %s (%.1f %%) to %s (%.1f %%)\n", m.text("name").c_str(),
                 m.text("from").c_str(), percent(m, "from_score"), m.text("to").c_str(),
                 percent(m, "to_score"));
   if (all("moves").empty())

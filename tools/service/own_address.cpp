@@ -82,13 +82,14 @@ void address_watch::look(const std::string& told,
   if (hosts_.empty() || has_any(hosts_)) return said_.clear();
   const auto now = look_up(as_given_.empty() ? told : as_given_);
   const auto hosts = now ? meaning_of(*now) : std::vector<std::string>{};
-  auto text = hosts_.front() +
-              " is no address of this server now: members and clients cannot reach the server";
+  auto text =
+      hosts_.front() +
+      " is no longer an address of this server: members and clients cannot reach the server";
   if (has_any(hosts)) {
     const auto moved = move(*now);
     if (moved) {
-      log_info(hosts_.front() + " is no address of this server now: it is found at " + *now + ", " +
-               hosts.front());
+      log_info(hosts_.front() + " is no longer an address of this server, which now uses " + *now +
+               ", " + hosts.front());
       told_ = *now;
       hosts_ = hosts;
       return said_.clear();

@@ -131,7 +131,7 @@ result<std::string> masked(const std::string& json, std::string_view tables) {
   dom::parser parser;
   dom::element all;
   if (parser.parse(json).get(all) != simdjson::SUCCESS)
-    return fail(errc::corrupt, "the member's answer is no JSON");
+    return fail(errc::corrupt, "the member's response is not JSON");
   json_writer w;
   copy(w, all, tables, false);
   return w.take();

@@ -32,8 +32,8 @@ std::string problem_of(const json_object& one) {
 }  // namespace
 
 std::string vault_sentence(const json_object& vault) {
-  return vault.text("name") + ": saved " + local_time(vault, "saved_at") + ", restorable " +
-         local_time(vault, "restorable_at");
+  return vault.text("name") + ": last backup " + local_time(vault, "saved_at") +
+         ", last verified " + local_time(vault, "restorable_at");
 }
 
 std::string vault_screen(const json_object& vault) {
@@ -42,7 +42,7 @@ std::string vault_screen(const json_object& vault) {
   for (const auto& [key, value] : vault.map("config").value_or(string_map{}))
     text.append("  ").append(key).append("=").append(value).append("\n");
   std::vector<std::vector<std::string>> rows{
-      {"NAME", "ON", "SAVED", "BY", "NEW", "RESTORABLE", "TROUBLE"}};
+      {"NAME", "ON", "SAVED", "BY", "NEW", "VERIFIED", "PROBLEM"}};
   for (const auto& one : vault.objects("contents").value_or(std::vector<json_object>{}))
     rows.push_back({one_line(one.text("name")), one_line(one.text("location")),
                     local_time(one, "saved_at"), one_line(one.text("saved_by")),
@@ -57,7 +57,7 @@ std::string vault_screen(const json_object& vault) {
 }
 
 std::string vaults_screen(const std::vector<json_object>& all) {
-  std::vector<std::vector<std::string>> rows{{"NAME", "TO", "SAVED", "RESTORABLE", "TROUBLE"}};
+  std::vector<std::vector<std::string>> rows{{"NAME", "TO", "SAVED", "VERIFIED", "PROBLEM"}};
   for (const auto& v : all)
     rows.push_back({v.text("name"), v.object("config").text("to"), local_time(v, "saved_at"),
                     local_time(v, "restorable_at"), problem_of(v)});

@@ -4,7 +4,7 @@
 /// Formats the responses of /1.0/vaults for users. Times are in the local time zone.
 namespace muster::tools {
 
-/// Returns a line like "nas: saved 2026-03-01 02:00:00, restorable 2026-02-27 02:10:41".
+/// Returns a line like "nas: last backup 2026-03-01 02:00:00, last verified 2026-02-27 02:10:41".
 std::string vault_sentence(const json_object& vault);
 std::string vault_screen(const json_object& vault);
 std::string vaults_screen(const std::vector<json_object>& all);

@@ -78,7 +78,7 @@ status check_environment(const string_map& config) {
     if (key.starts_with(start) && affects_hooks(key.substr(start.size()), value))
       return fail(
           errc::refused,
-          key + " would steer the hooks of nvidia.runtime or raw.lxc on the server: unset it");
+          key + " would affect the nvidia.runtime or raw.lxc hooks that run on the host: unset it");
   return ok();
 }
 
@@ -128,11 +128,8 @@ status add_configured_files(const container& c, const id_range& ids, lxc_lines& 
   std::error_code failed;
   std::filesystem::create_directories(place, failed);
   if (::mount("tmpfs", place.c_str(), "tmpfs", MS_NODEV | MS_NOSUID, "mode=711") != 0)
-    return fail(
-        errc::refused,
-        std::string(
-            " would affect the nvidia.runtime or raw.lxc hooks that run on the host: unset it") +
-            std::strerror(errno));
+    return fail(errc::refused,
+                std::string("Failed to mount a tmpfs for oci.files: ") + std::strerror(errno));
   const auto owner = [&](const char* key) {
     const auto id = static_cast<unsigned>(units::number(value_in(c.config, key)).value_or(0));
     return ids.base + (ids.count == 0 || id < ids.count ? id : 0);

@@ -459,7 +459,8 @@ status freeze(const wish& w) {
   remove_pause_marker(container_directory(w.what.data_dir, w.what.id));
   auto lxc = open_container(w.what);
   if (lxc && lxc->freeze(lxc.get())) return ok();
-  return fail(errc::refused, "the container could not be frozen (no cgroups for this user?)");
+  return fail(errc::refused,
+              "the container could not be frozen: check that this user may create cgroups");
 }
 
 status unfreeze(const wish& w) {

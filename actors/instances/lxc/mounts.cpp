@@ -36,11 +36,12 @@ failure system_failure(const std::string& what) {
 }
 
 failure cannot_shift(const std::string& place) {
-  return fail(errc::refused,
-              "the file system of " + place +
-                  " has no idmapped mounts in this kernel (tmpfs has them from Linux 6.3 on), "
-                  "which unprivileged containers need: use ext4, XFS or btrfs, or set "
-                  "security.privileged=true");
+  return fail(
+      errc::refused,
+      "the file system of " + place +
+          " does not support idmapped mounts with this kernel (tmpfs supports them from Linux "
+          "6.3), and unprivileged containers need them: use ext4, XFS or btrfs, or set "
+          "security.privileged=true");
 }
 
 bool write_map(pid_t of, const char* file, const std::string& ids) {

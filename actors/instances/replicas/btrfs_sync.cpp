@@ -181,7 +181,8 @@ status commit_sync(const std::string& store, const sync_manifest& note,
                    const storage::write_error_watch& disk) {
   for (const auto& name : parts_of(note))
     if (const auto part = storage::inspect_subvolume(store + "/" + name); !part || !part->is_kept)
-      return fail(errc::refused, "the replica sync is missing its part " + name);
+      return fail(errc::refused,
+                  "the received replica sync is incomplete: it lacks the subvolume " + name);
   if (auto synced = disk.sync(); !synced) return synced;
   if (auto noted = storage::write_file_durably(store + manifest_name, text_of(note)); !noted)
     return noted;

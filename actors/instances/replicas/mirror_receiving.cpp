@@ -51,7 +51,8 @@ status replay_sync(const std::string& store, const sync_manifest& note, int from
       return fail(errc::unavailable, "cannot remove " + store + "/" + name);
   const auto directory_for = [&](const std::string& name) -> result<std::string> {
     if (!is_part(name))
-      return fail(errc::corrupt, "the replica sync contains a part that its header does not list");
+      return fail(errc::corrupt,
+                  "the received replica sync contains a directory that its manifest does not list");
     return begin_part(store, name);
   };
   // Free space is checked only for a stream from stdin; for a journal, it was checked when the
@@ -66,7 +67,8 @@ status replay_sync(const std::string& store, const sync_manifest& note, int from
   record_waiting(store, false);
   for (const auto& part : parts)
     if (!is_in_store(store + "/" + part.name + "/files"))
-      return fail(errc::refused, "the replica sync is missing its part " + part.name);
+      return fail(errc::refused,
+                  "the received replica sync is incomplete: it lacks the directory " + part.name);
   if (auto synced = disk.sync(); !synced) return synced;
   if (!note.is_ahead)
     if (auto noted = storage::write_file_durably(store + manifest_name, text_of(note)); !noted)
@@ -180,7 +182,8 @@ result<bool> copy_part(const std::string& store, const std::string& source,
   const auto held = complete_parts(store);
   if (!held.contains(source) || !name.starts_with(snapshot_part("")) ||
       name.find('/') != std::string::npos || is_in_store(store + "/" + name))
-    return fail(errc::bad_request, "Cannot create the part " + name + " from " + source);
+    return fail(errc::bad_request,
+                "Cannot create the replica directory " + name + " from " + source);
   const auto from = store + "/" + source + "/files";
   if (!storage::check_room(store, can_share_blocks(store) ? 0 : storage::allocated_bytes(from)))
     return false;
@@ -261,7 +264,9 @@ status receive_changes(const std::string& store, const std::string& received_ms)
   if (!note) return note.error();
   const bool is_whole = is_in_store(store + manifest_name);
   if (note->base.empty() || note->base != mirror_mark(store) || (is_whole && note->is_ahead))
-    return fail(errc::changed, "the replica does not match the base of this sync");
+    return fail(errc::changed,
+                "the replica has changed since this sync was prepared, so the differences do not "
+                "apply to it");
   if (!is_whole) return replay_sync(store, *note, STDIN_FILENO, false);
   const auto kept = store_journal(store, *note);
   return kept ? replay_journal(store, false) : kept;

@@ -96,7 +96,7 @@ status receive_tree_changes(const std::string& directory) {
   const auto trees = trees_in(offered);
   const auto directory_for = [&](const std::string& name) -> result<std::string> {
     if (std::find(trees.begin(), trees.end(), name) == trees.end())
-      return fail(errc::corrupt, "received files that were not requested");
+      return fail(errc::corrupt, "the source member sent files that this refresh did not request");
     return files_in(offered + "/" + name);
   };
   const auto keep_going = [&] {

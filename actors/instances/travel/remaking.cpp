@@ -39,7 +39,9 @@ status settle_trees(const subject& of, const remake_request& wish) {
   std::filesystem::create_directory(here + "/snapshots", failed);
   for (const auto& [from, to] : wish.trees)
     if (::rename((came + "/" + from).c_str(), (here + "/" + to).c_str()) != 0)
-      return fail(errc::changed, "the source was changed or sent again during the refresh");
+      return fail(errc::changed,
+                  "the source instance was changed, or another refresh has started, during this "
+                  "refresh: try again");
   std::filesystem::remove_all(came, failed);
   if (auto synced = storage::sync_directory(here + "/snapshots"); !synced) return synced;
   return storage::sync_directory(here);

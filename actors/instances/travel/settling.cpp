@@ -61,9 +61,9 @@ bool is_left(const state_view& s, member_id self, object_id id, const std::strin
 }  // namespace
 
 failure different_layouts() {
-  return fail(
-      errc::refused,
-      "the two storage pools store containers differently: only one of them supports overlayfs");
+  return fail(errc::refused,
+              "cannot move the container between these storage pools, because only one of them "
+              "supports overlayfs");
 }
 
 result<std::string> begin_gathering(const container& next) {

@@ -251,15 +251,15 @@ pool_driver btrfs_driver() {
   pool_driver d;
   d.name = "btrfs";
   d.keys = {{"source", absolute_path, acts, harmless, denied,
-             "Device, folder or file that holds the pool"},
+             "Block device, directory or file that holds the pool"},
             {"source.wipe", values::flag, acts, harmless, denied,
-             "Whether the device is wiped first", "false"},
+             "Whether the block device is wiped before the pool is created", "false"},
             {"size",
              {"string", is_positive_size},
              acts,
              harmless,
              denied,
-             "Size of the file that holds the pool"}};
+             "Size of the loop file that holds the pool"}};
   d.programs = {"mkfs.btrfs", "btrfs"};
   d.chosen = {"source", "size"};
   d.make = make_btrfs_pool;

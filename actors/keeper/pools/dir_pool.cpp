@@ -63,16 +63,16 @@ pool_driver dir_driver() {
   pool_driver d;
   d.name = "dir";
   d.keys = {{"source", absolute_path, effect::acts, secrecy::harmless, tenant_access::denied,
-             "Folder of the server that holds the pool"},
+             "Host directory that holds the pool"},
             {"rsync.bwlimit",
              {"string", is_copy_rate},
              effect::acts,
              secrecy::harmless,
              tenant_access::denied,
-             "Limit of what copies to other servers send in a second: 500 (KiB), 20M",
+             "Bandwidth limit per second for copies to other servers, such as 500 (KiB) or 20M",
              "0"},
             {"rsync.compression", values::flag, effect::none, secrecy::harmless,
-             tenant_access::denied, "Whether those copies are compressed", "true"}};
+             tenant_access::denied, "Whether copies to other servers are compressed", "true"}};
   d.chosen = {"source"};
   d.check_source = check_dir_source;
   d.make = make_dir_pool;

@@ -100,8 +100,8 @@ pool_driver tmpfs_driver() {
              effect::acts,
              secrecy::harmless,
              tenant_access::denied,
-             "Most memory that the pool takes, though not less than it holds; unset: half of the "
-             "server's. A restart of the server empties the pool"}};
+             "Maximum memory that the pool uses; it is never set below the current usage. Default: "
+             "half of the host's memory. A reboot empties the pool"}};
   d.since_level = levels::third;
   d.programs = {"mount"};
   d.make = make_tmpfs_pool;

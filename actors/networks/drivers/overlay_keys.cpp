@@ -26,9 +26,10 @@ constexpr config_key ovn_table[] = {
      acts,
      harmless,
      allowed,
-     "none: no outbound traffic. If unset, each member routes it by its own table"},
+     "Set to none to block outbound traffic. If unset, each member routes outbound traffic by its "
+     "own routing table"},
     {"ipv4.address", network_values::gateway4, acts, harmless, allowed,
-     "Address of the gateway with the length of its prefix, auto or none", "auto"},
+     "Address of the gateway in CIDR notation, auto or none", "auto"},
     {"ipv4.dhcp", values::flag, acts, harmless, allowed,
      "Whether instances get their addresses by DHCP", "true"},
     {"ipv4.dhcp.expiry", network_values::lease_time, acts, harmless, allowed, "DHCP lease time",
@@ -36,15 +37,19 @@ constexpr config_key ovn_table[] = {
     {"ipv4.dhcp.gateway", network_values::dhcp_gateway, acts, harmless, allowed,
      "Gateway that DHCP announces instead of the router; none announces no gateway"},
     {"ipv4.dhcp.ranges", network_values::dhcp_ranges, acts, harmless, allowed,
-     "Addresses for instances: FIRST-LAST, several with commas"},
+     "Comma-separated address ranges for instances, each as FIRST-LAST"},
     {"ipv4.dhcp.routes", network_values::dhcp_routes, acts, harmless, allowed,
      "Additional routes that DHCP announces: comma-separated SUBNET,GATEWAY pairs"},
     {"ipv4.nat", values::flag, acts, harmless, allowed,
-     "Whether NAT is used; a new network with the address auto has true", "false"},
+     "Whether outbound traffic uses NAT; set to true if the network is created with the address "
+     "auto",
+     "false"},
     {"ipv6.address", network_values::gateway6, acts, harmless, allowed,
-     "Address of the gateway with the length of its prefix, auto or none", "auto"},
+     "Address of the gateway in CIDR notation, auto or none", "auto"},
     {"ipv6.nat", values::flag, acts, harmless, allowed,
-     "Whether NAT is used; a new network with the address auto has true", "false"},
+     "Whether outbound traffic uses NAT; set to true if the network is created with the address "
+     "auto",
+     "false"},
     {"bridge.hwaddr", values::mac, acts, harmless, allowed, "MAC address of the gateway"},
     {"bridge.mtu",
      {"integer", is_mtu_of_tunnel},
@@ -53,14 +58,14 @@ constexpr config_key ovn_table[] = {
      allowed,
      "MTU of the links between members minus 70, or minus 150 with encryption",
      usual_mtu},
-    {"dns.domain", network_values::dns_name, acts, harmless, allowed, "Domain of its instances",
-     "incus"},
+    {"dns.domain", network_values::dns_name, acts, harmless, allowed,
+     "DNS domain of the network's instances", "incus"},
     {"dns.mode", {"string", is_name_mode}, acts, harmless, allowed, "none: no names", "managed"},
     {"dns.nameservers", network_values::addresses, acts, harmless, allowed,
-     "Name servers, if not the gateway"},
+     "DNS servers that are announced instead of the gateway"},
     {"dns.search", network_values::dns_names, acts, harmless, allowed, "Search domains"},
     {encryption_key, values::flag, acts, harmless, allowed,
-     "Whether WireGuard encrypts what passes between members", "false"}};
+     "Whether WireGuard encrypts the network's traffic between members", "false"}};
 
 }  // namespace
 

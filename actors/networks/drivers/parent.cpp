@@ -37,9 +37,9 @@ network_driver with_parent(std::string_view name) {
   using namespace key_columns;
   network_driver d;
   d.name = name;
-  d.keys = {
-      {"parent", network_values::interface_name, acts, harmless, denied, "Interface of the server"},
-      {"vlan", network_values::vlan, acts, harmless, denied, "VLAN on it, 1 to 4094"}};
+  d.keys = {{"parent", network_values::interface_name, acts, harmless, denied,
+             "Parent interface on the host"},
+            {"vlan", network_values::vlan, acts, harmless, denied, "VLAN on it, 1 to 4094"}};
   d.create = [](const std::string&, wireguard&) { return std::make_unique<parent_reconciler>(); };
   return d;
 }

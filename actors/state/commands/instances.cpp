@@ -80,7 +80,7 @@ outcome handle(transaction& tx, const requestor&, const place_replicas& b) {
   auto row = find_instance(tx, b.key);
   if (!row) return no_instance();
   if (row->generation != b.generation || awaits_promotion(*row))
-    return refuse(errc::changed, "the instance has gone to another member meanwhile");
+    return refuse(errc::changed, "the instance was moved to another member in the meantime");
   for (const auto id : b.holders)
     if (id == row->owner || !tx.row<member>({}, {id.value}))
       return refuse(errc::bad_request,
@@ -118,7 +118,7 @@ outcome handle(transaction& tx, const requestor& who, const report_instance& b) 
   auto row = find_instance(tx, b.key);
   if (!row) return no_instance();
   if (row->generation != b.generation)
-    return refuse(errc::changed, "the report is of an older owner of the instance");
+    return refuse(errc::changed, "the status report comes from a former owner of the instance");
   row->status = b.status;
   if (b.status != instance_status::creating) row->operation.clear();
   if (b.status == instance_status::running && tx.level() >= levels::second)
@@ -133,7 +133,7 @@ outcome handle(transaction& tx, const requestor& who, const restore_instance& b)
   auto row = find_instance(tx, b.key);
   if (!row) return no_instance();
   if (row->generation != b.generation)
-    return refuse(errc::changed, "the instance has gone to another member meanwhile");
+    return refuse(errc::changed, "the instance was moved to another member in the meantime");
   if (tx.level() >= levels::third && row->tree != b.replaces)
     return refuse(errc::changed, "the instance was restored or refreshed in the meantime");
   const auto from = tx.row<instance_snapshot>({b.key.id.value}, b.from);

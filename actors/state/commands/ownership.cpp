@@ -11,7 +11,8 @@ status check_lost(const transaction& tx, const instance& row, std::uint64_t gene
   if (row.generation == generation && intent_of(row) != power::stopped && owner &&
       owner->state == member_state::evacuated)
     return ok();
-  return fail(errc::changed, "the instance is no longer lost, so it stays on its member");
+  return fail(errc::changed,
+              "the instance no longer needs to fail over, so it stays on its member");
 }
 
 void change_owner(transaction& tx, instance& row, member_id owner) {

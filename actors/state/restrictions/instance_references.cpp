@@ -236,7 +236,7 @@ status check_instance(const state_view& s, const instance* old, const instance& 
   if (!old && !next.uuid.empty())
     for (const auto& other : s.referrers(by_uuid(next.uuid), table::instance))
       if (other.id != next.head.id)
-        return fail(errc::changed, "Another instance has the uuid " + next.uuid);
+        return fail(errc::changed, "Another instance already has the UUID " + next.uuid);
   if (auto good = check_profiles(s, old, next); !good) return good;
   // In another project, the same names refer to other volumes.
   const bool stays = old && old->head.project == next.head.project;

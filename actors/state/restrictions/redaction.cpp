@@ -8,7 +8,8 @@ namespace muster::state {
 status redacted_for(const state_view& s, const requestor& who, project_id of, status refused) {
   if (refused || sees_project(s, who, project_name(s, of))) return refused;
   return fail(refused.error().code,
-              "Another project has instances with this profile, and does not allow the change");
+              "The profile is also used by instances of another project, whose limits or "
+              "restrictions do not allow this change");
 }
 
 }  // namespace muster::state

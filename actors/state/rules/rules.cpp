@@ -242,7 +242,7 @@ status check_interface_name(std::string_view name, std::size_t most) {
   if (!std::all_of(name.begin(), name.end(), fits))
     return fail(errc::bad_request,
                 "Invalid network name \"" + std::string(name) +
-                    "\": letters, digits, dots, hyphens and underscores make an interface's name");
+                    "\": use only letters, digits, dots, hyphens and underscores");
   return ok();
 }
 
@@ -326,10 +326,10 @@ void keep_warning(const object& old, object& next) {
 }
 
 status refuse_direct(const state_view&, const object&) {
-  return fail(errc::bad_request, "rows of this table are not made or removed directly");
+  return fail(errc::bad_request, "objects of this kind cannot be created or deleted directly");
 }
 status refuse_replace(const state_view&, const object&, const object&) {
-  return fail(errc::bad_request, "rows of this table are not replaced directly");
+  return fail(errc::bad_request, "objects of this kind cannot be updated directly");
 }
 
 table_rules pool_rules() {

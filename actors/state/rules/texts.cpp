@@ -8,7 +8,8 @@ namespace {
 
 status check_one_line(const char* what, const std::string& value) {
   if (value.size() <= limits::label_bytes_max && text_rules::is_line(value)) return ok();
-  return fail(errc::bad_request, std::string("Invalid ") + what + ": it is one line of at most " +
+  return fail(errc::bad_request, std::string("Invalid ") + what +
+                                     ": it must be one line of at most " +
                                      std::to_string(limits::label_bytes_max) + " bytes");
 }
 

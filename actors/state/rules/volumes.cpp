@@ -18,7 +18,7 @@ status may_snapshot_instance(const state_view& s, const object& row) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::third || !i ||
       i->generation == std::get<instance_snapshot>(row).was.generation)
     return ok();
-  return fail(errc::changed, "the instance has gone to another member meanwhile");
+  return fail(errc::changed, "the instance was moved to another member in the meantime");
 }
 
 status check_snapshot_name(std::string_view name) {

@@ -322,10 +322,10 @@ result<std::vector<member_id>> unsuitable_members(const state_view& s, const pro
     });
   });
   if (allowed != 0) return unsuitable;
-  return fail(errc::unavailable, "No replica is started, as " + best.rival + " also uses " +
-                                     needs.text() +
-                                     ". Delete that user, give the device another source, or set "
-                                     "application.strategy=start-first if they may share it");
+  return fail(errc::unavailable,
+              "No replica is started, as " + best.rival + " also uses " + needs.text() +
+                  ". Delete that instance or application, give the device another source, or set "
+                  "application.strategy=start-first if they may share it");
 }
 
 }  // namespace muster::workflows

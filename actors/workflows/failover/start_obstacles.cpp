@@ -108,9 +108,9 @@ std::string reservation_obstacle(const state_view& s, const instance& i, const m
         target == on.id() || (request.near.over_domains && domain == on.failure_domain);
     if (is_strictly_spread(request) && is_same_place &&
         scheduler::wish_of(s, *other).takes.beside == request.takes.beside)
-      return "another instance of its strict placement group goes there";
+      return "another instance of its strict placement group is assigned to that member";
     if (target == on.id() && listens_on_any(s, *other, own))
-      return "another instance that goes there listens on the same port";
+      return "another instance that is assigned to that member listens on the same port";
   }
   return {};
 }

@@ -21,7 +21,8 @@ struct own_files {
 };
 
 result<own_files> find_own_files(const context& ctx, const instance& i) {
-  if (::geteuid() != 0) return fail(errc::refused, "this member does not run as root");
+  if (::geteuid() != 0)
+    return fail(errc::refused, "an incremental refresh needs a member that runs as root");
   const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
   if (auto there = ctx.driver().check_pool(instances::pool_of(box.data_dir, box.id)); !there)
     return there.error();

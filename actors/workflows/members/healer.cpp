@@ -135,7 +135,7 @@ healer_settings make_healer_settings(const context& ctx, raft::stop_member stop)
     const auto running = ctx.server().now();
     const auto m = row(id);
     if (!running || !m)
-      return then(fail(errc::unavailable, "this server is not acting as a cluster member now"));
+      return then(fail(errc::unavailable, "this server is not currently an active cluster member"));
     heal(
         ctx, *m,
         [runtime = *running, id, before = last_heard(**running, id)] {

@@ -79,7 +79,7 @@ result<replication_source> inspect_files(const context& ctx, const acting_member
 /// Inspects an instance of this member as it is now.
 result<replication_source> inspect_instance(const context& ctx, const row_key& of) {
   const auto me = ctx.server().acting();
-  if (!me) return fail(errc::unavailable, "this server does not act as a cluster member now");
+  if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
   auto row = me->view->row<instance>(of.project, of.id);
   if (!row) return fail(errc::not_found, "Instance not found");
   if (row->owner != me->self)

@@ -146,7 +146,8 @@ result<found_backup> choose_origin(found_backups candidates, const found_backups
     chosen.remark = "Other instances or volumes have had the name " + shown +
                     " before: " + describe_candidates(candidates);
   else if (!is_replica_member && !replica_members.empty())
-    chosen.remark = "This backup is of an earlier " + shown + ", not of the one that exists now";
+    chosen.remark = "This backup is not of the current object named " + shown +
+                    ", but of another object that had the same name";
   chosen.shown = shown;
   return chosen;
 }

@@ -62,7 +62,7 @@ failure error_message_of(const vault& v, failure why) {
                     ": pass the key that the repository was created with, using --key-file");
   if (says("no space left on device"))
     return fail(errc::unavailable,
-                "no room is left in " + to + ", or on this server: free some disk space");
+                "no space is left in " + to + ", or on this server: free some disk space");
   const bool is_missing = says(no_repository);
   auto text = why.detail.substr(0, why.detail.find(no_repository));
   text = text.substr(0, text.find("\ngithub.com/restic"));  // drops the stack trace
@@ -76,8 +76,8 @@ failure error_message_of(const vault& v, failure why) {
   std::replace_if(text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, ' ');
   if (says("unable to create lock")) why.code = errc::busy;
   if (!is_missing) return fail(why.code, to + ": " + text);
-  return fail(errc::not_found, "this member finds no vault in " + to +
-                                   ": is it mounted, or can it be reached? " + text);
+  return fail(errc::not_found, "this member cannot find the vault's repository in " + to +
+                                   ": check that it is mounted or reachable. " + text);
 }
 
 /// Returns a restic tag. The value is percent-encoded, because a comma would end the tag.

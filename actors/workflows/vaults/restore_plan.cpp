@@ -129,8 +129,8 @@ private:
     }
     if (!is_same || !is_lost)
       return fail(errc::conflict,
-                  "there is an instance " + in_quotes(there.name) +
-                      " already: restore the backup under another name with --as NAME");
+                  "an instance named " + in_quotes(there.name) +
+                      " already exists: restore the backup under another name with --as NAME");
     if (awaits_promotion(there) && !there.seeded.empty()) return needs_promotion(there);
     if (there.owner != ctx_.server().self() || !request_.pools.names.empty())
       return fail(errc::conflict, what +
@@ -333,8 +333,8 @@ private:
     plan_.is_complete = is_repeat_ && there->head.created_ms == row.head.created_ms;
     if (plan_.is_complete) return ok();
     return fail(errc::conflict,
-                "there is a volume " + in_quotes(row.name) +
-                    " already: restore the backup under another name with --as NAME");
+                "a volume named " + in_quotes(row.name) +
+                    " already exists: restore the backup under another name with --as NAME");
   }
 
   /// Returns the volume of the backup if it still exists, preferably on this member.

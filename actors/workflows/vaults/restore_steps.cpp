@@ -84,8 +84,8 @@ result<std::vector<saved_backup>> newest_of_project(const context& ctx, const va
                 [&](auto& b) { return b.time_ms > query.at_ms || !seen.insert(b.of).second; });
   std::erase_if(*all, [&](auto& b) { return !b.shown.starts_with(query.project + "/"); });
   if (!all->empty()) return all;
-  return fail(errc::not_found, "the vault has nothing of project " + in_quotes(query.project) +
-                                   " of that time from this cluster: see muster vault list " +
+  return fail(errc::not_found, "the vault has no backup of project " + in_quotes(query.project) +
+                                   " from this cluster at that time: see muster vault list " +
                                    v.name);
 }
 

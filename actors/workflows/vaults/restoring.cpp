@@ -37,7 +37,8 @@ result<std::unique_lock<std::timed_mutex>> lock_restore_journal() {
   static std::timed_mutex journal;
   std::unique_lock held(journal, std::chrono::minutes(10));
   if (!held)
-    return fail(errc::busy, "Another restore is creating its records: repeat the command later");
+    return fail(errc::busy,
+                "Another restore is being committed on this member: repeat the command later");
   return held;
 }
 

@@ -348,7 +348,8 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
   });
   if (next == notes.end()) {
     (void)ctx.submit(by, note_vault{run}).ok();
-    return fail(errc::not_found, "nothing was saved yet: muster vault run " + v->name);
+    return fail(errc::not_found,
+                "the vault has no backup yet. Create one with: muster vault run " + v->name);
   }
   const auto whole = request_check(ctx, job, *v, *next);
   if (auto wanted = job.check(); !wanted) {

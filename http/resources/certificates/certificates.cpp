@@ -61,7 +61,8 @@ status check_projects(const state_view& s, bool is_restricted,
                       const std::vector<std::string>& all) {
   if (!is_restricted && !all.empty())
     return fail(errc::bad_request,
-                "projects are for restricted certificates: set restricted, or leave them out");
+                "only a restricted certificate can list projects: set restricted, or leave the "
+                "projects out");
   for (const auto& name : all)
     if (!s.find(table::project, {}, name))
       return fail(errc::not_found, "Project \"" + name + "\" not found");

@@ -139,7 +139,8 @@ response make_token(api& a, const request& r) {
   const bool replace = body->flag("replace");
   if (auto good = body->good(); !good) return error(good.error());
   if (!state::is_valid_name(t.name))
-    return error(400, "The name of a member is 1 to 64 characters, without white space or slashes");
+    return error(
+        400, "The name of a member must have 1 to 64 characters, without white space or slashes");
   if (const auto there = s.by_name<member>({}, t.name)) {
     if (!replace) return error(500, "The cluster already has a member with name: " + t.name);
     if (a.online().contains(there->id()))

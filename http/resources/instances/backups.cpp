@@ -226,8 +226,9 @@ std::string backup_index(const indexed& what, const std::string& config) {
 result<std::string> backup_compression(const state_view& s, project_id in,
                                        const json_object& body) {
   if (!body.object("target").text("url").empty())
-    return fail(errc::bad_request,
-                "Backups are not sent to S3 servers: leave out \"target\", and fetch the file");
+    return fail(
+        errc::bad_request,
+        "Backups are not sent to S3 servers: leave out \"target\", and download the backup file");
   constexpr const char* key = "backups.compression_algorithm";
   auto name = body.text("compression_algorithm");
   if (name.empty())

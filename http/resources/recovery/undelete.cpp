@@ -104,12 +104,13 @@ status undelete_object(api& a, const request& r, const state_view& s, const dele
   if (table_of(one.what.was.row) == table::instance) {
     if (in && s.find(table::instance, {in->head.id.value}, name))
       return fail(errc::conflict,
-                  "there is an instance \"" + name + "\" now: rename it, and try again");
+                  "another instance named \"" + name + "\" exists: rename it, and try again");
     return workflows::recover_lost(a.work(), a.for_whom(r), s, one.what);
   }
   if (in && state::find_volume(s, home_of(s, {in->head.id.value}, "storage.volumes"), one.what.pool,
                                a.server().self(), name))
-    return fail(errc::conflict, "there is a volume \"" + name + "\" now: rename it, and try again");
+    return fail(errc::conflict,
+                "another volume named \"" + name + "\" exists: rename it, and try again");
   const auto back = instances::put_volume_back(one.what, a.server().data_dir());
   if (!back) return back.error();
   auto taken = workflows::recover_lost(a.work(), a.for_whom(r), s, *back);
@@ -127,14 +128,17 @@ status undelete_with_volumes(api& a, const request& r, const state_view& s, dele
   if (!in) return undelete_object(a, r, s, one);  // reports the error
   if (s.find(table::instance, {in->head.id.value}, i->name))
     return fail(errc::conflict,
-                "there is an instance \"" + i->name + "\" now: rename it, and try again");
+                "another instance named \"" + i->name + "\" exists: rename it, and try again");
   const auto me = s.row<member>({}, {a.server().self().value});
   if (me && me->state == member_state::returned)
-    return fail(
-        errc::busy,
-        me->name + " has just returned, and takes new instances within a minute: try again then");
+    return fail(errc::busy, me->name +
+                                " has just returned to the cluster and does not accept instances "
+                                "yet: try again in a minute");
   if (me && me->state != member_state::created)
-    return fail(errc::refused, me->name + " is evacuated: incus cluster restore " + me->name);
+    return fail(errc::refused,
+                me->name +
+                    " is evacuated. Return it to service first with: incus cluster restore " +
+                    me->name);
   const auto home = project_name(s, home_of(s, {in->head.id.value}, "storage.volumes"));
   for (const auto& v : instances::set_volumes_apart(s, *i)) {
     const auto at = std::find_if(all.begin(), all.end(), [&](const deleted_one& other) {

@@ -98,7 +98,7 @@ response incoming_parcels::take(const request& r,
   const auto id = r.parameter("parcel");
   if (const auto from = units::number(r.parameter("from"))) {
     const auto known = find(id);
-    return known ? known->go_on(*from, r.read_body) : error(404, "Parcel not found");
+    return known ? known->go_on(*from, r.read_body) : error(404, "Transfer not found");
   }
   const auto p = begin(id, r.target.substr(0, r.target.find("&parcel=")));
   auto answer = unpack([&](const part_taker& take) { return p->read(r.read_body, take); });
@@ -108,7 +108,7 @@ response incoming_parcels::take(const request& r,
 
 response incoming_parcels::progress(const request& r) const {
   const auto known = find(r.found.at("id"));
-  return known ? sync(std::to_string(known->bytes())) : error(404, "Parcel not found");
+  return known ? sync(std::to_string(known->bytes())) : error(404, "Transfer not found");
 }
 
 }  // namespace muster::http

@@ -98,7 +98,7 @@ status restore_path(api& a, const request& r, const workflows::vault_job& job, c
   if (fs::canonical(from.parent_path(), failed) != from.parent_path() ||
       !fs::exists(fs::symlink_status(from, failed)))
     return fail(errc::not_found,
-                "that backup has no " + clean + ", or a symbolic link leads there");
+                "that backup has no " + clean + ", or that path passes through a symbolic link");
   return deliver_path(a, r, job, *i, from, clean, left_out);
 }
 

@@ -139,7 +139,10 @@ public:
     data_site site{on};
     if (!needs_.holds_data()) return site;
     const auto recency = recency_in(latest_, on, *volumes);
-    if (recency != 0) site.rank = recency + 1;
+    if (recency != 0)
+      site.rank = recency + 1;
+    else if (std::ranges::any_of(*volumes, [&](auto id) { return replaces_deleted_volume(id); }))
+      site.rank = 1;
     // Applications that already share the data, as earlier releases allowed, keep doing so.
     const bool is_new_here = recency == 0;
     for (const auto& i : s_.referring<instance>(by_id(table::member, on)))
@@ -150,6 +153,16 @@ public:
   }
 
 private:
+  /// Returns whether the volume was restored from the backup of a volume that no longer exists.
+  [[nodiscard]] bool replaces_deleted_volume(std::uint64_t id) const {
+    const auto home = home_of(s_, application_.head.project, "storage.volumes");
+    const auto origin =
+        value_in(s_.row<volume>(home, {id}).value_or(volume{}).config, restored_from_key);
+    return !origin.empty() && std::ranges::none_of(s_.all<volume>(home), [&](const volume& v) {
+      return volume_origin(v) == origin;
+    });
+  }
+
   [[nodiscard]] bool takes_resources(const instance& other) const {
     const auto uses = exclusive_resources_of(s_, application_, other);
     return (needs_.holds_data() && uses.holds_data()) ||

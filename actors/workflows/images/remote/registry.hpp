@@ -15,7 +15,7 @@ struct pulled_image {
   bool is_new = false;
 };
 /// Pulls the image that the name currently refers to into the project of `w`. A member runs one
-/// pull at a time, and downloads no layer twice. Blocks the calling thread.
+/// pull per project at a time, and downloads no layer twice. Blocks the calling thread.
 /// @errors errc::forbidden: restricted clients may not use that registry
 result<pulled_image> pull_from_registry(const context& ctx, const caller& by,
                                         const image_query& query, image_request w,

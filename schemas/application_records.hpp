@@ -10,19 +10,24 @@ namespace muster {
 struct application_revision {
   static constexpr table where = table::application_revision;
   record_head head;
-  project_id home;      ///< of the profile
-  std::string version;  ///< digest of the image and the settings; replicas carry it
-  std::string image;    ///< fingerprint
-  string_map config;    ///< of the replicas: the default profile's, then the application's
+  project_id home;  ///< the project of the application's profile
+  /// Digest of the image and the settings; each replica stores it in its configuration.
+  std::string version;
+  std::string image;  ///< fingerprint of the image
+  /// The replicas' configuration: the default profile's keys, overridden by the application's keys.
+  string_map config;
   device_map devices;
-  string_map profile_config;  ///< of the application's profile alone, for an undo
+  /// The configuration of the application's profile alone, which an undo restores.
+  string_map profile_config;
   device_map profile_devices;
 
   // Only the following fields change after the revision was stored.
-  bool has_served = false;  ///< all replicas have served with it
-  std::string failure;      ///< why its rollout has failed
-  /// The volumes that replicas have written to, and the members whose directories they have written
-  /// to, the most recent last. A successor goes where that data is.
+  /// Whether all replicas have been serving with this revision at some time.
+  bool has_served = false;
+  std::string failure;  ///< why the rollout of this revision failed; empty if it did not
+  /// The ids of the volumes that replicas have written to, and the members whose host directories
+  /// they have written to, the most recent last. A replacement replica is placed where that data
+  /// is.
   std::vector<std::uint64_t> data_volumes;
   std::vector<member_id> data_members;
 

@@ -48,7 +48,8 @@ std::string quoted_word(const std::string& word) {
   return text + "'";
 }
 
-/// Returns the instance key that an image property sets; empty if there is none.
+/// Returns the instance key that an OCI image's property provides a default for; empty if there is
+/// no such key.
 std::string key_for(std::string_view property) {
   constexpr std::string_view of_image = "image.";
   const bool is_one = property.starts_with("image.environment.") ||
@@ -149,7 +150,7 @@ string_map properties_of_application(const string_map& config) {
   string_map all;
   if (!is_application(config)) return all;
   for (const auto& [key, value] : config) {
-    // Only the image's environment variables are included: the others may be secret.
+    // Include the image's environment variables, but not the instance's own, which may be secret.
     if (key.starts_with("oci.") && !key_for(std::string(of_image) + key).empty()) all[key] = value;
     if (key.starts_with(of_image) && key != "image.oci.digest")
       all.try_emplace(key.substr(of_image.size()), value);

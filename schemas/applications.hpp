@@ -1,10 +1,11 @@
 #pragma once
 #include "schemas/state_view.hpp"
 
-/// Application containers: instances of OCI images, which run one program and no system.
+/// Application containers: instances of OCI images, which run a single program instead of an init
+/// system.
 namespace muster {
 
-/// Instance key: starting, healthy or unhealthy.
+/// Instance key with the result of the health check: starting, healthy or unhealthy.
 inline constexpr const char* health_key = "volatile.health";
 
 /// Returns whether an instance's configuration is that of an application container.
@@ -16,33 +17,38 @@ inline bool is_application(const string_map& config) {
 /// Splits a command line as a shell does, without expansions. Returns nothing if a quote is not
 /// closed.
 std::optional<std::vector<std::string>> split_command(std::string_view line);
-/// Joins the words into a single line, whatever characters they contain.
+/// Joins the words into a single command line, quoted so that `split_command` returns the same
+/// words.
 std::string join_command(const std::vector<std::string>& words);
 
-/// The volumes of earlier images, which rebuilds have carried over.
+/// Instance key that lists the volume paths of earlier images, whose data rebuilds have preserved.
 inline constexpr const char* carried_volumes_key = "volatile.image.volumes";
-/// Returns the paths that a rebuild carries over: the volumes of the image and of earlier images.
+/// Returns the paths whose data a rebuild preserves: the volumes that the current image and earlier
+/// images declare.
 std::vector<std::string> image_volumes_of(const string_map& config);
 
-/// Returns the keys that the image of an application container sets: program, user, working
-/// directory, environment and health check. Profiles override them.
+/// Returns the image layer: the configuration keys that an application container inherits from its
+/// image (program, user, working directory, environment and health check). Profiles override them.
 string_map image_layer_of(const string_map& config);
-/// Returns the keys of the image layer that neither a profile nor the instance overrides. The API
-/// shows them in the instance's configuration.
+/// Returns the keys inherited from the image that neither a profile nor the instance overrides. The
+/// API shows these keys in the instance's configuration.
 string_map inherited_from_image(const state_view& s, const instance& i);
-/// Takes those keys out of a configuration that a client has written back. An environment variable
-/// of the image that the client has left out is removed from the image layer.
+/// Removes the unchanged keys inherited from the image from a configuration that a client has
+/// written back. If the client has left out an environment variable of the image, the instance
+/// stops inheriting that variable.
 void drop_inherited(const state_view& s, const instance& before, string_map& written);
-/// Copies the image layer into the instance while members of an earlier release need it there.
+/// Copies the keys inherited from the image into the instance's own configuration, as long as the
+/// cluster may have members of an earlier release, which need the keys there.
 void copy_image_layer(const state_view& s, instance& i);
-/// Removes those copies, before the instance gets another image.
+/// Removes the keys that `copy_image_layer` has copied from the image. Called before the instance
+/// gets another image.
 void remove_image_layer_copies(string_map& config);
 
-/// Returns the properties that an image of this container needs in order to run the same way; empty
-/// if it is not an application container.
+/// Returns the properties that an image published from this container needs in order to run the
+/// same way; empty if the container is not an application container.
 string_map properties_of_application(const string_map& config);
 
-/// The values of `oci.healthcheck` and its subkeys.
+/// A health check, parsed from `oci.healthcheck` and its subkeys.
 struct health_check {
   enum class method : unsigned char { tcp, http, command };
   method by = method::command;
@@ -55,13 +61,13 @@ struct health_check {
   std::uint64_t start_s = 60;  ///< grace period for failures before the first success
   bool operator==(const health_check&) const = default;
 };
-/// Returns the health check, or nothing if there is none. The check of an image has Docker's
-/// defaults.
+/// Returns the configured health check, or nothing if there is none. A check that comes from the
+/// image uses Docker's default timings.
 std::optional<health_check> health_check_of(const string_map& config);
-/// Returns the check of `oci.readiness`, or nothing.
+/// Returns the readiness check that `oci.readiness` configures, or nothing if there is none.
 std::optional<health_check> readiness_check_of(const string_map& config);
 
-/// A file from the keys `oci.files.NAME.*`.
+/// A file to create in an application container, as the keys `oci.files.NAME.*` describe it.
 struct configured_file {
   std::string name;
   std::string path;
@@ -69,7 +75,8 @@ struct configured_file {
   std::string content;
 };
 inline constexpr std::string_view file_key_prefix = "oci.files.";
-/// Parses all keys of such files. @errors errc::bad_request, naming the key
+/// Parses the `oci.files.NAME.*` keys into a list of files.
+/// @errors errc::bad_request, naming the key
 result<std::vector<configured_file>> configured_files_of(const string_map& config);
 
 }  // namespace muster

@@ -9,9 +9,11 @@ namespace muster {
 
 namespace {
 
-using volume_reference = std::pair<std::string, std::string>;  ///< pool and name
+/// The pool name and the volume name of a custom volume.
+using volume_reference = std::pair<std::string, std::string>;
 
-/// Returns the volumes of the devices. A source may name a subdirectory: "VOLUME/DIRECTORY".
+/// Returns the custom volumes that the disk devices refer to, each once. A device's source may name
+/// a subdirectory: "VOLUME/DIRECTORY".
 std::vector<volume_reference> volume_references_in(const device_map& devices) {
   std::vector<volume_reference> all;
   for (const auto& [name, device] : devices) {

@@ -3,15 +3,15 @@
 
 namespace muster {
 
-/// `muster adopt` sets this key on the instances and volumes that it creates, and overwrites only
-/// those that still have it. The first use removes it.
+/// The key that `muster adopt` sets on the instances and volumes that it creates. The first use of
+/// the object removes the key, and `muster adopt` overwrites only objects that still have it.
 constexpr const char* adopted_unused_key = "user.adopted.unused";
 
 /// A custom volume that is attached to an instance on its member.
 struct attached_volume {
   volume row;
   std::string pool;        ///< the pool's name
-  bool is_shared = false;  ///< also attached to another instance there
+  bool is_shared = false;  ///< whether another instance on the same member uses the volume too
 };
 /// Returns the instance's custom volumes, each once.
 std::vector<attached_volume> volumes_of(const state_view& s, const instance& i);
@@ -19,7 +19,7 @@ std::vector<attached_volume> volumes_of(const state_view& s, const instance& i);
 /// Returns why the volume cannot move to other members with its instance's files; empty if it can.
 /// @param root_pool the pool of the instance's files
 std::string volume_move_obstacle(const attached_volume& v, const std::string& root_pool);
-/// Returns whether the member has another volume with the same name.
+/// Returns whether the member `on` has a volume with the same project, pool and name as `v`.
 bool has_volume_with_same_name(const state_view& s, const volume& v, member_id on);
 
 }  // namespace muster

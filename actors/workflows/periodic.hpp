@@ -21,10 +21,11 @@ struct periodic_settings {
 struct reconcile_tick {};
 using periodic_handle = caf::typed_actor<caf::reacts_to<reconcile_tick>>;
 
-/// An actor that repeatedly reconciles the actual with the desired state. Detached.
+/// An actor that repeatedly calls `with.reconcile`, which brings the actual state in line with the
+/// desired state. The actor is detached: it has its own thread.
 periodic_handle::behavior_type periodic(periodic_handle::pointer self, periodic_settings with);
 
-/// Returns whether this member leads and has a quorum.
+/// Returns whether this member is the Raft leader and has a quorum.
 bool is_leader_with_quorum(const context& ctx);
 
 }  // namespace muster::workflows

@@ -15,7 +15,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Keeps cleanup from treating a directory as left over between its creation and its lock.
+/// Returns the mutex that keeps the cleanup from deleting a staging directory that has been created
+/// but not yet locked.
 std::mutex& staging_mutex() {
   static std::mutex one;
   return one;

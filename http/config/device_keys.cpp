@@ -34,11 +34,12 @@ std::string normalized_path(const std::string& path) {
   return place.empty() ? "/" : place;
 }
 
-/// Validates the name of a new interface. "lo" exists already in every namespace.
+/// Validates the name of a new interface. "lo" is refused, because every network namespace already
+/// has that interface.
 bool is_new_interface(std::string_view v) { return v != "lo" && is_interface_name(v); }
 
-/// Refuses names of the form that the server generates: such interfaces count as the container's
-/// own without a mark.
+/// Validates the name of a host-side interface. Names of the form that the server generates are
+/// refused, because the server treats such interfaces as its own even without an ownership mark.
 bool is_host_interface_name(std::string_view v) {
   return is_new_interface(v) && !instances::is_generated_name(std::string(v));
 }
@@ -98,8 +99,8 @@ bool is_propagation(std::string_view v) {
                                "rslave", "runbindable"});
 }
 
-/// Checks a proxy device with `nat`. The firewall changes only the destination of packets, not
-/// their contents.
+/// Validates a proxy device that has `nat=true`. The options are restricted because the firewall
+/// changes only the destination of packets, not their contents.
 status check_forward(const string_map& device) {
   using enum instances::proxy_address::kind;
   const auto from = instances::parse_proxy_address(value_in(device, "listen"));
@@ -118,8 +119,8 @@ status check_forward(const string_map& device) {
   return ok();
 }
 
-/// Checks a NIC's addresses. A routed NIC gets none assigned and must name them; others have one
-/// per family.
+/// Validates the number of a NIC's addresses. A routed NIC must name its addresses, because none
+/// are assigned to it; other NICs have at most one address per family.
 status check_addresses_of(const string_map& device, const std::string& kind) {
   const bool is_routed = kind == "routed";
   bool has_any = false;
@@ -380,7 +381,8 @@ constexpr config_key disk_table[] = {
 
 std::vector<config_key> disk_keys() { return {std::begin(disk_table), std::end(disk_table)}; }
 
-/// Returns the keys of devices that are device files of the host.
+/// Returns the keys of unix-char and unix-block devices, which pass a device file of the host to
+/// the instance.
 std::vector<config_key> node_keys() {
   using namespace key_columns;
   return {
@@ -455,8 +457,8 @@ const std::vector<key_table>& device_keys() {
 
 namespace {
 
-/// Checks that an IP filter knows the addresses: they must be set, or assigned by a network of this
-/// cluster.
+/// Checks that the addresses of a NIC with IP filtering are known: they must be set on the NIC, or
+/// assigned by a network of this cluster.
 status check_filtered(const state_view& s, project_id of, const std::string& name,
                       const string_map& device) {
   const auto on = find_network(s, of, state::link_of(device));
@@ -471,8 +473,8 @@ status check_filtered(const state_view& s, project_id of, const std::string& nam
   return ok();
 }
 
-/// A fixed address must be a host address of its network's subnet. IPv6 addresses are checked on
-/// the overlay only, where they are routed.
+/// Checks that a NIC's static address is a host address in its network's subnet. IPv6 addresses are
+/// checked only on overlay networks, where they are routed.
 status check_fixed_address(const state_view& s, project_id of, const string_map& device,
                            const std::string& family) {
   const auto text = value_in(device, family + ".address");
@@ -484,7 +486,8 @@ status check_fixed_address(const state_view& s, project_id of, const string_map&
     return family == "ipv4" ? net::without_leading_zeros(value) : value;
   };
   const auto subnet = net::prefix::parse(setting(".address"));
-  // Where no addresses are assigned, this is the address that the filter allows.
+  // On a bridge that assigns no addresses, the static address only tells the IP filter which
+  // address to allow, so any value is accepted.
   const bool is_bare_bridge = !on || (!subnet && on->type == "bridge");
   const bool is_filtered = units::is_true(value_in(device, "security.ipv4_filtering")) ||
                            (on && !value_in(device, "security.acls").empty());

@@ -16,11 +16,12 @@ status check_devices(const device_map& devices);
 /// @param of the project that has the devices
 /// @errors errc::bad_request
 status check_pools_and_networks(const state_view& s, project_id of, const device_map& devices);
-/// Checks that disk paths and NIC names are unique. Also used on an instance's expanded devices.
+/// Checks that disk paths and NIC names are unique. Also called for an instance's expanded devices,
+/// which include those of its profiles.
 /// @errors errc::bad_request
 status check_disk_paths(const device_map& devices);
-/// Checks that proxy devices with `nat` have a static address.
-/// @param devices including those of profiles
+/// Checks that each proxy device with `nat=true` connects to the static address of a NIC.
+/// @param devices the instance's devices, including those of its profiles
 status check_forwards(const device_map& devices);
 
 }  // namespace muster::http

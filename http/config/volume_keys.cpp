@@ -6,7 +6,8 @@ namespace muster::http {
 
 namespace {
 
-/// Validates a volume's schedule. Volumes do not start, so a schedule on start is refused.
+/// Validates a volume's snapshot schedule. A schedule that fires on start is refused, because
+/// volumes do not start.
 bool is_volume_schedule(std::string_view v) {
   return instances::is_schedule(v) && !instances::names_start(v);
 }

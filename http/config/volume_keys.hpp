@@ -9,7 +9,7 @@ namespace muster::http {
 const key_table& volume_keys();
 
 /// Validates a volume's configuration.
-/// @param before keys with unchanged values are not checked again
+/// @param before the previous configuration; keys whose values are unchanged are not checked again
 /// @errors errc::bad_request
 status check_volume_config(const string_map& config, const string_map& before = {});
 

@@ -3,7 +3,8 @@
 
 namespace muster::http {
 
-/// Returns the response with `then` applied to it, at once or when a deferred response is made.
+/// Returns `answer` after `then` has modified it. For a deferred response, `then` is called later,
+/// when the real response is produced.
 inline response when_answered(response answer, const std::function<void(response&)>& then) {
   if (!answer.later) {
     then(answer);

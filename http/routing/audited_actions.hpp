@@ -5,12 +5,14 @@
 
 namespace muster::http {
 
-/// An action that changes no record. Its event is sent to listeners, but not stored.
+/// An API action that changes no record, but is still reported as a lifecycle event. The event is
+/// sent to listeners, but not stored.
 struct audited_action {
   std::string_view method;
-  std::string_view path;    ///< as in the table of endpoints
+  std::string_view path;    ///< the path pattern, as in the table of endpoints
   std::string_view action;  ///< the action's name in the event
-  std::size_t about;        ///< number of path segments that name the object
+  /// The number of leading path segments that form the URL of the affected object.
+  std::size_t about;
 };
 
 /// Returns the endpoint's action, or null if it has none.

@@ -9,15 +9,16 @@ namespace muster::http {
 
 namespace {
 
-/// The fields that POST, PUT or PATCH may send to a path. Names are separated by spaces.
+/// The JSON fields that a POST, PUT or PATCH request may send to a path, grouped by type. Each
+/// member lists field names, separated by spaces.
 struct body_fields {
   std::string_view path;
   std::string_view texts;
   std::string_view flags{};
   std::string_view numbers{};
-  std::string_view lists{};    ///< lists of strings
-  std::string_view objects{};  ///< single objects with any contents
-  std::string_view rows{};     ///< lists of objects
+  std::string_view lists{};    ///< fields that are lists of strings
+  std::string_view objects{};  ///< fields that are objects with any contents
+  std::string_view rows{};     ///< fields that are lists of objects
 };
 
 constexpr body_fields known_bodies[] = {
@@ -147,7 +148,7 @@ status check_fields(const request& r) {
   const auto* const all = r.way ? fields_of(r.way->row->path) : nullptr;
   if (!all || r.body.empty()) return ok();
   const auto body = json_object::parse(r.body);
-  if (!body) return ok();  // the handler reports the error
+  if (!body) return ok();  // the route's handler reports malformed JSON
   each_name(all->texts, [&](auto name) { (void)body->maybe_text(name); });
   each_name(all->flags, [&](auto name) { (void)body->flag(name); });
   each_name(all->numbers, [&](auto name) { (void)body->number(name); });

@@ -21,7 +21,7 @@ protected:
   [[nodiscard]] virtual bool has_failed() const = 0;
 };
 
-/// A server that is given its connections instead of accepting them.
+/// An HTTP server that is given its connections by the caller, instead of accepting them itself.
 class stream_server : public httplib::Server {
 protected:
   /// Reads one request from `stream` and writes the response. Calls `prepare` before routing.

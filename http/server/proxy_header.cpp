@@ -17,7 +17,7 @@ std::string joined(const std::string& host, const std::string& port) {
   return (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + port;
 }
 
-/// Parses version 1: "PROXY TCP4 192.0.2.1 192.0.2.9 4711 8443".
+/// Parses a PROXY protocol header of version 1: "PROXY TCP4 192.0.2.1 192.0.2.9 4711 8443".
 proxy_header read_text(string_view seen) {
   constexpr std::size_t line_bytes_max = 107;
   const auto end = seen.substr(0, line_bytes_max).find("\r\n");
@@ -38,7 +38,8 @@ unsigned number_at(string_view bytes, std::size_t at) {
   return static_cast<unsigned char>(bytes[at]) * 256U + static_cast<unsigned char>(bytes[at + 1]);
 }
 
-/// Parses version 2: signature, version and command, family, length, addresses.
+/// Parses a PROXY protocol header of version 2, which consists of signature, version and command,
+/// address family, length and addresses.
 proxy_header read_binary(string_view seen) {
   constexpr std::size_t head_bytes = 16;
   if (seen.size() < head_bytes) return {proxy_header::is::cut, 0, {}};

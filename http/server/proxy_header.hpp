@@ -10,9 +10,9 @@ struct proxy_header {
   enum class is : unsigned char { whole, cut, none };
   is what = is::none;
   std::size_t bytes = 0;  ///< size of the header, if it is complete
-  std::string address;    ///< the client's host:port; empty: the proxy's own connection
+  std::string address;    ///< the client's host:port; empty if the proxy connects on its own behalf
 };
-/// The maximum size of a header.
+/// The maximum size of a PROXY protocol header.
 constexpr std::size_t proxy_header_bytes_max = 536;
 /// Parses a PROXY protocol header.
 /// @param seen the first bytes of a connection

@@ -9,7 +9,8 @@ namespace {
 
 using name_pair = std::pair<std::string_view, std::string_view>;
 
-/// Each pair is a host and an architecture that it may also run.
+/// Pairs of a host architecture and a 32-bit architecture (personality) that such a host may also
+/// run.
 constexpr std::array<name_pair, 5> personalities{{{"x86_64", "i686"},
                                                   {"aarch64", "armv7l"},
                                                   {"aarch64", "armv8l"},

@@ -10,7 +10,7 @@ namespace muster::ip_text {
 
 namespace {
 
-constexpr std::size_t v4_at = 12;  ///< where the four bytes of IPv4 begin
+constexpr std::size_t v4_at = 12;  ///< offset of an IPv4 address in the 16-byte array
 
 }  // namespace
 
@@ -90,7 +90,8 @@ std::string eui64(const std::string& prefix, std::string_view mac) {
   for (std::size_t i = 0; i < own.size(); ++i)
     own[i] = static_cast<std::uint8_t>(
         std::strtoul(std::string(mac.substr(3 * i, 2)).c_str(), nullptr, 16));
-  constexpr std::uint8_t is_of_all = 2;  // the universal/local bit, which is inverted
+  // The universal/local bit of a MAC address, which EUI-64 inverts.
+  constexpr std::uint8_t is_of_all = 2;
   const std::array<std::uint8_t, 8> half{static_cast<std::uint8_t>(own[0] ^ is_of_all),
                                          own[1],
                                          own[2],

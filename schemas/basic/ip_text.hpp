@@ -5,10 +5,12 @@
 #include <string>
 #include <string_view>
 
-/// IPv4 and IPv6 addresses as written in configuration and rules. Pure.
+/// Parses and formats IPv4 and IPv6 addresses as they are written in configuration and rules. Does
+/// no I/O.
 namespace muster::ip_text {
 
-/// A range of addresses. An IPv4 address takes the last four bytes.
+/// An inclusive range of IP addresses. An IPv4 address is stored in the last four bytes of the
+/// array.
 struct span {
   int family = 4;
   std::array<std::uint8_t, 16> first{};
@@ -21,15 +23,16 @@ struct span {
 std::optional<span> parse(std::string_view text);
 /// Parses a single address.
 std::optional<span> parse_one(std::string_view text);
-/// Returns the address before the slash of "10.1.2.1/24".
+/// Returns the address without its prefix length: "10.1.2.1" for "10.1.2.1/24".
 std::string without_prefix_length(std::string_view text);
 bool contains(const span& all, const span& part);
 bool overlap(const span& a, const span& b);
 /// Formats the first address of a span.
 std::string text_of(const span& all);
-/// Returns the following address.
+/// Returns the address that follows the single address `one`.
 span next(const span& one);
-/// Returns "fd42::/64" for "fd42::1/64". Other text is returned unchanged.
+/// Returns the subnet of an address with a prefix length: "fd42::/64" for "fd42::1/64". Other text
+/// is returned unchanged.
 std::string range_of(const std::string& address_with_bits);
 /// Returns the address that an interface with this MAC address derives from a /64 prefix.
 std::string eui64(const std::string& prefix, std::string_view mac);

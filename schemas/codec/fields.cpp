@@ -51,7 +51,8 @@ void source::get(std::map<member_id, part>& to, capnp::List<wire::Part>::Reader 
   for (auto one : from) get(to[{one.getMember()}], one);
 }
 
-/// Shares the part of the message that holds the payload. Copies it only if it is not word-aligned.
+/// Reads a payload field as a blob that shares the message's buffer. The payload is copied only if
+/// it is not word-aligned.
 void source::get(blob& to, capnp::Data::Reader from) const {
   const auto address = reinterpret_cast<std::uintptr_t>(from.begin());
   if (from.size() % 8 != 0 || address % 8 != 0)

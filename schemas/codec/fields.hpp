@@ -10,15 +10,16 @@
 #include <schemas/records.capnp.h>
 #include <stdexcept>
 
-/// Converts between values and Cap'n Proto, using the field lists beside the structs. Only for the
-/// codec.
+/// Converts between C++ structs and Cap'n Proto, using the FIELDS_ macros that are defined beside
+/// the structs. Only the codec includes this header.
 namespace muster::codec::detail {
 
 /// Writes and reads a struct. MUSTER_FIELDS generates it from a field list.
 template <class T>
 struct fields;
 
-/// Thrown for data from a newer member or a damaged disk. Becomes errc::corrupt.
+/// Thrown while decoding data from a newer member or a damaged disk. `decode_root` converts the
+/// exception to errc::corrupt.
 struct unreadable : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
@@ -32,7 +33,8 @@ struct text_of {
   }
 };
 
-/// Converts a value that is neither a list nor a struct to the argument of a setter.
+/// Converts a value that is neither a list nor a struct to the argument type of a Cap'n Proto
+/// setter.
 template <class T>
   requires std::is_arithmetic_v<T>
 T plain(T n) {
@@ -74,9 +76,9 @@ void put(const std::vector<T>& from, To to) {
   }
 }
 
-/// Reads fields of one message.
+/// Reads the fields of one Cap'n Proto message into C++ values.
 struct source {
-  const blob& whole;  ///< payloads keep sharing this buffer
+  const blob& whole;  ///< the message's buffer, which decoded payloads share
 
   template <class T>
   void get(T& to, T from) const {
@@ -129,15 +131,15 @@ template <class T>
 bool is_written(const T&) {
   return true;
 }
-/// Returns whether to write a field. Fields added later are omitted while they have their default
-/// value, except for two that predate this rule.
+/// Returns whether to write a field that a later format level added. Such fields are omitted while
+/// they have their default value, except for two fields (`mark` is 0) that predate this rule.
 template <class T>
 bool is_written(const T& field, std::uint32_t, std::uint64_t mark) {
   return mark == 0 || !(field == T{});
 }
 
-/// Encodes one value as a message.
-/// @param words initial buffer size; it grows as needed
+/// Encodes one value as a Cap'n Proto message.
+/// @param words the initial size of the buffer, which grows as needed
 template <class Root, std::size_t words = 256, class T>
 blob encode_root(const T& value) {
   capnp::word scratch[words] = {};
@@ -150,12 +152,13 @@ blob encode_root(const T& value) {
   return {std::shared_ptr<const std::uint64_t>(std::move(owner), first), count};
 }
 
-/// Decodes a message into a value.
-/// @param value the initial value
+/// Decodes a Cap'n Proto message into a value.
+/// @param value the initial value, into which the fields are decoded
 template <class Root, class T>
 result<T> decode_root(const blob& bytes, T value = {}) {
   const auto count = bytes.words().size();
-  capnp::ReaderOptions options;  // limited only by the message's size
+  // The traversal limit depends only on the size of the message.
+  capnp::ReaderOptions options;
   options.traversalLimitInWords = count * 4 + 1024;
   options.nestingLimit = 16;
   try {
@@ -170,7 +173,7 @@ result<T> decode_root(const blob& bytes, T value = {}) {
   }
 }
 
-/// Reads one alternative of a union. Its tag is its index in `Union::kinds`.
+/// Reads the alternative that a union holds. The alternative's tag is its index in `Union::kinds`.
 template <class Union>
 void get_one(typename Union::value& to, typename Union::reader from, const source& in) {
   const auto which = static_cast<std::size_t>(from.which());
@@ -195,8 +198,8 @@ void get_one(typename Union::value& to, typename Union::reader from, const sourc
 #define MUSTER_GET(member, Name, ...) in.get(row.member, from.get##Name())
 #define MUSTER_NAME(member, ...) member
 
-// Generates `fields` from a field list. If a field is not listed, there are too few names for the
-// struct.
+// Generates the specialization of `fields` from a field list. If the list omits a field, the
+// structured binding in `check` fails to compile.
 #define MUSTER_FIELDS_OF(type, list, ...)                                         \
   template <>                                                                     \
   struct fields<type> {                                                           \
@@ -213,7 +216,8 @@ namespace muster::codec::detail {
 ALL_PARTS(MUSTER_FIELDS)
 }
 
-// Macros for the alternatives of a union: a group or struct of fields, a single field, or nothing.
+// Macros that write and read one alternative of a union. An alternative is a group or struct of
+// fields (GROUP), a single field (VALUE), or empty (NONE).
 #define MUSTER_PUT_GROUP(type, Name, ...) \
   static void put(const type& one, builder to) { fields<type>::put(one, to.init##Name()); }
 #define MUSTER_PUT_VALUE(type, Name, ...) \

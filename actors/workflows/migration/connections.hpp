@@ -14,12 +14,12 @@ struct migration_connections {
   std::shared_ptr<blocking_websocket> files;
 };
 
-/// The other server's operation, as a request describes it.
+/// The migration operation on the other server, as the client's request describes it.
 struct remote_operation {
-  std::string operation;  ///< URL
+  std::string operation;  ///< URL of the operation
   std::string certificate;
   string_map secrets;
-  bool is_near = false;  ///< the server may be this host, or link-local
+  bool is_near = false;  ///< whether the other server may have a loopback or link-local address
 };
 /// Parses the other server's operation from a request.
 /// @errors errc::bad_request
@@ -28,11 +28,12 @@ result<remote_operation> parse_remote_operation(const json_object& from, bool is
 /// @errors errc::unavailable, errc::forbidden
 result<migration_connections> open_connections(const remote_operation& to);
 
-/// Waits for both WebSockets. Whoever has the secrets may open each of them once. Thread-safe.
+/// Collects the two WebSockets of a migration that the other side opens. Whoever has the secrets
+/// may open each WebSocket once. Thread-safe.
 class pending_connections {
 public:
   pending_connections();
-  /// Returns the secrets as metadata of the operation.
+  /// Returns the WebSockets' secrets as a JSON object, for the metadata of the operation.
   [[nodiscard]] std::string secrets_json() const;
   /// Returns the name of the WebSocket that the secret opens.
   /// @errors errc::forbidden
@@ -41,7 +42,7 @@ public:
   /// Waits until both WebSockets are open.
   /// @errors errc::timed_out, errc::refused: cancelled by `cancel`
   result<migration_connections> wait();
-  /// Refuses further connections, and notifies those that are open.
+  /// Cancels the migration: refuses further connections, and shuts down the open connections.
   void cancel();
 
 private:

@@ -11,7 +11,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Adapts a received snapshot. The source server's volatile keys mean nothing here.
+/// Converts a snapshot that another server offers into a snapshot record of the local instance `i`.
+/// Drops the source server's volatile keys, which mean nothing on this server.
 instance_snapshot arriving_snapshot(const instance& i, instance_snapshot from) {
   from.head = head_of_copy(from);
   from.home = i.head.project;
@@ -29,17 +30,20 @@ instance_snapshot arriving_snapshot(const instance& i, instance_snapshot from) {
 }
 
 struct arriving_files {
-  std::vector<object> kept;  ///< snapshots
+  std::vector<object> kept;  ///< records of the received snapshots
   std::shared_ptr<const instances::backup_request> files;
 };
 
-/// The directories that a copy has from the last transfer. Only differences from them are sent.
+/// The directories that a copied instance still has from the previous transfer. A refresh sends
+/// only the differences from these directories.
 struct known_trees {
   std::string own{};
-  string_map snapshots{};  ///< by name
+  string_map snapshots{};  ///< directory of each snapshot, by snapshot name
 };
 
-/// An overlay on an image is not a complete root, and without deletions old files would remain.
+/// Returns the instance's existing directories that a refresh can start from. Returns none if the
+/// instance is an overlay on an image, which is not a complete root file system, or if rsync does
+/// not send deletions, because old files would remain.
 known_trees reusable_trees(const state_view& s, const instance& i, const wire::offer& agreed) {
   if (!i.image_fingerprint.empty() || !agreed.with_deletions) return {};
   known_trees known{i.tree};
@@ -48,7 +52,9 @@ known_trees reusable_trees(const state_view& s, const instance& i, const wire::o
   return known;
 }
 
-/// The first new directory is seeded from the copy's own, and each later one from its predecessor.
+/// Plans the directories and snapshot records that an incoming transfer creates. In a refresh, the
+/// first new directory starts as a copy of the instance's current directory, and each later
+/// directory as a copy of its predecessor.
 arriving_files files_for(const instance& i, const wire::offer& agreed, const transfer_channel& way,
                          known_trees known = {}) {
   const bool is_seeded = !known.own.empty();
@@ -63,8 +69,10 @@ arriving_files files_for(const instance& i, const wire::offer& agreed, const tra
     files.snapshots.emplace_back(like(one.name), instances::snapshot_tree(one));
     all.kept.emplace_back(std::move(one));
   }
-  if (agreed.runs) files.snapshots.emplace_back(like({}), "");  // then the writes made meanwhile
-  files.snapshots.emplace_back(like({}), i.tree);  // last: its presence marks completion
+  // A running source needs an extra rsync pass, for the writes made during the transfer.
+  if (agreed.runs) files.snapshots.emplace_back(like({}), "");
+  // The instance's own directory comes last: its presence marks the transfer as complete.
+  files.snapshots.emplace_back(like({}), i.tree);
   files.rsync = way.options;
   if (is_seeded) files.rsync["seeded"] = "true";
   files.talk = way.talk;
@@ -94,8 +102,8 @@ status receive_refreshed_files(const context& ctx, const caller& by, const insta
                           received.files);
 }
 
-/// Sends an instance's files.
-/// @param tree empty: the instance's current files
+/// Sends an instance's files to the other server.
+/// @param tree the directory to send; if empty, the instance's current files are sent
 status send_instance_files(const context& ctx, const caller& by, const instance& i,
                            const std::string& tree, const std::vector<instance_snapshot>& snapshots,
                            const transfer_channel& way) {

@@ -7,7 +7,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// Timeout for the other server's offer or answer.
+/// The longest wait for the other server's migration offer, or for its answer to our offer.
 constexpr auto offer_time_max = std::chrono::minutes(2);
 using connection_work = std::function<status(const migration_connections&)>;
 
@@ -31,16 +31,17 @@ result<wire::offer> answer_offer(blocking_websocket& control, bool with_snapshot
   return sent ? agreed : result<wire::offer>(sent.error());
 }
 
-/// Receives a transfer. The source is sent the result, and then closes the connection.
+/// Runs the receiving side of a migration: answers the offer, lets `take` receive the files, and
+/// sends the result to the source, which then closes the connection.
 status receive_over(const migration_connections& by, bool with_snapshots,
                     const file_receiver& take) {
   const auto agreed = answer_offer(*by.control, with_snapshots);
   auto done = agreed ? take(*agreed, channel_of(*agreed, by)) : status(agreed.error());
-  if (!done) by.files->close();  // else the source would keep sending
+  if (!done) by.files->close();  // otherwise the source would keep sending
   const auto deadline = clock::now() + limits::exec_connect_deadline;
   if (by.control->send(ws_op::binary, wire::encode(done), deadline)) {
     const auto last = by.control->receive(deadline);
-    // The source's error is more informative.
+    // If both sides failed, prefer the source's error, which is more informative.
     if (auto theirs = last ? wire::decode_end(last->data) : ok(); !done && !theirs) done = theirs;
   }
   by.control->close();
@@ -58,7 +59,8 @@ result<wire::offer> offer_to(blocking_websocket& control, const wire::offer& wha
   return said ? wire::decode_offer(said->data) : said.error();
 }
 
-/// Sends a transfer. The target's final result decides, and its error is more informative.
+/// Runs the sending side of a migration: makes the offer, and lets `give` send the files. The
+/// target's final message decides the result, and its error is preferred as the more informative.
 status send_over(const migration_connections& by, const wire::offer& what,
                  const file_sender& give) {
   const auto agreed = offer_to(*by.control, what);
@@ -66,7 +68,7 @@ status send_over(const migration_connections& by, const wire::offer& what,
   if (!given) {
     const auto deadline = clock::now() + limits::exec_connect_deadline;
     (void)by.control->send(ws_op::binary, wire::encode(given), deadline).ok();
-    by.files->close();  // else the target would wait for more
+    by.files->close();  // otherwise the target would wait for more data
   }
   const auto timeout =
       given ? clock::duration(limits::order_time_max) : limits::exec_connect_deadline;

@@ -4,10 +4,12 @@
 #include "actors/workflows/migration/connections.hpp"
 #include "actors/workflows/migration/protocol.hpp"
 
-/// The messages that two servers exchange before and after the file transfer.
+/// The negotiation of a migration: the messages that two servers exchange before and after the file
+/// transfer.
 namespace muster::workflows {
 
-/// The negotiated file transfer: the helper's options, and the connection to the remote rsync.
+/// The negotiated file transfer: the options for the helper process that runs rsync, and the
+/// connection to the remote rsync.
 struct transfer_channel {
   string_map options;
   instances::talker talk;
@@ -15,14 +17,15 @@ struct transfer_channel {
 using file_receiver = std::function<status(const wire::offer&, const transfer_channel&)>;
 using file_sender = std::function<status(const transfer_channel&)>;
 
-/// Starts an operation that receives from another server. `take` creates what was offered, and the
-/// other server is told the result.
-/// @param to where this server connects to; none: the other server, or a relaying client, connects
-/// with the operation's secrets
+/// Starts an operation that receives an instance or volume from another server. `take` creates what
+/// was offered, and the result is reported to the other server.
+/// @param to the operation to connect to; if absent, the other server or a relaying client connects
+/// to this server with the new operation's secrets
 result<node::operation> begin_receiving(const context& ctx, node::operation o,
                                         const std::optional<remote_operation>& to,
                                         bool with_snapshots, const file_receiver& take);
-/// Starts an operation that sends to another server. See `begin_receiving` for `to`.
+/// Starts an operation that sends an instance or volume to another server.
+/// @param to the operation to connect to; if absent, the other side connects to this server
 result<node::operation> begin_sending(const context& ctx, node::operation o,
                                       const std::optional<remote_operation>& to,
                                       const wire::offer& what, const file_sender& give);

@@ -69,7 +69,7 @@ private:
   std::string all_;
 };
 
-// --- a writer and a reader for each part; the field numbers are Incus's
+// --- Encoding and decoding of nested messages. The field numbers are those of Incus.
 
 /// Writes key-value pairs, except volatile keys, which concern only this server.
 void write_pairs(message_writer& to, unsigned id, const string_map& all) {
@@ -101,7 +101,8 @@ bool read_device(std::string_view message, device_map& all) {
   return is_whole && is_good;
 }
 
-/// Returns Incus's number for an architecture. That of a snapshot is never used.
+/// Returns Incus's number for an architecture. The number is sent with each snapshot, but never
+/// used.
 std::uint64_t architecture_number(const std::string& name) {
   return name == "aarch64" ? 4 : name == "riscv64" ? 12 : 2;
 }
@@ -124,8 +125,8 @@ std::string snapshot_text(const instance_snapshot& s) {
   return to.add(11, s.was.description).text();
 }
 
-/// Converts a date to milliseconds. For volumes Incus sends nanoseconds. An unset date is before
-/// 1970, and arrives as a large number.
+/// Converts a date from Incus to milliseconds. Incus sends seconds, but nanoseconds for volumes. An
+/// unset date is before 1970, arrives as a huge number, and is converted to 0.
 std::uint64_t milliseconds_of(std::uint64_t reported) {
   constexpr std::uint64_t year_9999 = 253'402'300'799;
   if (reported >> 63 != 0) return 0;
@@ -145,12 +146,14 @@ bool read_snapshot(std::string_view message, std::vector<instance_snapshot>& all
     if (f.id == 10) s.expires_ms = milliseconds_of(f.number);
     if (f.id == 11) s.was.description = f.bytes;
   });
-  s.name.erase(0, s.name.rfind('/') + 1);  // some send INSTANCE/SNAPSHOT
+  // Some servers send the name as INSTANCE/SNAPSHOT.
+  s.name.erase(0, s.name.rfind('/') + 1);
   all.push_back(std::move(s));
   return is_whole && is_good;
 }
 
-/// Reads the id map of the source's disk. Only the entry for root counts.
+/// Reads one entry of the id map of the source's disk. If the entry maps root, stores its host id
+/// in `first_id`; other entries are ignored.
 bool read_ids(std::string_view message, unsigned& first_id) {
   std::uint64_t inside = 0;
   std::uint64_t outside = 0;
@@ -170,20 +173,21 @@ bool read_features(std::string_view message, offer& o) {
   });
 }
 
-constexpr unsigned runs_on = 2;  ///< sent in place of a process migration type
+/// The value in the header's process migration (CRIU) field which says that the instance runs.
+constexpr unsigned runs_on = 2;
 
 }  // namespace
 
 std::string encode(const offer& what) {
   message_writer to;
-  to.add(1, 0);  // the files come by rsync
+  to.add(1, 0);  // transfer type 0: the files are sent by rsync
   if (what.runs) to.add(2, runs_on);
   for (const auto& s : what.snapshots) to.add(4, s.name);
   for (const auto& s : what.snapshots) to.add(5, snapshot_text(s));
   message_writer features;
   features.add(1, what.with_attributes ? 1 : 0).add(2, what.with_deletions ? 1 : 0);
   to.add(8, features.add(3, what.is_compressed ? 1 : 0).add(4, 0).text());
-  return to.add(11, 0).text();  // the size of a block volume
+  return to.add(11, 0).text();  // field 11: size of a block volume
 }
 
 result<offer> decode_offer(std::string_view message) {
@@ -198,7 +202,8 @@ result<offer> decode_offer(std::string_view message) {
     if (f.id == 8) is_offer = read_features(f.bytes, o);
   });
   if (is_whole && is_good && is_offer) return o;
-  auto end = decode_end(message);  // an error may replace the offer
+  // The other server may have sent an error instead of the offer.
+  auto end = decode_end(message);
   return end ? fail(errc::bad_request, "the other server's migration header is invalid")
              : end.error();
 }

@@ -38,7 +38,8 @@ status relay_rsync(blocking_websocket& line, int to, int from) {
   for (ssize_t n = 1; n != 0;) {
     n = ::read(from, part.data(), part.size());
     if (n < 0 && errno == EINTR) continue;
-    if (n < 0) {  // an end marker would signal a complete transfer
+    if (n < 0) {
+      // Send no end marker after an error: it would signal a complete transfer.
       given =
           fail(errc::unavailable, std::string("cannot read from rsync: ") + std::strerror(errno));
       break;
@@ -46,7 +47,7 @@ status relay_rsync(blocking_websocket& line, int to, int from) {
     const auto what = std::string_view(part).substr(0, static_cast<std::size_t>(n));
     if (given) given = line.send(n > 0 ? ws_op::binary : ws_op::text, what, deadline);
   }
-  if (!given) line.close();  // else the receiving side would wait forever
+  if (!given) line.close();  // otherwise the receiving side would wait forever
   auto done = taken.get();
   return given ? done : given;
 }

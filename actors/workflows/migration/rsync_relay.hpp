@@ -3,7 +3,8 @@
 
 namespace muster::workflows {
 
-/// Relays data between two rsync processes until both have finished, then closes `to`.
+/// Relays data between the local rsync (pipes `to` and `from`) and the remote rsync (WebSocket
+/// `line`) until both have finished, then closes `to`.
 status relay_rsync(blocking_websocket& line, int to, int from);
 
 }  // namespace muster::workflows

@@ -12,7 +12,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Volume snapshots are offered in the form of instance snapshots, which have more fields.
+/// Converts a volume snapshot to an instance snapshot, because the migration protocol offers both
+/// kinds in the form of instance snapshots.
 instance_snapshot offered(const volume_snapshot& s) {
   instance_snapshot as;
   as.head = s.head;
@@ -29,14 +30,14 @@ volume_snapshot arriving(const volume& v, const instance_snapshot& from) {
   s.name = from.name;
   s.description = from.was.description;
   s.config = from.was.config;
-  s.config.erase("size");  // Incus adds it for the transfer
+  s.config.erase("size");  // Incus adds this key only for the transfer
   return s;
 }
 
 constexpr std::string_view owners_note = "volatile.idmap.";
 
-/// Returns the last id shift that a server which shifts file owners on disk has recorded. Empty if
-/// the owners are unshifted.
+/// Returns the host id of root on the volume, as last recorded by a source server that shifts file
+/// owners on disk. Returns an empty string if the owners are not shifted.
 std::string shift_of(const volume& v) {
   const auto note = value_in(v.config, std::string(owners_note) + "last");
   const auto all = json_object::parse("{\"ids\":" + (note.empty() ? "[]" : note) + "}");
@@ -52,12 +53,14 @@ status receive_volume_files(const context& ctx, const caller& by, volume v,
   if (const auto first = shift_of(v); !first.empty()) options["first"] = first;
   std::erase_if(v.config, [](const auto& item) { return item.first.starts_with(owners_note); });
   return make_filled(ctx, by, v, kept, [&](volumes::places to, const std::string& cluster) {
-    std::rotate(to.begin(), to.begin() + 1, to.end());  // the volume itself comes last
+    // The source sends the snapshots first, and the volume itself last.
+    std::rotate(to.begin(), to.begin() + 1, to.end());
     return volumes::receive(to, cluster, options, way.talk);
   });
 }
 
-/// Sends a volume's files. A snapshot cannot change, so it is sent directly.
+/// Sends a volume's files to the other server. A snapshot (`is_at_rest`) cannot change, so it is
+/// sent directly; a volume is sent from a stable copy.
 status send_volume_files(const context& ctx, const caller& by, const volume& v, bool is_at_rest,
                          volumes::places files, const transfer_channel& way) {
   if (is_at_rest) return volumes::hand_out(files, way.options, way.talk);
@@ -81,7 +84,8 @@ result<node::operation> receive_volume(const context& ctx, const caller& by, con
                                        bool with_snapshots,
                                        const std::function<status(const string_map&)>& is_good) {
   auto o = operation_on(ctx, s, v, "Copying storage volume");
-  o.who = by.who;  // the sender asks for the secrets again
+  // Record the requestor, because the sender fetches the operation's secrets again.
+  o.who = by.who;
   return begin_receiving(
       ctx, std::move(o), from, with_snapshots,
       [&ctx, by, v, is_good](const wire::offer& agreed, const transfer_channel& way) {

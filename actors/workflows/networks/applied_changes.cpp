@@ -14,12 +14,13 @@ namespace muster::workflows {
 
 namespace {
 
-/// The child records of a network or zone have its id in place of a project.
+/// Returns whether the warning `w` concerns the changed record. In the key of a child record of a
+/// network or zone, the parent's id takes the place of the project.
 bool is_about(const state_view& s, const warning& w, const row_key& changed) {
   const bool is_of_rules = w.type == networks::rules_missing;
   const bool is_of_zones = w.type == networks::zones_missing;
   const bool is_of_replica_member = w.about.id.value == changed.project.value;
-  // The host's own table serves all overlay networks.
+  // A warning about a member concerns the host's firewall table, which serves all overlay networks.
   if (is_of_rules && w.about.where == table::member)
     return changed.where == table::network || changed.where == table::network_forward ||
            changed.where == table::load_balancer;

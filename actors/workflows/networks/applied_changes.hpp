@@ -1,8 +1,9 @@
 #pragma once
 #include "actors/workflows/context.hpp"
 
-/// Checks whether a network change is in effect. Members apply the records, and raise a warning for
-/// what they cannot apply; only warnings about the changed objects count. All functions block.
+/// Checks whether a network change is in effect. Each member applies the changed records, and
+/// raises a warning if it cannot; only warnings about the changed objects count. All functions
+/// block the calling thread.
 namespace muster::workflows {
 
 /// Returns the online members that could not apply the change, by name, with their reasons.
@@ -11,14 +12,17 @@ namespace muster::workflows {
 /// @errors errc::refused if `silent` is not empty
 result<string_map> members_that_failed(const context& ctx, const std::vector<row_key>& about,
                                        const std::vector<std::string>& silent);
-/// Like `members_that_failed`, but a member that could not apply the change is an error, too.
+/// Checks that all online members have applied the change. Fails if a member has not confirmed the
+/// change (`silent`), or has reported that it could not apply the change.
 status check_applied(const context& ctx, const std::vector<row_key>& about,
                      const std::vector<std::string>& silent);
-/// Like `context::wait_for_networks`, for this member only.
+/// Waits until this member has reconciled its networks. Returns this member's name if it did not
+/// finish in time, and otherwise an empty list, like `context::wait_for_networks`.
 std::vector<std::string> wait_for_local_networks(const context& ctx,
                                                  const networks::reconcile_scope& scope = {});
-/// Has the online members report their hosts' addresses, routes and ports, which apply is about to
-/// check a change against. A member that does not answer is judged by its last report.
+/// Makes the online members report their hosts' addresses, routes and ports, so that the state
+/// machine checks the next change against current data. For a member that does not answer, its last
+/// report is used.
 void refresh_host_reports(const context& ctx);
 /// Fails if this member could not load the rules of one of the instance's networks.
 status check_local_rules(const state_view& s, member_id self, const instance& row);

@@ -6,7 +6,8 @@
 /// Sends requests to other members.
 namespace muster::workflows {
 
-/// Marks requests that a member has forwarded. Browsers and clients never send this value.
+/// The User-Agent that marks a request as forwarded by a member. Browsers and clients never send
+/// this value.
 inline constexpr const char* forwarded_mark = "incus-cluster-client";
 /// Returns the headers that identify the client to another member, which applies that client's
 /// rights.
@@ -22,15 +23,16 @@ bool read_rights(const std::string& header, requestor& who);
 /// @errors errc::unavailable with that member's message
 status status_of_response(const result<tls::http_response>& answer);
 
-/// Returns the error for a failed connection to a member: it is offline, or it is online and
-/// something else is wrong.
+/// Returns the error for a failed connection to a member. The message says either that the member
+/// is offline, or why else it cannot be reached.
 failure unreachable(const std::string& member, const failure& why);
 
 /// Sends a request to a member, and blocks until the work is done.
 /// @errors errc::unavailable
 status ask_member(const context& ctx, const caller& by, const member& to, const std::string& method,
                   const std::string& path);
-/// Sends a request to a member and returns the response body, which may be large. Blocks.
+/// Sends a request to a member and returns the response body, which may be large. Blocks the
+/// calling thread.
 result<std::string> fetch_from_member(const context& ctx, const caller& by, const member& to,
                                       const std::string& method, const std::string& path,
                                       clock::duration within = limits::order_time_max);

@@ -8,7 +8,8 @@ namespace muster::workflows {
 namespace {
 
 constexpr auto answer_within = std::chrono::seconds(1);
-/// Roles move one by one, each with a catch-up and two changes of the configuration.
+/// The longest wait for the members' roles to become stable. Roles change one at a time, and each
+/// change needs a catch-up and two Raft configuration changes.
 constexpr auto rest_deadline = std::chrono::seconds(15);
 constexpr std::size_t askers_max = 32;
 constexpr const char* networks_current = "/internal/networks/current";
@@ -48,13 +49,15 @@ std::vector<std::string> context::ask_others(const state_view& s, const std::str
   return all;
 }
 
-/// A read index taken after the write covers it. In a large cluster the members are not asked
-/// individually: the leader knows what they have applied.
+/// Waits until the other online members have applied the preceding writes; a read index taken after
+/// a write covers that write. In a large cluster only the leader is asked, because it knows what
+/// each member has applied.
 void context::wait_until_replicated() const {
   const auto now = server().now();
   if (!now || !(*now)->facts()->is_large()) return (void)ask_until_answered("/internal/current");
   const auto deadline = clock::now() + limits::seen_deadline;
-  (void)server().wait_readable().ok();  // another member may have written it
+  // Catch up first, because another member may have submitted the write.
+  (void)server().wait_readable().ok();
   const auto index = server().local_view()->applied();
   const bool has_leader = ask_leader(
       "/internal/current?everywhere=" + std::to_string(index.value),
@@ -78,8 +81,8 @@ std::vector<std::string> context::wait_for_networks(const networks::reconcile_sc
   return silent;
 }
 
-/// Asks every other online member, and returns the answers by member name. An empty answer means a
-/// timeout.
+/// Sends the request to every other online member until it answers, and returns the answers by
+/// member name. An empty answer means that the member did not answer in time.
 std::map<std::string, std::string> context::ask_until_answered(const std::string& target) const {
   const bool takes_work = target.starts_with(networks_current);
   const auto begun = clock::now();
@@ -88,7 +91,7 @@ std::map<std::string, std::string> context::ask_until_answered(const std::string
   std::map<std::string, std::string> answers;
   for (const auto& m : waiting) answers[m.name];
   while (!waiting.empty() && clock::now() < deadline) {
-    // Each request restarts the work, so each retry gets more time.
+    // Each request restarts the member's network reconciliation, so each retry gets more time.
     const auto more = takes_work ? clock::now() - begun : clock::duration{};
     const auto said = ask_each(
         waiting, [target](const auto&) { return target; },
@@ -100,8 +103,8 @@ std::map<std::string, std::string> context::ask_until_answered(const std::string
         answers[waiting[i].name] = *said[i];
       else if (who.contains(waiting[i].id()))
         silent.push_back(std::move(waiting[i]));
-      else
-        answers.erase(waiting[i].name);  // it catches up before it is online again
+      else  // no wait for an offline member: it catches up before it counts as online again
+        answers.erase(waiting[i].name);
     }
     if (silent.size() == waiting.size()) std::this_thread::sleep_for(std::chrono::milliseconds(20));
     waiting = std::move(silent);
@@ -109,7 +112,9 @@ std::map<std::string, std::string> context::ask_until_answered(const std::string
   return answers;
 }
 
-/// The leader may change between attempts.
+/// Sends the request `target` to the leader, or calls `here` if this member leads, until that
+/// succeeds or the deadline passes. The leader may change between attempts. Returns false if there
+/// is no leader.
 bool context::ask_leader(const std::string& target, const std::function<bool()>& here,
                          clock::time_point deadline) const {
   while (clock::now() < deadline) {
@@ -135,7 +140,8 @@ void context::wait_for_stable_roles() const {
           "/internal/roles-rest?index=" + std::to_string(index.value),
           [&] { return wait_for_roles(index); }, clock::now() + rest_deadline))
     return;
-  (void)server().wait_readable().ok();  // so that this member shows them too
+  // Catch up, so that this member shows the new roles too.
+  (void)server().wait_readable().ok();
   wait_until_replicated();
 }
 

@@ -7,7 +7,8 @@ namespace muster::workflows {
 namespace {
 
 constexpr auto heard_every = std::chrono::seconds(1);
-constexpr int silent_polls_max = 10;  ///< then its session counts as lost for good
+/// After this many consecutive polls that find a member offline, its requests are aborted.
+constexpr int silent_polls_max = 10;
 
 }  // namespace
 

@@ -9,8 +9,8 @@
 
 namespace muster::workflows {
 
-/// Tracks the requests that wait for each member. When a member has been silent for a while, they
-/// are all aborted, instead of waiting for the full timeout of the work.
+/// Tracks the requests that wait for an answer from another member. When a member has been offline
+/// for a while, all requests to it are aborted, so that they do not wait for their full timeout.
 class liveness_watch {
 public:
   explicit liveness_watch(std::function<std::set<member_id>()> online);
@@ -30,10 +30,11 @@ private:
   std::jthread watch_;
 };
 
-/// Registers one waiting request for the lifetime of this object.
+/// Registers one waiting request with a `liveness_watch` for the lifetime of this object.
 class liveness_guard {
 public:
-  /// @param give_up must be quick; another thread calls it repeatedly
+  /// Registers a request that waits for the member `of`.
+  /// @param give_up aborts the request; it must be quick, and another thread calls it repeatedly
   liveness_guard(liveness_watch& by, member_id of, std::function<void()> give_up);
   liveness_guard(const liveness_guard&) = delete;
   liveness_guard& operator=(const liveness_guard&) = delete;

@@ -12,9 +12,12 @@ namespace muster::workflows {
 
 namespace {
 
-constexpr auto part_time_max = std::chrono::minutes(2);  ///< for the receiver to accept a part
-constexpr auto pause = std::chrono::milliseconds(200);   ///< between attempts to resume
-/// Exceeds what the buffers of a connection can hold.
+/// The longest wait for the receiver to accept one chunk of data.
+constexpr auto part_time_max = std::chrono::minutes(2);
+/// The delay between attempts to resume a broken upload.
+constexpr auto pause = std::chrono::milliseconds(200);
+/// The amount of sent data that is kept for resuming. It exceeds what the socket buffers of a
+/// connection can hold.
 constexpr std::size_t kept_bytes = 32u << 20;
 
 }  // namespace
@@ -55,7 +58,7 @@ result<std::uint64_t> resumable_upload::query_received_bytes() const {
   return static_cast<std::uint64_t>(bytes->number("metadata"));
 }
 
-/// Resends what has not arrived.
+/// Reconnects, and resends the buffered data that the receiver has not got.
 /// @errors errc::not_found: the receiver no longer knows the transfer
 status resumable_upload::resend_buffered() {
   const auto received = query_received_bytes();
@@ -65,14 +68,17 @@ status resumable_upload::resend_buffered() {
     return fail(errc::not_found,
                 "cannot resume the transfer: the missing data is no longer buffered");
   if (auto there = connect("&from=" + std::to_string(*received)); !there) return there;
-  constexpr std::size_t part_bytes = 1U << 16;  // an early answer is noticed between parts
+  // Send small chunks, so that an early response of the receiver is noticed between them.
+  constexpr std::size_t part_bytes = 1U << 16;
+  // If the receiver responds early, stop without an error: `write` reads that response.
   for (auto at = kept_.size() - missing; at < kept_.size(); at += part_bytes)
     if (auto given = body_->give(std::string_view(kept_).substr(at, part_bytes)); !given)
-      return body_->is_answered() ? ok() : given;  // `write` reads the answer
+      return body_->is_answered() ? ok() : given;
   return ok();
 }
 
-/// Returns whether the cluster considers the member offline, not just this connection.
+/// Returns whether the cluster considers the receiving member offline, as opposed to only this
+/// connection being broken.
 bool resumable_upload::is_lost() const {
   const auto progress = ctx_.server().local_view()->row<member_standing>({}, {to_.id().value});
   return progress && progress->is_offline;
@@ -105,7 +111,7 @@ status resumable_upload::write(std::string_view part) {
   kept_ += part;
   if (!part.empty() && body_->give(part)) return ok();
   for (;;) {
-    // A receiver that stops reading has sent its reason.
+    // Read the response: a receiver that has stopped reading has sent the reason.
     const auto answer = await_response(part.empty() ? part_time_max : limits::dial_deadline);
     const int said = answer ? answer->status : transfer_too_early;
     was_rejected_ = said != transfer_too_early && said != 200;

@@ -5,24 +5,26 @@
 /// Streams files to another member.
 namespace muster::workflows {
 
-/// HTTP status: the previous connection is not known to have ended. Ask how much was received.
+/// The HTTP status with which the receiver says that it has not yet seen the previous connection
+/// end. The sender must ask again how many bytes were received.
 inline constexpr int transfer_too_early = 425;
 
-/// Sends files in parts, and buffers what may not have arrived, so that a new connection can resume
-/// a broken one. The other member is first contacted with the first part: by then the sender has
-/// locked its source, so no sender clears away what another has delivered.
+/// Uploads a stream of chunks to another member, and buffers the data that may not have arrived, so
+/// that a new connection can resume a broken upload. The receiver is not contacted before the first
+/// chunk: by then the sender has locked its source, so no sender deletes files that another sender
+/// has delivered.
 class resumable_upload {
 public:
-  /// Creates a transfer.
+  /// Creates an upload to the member `to`, without connecting yet.
   /// @param target path and query of the request
   /// @param pool the source pool, which determines the rate limit
-  /// @param attempt_query parameters that differ between attempts to send the same thing
+  /// @param attempt_query query parameters that differ between attempts to send the same data
   static std::shared_ptr<resumable_upload> begin(const context& ctx, const caller& by,
                                                  const member& to, const std::string& target,
                                                  const std::string& pool,
                                                  const transfer_kind_now& kind = {},
                                                  const std::string& attempt_query = {});
-  /// Sends a part. An empty part ends the transfer and returns its result.
+  /// Sends one chunk of data. An empty chunk ends the upload and returns its result.
   status write(std::string_view part);
   /// Returns whether the other member answered with an error, as opposed to not answering.
   [[nodiscard]] bool was_rejected() const { return was_rejected_; }
@@ -43,11 +45,12 @@ private:
   tls::http_request ask_;
   std::shared_ptr<tls::stream> way_;
   std::optional<tls::upload> body_;
-  std::unique_ptr<liveness_guard> there_;  ///< aborts a send to a member that has gone silent
+  /// Aborts the upload if the receiving member goes offline.
+  std::unique_ptr<liveness_guard> there_;
   std::uint64_t given_ = 0;
-  std::string kept_;             ///< the most recent data, for resuming
-  std::uint64_t rate_ = 0;       ///< bytes per second; 0: unlimited
-  clock::time_point next_at_{};  ///< earliest time for the next part
+  std::string kept_;             ///< the most recently sent data, kept for resuming
+  std::uint64_t rate_ = 0;       ///< rate limit in bytes per second; 0: unlimited
+  clock::time_point next_at_{};  ///< earliest time at which the next chunk may be sent
   transfer_pace pace_;
   bool was_rejected_ = false;
 };

@@ -12,9 +12,11 @@ namespace muster::workflows {
 
 namespace {
 
-/// Books `duration` of the kind's bandwidth, in the order of the calls, and returns when it begins.
+/// Reserves a time slot of length `duration` on the bandwidth that all transfers of this kind
+/// share, and returns the start of the slot. Slots are assigned in the order of the calls.
 clock::time_point reserve_bandwidth(transfer_kind kind, clock::duration duration) {
-  constexpr std::chrono::milliseconds catch_up_max{20};  // makes up for sleeping too long
+  // How far a slot may start in the past, to make up for a sender that slept too long.
+  constexpr std::chrono::milliseconds catch_up_max{20};
   static std::mutex lock;
   static std::map<transfer_kind, clock::time_point> free_at;
   const std::lock_guard guard(lock);

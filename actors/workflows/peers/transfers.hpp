@@ -2,22 +2,26 @@
 #include "actors/link/tls/tls_stream.hpp"
 #include "actors/workflows/context.hpp"
 
-/// The address and the bandwidth of bulk transfers between members.
+/// Chooses the network address for bulk transfers between members, and limits their bandwidth.
 namespace muster::workflows {
 
-/// Each kind has its own bandwidth limit, so that neither waits for the other.
+/// The purpose of a bulk transfer. Moves and syncs have separate bandwidth limits, so that neither
+/// waits for the other.
 enum class transfer_kind : unsigned char { move, sync };
-/// Returns the kind that a running transfer counts as now. If it is empty, the transfer is a move.
+/// A function that returns the current kind of a running transfer. An empty function means that the
+/// transfer is a move.
 using transfer_kind_now = std::function<transfer_kind()>;
 
 /// Connects to the member's `cluster.transfer_address`, or to its cluster address if it has none.
 /// @errors errc::unavailable
 result<std::shared_ptr<tls::stream>> dial_for_transfer(const context& ctx, const member& to);
 
-/// Returns the configured limit in bytes per second, or 0 if there is none.
+/// Returns the bandwidth limit for transfers of this kind in bytes per second, or 0 if there is no
+/// limit.
 std::uint64_t bandwidth_limit(const state_view& s, transfer_kind kind);
 
-/// Holds one transfer to the limit that it shares with this member's other transfers of its kind.
+/// Throttles one transfer to the bandwidth limit, which it shares with this member's other
+/// transfers of the same kind.
 class transfer_pace {
 public:
   transfer_pace(const context& ctx, transfer_kind_now kind)

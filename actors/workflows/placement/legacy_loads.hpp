@@ -1,12 +1,13 @@
 #pragma once
 #include "actors/workflows/placement/placement_messages.hpp"
 
-/// Loads in the JSON that members of the second format exchange, so that all members know each
-/// other's load during an upgrade. Remove this together with the support for that format.
+/// Encodes and parses a member's load in the JSON that members of the second format level exchange,
+/// so that all members know each other's load during an upgrade. Remove this file together with the
+/// support for that level.
 namespace muster::workflows {
 
 std::string legacy_text_of(const member_load& l);
-/// Parses a load in the older format.
+/// Parses a member's load from the JSON of older members (see `legacy_text_of`).
 /// @errors errc::bad_request
 result<member_load> parse_legacy_load(const std::string& json);
 

@@ -18,8 +18,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Returns a pool's disk space. Space reserved for root counts as used. A pool that is not created
-/// here reports the data directory's disk.
+/// Returns a pool's total and used disk space. Space reserved for root counts as used. For a pool
+/// that is not created on this member, returns the space of the data directory's disk.
 scheduler::room pool_space_of(const std::string& data_dir, const std::string& pool) {
   std::error_code failed;
   auto disk = std::filesystem::space(keeper::pool_place(data_dir, pool), failed);
@@ -69,7 +69,7 @@ member_load own_load(const context& ctx, bool with_movable) {
 
 std::vector<member_load> loads_of_all(const context& ctx, bool with_movable) {
   std::vector<member_load> all{own_load(ctx, with_movable)};
-  // Members that answer in the older format ignore `form`.
+  // Older members ignore the parameter `form`, and answer with JSON.
   const auto target =
       std::string("/internal/load?form=message") + (with_movable ? "&movable=1" : "");
   for (const auto& reported : ctx.ask_others(*ctx.server().local_view(), target)) {

@@ -9,7 +9,7 @@ namespace muster::workflows {
 member_load own_load(const context& ctx, bool with_movable);
 /// Returns the load of every online member. Blocks for at most a second.
 std::vector<member_load> loads_of_all(const context& ctx, bool with_movable);
-/// Converts a load to the scheduler's form.
+/// Converts a member's load to the structure that the scheduler uses.
 scheduler::measured measured_of(const member_load& load);
 std::map<member_id, scheduler::measured> measured_hosts(const context& ctx);
 

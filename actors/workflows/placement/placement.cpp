@@ -29,9 +29,11 @@ namespace muster::workflows {
 namespace {
 
 using strings = std::vector<std::string>;
-constexpr auto choice_time_max = std::chrono::seconds(2);   ///< for one leader's answer
-constexpr auto leader_time_max = std::chrono::seconds(10);  ///< to find a leader that answers
-/// While the leader is unknown.
+/// The longest wait for one leader's placement decision.
+constexpr auto choice_time_max = std::chrono::seconds(2);
+/// The longest time spent on finding a leader that answers.
+constexpr auto leader_time_max = std::chrono::seconds(10);
+/// The delay between placement attempts while no leader is known.
 constexpr auto leader_poll_interval = std::chrono::milliseconds(100);
 
 bool contains_any(const strings& of, const strings& groups) {
@@ -44,8 +46,9 @@ bool is_supported_here(const std::string& architecture) {
   return architecture.empty() || contains_any(host::supported_architectures(), {architecture});
 }
 
-/// Returns the member that is requested by name. It may be full, or accept only such requests.
-/// @param allowed the project's cluster groups; empty: all
+/// Returns the member that the request names as its target. The member is accepted even if it is
+/// full, or takes only instances that target it by name.
+/// @param allowed the cluster groups that the project may use; empty: all groups
 result<member> named_member(const state_view& s, const std::string& name, const strings& allowed,
                             const instance& what) {
   auto m = s.by_name<member>({}, name);
@@ -58,7 +61,7 @@ result<member> named_member(const state_view& s, const std::string& name, const 
   return *std::move(m);
 }
 
-/// Asks the leader's scheduler.
+/// Sends the placement request to the leader's scheduler, and returns its decision.
 /// @errors errc::not_leader, errc::unavailable
 result<scheduler::placement> choose_on_leader(const context& ctx, const member& leader,
                                               const scheduler::placement_wish& what) {
@@ -71,14 +74,14 @@ result<scheduler::placement> choose_on_leader(const context& ctx, const member& 
   ask.body = encode(what);
   auto answer = tls::ask(**stream, ask, {deadline, 1u << 20, {}});
   if (!answer) return answer.error();
-  if (answer->status == 404 || answer->status == 400)  // the leader runs another version
-    return choose_locally(ctx, what, true);
+  // These statuses mean that the leader runs another version, so choose locally.
+  if (answer->status == 404 || answer->status == 400) return choose_locally(ctx, what, true);
   if (answer->status != 200) return fail(errc::not_leader, node::error_text(answer->body));
   return decode_placement(answer->body);
 }
 
-/// Has the leader choose, so that a burst of requests is spread out. Asks the next leader if that
-/// one is gone.
+/// Asks the leader to place an instance, so that a burst of requests is distributed over the
+/// members. If the leader is lost, asks the next leader.
 result<scheduler::placement> choose(const context& ctx, const scheduler::placement_wish& what,
                                     std::chrono::seconds within = leader_time_max) {
   const auto until = clock::now() + within;
@@ -97,7 +100,7 @@ result<scheduler::placement> choose(const context& ctx, const scheduler::placeme
   }
 }
 
-/// Whether a client may name a member or a group in this project.
+/// Checks that the client may name a target member or cluster group in this project.
 status check_may_target(const state_view& s, const caller& by, project_id in) {
   const auto restrictions = s.row<project>({}, {in.value}).value_or(project{}).config;
   if (by.is_restricted() && units::is_true(value_in(restrictions, "restricted")) &&
@@ -140,8 +143,9 @@ result<std::optional<std::vector<member>>> members_with_volumes(const state_view
   return all;
 }
 
-/// Returns whether volumes of the same name on several members are all as good for the instance. A
-/// single instance that writes to its volume always gets that of the first member.
+/// Returns whether the instance may use any of several members' volumes that have the same name. An
+/// instance that writes to such a volume and is not part of an application always gets the volume
+/// of the first member.
 bool are_volumes_interchangeable(const state_view& s, const instance& i) {
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return false;
   return i.config.contains(replica_of_key) ||
@@ -231,7 +235,8 @@ result<strings> image_architectures_for(const context& ctx, const state_view& s,
     asked.bounds.architecture = configured;
     asked.bounds.group = target.starts_with("@") ? target.substr(1) : "";
     auto seen = rank_members(ctx, asked);
-    if (seen && !seen->chosen && !configured.empty()) {  // no allowed member runs the default
+    if (seen && !seen->chosen && !configured.empty()) {
+      // No allowed member runs the default architecture, so try again without it.
       asked.bounds.architecture = configured = "";
       seen = rank_members(ctx, asked);
     }
@@ -239,7 +244,8 @@ result<strings> image_architectures_for(const context& ctx, const state_view& s,
     const auto with_volumes = members_with_volumes(s, i);
     if (!with_volumes) return with_volumes.error();
     ranked = with_volumes->value_or(std::vector<member>{});
-    // The scriptlet runs again when the image is known, and only that run can refuse the request.
+    // Ignore a refusal by the placement scriptlet: it runs again when the image is known, and only
+    // that run can refuse the request.
     if (const auto set = ctx.choose_by_script(s, {i, asked}); set && *set)
       if (auto m = s.row<member>({}, {set->value})) ranked.push_back(*std::move(m));
     for (const auto& verdict : seen->verdicts)
@@ -274,7 +280,8 @@ void release_reservation(const context& ctx, const instance& what) {
   gone.project = what.head.project;
   gone.name = what.name;
   gone.is_given_up = true;
-  (void)choose(ctx, gone, std::chrono::seconds(0)).ok();  // else the reservation expires
+  // If this request fails, the reservation expires by itself.
+  (void)choose(ctx, gone, std::chrono::seconds(0)).ok();
 }
 
 result<member> choose_member(const context& ctx, const caller& by, const state_view& s,
@@ -314,7 +321,7 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
     if (auto able = filter_by_vm_support(ctx, s, asked); !able) return able.error();
   if (auto able = filter_by_personality(ctx, s, asked); !able) return able.error();
   const auto named = asked.target;
-  // The scriptlet sees the candidates. The member that it sets becomes the target.
+  // Run the placement scriptlet on the candidates. If it sets a member, that member is the target.
   const auto set =
       ctx.choose_by_script(s, {what, asked, request.reason, request.source, request.start});
   if (!set) return set.error();

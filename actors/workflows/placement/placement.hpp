@@ -4,7 +4,7 @@
 /// Chooses the member for an instance.
 namespace muster::workflows {
 
-/// A choice that another member has made already.
+/// A placement decision that another member made before it forwarded the request.
 struct prior_choice {
   std::string group;
   std::string why;
@@ -12,13 +12,14 @@ struct prior_choice {
 
 /// The options of a placement request.
 struct placement_options {
-  std::string target{};                 ///< a member, or "@GROUP"; empty: any
-  std::string reason = "new";           ///< or relocation, evacuation
-  bool only_look = false;               ///< dry run: nothing will be created
-  std::string source = "{}";            ///< the instance's source as JSON, for a scriptlet
-  bool start = false;                   ///< for a scriptlet
-  std::optional<prior_choice> made{};   ///< the earlier choice that selected `target`
-  std::vector<member_id> unsuitable{};  ///< these members are not chosen
+  std::string target{};        ///< a member, or "@GROUP"; empty: any
+  std::string reason = "new";  ///< why the instance is placed: "new", "relocation" or "evacuation"
+  bool only_look = false;      ///< dry run: nothing will be created
+  std::string source = "{}";   ///< the instance's source as JSON, passed to the placement scriptlet
+  bool start = false;  ///< whether the instance is to be started, passed to the placement scriptlet
+  /// The decision of another member that selected `target`, if there was one.
+  std::optional<prior_choice> made{};
+  std::vector<member_id> unsuitable{};  ///< members that must not be chosen
 };
 
 /// A placement request as it is passed to the scriptlet.
@@ -28,34 +29,36 @@ struct placement_request {
   std::string reason = "new";
   std::string source = "{}";
   bool start = false;
-  /// Of a plan: the candidates, and the destinations of the instances that were decided before.
+  /// Set when several instances are planned together: the ranked candidate members, and the
+  /// destinations of the instances that were placed earlier in the plan.
   const scheduler::placement* ranked = nullptr;
   const std::map<object_id, member_id>* decided = nullptr;
 };
 
-/// Keys of an instance's configuration.
+/// The instance configuration keys that record how the instance was placed.
 constexpr const char* group_key = "volatile.cluster.group";  ///< the requested cluster group
 constexpr const char* choice_key = "volatile.placement";     ///< the reason for the placement
 
 /// Chooses a member for an instance, other than its current owner: the requested member, or the
 /// choice of the leader's scheduler. Stores the requested cluster group and the reason in `what`.
-/// Blocks.
+/// Blocks the calling thread.
 /// @errors errc::forbidden, errc::not_found, errc::unavailable with the reason why each member was
 /// rejected
 result<member> choose_member(const context& ctx, const caller& by, const state_view& s,
                              instance& what, const placement_options& request);
-/// Chooses a member for an instance whose files are on `here`. That is `here`, unless another
-/// member is requested or the project may not use `here`. Blocks.
+/// Chooses a member for an instance whose files are already on the member `here`. Returns `here`,
+/// unless another member is requested or the project may not use `here`. Blocks the calling thread.
 /// @errors see `choose_member`
 result<member> choose_for_local_files(const context& ctx, const caller& by, const state_view& s,
                                       instance what, const member& here,
                                       const placement_options& request);
-/// Releases the reservation for an instance that will not be created. Asks the leader once.
+/// Releases the scheduler's reservation for an instance that will not be created. Asks the leader
+/// only once.
 void release_reservation(const context& ctx, const instance& what);
 /// Ranks all members for the request without reserving anything.
 /// @errors errc::unavailable
 result<scheduler::placement> rank_members(const context& ctx, scheduler::placement_wish what);
-/// Runs the request on this member's own scheduler.
+/// Runs the placement request on this member's own scheduler.
 /// @errors errc::not_leader
 result<scheduler::placement> choose_locally(const context& ctx, scheduler::placement_wish what,
                                             bool leader_cannot = false);

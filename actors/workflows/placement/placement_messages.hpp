@@ -1,8 +1,8 @@
 #pragma once
 #include "actors/scheduler/scheduler_actor.hpp"
 
-/// The placement messages between members: schemas/placement.capnp as values. Malformed bytes give
-/// errc::corrupt.
+/// Encodes and decodes the placement messages that members exchange (schemas/placement.capnp).
+/// Decoding malformed bytes returns errc::corrupt.
 namespace muster::workflows {
 
 std::string encode(const scheduler::placement_wish& w);

@@ -17,7 +17,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Nothing is deleted if something would be left.
+/// Checks that everything in the project can be deleted, so that nothing is deleted if some object
+/// would remain.
 status may_empty(const context& ctx, const state_view& s, const project& p) {
   const project_id within{p.head.id.value};
   const auto online = ctx.online();
@@ -52,8 +53,9 @@ status may_empty(const context& ctx, const state_view& s, const project& p) {
 
 using object_deleter = status (*)(const context&, const caller&, const row_key&);
 
-/// Deletes an object on the member that has its files, following it if it has moved.
-/// @param owner_now returns nothing if the object is deleted
+/// Deletes an instance or volume on the member that has its files, and retries on the new owner if
+/// the object has moved.
+/// @param owner_now returns the object's current owner, or nothing if the object is deleted
 status delete_on_owner(
     const context& ctx, const caller& by, const row_key& key, const char* kind, object_deleter here,
     const std::function<std::optional<member_id>(const state_view&)>& owner_now) {
@@ -100,7 +102,7 @@ status empty_records(const context& ctx, const caller& by, const state_view& s, 
     empty.description.clear();
     empty.config.clear();
     empty.devices.clear();
-    // The default profile is deleted with the project. It is emptied here, or it would keep its
+    // The default profile is deleted only with the project. Empty it, or its devices would keep
     // volumes in use.
     auto done = ok_if_deleted(ctx.submit(
         by, one.name == default_project ? command_body{replace_object{empty, one.head.modified}}
@@ -110,7 +112,8 @@ status empty_records(const context& ctx, const caller& by, const state_view& s, 
   return ok();
 }
 
-/// Keeps the leader from replacing the replicas that are about to be deleted.
+/// Disables the project's applications, so that the leader does not replace their instances when
+/// these are deleted.
 status disable_applications(const context& ctx, const caller& by, const state_view& s,
                             project_id within) {
   for (auto& one : s.all<profile>(within))
@@ -120,7 +123,8 @@ status disable_applications(const context& ctx, const caller& by, const state_vi
   return ok();
 }
 
-/// Deletes each object before the objects that it may refer to.
+/// Deletes the project's networks, ACLs, address sets and zones, each object before the objects
+/// that it may refer to.
 status empty_networks(const context& ctx, const caller& by, const state_view& s,
                       project_id within) {
   std::vector<command_body> steps;
@@ -131,7 +135,8 @@ status empty_networks(const context& ctx, const caller& by, const state_view& s,
     });
   };
   erase_all(table::network);
-  for (auto& acl : s.all<network_acl>(within)) {  // ACLs can refer to each other
+  // Clear the rules first, because ACLs can refer to each other.
+  for (auto& acl : s.all<network_acl>(within)) {
     acl.ingress.clear();
     acl.egress.clear();
     steps.emplace_back(replace_object{acl, acl.head.modified});
@@ -140,17 +145,18 @@ status empty_networks(const context& ctx, const caller& by, const state_view& s,
     erase_all(kind);
   for (auto& step : steps)
     if (auto done = ok_if_deleted(ctx.submit(by, std::move(step))); !done) return done;
-  ctx.change_signal().wait_until(
-      clock::now() + limits::parts_deadline, [&] {  // late members catch up by themselves
-        const auto left = ctx.server().local_view()->all<leftover>();
-        return std::none_of(left.begin(), left.end(), [&](const leftover& l) {
-          return l.of.project == within && l.reason.empty() && ctx.online().contains(l.on);
-        });
-      });
+  ctx.change_signal().wait_until(clock::now() + limits::parts_deadline, [&] {
+    // A timeout is no error: slow members catch up by themselves.
+    const auto left = ctx.server().local_view()->all<leftover>();
+    return std::none_of(left.begin(), left.end(), [&](const leftover& l) {
+      return l.of.project == within && l.reason.empty() && ctx.online().contains(l.on);
+    });
+  });
   return ok();
 }
 
-/// Returns the current record if this member has its files, or nothing if the object is deleted.
+/// Returns the current record of an instance or volume, or nothing if it is deleted. Fails if
+/// another member owns the object.
 template <class Row>
 result<std::optional<Row>> own_row(const context& ctx, const row_key& key) {
   const auto now = ctx.server().read(node::freshness::strict);
@@ -169,7 +175,8 @@ status force_delete_instance(const context& ctx, const caller& by, const row_key
   if (auto may = check_protection(*ctx.server().local_view(), **i); !may) return may;
   const auto stopped =
       (*i)->wanted == power::stopped ? ok() : ctx.order(by, key, instances::orders::stop{true, 0});
-  const auto left = own_row<instance>(ctx, key);  // an ephemeral instance is deleted by now
+  // Read the record again: stopping an ephemeral instance has deleted it.
+  const auto left = own_row<instance>(ctx, key);
   if (!left || !*left) return left ? ok() : status(left.error());
   const auto s = ctx.server().local_view();
   if (auto may = check_protection(*s, **left); !may) return may;
@@ -191,7 +198,7 @@ status empty_project(const context& ctx, const caller& by, const state_view& s, 
     return fail(errc::refused, what + ": " + why.error().detail);
   };
   if (auto ended = disable_applications(ctx, by, s, within); !ended) return ended;
-  // The second pass finds a replica whose creation was under way.
+  // The second pass deletes application instances that were being created during the first pass.
   for (int pass = 0; pass < 2; ++pass)
     for (const auto& i : ctx.server().local_view()->all<instance>(within))
       if (auto done = delete_on_owner(ctx, by, key_of(i), "instances", force_delete_instance,

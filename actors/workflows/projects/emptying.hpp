@@ -3,7 +3,8 @@
 
 namespace muster::workflows {
 
-/// Deletes everything in the project, except what belongs to the default project. Blocks.
+/// Deletes everything in the project, except what belongs to the default project. Blocks the
+/// calling thread.
 /// @errors errc::bad_request, errc::unavailable: something would be left, so nothing was deleted
 /// @errors errc::refused: a deletion failed; the earlier deletions remain
 status empty_project(const context& ctx, const caller& by, const state_view& s, const project& p);

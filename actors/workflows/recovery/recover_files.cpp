@@ -23,7 +23,8 @@ namespace {
 using instances::lost_one;
 using strings = std::vector<std::string>;
 
-/// Returns the snapshots whose files exist, as new records: their ids may have been reused.
+/// Returns new records for those snapshots of a lost instance or volume whose files exist. The old
+/// records cannot be kept, because their ids may have been reused.
 template <class Snapshot>
 std::vector<object> recreated_snapshots(const lost_one& lost, project_id home) {
   constexpr bool is_of_volume = std::is_same_v<Snapshot, volume_snapshot>;
@@ -39,7 +40,7 @@ std::vector<object> recreated_snapshots(const lost_one& lost, project_id home) {
   return all;
 }
 
-/// Adds the backups whose files exist.
+/// Appends to `kept` a new record for each backup of the lost instance whose file exists.
 void add_backups(const context& ctx, const lost_one& lost, project_id home,
                  std::vector<object>& kept) {
   const auto& was = std::get<instance>(lost.was.row);
@@ -74,8 +75,8 @@ status recover_volume(const context& ctx, const caller& by, const state_view& s,
   return ok();
 }
 
-/// Applies the edits that were made while the instance awaited a promotion. Volatile keys describe
-/// the files, and stay.
+/// Copies into `recovered` the edits that were made while the instance waited for a replica to be
+/// promoted. Volatile keys describe the files, so they are left unchanged.
 void apply_pending_settings(instance& recovered, const instance& edited) {
   const auto is_setting = [](const auto& item) { return !item.first.starts_with("volatile."); };
   std::erase_if(recovered.config, is_setting);
@@ -87,8 +88,9 @@ void apply_pending_settings(instance& recovered, const instance& edited) {
   recovered.devices = edited.devices;
 }
 
-/// Deletes the records without files and creates the recovered one. Both steps are tried on a copy
-/// of the state first, because deleting a record also gives up its replicas.
+/// Deletes the instance records `replaced`, which have no files, and creates the recovered record.
+/// Both steps are first tried on a copy of the state, because deleting a record also gives up its
+/// replicas.
 result<outcome> replace_records(const context& ctx, const caller& by,
                                 const std::vector<instance>& replaced, const remake_object& next) {
   const auto s = ctx.server().local_view();
@@ -127,11 +129,13 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   i.owner = ctx.server().self();
   i.generation = 1;
   i.carried = 0;
-  // At the next boot, a former replica would run beside its successor, on the same volumes.
+  // Disable autostart for a former instance of an application: at the next boot it would run beside
+  // its successor, on the same volumes.
   if (const auto of = application_managing(s, i);
       of && replaced.empty() && !replicas_of(s, *of).empty())
     i.config["boot.autostart"] = "false";
-  release_replica(i.config);  // else it would be deleted as surplus
+  // Detach the instance from its application, which would otherwise delete it as surplus.
+  release_replica(i.config);
   i.wanted = power::stopped;
   i.status = instance_status::creating;
   if (i.tree.empty() && !instances::has_no_files_yet(lost)) i.tree = "tree-" + i.uuid;
@@ -146,7 +150,7 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
   if (!made) return made.error();
   i.head.id = made->id;
   const auto next = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
-  // The old id may belong to another instance by now.
+  // Check the directory as well as the process: the old id may belong to another instance.
   std::error_code none;
   const auto place = instances::container_directory(ctx.server().data_dir(), before);
   const bool runs =
@@ -161,7 +165,8 @@ status recover_instance(const context& ctx, const caller& by, const state_view& 
     return taken;
   }
   auto done = ctx.order(by, key_of(i), instances::orders::create{});
-  if (done) done = instances::own(next);  // the record is committed
+  // Claim the files, since the record is committed.
+  if (done) done = instances::own(next);
   return done && runs ? ctx.order(by, key_of(i), instances::orders::start{}) : done;
 }
 

@@ -16,7 +16,7 @@ namespace {
 constexpr const char* confirmation_file = "/confirmed";
 constexpr std::size_t confirmation_bytes = 64;
 
-/// Keeps readers from seeing a record that is half overwritten.
+/// Returns the mutex that keeps readers from seeing a half-overwritten confirmation file.
 std::mutex& confirmation_lock() {
   static std::mutex lock;
   return lock;
@@ -24,7 +24,8 @@ std::mutex& confirmation_lock() {
 
 }  // namespace
 
-/// The record has a fixed size and is overwritten in place, so that idle replicas cause no fsync.
+/// Writes the confirmation file. The file has a fixed size and is overwritten in place, so that
+/// idle replicas cause no fsync.
 status store_confirmation(const std::string& store, const instances::sync_manifest& sync,
                           std::uint64_t at_ms) {
   auto text = std::to_string(sync.of.generation) + " " + std::to_string(sync.number) + " " +

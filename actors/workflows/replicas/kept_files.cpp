@@ -25,7 +25,8 @@ std::string describe_kept_files(const std::string& data_dir, const std::string& 
   return path;
 }
 
-/// Raises or updates the warning, and logs it. Returns whether it is stored.
+/// Logs a warning about files kept after a failover, and raises or updates that warning in the
+/// cluster. Returns whether the cluster has stored the warning.
 bool warn_of_kept_files(const context& ctx, const char* type, const std::string& text) {
   ctx.log("warning", std::string(type) + ": " + text);
   const auto raised = ctx.submit(
@@ -34,8 +35,9 @@ bool warn_of_kept_files(const context& ctx, const char* type, const std::string&
   return raised.ok();
 }
 
-/// The disk must have used half of its reserve, and the operator must have had time to act. That
-/// time is short if the member is about to be unable to write its Raft log.
+/// Returns whether files kept after a failover must be deleted to free space. That is the case once
+/// half of the disk's reserve is used and the operator has had time to act on the warning. The time
+/// is short if the member is about to be unable to write its Raft log.
 bool must_release(const storage::disk_space& disk, clock::duration warned_for) {
   using namespace std::chrono_literals;
   return (disk.free < disk.reserve / 2 && warned_for >= 10min) ||

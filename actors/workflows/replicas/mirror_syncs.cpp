@@ -12,14 +12,15 @@
 #include <sstream>
 #include <unistd.h>
 
-/// Syncs on file systems without snapshots: files are compared with a list of each mirror's
-/// contents.
+/// The sync strategy for file systems without snapshots. The replica is a plain directory (mirror),
+/// and the owner compares its files with a stored list of each mirror's contents.
 namespace muster::workflows {
 
 namespace {
 
-/// The replica member's mark shows whether the last sync arrived. If the mark matches no local
-/// list, that member lists its files.
+/// Ensures that the file `list` describes the current contents of the replica on `to`. The
+/// replica's version identifier (mark) shows whether the last sync arrived. If the mark matches no
+/// local list, the replica member is asked to list its files.
 status ensure_mirror_list(const context& ctx, const caller& by, const replication_source& r,
                           const sync_target& to, const std::string& list) {
   if (!to.has.mark)
@@ -34,7 +35,8 @@ status ensure_mirror_list(const context& ctx, const caller& by, const replicatio
   return theirs ? storage::write_passing_file(list, *theirs) : theirs.error();
 }
 
-/// Returns the snapshots that the member lacks, each with the part that it is a snapshot of.
+/// Returns the snapshots that the replica lacks, each mapped to the replica's directory (part) for
+/// the root disk or volume that the snapshot was taken of.
 string_map new_snapshots(const replication_source& r, const described_replica& there) {
   string_map all;
   const auto parts = instances::mirror_parts(r.next);
@@ -52,11 +54,12 @@ string_map new_snapshots(const replication_source& r, const described_replica& t
   return all;
 }
 
-/// Has the member start new snapshots as copies of what it holds, so that only their differences
-/// are sent. An older member answers with its whole list, and gets them in full.
+/// Asks the replica member to create new snapshots as copies of files that it already has, so that
+/// only their differences are sent. An older member answers with its whole file list instead, and
+/// receives the snapshots in full.
 status seed_new_snapshots(const context& ctx, const caller& by, const replication_source& r,
                           const sync_target& to, const std::string& list) {
-  constexpr std::size_t request_bytes_max = 4000;  // it is part of a URL
+  constexpr std::size_t request_bytes_max = 4000;  // limited, because it is sent in a URL
   const auto sources = to.has.whole && !to.is_full_copy ? new_snapshots(r, to.has) : string_map{};
   if (sources.empty()) return ok();
   std::vector<std::string> words{"print-unlisted", list};
@@ -79,7 +82,8 @@ status seed_new_snapshots(const context& ctx, const caller& by, const replicatio
   return instances::ended_well(instances::run_box({"extend-list", list, path}, keep_time_max));
 }
 
-/// Returns the size of a whole mirror, in which snapshots share nothing.
+/// Returns the disk space that a complete plain-directory replica (mirror) needs. In a mirror,
+/// snapshots share no data.
 result<std::uint64_t> size_of_mirror(const replication_source& r) {
   std::vector<std::string> paths;
   for (const auto& part : instances::mirror_parts(r.next))
@@ -90,12 +94,14 @@ result<std::uint64_t> size_of_mirror(const replication_source& r) {
   return std::accumulate(sizes->begin(), sizes->end(), std::uint64_t{0});
 }
 
-/// Makes the next sync ask the member what its mirror holds.
+/// Deletes the local list of a replica's files, so that the next sync asks the replica member for
+/// its contents.
 void invalidate_list(const std::string& list) {
   for (const auto& path : {list, list + instances::next_list}) ::unlink(path.c_str());
 }
 
-/// A full copy compares all files again, and sends those that differ.
+/// Sends the changed files to a plain-directory replica (mirror). For a full copy, all files are
+/// compared again, and those that differ are sent.
 result<sent_sync> send_to_mirror(const context& ctx, const caller& by, const replication_source& r,
                                  sync_target& to) {
   const auto list = instances::list_of_mirror(r.store, to.who.id());

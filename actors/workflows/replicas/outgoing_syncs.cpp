@@ -24,7 +24,9 @@ namespace muster::workflows {
 
 namespace {
 
-constexpr std::chrono::minutes store_wait_max{15};  ///< longer than a capture may take
+/// The longest wait for the lock on an instance's sync directory (store). It is longer than taking
+/// the snapshots for a sync may last.
+constexpr std::chrono::minutes store_wait_max{15};
 constexpr std::chrono::minutes full_copy_pause{10};
 
 void record_volumes(const state_view& s, replication_source& r) {
@@ -76,7 +78,8 @@ result<replication_source> inspect_files(const context& ctx, const acting_member
   return r;
 }
 
-/// Inspects an instance of this member as it is now.
+/// Reads the current record of an instance of this member, and collects what a sync needs to know
+/// about its files.
 result<replication_source> inspect_instance(const context& ctx, const row_key& of) {
   const auto me = ctx.server().acting();
   if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
@@ -87,13 +90,15 @@ result<replication_source> inspect_instance(const context& ctx, const row_key& o
   return inspect_files(ctx, *me, *std::move(row));
 }
 
-/// One sync of an instance to one member. The caller holds the lock of that stream.
+/// One sync of an instance to one member. The caller holds the mutex that `sync_mutex_of` returns
+/// for this instance and member.
 class sync_run {
 public:
   sync_run(const context& ctx, caller by, replication_source source, member to)
       : ctx_(ctx), by_(std::move(by)), r_(std::move(source)), to_(std::move(to)) {}
 
-  /// On success the member has everything that was written by `source().as_of`.
+  /// Runs the sync. On success the receiving member has everything that was written up to
+  /// `source().as_of`.
   status run() {
     const auto begun = clock::now();
     update([&](replica_progress& now) {
@@ -133,7 +138,8 @@ private:
     return attempt(second);
   }
 
-  /// A full copy that keeps failing must not occupy the link at every interval.
+  /// Returns whether a full copy may be tried, and if so, postpones the next attempt. A full copy
+  /// that keeps failing must not occupy the network at every sync interval.
   [[nodiscard]] bool claim_full_copy() const {
     bool may = r_.is_requested || r_.purpose == move_sync_phase::the_rest;
     update([&](replica_progress& now) {
@@ -191,7 +197,9 @@ private:
     return noted ? ok() : status(noted.error());
   }
 
-  /// Logs the first of a series of failures, and its end. An offline member has its own log line.
+  /// Records the result of the sync, and logs the first of a series of failures and the next
+  /// success. Failures due to an offline member are not logged, because the outage has its own log
+  /// line.
   void log_result(const status& done) const {
     const bool is_online = ctx_.online().contains(to_.id());
     unsigned before = 0;
@@ -213,14 +221,15 @@ private:
   const member to_;
 };
 
-/// Drops what no stream of the instance needs. It inspects the instance again, which may have
-/// changed during a long sync. If another stream is using the store, that one does it later.
+/// Deletes the sync snapshots and file lists that no replica of the instance needs. Inspects the
+/// instance again, because it may have changed during a long sync. Does nothing if another sync
+/// holds the lock, because that sync prunes later.
 void prune_store(const context& ctx, const row_key& of) {
   const auto shared = ctx.replicas().store_of(of.id);
   const std::unique_lock store(shared->lock, std::try_to_lock);
   if (!store) return;
   const auto r = inspect_instance(ctx, of);
-  if (!r) return;  // the next sync reports why
+  if (!r) return;  // the next sync reports the error
   auto all = ctx.replicas().find(of.id);
   const auto& wanted = r->row.holders;
   std::erase_if(all, [&](const auto& one) {
@@ -233,7 +242,8 @@ void prune_store(const context& ctx, const row_key& of) {
   r->way->tidy(ctx, *r, all);
 }
 
-/// Inspects an instance for a sync to its replica members. @errors errc::not_found: it has no files
+/// Inspects an instance for a sync to its replica members.
+/// @errors errc::not_found: the instance has no files
 result<replication_source> inspect_for_replicas(const context& ctx, const row_key& of) {
   const auto row = ctx.server().local_view()->row<instance>(of.project, of.id);
   if (row && (row->status == instance_status::creating || row->status == instance_status::error))
@@ -267,14 +277,14 @@ void run_scheduled_sync(const context& ctx, const row_key& of, member_id to) {
   const auto row = me ? me->view->row<instance>(of.project, of.id) : std::nullopt;
   auto target = me ? me->view->row<member>({}, {to.value}) : std::nullopt;
   if (!row || !target || row->owner != me->self) return;
-  // The instance may have been here before; the replica status from that time no longer counts.
+  // The instance may have been on this member before: discard the replica status from that time.
   if (row->status == instance_status::creating) ctx.replicas().put(of.id, {});
   auto r = inspect_for_replicas(ctx, of);
   const auto why = r || r.error().code == errc::not_found ? std::string{} : r.error().detail;
   if (ctx.replicas().record_failure(of.id, why) && !why.empty())
     ctx.log("warning", "Cannot sync the replicas of instance \"" + row->name + "\": " + why);
   if (!r) return;
-  // The run logs a failure, and records it in the replica status.
+  // The result is ignored because `run` logs a failure, and records it in the replica status.
   (void)sync_run(ctx, internal_caller("replica"), *std::move(r), *std::move(target)).run().ok();
   prune_store(ctx, of);
 }
@@ -342,7 +352,8 @@ result<sync_result> sync_for_move(const context& ctx, const caller& by, const ro
   r->purpose = purpose;
   const auto s = ctx.server().local_view();
   for (const auto& v : volumes_of(*s, r->row))
-    if (has_volume_with_same_name(*s, v.row, to.id()))  // the instance uses that volume
+    // Skip the volume: on the target, the instance uses the existing volume of the same name.
+    if (has_volume_with_same_name(*s, v.row, to.id()))
       std::erase_if(r->next.volumes, [&](const auto& one) { return one.uuid == v.row.uuid; });
   if (purpose == move_sync_phase::the_rest)
     if (auto ended = instances::ended_well(

@@ -3,8 +3,9 @@
 
 namespace muster::workflows {
 
-/// Runs the scheduled sync of an instance of this member to one replica member, unless one is
-/// running. Blocks. The result goes to the replica board, and to the log if it is a new failure.
+/// Runs the scheduled sync of a local instance to one replica member, unless such a sync is already
+/// running. Blocks the calling thread. The result is recorded in the `replica_tracker`, and logged
+/// if it is a new failure.
 void run_scheduled_sync(const context& ctx, const row_key& of, member_id to);
 
 /// Syncs an instance of this member to all its replica members, or to `only`. Blocks, for at most
@@ -13,25 +14,30 @@ void run_scheduled_sync(const context& ctx, const row_key& of, member_id to);
 /// or the reason why a sync failed
 status sync_now(const context& ctx, const row_key& of, std::optional<member_id> only);
 
-/// Checks that the changes in an instance of this member can be determined for a sync.
-/// @errors the reason why they cannot
+/// Checks that an instance of this member can be synced, which requires that its changed files can
+/// be determined.
+/// @errors the reason why the instance cannot be synced
 status check_can_sync(const context& ctx, const instance& i);
 inline bool can_sync(const context& ctx, const instance& i) { return check_can_sync(ctx, i).ok(); }
-/// Returns the sync interval: the configured one, unless the file system needs a longer one.
+/// Returns the instance's sync interval: the configured interval, unless the file system needs a
+/// longer interval.
 std::chrono::milliseconds effective_interval(const context& ctx, const state_view& s,
                                              const instance& i);
 
 enum class move_sync_phase : unsigned char {
   replicas,
-  going_ahead,  ///< the instance is about to move
-  the_rest,     ///< the instance has stopped: final sync
+  going_ahead,  ///< an early sync, made while the instance that is about to move still runs
+  the_rest,     ///< the final sync of a move, made after the instance has stopped
 };
 struct sync_result {
   std::uint64_t number = 0;
   clock::duration took{};
-  string_map volumes{};  ///< as in `carry_instance`
+  /// The new directory uuid on the target for each moved volume and volume snapshot, by its old
+  /// uuid.
+  string_map volumes{};
 };
-/// Sends the changes to the member that is about to receive the instance. Blocks.
+/// Sends an instance's changed files to the member that it is about to move to. Blocks the calling
+/// thread.
 result<sync_result> sync_for_move(const context& ctx, const caller& by, const row_key& of,
                                   const member& to, move_sync_phase purpose);
 

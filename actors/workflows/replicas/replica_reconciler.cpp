@@ -48,8 +48,8 @@ void maintain_if_due(replicas_pointer self, const replica_settings_pointer& with
   });
 }
 
-/// Adds one stream for each replica member of the instance. Its trigger names everything that makes
-/// the replica unusable when it changes, and whether the member is online.
+/// Appends one sync stream for each replica member of the instance. The stream's `trigger` encodes
+/// whether the member is online, and everything whose change makes the replica unusable.
 void add_sync_streams(const context& ctx, const state_view& s, const instance& i,
                       const std::set<member_id>& online, std::vector<sync_stream>& all) {
   constexpr unsigned lasting_failure = 100;

@@ -14,8 +14,9 @@ namespace muster::workflows {
 
 struct replica_settings {
   std::function<std::vector<sync_stream>()> streams;
-  std::function<void(const sync_stream&)> sync;  ///< blocks
-  std::function<void()> maintain;                ///< maintains the replicas held here; blocks
+  std::function<void(const sync_stream&)> sync;  ///< runs one sync; blocks the calling thread
+  /// Maintains the replicas that are stored on this member; blocks the calling thread.
+  std::function<void()> maintain;
   /// Starts long-running work. If empty, each task gets its own thread.
   std::function<void(std::function<void()>)> begin_work{};
   raft::stop_member stop;
@@ -38,12 +39,13 @@ struct replicas_state {
   static inline const char* name = "replicas";
 };
 
-/// Starts syncs as `sync_schedule` decides, and maintains the replicas that this member holds.
+/// The actor that starts syncs as `sync_schedule` decides, and maintains the replicas that this
+/// member holds.
 replicas_handle::behavior_type replica_reconciler(
     replicas_handle::stateful_pointer<replicas_state> self, replica_settings with);
 
-/// Returns the replica reconciler's settings for a running member.
 class context;
+/// Returns the replica reconciler's settings for a running member.
 replica_settings make_replica_settings(const context& ctx, raft::stop_member stop);
 
 }  // namespace muster::workflows

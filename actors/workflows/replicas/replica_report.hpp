@@ -3,13 +3,14 @@
 
 namespace muster::workflows {
 
-/// A replica that an instance of this member has, or is to have.
+/// The status, as shown to users, of an existing or planned replica of a local instance.
 struct shown_replica {
   row_key of;
   std::string name;  ///< the instance's name
   std::string project;
-  std::string holder;                     ///< empty: no replica member is assigned
-  std::optional<std::uint64_t> age_ms{};  ///< none: there is no complete replica
+  std::string holder;  ///< name of the replica member; empty if no member is assigned
+  /// Age of the replica's data; absent if there is no complete replica.
+  std::optional<std::uint64_t> age_ms{};
   std::uint64_t interval_ms = 0;
   std::string why{};        ///< why the replica is missing or outdated; empty: healthy
   std::uint64_t bytes = 0;  ///< size of the last sync
@@ -17,7 +18,8 @@ struct shown_replica {
   /// Returns whether the replica is old enough to be reported as late.
   [[nodiscard]] bool is_late() const {
     constexpr std::uint64_t intervals_most = 5;
-    constexpr std::uint64_t slack_ms = 30'000;  ///< for a first sync or a member's restart
+    /// Extra time that allows for a first sync or a member's restart.
+    constexpr std::uint64_t slack_ms = 30'000;
     return age_ms ? *age_ms > intervals_most * interval_ms + slack_ms : !why.empty();
   }
 };

@@ -15,32 +15,38 @@ namespace muster::workflows {
 
 /// The status of a local instance's replica on one replica member.
 struct replica_progress {
-  /// The replica has everything written up to this time; none: there is no complete replica.
+  /// The replica has everything that was written up to this time. Absent if there is no complete
+  /// replica.
   std::optional<std::chrono::steady_clock::time_point> as_of{};
   instances::known_parts parts{};
   std::string failed{};     ///< why the last sync failed; empty: it succeeded
   std::uint64_t bytes = 0;  ///< size of the last sync
   std::chrono::milliseconds took{};
-  bool is_moving = false;        ///< the member is the target of a move, not a replica member
-  bool has_image = true;         ///< as in `described_replica`
-  string_map volumes{};          ///< of the last complete sync, as in `described_replica`
-  instances::file_lineage of{};  ///< the files that `as_of` and `volumes` refer to
-  unsigned failures = 0;         ///< consecutive failed syncs
-  /// Parts that the running sync reads on the owner.
+  /// Whether the member is the target of a move rather than a replica member.
+  bool is_moving = false;
+  bool has_image = true;  ///< whether the member has the replica's base image
+  /// The ids of the volumes in the last complete sync, by their directory uuids.
+  string_map volumes{};
+  /// The version of the instance's files that `as_of` and `volumes` refer to.
+  instances::file_lineage of{};
+  unsigned failures = 0;  ///< consecutive failed syncs
+  /// The btrfs snapshots (parts) on the owner that the running sync reads, and that must be kept.
   std::vector<std::string> in_use{};
-  /// No full copy is tried before this time, because the last one failed.
+  /// No full copy is tried before this time, because the last full copy failed.
   std::chrono::steady_clock::time_point next_full_copy{};
 };
 
-/// The owner's store of one instance, which all its sync streams share.
+/// The state that all syncs of one instance share on the owner, for the directory (store) in which
+/// they keep their snapshots.
 struct shared_store {
-  std::timed_mutex lock;     ///< held while snapshots are taken or dropped, and for the fields
-  std::uint64_t newest = 0;  ///< number of the last state that was captured
+  /// Held while snapshots are taken or deleted; also guards the other fields.
+  std::timed_mutex lock;
+  std::uint64_t newest = 0;  ///< number of the last sync for which snapshots were taken
   std::chrono::steady_clock::time_point captured_at{};
 };
 
-/// What this member knows of replicas of its own instances, and of those that it holds for others.
-/// Thread-safe.
+/// Tracks in memory the status of the replicas of this member's instances, and of the replicas that
+/// this member holds for other members. Thread-safe.
 class replica_tracker {
 public:
   using clock = std::chrono::steady_clock;
@@ -64,11 +70,12 @@ public:
     const std::lock_guard guard(lock_);
     own_[of].erase(on);
   }
-  /// Returns the lock that is held during a sync of the instance to that member.
+  /// Returns the mutex that is held during a sync of the instance `of` to the member `to`.
   std::shared_ptr<std::timed_mutex> sync_mutex_of(object_id of, member_id to) {
     return shared_in(turns_, std::pair(of, to));
   }
-  /// Returns a token. While it is held, `has_waiting_move` is true for the instance and the member.
+  /// Announces that a move of the instance to the member `to` is waiting for a sync.
+  /// `has_waiting_move` returns true as long as the caller holds the returned token.
   std::shared_ptr<void> announce_move(object_id of, member_id to) {
     return shared_in(waiting_moves_, std::pair(of, to));
   }
@@ -78,15 +85,16 @@ public:
     return at != waiting_moves_.end() && !at->second.expired();
   }
   std::shared_ptr<shared_store> store_of(object_id of) { return shared_in(stores_, of); }
-  /// Returns a token to hold while moving a running instance, or null if another move holds it.
+  /// Returns a token to hold while moving a running instance, or null if the instance is already
+  /// being moved.
   std::shared_ptr<void> begin_move(object_id of) {
     const std::lock_guard guard(lock_);
     std::erase_if(moves_, [](const auto& one) { return one.second.expired(); });
     const auto mine = std::make_shared<object_id>(of);
     return moves_.emplace(of, mine).second ? mine : nullptr;
   }
-  /// Records why the instance cannot be synced to any member; empty if it can. Returns whether the
-  /// reason has changed.
+  /// Records why the instance cannot be synced to any member; an empty `why` means that it can be.
+  /// Returns whether the reason has changed.
   bool record_failure(object_id of, const std::string& why) {
     const std::lock_guard guard(lock_);
     return std::exchange(failed_[of], why) != why;
@@ -102,8 +110,8 @@ public:
     own_.erase(of);
     held_.erase(of);
   }
-  /// Records the owner's confirmation that nothing had changed since the sync `sync` at time
-  /// `then`.
+  /// Records the owner's confirmation that, at the time `then`, the instance had not changed since
+  /// the sync with the number `sync`.
   void confirm(object_id held, std::uint64_t sync, clock::time_point then) {
     const std::lock_guard guard(lock_);
     held_[held] = {sync, then};
@@ -116,9 +124,9 @@ public:
                                                          : std::optional(at->second.second);
   }
 
-  /// Flushes a pool, since its writes become visible only once they are on disk. The pool's
-  /// instances share one flush. Returns the time of the last flush.
-  /// @param not_before an earlier flush is not reused
+  /// Flushes a pool by calling `sync`, because writes show up as changes only once they are on
+  /// disk. The pool's instances share one flush. Returns the time of the last flush.
+  /// @param not_before a flush that began before this time is not reused
   clock::time_point flush_pool(const std::string& pool, clock::time_point not_before,
                                const std::function<void()>& sync) {
     std::unique_lock guard(lock_);
@@ -131,7 +139,8 @@ public:
     return at = begun;
   }
 
-  /// Returns true at most once in five minutes for each pool.
+  /// Returns whether it is time to delete the pool's stale btrfs quota groups, which is true at
+  /// most once in five minutes for each pool.
   bool may_drop_qgroups(const std::string& pool) {
     constexpr std::chrono::minutes between{5};
     const std::lock_guard guard(lock_);
@@ -142,7 +151,8 @@ public:
   }
 
 private:
-  /// Returns the object for `key`, which lives as long as somebody holds it.
+  /// Returns the shared object for `key`, and creates it if necessary. The object lives as long as
+  /// a caller holds a pointer to it.
   template <class Key, class Value>
   std::shared_ptr<Value> shared_in(std::map<Key, std::weak_ptr<Value>>& all, const Key& key) {
     const std::lock_guard guard(lock_);

@@ -30,7 +30,8 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr auto sync_idle_timeout = 2min;
-constexpr auto mirror_time_max = 60min;  ///< to read a whole mirror, or replay a journal
+/// The longest time for reading a whole plain-directory replica (mirror), or replaying its journal.
+constexpr auto mirror_time_max = 60min;
 constexpr auto open_time_max = 30s;
 
 struct found_store {
@@ -38,7 +39,8 @@ struct found_store {
   std::string dir;
 };
 
-/// Finds a replica's store. If several pools have one, prefers the pool that the record names.
+/// Finds the directory (store) of an instance's replica. If several pools have such a directory,
+/// prefers the pool of the instance's root disk.
 std::optional<found_store> find_store(const context& ctx, object_id id) {
   const auto& data_dir = ctx.server().data_dir();
   const auto s = ctx.server().local_view();
@@ -70,8 +72,8 @@ bool is_replica_member(const instance& i, member_id self) {
   return std::find(i.holders.begin(), i.holders.end(), self) != i.holders.end();
 }
 
-/// Returns the fingerprint of the replica's base image. Older owners do not send it: then it is
-/// taken from the instance's record.
+/// Returns the fingerprint of the replica's base image. Older owners do not send the fingerprint;
+/// it is then taken from the instance's record.
 std::string base_image_of(const context& ctx, object_id id, const instances::sync_manifest& sync) {
   if (!sync.image.empty() || sync.layout != "overlay") return sync.image;
   const auto rows = ctx.server().local_view()->referring<instance>(by_id(table::instance, id));
@@ -85,8 +87,8 @@ bool has_base_image(const std::string& data_dir, const std::string& pool,
          ::access(storage::image_path(data_dir, image).c_str(), F_OK) == 0;
 }
 
-/// Unpacks the base image, so that a start does not wait for it. The image file alone may be
-/// deleted as a surplus copy.
+/// Unpacks the replica's base image, so that a failover does not wait for unpacking. Keeping only
+/// the image file is not enough, because the file may be deleted as a surplus copy.
 void unpack_base_image(const context& ctx, const state_view& s, const instance& i,
                        const std::string& pool) {
   auto box = instances::container_of(s, i, ctx.server().data_dir());
@@ -164,7 +166,8 @@ status receive_replica_sync(const context& ctx, const instance& i, const std::st
   if (!store) return store.error();
   const bool is_mirror = !has_subvolume_syncs(*ctx.server().local_view(), pool);
   auto bytes = sync.bytes;
-  if (is_mirror && bytes != 0) {  // a seeded or interrupted first sync continues in place
+  if (is_mirror && bytes != 0) {
+    // A seeded or interrupted first sync continues in place, so subtract the existing files.
     const auto present = measure_directories({*store});
     if (!present) return present.error();
     bytes -= std::min(bytes, present->front());
@@ -218,7 +221,8 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
   auto box = instances::container_of(*ctx.server().local_view(), next, data_dir);
   box.pool = store->pool;
   const auto directory = instances::container_directory(data_dir, i.head.id);
-  // This links the directory in the pool, which may hold files from before the server was reset.
+  // `layout_for` links the instance's directory in the pool, which may hold files from before the
+  // server was reset.
   if (const auto linked = ctx.driver().layout_for(box); !linked) return linked.error();
   if (const auto who = instances::load_container_identity(directory)) {
     const auto carried = i.carried == 0 ? i.generation : i.carried;
@@ -247,14 +251,15 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
 
 namespace {
 
-/// Returns whether the store has changed recently, so that an instance may be moving here.
+/// Returns whether the replica's directory has changed in the last 15 minutes, which means that the
+/// instance may be moving to this member.
 bool is_in_use(const std::string& store) {
   constexpr std::time_t used_for_s = 900;
   struct stat about{};
   return ::stat(store.c_str(), &about) == 0 && std::time(nullptr) - about.st_mtime < used_for_s;
 }
 
-/// Returns whether this member still needs the store.
+/// Returns whether this member still needs the replica directory `store` of the instance `id`.
 bool is_needed(const context& ctx, const state_view& s, object_id id, member_id self,
                const std::string& store) {
   const auto rows = s.referring<instance>(by_id(table::instance, id));
@@ -263,8 +268,9 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
   if (is_in_use(store) ||
       instances::is_still_in_mirror(instances::container_directory(ctx.server().data_dir(), id)))
     return true;
+  // The instance has moved to another pool: keep the old replica until a new one is complete.
   if (const auto now = find_store(ctx, id); now && now->dir != store)
-    return i.seeded.empty() && !i.holders.empty();  // the instance has moved to another pool
+    return i.seeded.empty() && !i.holders.empty();
   if (i.owner == self) return !i.holders.empty() || i.status == instance_status::creating;
   if (is_replica_member(i, self)) return true;
   const instances::former_replica_member here{replica_policy_of(s, i).count != 0,
@@ -272,8 +278,8 @@ bool is_needed(const context& ctx, const state_view& s, object_id id, member_id 
   return !instances::may_drop_replica(here);
 }
 
-/// An instance may be deleted before its files were taken out of the mirror. This keeps its
-/// volumes.
+/// Moves the volumes of a promoted replica out of its directory before that directory is deleted.
+/// This is needed if the instance was deleted before its files were taken out of the replica.
 status save_volumes(const context& ctx, const state_view& s, object_id id,
                     const std::string& store) {
   const auto opened = instances::load_sync_manifest(store, instances::opened_name);
@@ -288,14 +294,14 @@ status save_volumes(const context& ctx, const state_view& s, object_id id,
   return ok();
 }
 
-/// Kernels before 6.11 keep accounting for deleted subvolumes, until there are so many that btrfs
-/// slows down.
+/// Deletes the btrfs quota groups of deleted subvolumes. Kernels before 6.11 keep these groups,
+/// until there are so many that btrfs slows down.
 void drop_stale_qgroups(const context& ctx, const std::string& pool, const std::string& directory) {
   constexpr auto count_time_max = 60s;
   if (::access(directory.c_str(), F_OK) != 0 || !ctx.replicas().may_drop_qgroups(pool)) return;
   const auto words = storage::forget_words(directory);
-  if (!words.empty())
-    (void)instances::run_program(words, count_time_max).ok();  // accounting may be off
+  // Ignore failures: btrfs quotas may be disabled.
+  if (!words.empty()) (void)instances::run_program(words, count_time_max).ok();
 }
 
 }  // namespace
@@ -316,7 +322,7 @@ void maintain_replicas(const context& ctx) {
           unpack_base_image(ctx, *me->view, rows.front(), pool);
         continue;
       }
-      // The local records may be stale.
+      // Check again after a linearizable read, because the local records may be stale.
       const auto now = ctx.server().wait_readable() ? ctx.server().acting() : std::nullopt;
       if (!now || is_needed(ctx, *now->view, id, now->self, entry.path())) continue;
       if (auto saved = save_volumes(ctx, *now->view, id, entry.path()); !saved) {

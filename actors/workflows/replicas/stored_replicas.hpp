@@ -5,44 +5,55 @@
 /// The replicas that this member holds of other members' instances.
 namespace muster::workflows {
 
-/// Describes a replica as JSON: its last complete sync, that sync's age, and all parts stored here.
-/// @param still a sync that still matched the owner's files `ago`; 0: no such confirmation
+/// Describes a replica as JSON: its last complete sync, the age of that sync, and all snapshots
+/// (parts) that this member stores for it.
+/// @param still the number of a sync that the owner confirms as up to date; 0: no confirmation
+/// @param ago how long ago the confirmed sync matched the owner's files
 std::string describe_replica(const context& ctx, object_id id, std::uint64_t still = 0,
                              std::chrono::milliseconds ago = {});
-/// The parsed result of `describe_replica`.
-/// @param on the member that sent it
+/// A replica member's description of its replica, parsed from the JSON of `describe_replica`.
 struct described_replica {
   std::optional<instances::reported_replica> whole{};
-  string_map parts{};                 ///< all parts, with where each was first stored
-  string_map volumes{};               ///< the sync's volumes, by their directory uuids on the owner
-  std::optional<std::string> mark{};  ///< the mirror's mark; none: the build has no mirrors
-  std::string image{};  ///< fingerprint of the replica's base image; empty: it needs none
-  /// The base image is unpacked on that member, or its file is there. True if an older member does
-  /// not say.
+  /// The replica's btrfs snapshots (parts) by name, each with the UUID of the original snapshot
+  /// that it is a copy of.
+  string_map parts{};
+  string_map volumes{};  ///< the ids of the synced volumes, by their directory uuids on the owner
+  /// The version identifier of a plain-directory replica; absent if the member's build does not
+  /// support such replicas.
+  std::optional<std::string> mark{};
+  /// Fingerprint of the replica's base image; empty if the replica needs no image.
+  std::string image{};
+  /// Whether the replica member has the base image, unpacked or as a file. True for older members,
+  /// which do not report this.
   bool has_image = true;
 };
 std::optional<described_replica> read_description(const std::string& json, member_id on);
 
-/// What the owner says about a sync before its data. Older owners say nothing.
+/// The size and age that the owner announces before it sends a sync's data. Older owners announce
+/// nothing.
 struct announced_sync {
   std::uint64_t bytes = 0;   ///< size of the whole replica, if the sync is a full copy
-  std::uint64_t age_ms = 0;  ///< how long ago its state was captured
+  std::uint64_t age_ms = 0;  ///< how long ago the owner captured the files
 };
-/// Receives a sync from the owner. Blocks. @errors errc::unavailable: no space, or no such pool
+/// Receives a sync from the instance's owner. Blocks the calling thread.
+/// @errors errc::unavailable: the disk is full, or the pool does not exist on this member
 status receive_replica_sync(const context& ctx, const instance& i, const std::string& pool,
                             const announced_sync& sync, const instances::part_source& read);
-/// Lists the files in the replica's mirror, as a `storage::tree_list`. Blocks.
+/// Lists the files of a plain-directory replica, as a `storage::tree_list`. Blocks the calling
+/// thread.
 /// @param seed_request if not empty, only new snapshots are listed: see `seed_snapshots`
 /// @errors see `receive_replica_sync`
 result<std::string> list_replica(const context& ctx, const instance& i, const std::string& pool,
                                  const std::string& seed_request);
-/// Runs a helper that lists directory trees, and returns its output. Blocks.
+/// Runs the helper process with a command that lists directory trees, and returns its output.
+/// Blocks the calling thread.
 result<std::string> list_by_helper(const std::vector<std::string>& words);
-/// Prepares the replica's files for the instance to start on this member. Blocks.
+/// Prepares the replica's files for the instance to start on this member. Blocks the calling
+/// thread.
 /// @errors errc::changed
 status open_replica(const context& ctx, const instance& i, std::uint64_t round);
-/// Fetches what a start needs besides the replica, and moves unwanted replicas to the trash.
-/// Blocks.
+/// Unpacks the base images of the replicas on this member, and moves unwanted replicas to the
+/// trash. Blocks the calling thread.
 void maintain_replicas(const context& ctx);
 
 }  // namespace muster::workflows

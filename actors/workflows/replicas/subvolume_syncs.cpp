@@ -10,12 +10,13 @@
 #include <algorithm>
 #include <unistd.h>
 
-/// Syncs on btrfs, which takes read-only snapshots and reports the differences between two.
+/// The sync strategy for btrfs, which takes read-only snapshots and sends the differences between
+/// two snapshots.
 namespace muster::workflows {
 
 namespace {
 
-/// Returns whether a kept snapshot still matches the live subvolume.
+/// Returns whether the read-only snapshot at the path `kept` still matches the live subvolume.
 bool is_unchanged(const std::string& kept, const storage::subvolume_facts& now) {
   const auto then = storage::inspect_subvolume(kept);
   return then && then->parent == now.uuid && then->changed == now.changed;
@@ -44,12 +45,13 @@ bool has_changed(const replication_source& r, const instances::sync_manifest& la
 clock::time_point flush_written(const context& ctx, const replication_source& r) {
   const std::chrono::seconds shared_for(r.is_requested ? 0 : 2);
   return ctx.replicas().flush_pool(r.pool, clock::now() - shared_for, [&] {
-    (void)storage::write_error_watch(r.directory).sync().ok();  // else the sync reports the error
+    // A failure is ignored, because the sync to the replica reports the write error.
+    (void)storage::write_error_watch(r.directory).sync().ok();
   });
 }
 
-/// Uses the last captured state again if another stream has just captured it, or if nothing was
-/// written since.
+/// Reuses the snapshots of the last sync if a sync to another member has just taken them, or if
+/// nothing was written since. Returns whether the snapshots were reused.
 bool reuse_last_capture(const context& ctx, replication_source& r) {
   const auto last = instances::load_sync_manifest(r.store, instances::sent_name);
   if (!last || !has_same_parts(*last, r.next)) return false;
@@ -75,12 +77,15 @@ std::uint64_t next_number(const replication_source& r, const described_replica& 
   return next;
 }
 
-/// Takes read-only snapshots. An instance that runs with volumes is paused for a moment.
+/// Takes read-only snapshots of the instance and its volumes for the next sync. A running instance
+/// that has volumes is paused briefly.
 status capture_state(const context& ctx, replication_source& r, const described_replica& there) {
-  constexpr std::chrono::seconds convert_time_max{600};  // for snapshots that are no subvolumes
+  // The timeout if instance snapshots may first have to be converted to subvolumes.
+  constexpr std::chrono::seconds convert_time_max{600};
   if (auto ours = claim_store_of(ctx, r); !ours) return ours;
   const bool pauses = !r.next.volumes.empty() && ctx.driver().pid_of(r.row.head.id) != 0;
-  if (pauses) (void)flush_written(ctx, r);  // leaves little to flush during the pause
+  // Flush in advance, so that little remains to be flushed while the instance is paused.
+  if (pauses) (void)flush_written(ctx, r);
   const auto snapshots = instances::snapshots_in(r.next);
   const bool has_new = std::any_of(snapshots.begin(), snapshots.end(), [&](const auto& uuid) {
     return ::access((r.store + "/" + instances::snapshot_part(uuid)).c_str(), F_OK) != 0;
@@ -102,7 +107,9 @@ status capture_state(const context& ctx, replication_source& r, const described_
   return ok();
 }
 
-/// After a restart of the daemon, a member that has not answered yet may hold any stored sync.
+/// Keeps all stored sync snapshots for replica members whose contents are unknown. After a restart
+/// of the daemon, a member that has not answered yet may need any of them as the base of its next
+/// sync.
 void protect_unknown_bases(const context& ctx, const replication_source& r) {
   auto stored = instances::parts_in(r.store);
   std::erase_if(stored, [](const auto& name) { return !instances::number_of_part(name); });
@@ -112,7 +119,8 @@ void protect_unknown_bases(const context& ctx, const replication_source& r) {
     });
 }
 
-/// A move always captures a new state: what was written last may not show yet.
+/// Takes or reuses the snapshots for a sync, and protects them from deletion. A move always takes
+/// new snapshots, because the latest writes may not show up as changes yet.
 status begin_subvolumes(const context& ctx, replication_source& r, const sync_target& to) {
   protect_unknown_bases(ctx, r);
   if (r.purpose != move_sync_phase::replicas || !reuse_last_capture(ctx, r))
@@ -121,15 +129,16 @@ status begin_subvolumes(const context& ctx, replication_source& r, const sync_ta
     progress.parts.emplace(1, own_part(r.next));
     progress.in_use = parts_of(r.next);
     for (const auto& [name, origin] : to.has.parts) {
-      progress.parts->push_back(name);  // without an answer, the member has one of these
+      // If the sync gets no answer, the member has either the new snapshot or one of these.
+      progress.parts->push_back(name);
       progress.in_use.push_back(name);
     }
   });
   return ok();
 }
 
-/// Returns the least size of a full copy. Snapshots share data, so each chain needs at least as
-/// much as its largest part.
+/// Returns a lower bound for the size of a full copy. The snapshots of one disk share data, so each
+/// disk needs at least as much space as its largest snapshot.
 result<std::uint64_t> size_of_subvolumes(const replication_source& r,
                                          const described_replica& there) {
   std::uint64_t bytes = 0;

@@ -17,7 +17,8 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr int presyncs_max = 6;
-constexpr auto short_sync = 700ms;  ///< the final sync will not be much shorter
+/// Early syncs stop once a sync is this short, because the final sync will not be much shorter.
+constexpr auto short_sync = 700ms;
 
 /// Returns the custom volumes that move with the instance: those whose names are free on the
 /// target.
@@ -31,7 +32,7 @@ std::vector<volume> volumes_moving_to(const context& ctx, const instance& i, con
 
 /// Marks the volumes as moving. Their local files stay until the new owner confirms that it has
 /// them.
-/// @param there as in `carry_instance`; empty: the move is abandoned
+/// @param there the new directory uuids on the target, by old uuid; empty: the move is abandoned
 void mark_volumes_moving(const context& ctx, const std::vector<volume>& all,
                          const string_map& there) {
   const auto s = ctx.server().local_view();
@@ -111,13 +112,14 @@ bool moves_volumes(const context& ctx, const instance& i, const member& to) {
 status send_final_sync(const context& ctx, const caller& by, const instance& i, const member& to,
                        const std::function<status()>& is_there) {
   const auto go = volumes_moving_to(ctx, i, to);
-  std::vector<volumes::volume_lock> rest;  // locked for the transfer
+  std::vector<volumes::volume_lock> rest;  // keeps the volumes locked during the transfer
   for (const auto& v : go) {
     auto held = lock_for_replacement(ctx, v);
     if (!held) return held.error();
     rest.push_back(*std::move(held));
   }
-  if (auto may = check_volumes_movable(ctx, i, to); !may) return may;  // a backup may have started
+  // Check again, because a volume backup may have started meanwhile.
+  if (auto may = check_volumes_movable(ctx, i, to); !may) return may;
   instances::transfer_request transfer{i, "", true, to.id(), {}, is_there};
   transfer.bring = [&ctx, by, key = key_of(i), to, go]() -> result<string_map> {
     const auto last = sync_for_move(ctx, by, key, to, move_sync_phase::the_rest);

@@ -6,7 +6,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// A sync that takes longer is waiting for its link, and leaves its slot to others.
+/// A sync that runs longer than this is assumed to be waiting for the network, and stops counting
+/// against the limits for short syncs.
 constexpr std::chrono::seconds short_sync_max{5};
 constexpr std::size_t short_syncs_max = 6;
 constexpr std::size_t short_syncs_per_member_max = 4;
@@ -51,7 +52,8 @@ bool sync_schedule::has_slot(const sync_stream& stream, time_point now) const {
          (!stream.is_first || first_there < first_syncs_per_member_max);
 }
 
-/// The stream that has waited longest starts first.
+/// Starts the due syncs for which a slot is free, beginning with the stream that has waited
+/// longest.
 std::vector<sync_stream> sync_schedule::start_due(std::vector<sync_stream> all, time_point now) {
   std::stable_sort(all.begin(), all.end(),
                    [this](const auto& a, const auto& b) { return due_at(a) < due_at(b); });

@@ -6,26 +6,29 @@
 #include <optional>
 #include <vector>
 
-/// Decides when each sync starts. Pure.
+/// Decides when each sync starts. Does no I/O.
 namespace muster::workflows {
 
 /// The syncs of one instance to one replica member.
 struct sync_stream {
   row_key instance;
   member_id to;
-  /// Changes whenever the next sync must not wait for the interval.
+  /// A fingerprint of the conditions of the sync. When it changes, the next sync starts without
+  /// waiting for the interval.
   std::string trigger{};
   std::chrono::milliseconds interval{};
-  bool is_first = false;  ///< the member has no complete replica of the current files
+  /// Whether the member still lacks a complete replica of the current files.
+  bool is_first = false;
 };
 
 /// Returns the time from the start of one sync to the start of the next.
-/// @param is_usable a failover could use the replica as it is
-/// @param failures consecutive failed syncs
+/// @param is_usable whether a failover could use the replica as it is
+/// @param failures the number of consecutive failed syncs
 std::chrono::milliseconds sync_delay(std::chrono::milliseconds interval, bool is_usable,
                                      unsigned failures);
 
-/// Runs at most one sync per stream. Slow members and large first syncs cannot take all slots.
+/// Schedules syncs, at most one at a time for each instance and replica member. Limits concurrency
+/// so that slow members and large first syncs cannot take all slots.
 class sync_schedule {
 public:
   using time_point = std::chrono::steady_clock::time_point;

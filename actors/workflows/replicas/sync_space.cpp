@@ -16,7 +16,7 @@ namespace {
 
 using reserved_bytes = std::shared_ptr<std::atomic<std::uint64_t>>;
 
-/// When each replica was last refused for lack of space.
+/// Remembers when a sync of each replica was last refused for lack of disk space.
 class space_refusals {
 public:
   void record(const std::string& store, bool is_refused) {
@@ -43,8 +43,8 @@ space_refusals& refusals_for_space() {
   return all;
 }
 
-/// Registers the reservation if it fits. Returns 0 then, and otherwise how many bytes must be free
-/// for it and the other reservations.
+/// Registers a reservation of disk space if it fits, and returns 0. Otherwise returns how many
+/// bytes must be free for this reservation and the others on the same disk.
 std::uint64_t try_to_reserve(const std::string& store, const reserved_bytes& wanted) {
   static std::mutex lock;
   static std::list<std::pair<std::string, reserved_bytes::weak_type>> all;

@@ -7,25 +7,29 @@
 #include <string>
 #include <vector>
 
-/// Disk space for the syncs that this member receives.
+/// Reserves disk space for the syncs that this member receives.
 namespace muster::workflows {
 
-/// Returns the bytes that each directory occupies; 0 for one that does not exist. Blocks.
+/// Returns the bytes that each directory occupies; 0 for one that does not exist. Blocks the
+/// calling thread.
 result<std::vector<std::uint64_t>> measure_directories(const std::vector<std::string>& paths);
 
-/// Returns whether this member has lately refused a sync of the instance for lack of space.
-/// @param store_name the last part of the path of the instance's replica
+/// Returns whether this member has refused a sync of the instance for lack of space in the last ten
+/// minutes.
+/// @param store_name the name of the replica's directory, without its parent path
 bool lacked_space_for(const std::string& store_name);
 
-/// Space that is promised to one incoming sync, for as long as this object lives.
+/// Disk space that is reserved for one incoming sync, for as long as this object lives.
 class space_reservation {
 public:
-  /// Reserves `bytes` on the disk of `store`, beside other reservations and the disk's reserve.
-  /// Empties ordinary trash early if that makes them fit. Blocks.
-  /// @errors errc::unavailable: they do not fit
+  /// Reserves `bytes` on the disk of the replica directory `store`, in addition to other
+  /// reservations and the disk's own reserve. Empties ordinary trash early if that frees enough
+  /// space. Blocks the calling thread.
+  /// @errors errc::unavailable: there is not enough space
   static result<space_reservation> reserve(const std::string& data_dir, const std::string& store,
                                            std::uint64_t bytes);
-  /// Counts received bytes against the reservation. @errors errc::unavailable: the disk is full
+  /// Counts received bytes against the reservation.
+  /// @errors errc::unavailable: the disk is full
   status consume(std::size_t bytes);
 
 private:

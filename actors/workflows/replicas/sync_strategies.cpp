@@ -11,8 +11,9 @@ namespace muster::workflows {
 
 namespace {
 
-/// A sync that went on would delay the one that is due, and might read files that are being
-/// deleted. @param checked_at the state that was checked last
+/// Fails if a running sync has passed its deadline, or if the instance's files or replica members
+/// have changed. Continuing would delay the next sync, and might read files that are being deleted.
+/// @param checked_at the log index at the previous check; updated by this call
 status check_still_wanted(const context& ctx, const replication_source& r, const member& to,
                           log_index& checked_at) {
   if (r.purpose != move_sync_phase::replicas) return ok();
@@ -28,15 +29,17 @@ status check_still_wanted(const context& ctx, const replication_source& r, const
               "The sync was cancelled because the instance or its replica members changed");
 }
 
-/// Translates times into the clocks of replica members. A member read its clock before its answer
-/// arrived here, so the result is never too late, and a replica never looks newer than it is.
+/// Translates local times into the clocks of replica members. A member has read its clock before
+/// its answer arrives, so a translated time is never too late, and a replica never looks newer than
+/// it is.
 class member_clocks {
 public:
   void record(member_id of, std::uint64_t its_ms) {
     const std::lock_guard guard(lock_);
     readings_[of] = {its_ms, clock::now()};
   }
-  /// Returns 0 if the member does not report its clock.
+  /// Returns the local time `when` by the member's clock, in milliseconds; 0 if the member does not
+  /// report its clock.
   std::int64_t translate(member_id of, clock::time_point when) {
     const std::lock_guard guard(lock_);
     const auto [its_ms, received] = readings_[of];
@@ -105,7 +108,8 @@ posted_sync post_sync(const context& ctx, const caller& by, const replication_so
         bytes += part.size();
         return post->write(part);
       });
-  // An aborted sync is ended too, so that the receiver refuses it instead of waiting for the rest.
+  // End the upload even if the helper process failed, so that the receiver refuses the sync instead
+  // of waiting for the remaining data.
   const auto taken = ended && bytes != 0 ? post->write({}) : ok();
   auto sent = instances::ended_well(ended);
   if (sent) sent = taken;

@@ -19,7 +19,7 @@ constexpr std::size_t short_id_bytes = 8;
 std::string last_part_of(const std::string& shown) { return shown.substr(shown.rfind('/') + 1); }
 std::string below_project(const std::string& shown) { return shown.substr(shown.find('/') + 1); }
 
-/// Returns each instance and volume in each backup.
+/// Returns one entry for each instance and each volume in each of the backups.
 found_backups objects_in(const std::vector<saved_backup>& all) {
   found_backups objects;
   for (const auto& b : all) {
@@ -36,12 +36,14 @@ bool has_same_origin(const found_backup& a, const found_backup& b) {
   if (a.shown != b.shown || a.backup.owner != b.backup.owner) return false;
   if (!a.origin.empty() && !b.origin.empty())
     return is_of_volume(a.origin) && creation_of_origin(a.origin) == creation_of_origin(b.origin);
-  // Earlier releases recorded no origin for attached volumes. It cannot be one created later.
+  // Earlier releases recorded no origin for attached volumes. Such a backup matches any volume that
+  // was created before the backup.
   const auto& unknown = a.origin.empty() ? a : b;
   return creation_of_origin((a.origin.empty() ? b : a).origin) <= unknown.backup.time_ms;
 }
 
-/// Returns the instance or the volumes that have the name now, as if they had just been saved.
+/// Returns the existing instance or volumes that have the name `shown`, as `found_backup` entries
+/// without a backup id.
 found_backups objects_with_name(const state_view& s, project_id home, const std::string& shown) {
   found_backups all;
   const auto add = [&](const std::string& origin, member_id owner) {
@@ -71,8 +73,9 @@ std::string describe_candidates(const found_backups& all) {
   return text + (all.size() > shown_max ? ", and more" : "");
 }
 
-/// Returns one backup of each origin that has or had the name: its newest by `at_ms`. For an origin
-/// that has lost the name, backups under the name come first.
+/// Returns one backup for each instance or volume (origin) that has or had the name `shown`: its
+/// newest backup up to `at_ms`. If the object has lost the name, backups made under that name are
+/// preferred.
 found_backups candidates_for(const found_backups& objects, const found_backups& replica_members,
                              const std::string& shown, std::uint64_t at_ms) {
   auto origins = replica_members;
@@ -123,14 +126,17 @@ result<found_backup> resolve_id(const std::vector<saved_backup>& all, const back
                                    in_quotes(query.name) + ": give the id alone");
 }
 
-/// Chooses among the origins of one name. @errors errc::bad_request
+/// Chooses among the backups of different instances or volumes (origins) that have had the same
+/// name.
+/// @errors errc::bad_request if the choice is ambiguous
 result<found_backup> choose_origin(found_backups candidates, const found_backups& replica_members,
                                    const std::string& shown, const std::string& member_name) {
   const auto is_there = [&](const found_backup& one) { return one.backup.owner == member_name; };
   const bool is_volume = below_project(shown).find('/') != std::string::npos;
   if (is_volume && std::any_of(candidates.begin(), candidates.end(), is_there))
     std::erase_if(candidates, [&](const found_backup& one) { return !is_there(one); });
-  auto chosen = candidates.front();  // those that have the name now come first
+  // Objects that currently have the name come first in `candidates`.
+  auto chosen = candidates.front();
   const bool is_replica_member =
       std::any_of(replica_members.begin(), replica_members.end(),
                   [&](auto& one) { return has_same_origin(one, chosen); });

@@ -69,7 +69,8 @@ status preview_recovery(const vault_job& job, const std::string& file, const std
   return ok();
 }
 
-/// Shows this member's keys of pools and networks, and refuses if the request asks for others.
+/// Prints the member-specific keys of this member's pools and networks, and fails if the request
+/// asks for different values.
 status check_effective_member_keys(const context& ctx, const vault_job& job,
                                    const recovery_request& request) {
   std::vector<member_key> own;
@@ -91,14 +92,15 @@ status check_effective_member_keys(const context& ctx, const vault_job& job,
   return ok();
 }
 
-/// Returns the origin in the name of a backup's note or of a stored step.
+/// Returns the id of the saved object (origin) that a backup status record or a stored restore step
+/// refers to.
 std::string origin_in_note(const vault_note& n) {
   const std::string_view prefix = restore_note_prefix;
   if (!n.name.starts_with(prefix)) return n.name;
   return n.name.substr(prefix.size(), n.name.find('@') - prefix.size());
 }
 
-/// Finds what this member has lost, and the backups for it.
+/// Finds the instances and volumes that this member has lost, and the backups to restore them from.
 class member_losses {
 public:
   member_losses(const context& ctx, const vault_job& job, const vault& v,
@@ -116,7 +118,8 @@ public:
     });
   }
 
-  /// Volumes without an instance come first: an instance may have got one since its last backup.
+  /// Returns the restore steps. Standalone volumes come first, because one of them may have been
+  /// attached to an instance since that instance's last backup.
   std::vector<restore_step> steps() {
     for (const auto& n : state_->all<vault_note>(project_id{v_.head.id.value})) {
       const auto origin = origin_in_note(n);
@@ -132,7 +135,8 @@ public:
   }
 
 private:
-  /// @param shown is reported if there is no backup
+  /// Returns the newest backup of the object `origin`, or null.
+  /// @param shown the name to report as missing if there is no backup; empty: report nothing
   [[nodiscard]] const saved_backup* newest_of(const std::string& origin,
                                               const std::string& shown) const {
     for (const auto& b : backups_)

@@ -27,7 +27,8 @@ std::chrono::seconds restic_idle_timeout() {
   return std::chrono::seconds(shorter ? units::number(shorter).value_or(usual_s) : usual_s);
 }
 
-/// Returns the ssh command. If the vault has no key or known hosts, ssh uses root's.
+/// Returns the ssh command with which restic reaches an SFTP vault. If the vault has no SSH key or
+/// known hosts, ssh uses those of root.
 std::string ssh_command(const vault& v, const vault_location& at, instances::helper_wish& w) {
   std::string line = "ssh -o BatchMode=yes -o ConnectTimeout=20 -o ServerAliveInterval=20";
   for (const auto& [secret, option] :
@@ -49,7 +50,8 @@ std::string message_in(const std::string& line) {
   return text.empty() ? line : text;
 }
 
-/// Converts restic's error output to a message. Its first and last lines are the most informative.
+/// Converts restic's error output to a message for the user. Keeps the first and the last line,
+/// which are the most informative.
 failure error_message_of(const vault& v, failure why) {
   constexpr std::size_t line_max = 300;
   const auto to = value_in(v.config, "to");
@@ -124,7 +126,7 @@ result<std::string> repository::run(restic_arguments words, instances::helper_wi
     w.environment["AWS_ACCESS_KEY_ID"] = value_in(of_.secrets, s3_id);
     w.environment["AWS_SECRET_ACCESS_KEY"] = value_in(of_.secrets, s3_secret);
   }
-  // A restore is urgent, and is not limited.
+  // Apply the vault's bandwidth limit, except to a restore, which is urgent.
   if (const auto plan = plan_of(of_); plan && plan->bytes_per_second != 0 && words[0] != "restore")
     for (const char* option : {"--limit-upload=", "--limit-download="})
       words.push_back(option + std::to_string(plan->bytes_per_second >> 10));
@@ -132,15 +134,16 @@ result<std::string> repository::run(restic_arguments words, instances::helper_wi
   w.command = std::move(words);
   auto output = instances::external_output("restic", w, restic_idle_timeout(), keep_going_, said);
   if (const auto wanted = !output && keep_going_ ? keep_going_() : ok(); !wanted) {
-    // Only on this server can restic tell at once that the lock of the killed process is stale.
+    // Remove the repository lock of the cancelled restic process. Only on this server can restic
+    // tell at once that the lock is stale.
     w.command[0] = "unlock";
     std::erase_if(w.command, [](const std::string& word) {
       return word != "unlock" && !word.starts_with("--option=");
     });
     std::erase_if(w.options,
                   [](const auto& option) { return !option.first.starts_with("secret:"); });
-    (void)instances::external_output("restic", w, std::chrono::seconds(10), {})
-        .ok();  // else the lock expires
+    // If unlocking fails, the lock expires by itself.
+    (void)instances::external_output("restic", w, std::chrono::seconds(10), {}).ok();
     return wanted.error();
   }
   return output ? std::move(output) : error_message_of(of_, output.error());
@@ -182,8 +185,8 @@ saving_outcome repository::save(const instances::helper_wish& shown, const saved
     words.push_back("--time=" + node::rfc3339(what.time_ms).substr(0, 19).replace(10, 1, " "));
   std::string said;
   auto done = run(words, shown, &said);
-  // Members save at the same time, and restic fails if it lists a lock that is gone when it reads
-  // it.
+  // Retry after a lock error: members save concurrently, and restic fails if a lock that it has
+  // listed is gone when it reads the lock.
   for (int retries = 2; retries > 0 && !done && done.error().code == errc::busy &&
                         done.error().detail.find("already locked") == std::string::npos;
        --retries)
@@ -219,7 +222,7 @@ result<std::vector<saved_backup>> repository::list() const {
           tag.starts_with("volume=") && slash != std::string::npos)
         volumes.push_back({value.substr(0, slash), value.substr(slash + 1)});
     }
-    if (!tags.contains("of")) continue;  // another program's backup
+    if (!tags.contains("of")) continue;  // skip backups that muster did not make
     all.push_back({one.text("id"), node::ms_of_rfc3339(one.text("time")).value_or(0),
                    one.text("hostname"), tags["name"], tags["member"], tags["cluster"],
                    tags["vault"], std::move(volumes), tags.contains("volumes"), tags["of"]});
@@ -239,9 +242,9 @@ status repository::restore(const std::string& id, instances::helper_wish into,
   if (supports_sparse()) words.emplace_back("--sparse");
   into.options["sparse"] = "true";
   for (const auto& path : only) words.push_back("--include=" + as_pattern(path));
-  // A lock keeps the data from being pruned during the restore. But the vault may be read-only or
-  // full, or hold the lock of a lost server. restic would retry an unwritable directory for a
-  // minute.
+  // Try to lock the repository, which keeps the data from being pruned during the restore. Fall
+  // back to no lock, because the vault may be read-only or full, or hold the lock of a lost server.
+  // Check for write access first: restic would retry an unwritable directory for a minute.
   const auto to = value_in(of_.config, "to");
   const bool may_lock = !to.starts_with('/') || ::access(to.c_str(), W_OK) == 0;
   auto done = may_lock ? run(words, into) : fail(errc::busy, "");
@@ -253,7 +256,7 @@ status repository::restore(const std::string& id, instances::helper_wish into,
 }
 
 status repository::check(const std::string& id) const {
-  // restic verifies the digest of every piece that it reads.
+  // Dumping the backup verifies it, because restic checks the digest of all data that it reads.
   auto done = run({"dump", id, "/", "--archive=tar", "--no-lock", "--no-cache"},
                   {{}, {{"discard", "true"}}, {}, {}});
   if (done) done = run({"check", "--no-lock"});

@@ -4,31 +4,36 @@
 
 #include <functional>
 
-/// Accesses a vault's repository through restic. All functions block.
+/// Accesses a vault's repository through restic. All functions block the calling thread.
 namespace muster::workflows {
 
 /// A custom volume that is stored in the backup of an instance.
 struct contained_volume {
-  std::string origin;  ///< see `volume_origin`; empty in backups of earlier releases
-  std::string shown;   ///< PROJECT/POOL/VOLUME
+  /// Identifies the volume across renames (see `volume_origin`); empty in backups of earlier
+  /// releases.
+  std::string origin;
+  std::string shown;  ///< PROJECT/POOL/VOLUME
 };
 
-/// A backup; restic calls it a snapshot.
+/// One backup in a vault's repository. restic calls a backup a snapshot.
 struct saved_backup {
   std::string id;
   std::uint64_t time_ms = 0;
-  std::string of;     ///< as `vault_note::name`
-  std::string shown;  ///< as `vault_note::shown`
+  std::string of;     ///< identifies the saved object across renames, like `vault_note::name`
+  std::string shown;  ///< PROJECT/INSTANCE or PROJECT/POOL/VOLUME
   std::string owner;
-  std::string cluster;  ///< uuid
+  std::string cluster;  ///< uuid of the cluster that made the backup
   std::string vault_name;
   std::vector<contained_volume> volumes{};
-  bool lists_volumes = true;  ///< false in backups of earlier releases: see their record.json
+  /// Whether `volumes` is filled in; backups of earlier releases list their volumes only in
+  /// record.json.
+  bool lists_volumes = true;
   std::string vault_uuid{};
 };
 
 struct saving_outcome {
-  std::string id{};  ///< if set with an error: an incomplete backup to remove
+  /// Id of the new backup; if `error` is set too, the backup is incomplete and must be removed.
+  std::string id{};
   std::uint64_t bytes = 0;
   std::uint64_t time_ms = 0;
   std::string error{};
@@ -36,7 +41,8 @@ struct saving_outcome {
 
 class repository {
 public:
-  /// @param keep_going polled during work; an error aborts the work
+  /// Prepares access to the repository of the vault `of`.
+  /// @param keep_going is polled while restic runs; if it returns an error, restic is aborted
   repository(std::string data_dir, vault of, std::function<status()> keep_going = {})
       : data_dir_(std::move(data_dir)), of_(std::move(of)), keep_going_(std::move(keep_going)) {}
 
@@ -46,26 +52,27 @@ public:
   /// Checks that the repository exists and accepts the key. Removes the locks of dead processes.
   [[nodiscard]] status open() const;
   /// Creates a backup.
-  /// @param shown the files to save: see trees/restic_command.hpp
-  /// @param what the backup's metadata, without an id; time 0: now
-  /// @param excluded patterns of paths in the backup
+  /// @param shown the files to expose to restic: see trees/restic_command.hpp
+  /// @param what the backup's metadata, without an id; a time of 0 means the current time
+  /// @param excluded patterns of the paths to leave out of the backup
   [[nodiscard]] saving_outcome save(const instances::helper_wish& shown, const saved_backup& what,
                                     const std::vector<std::string>& excluded = {}) const;
   /// Lists the backups, the newest first.
   [[nodiscard]] result<std::vector<saved_backup>> list() const;
   [[nodiscard]] result<std::string> read(const std::string& id, const std::string& file) const;
-  /// Restores a backup into the files that `into` exposes, or into its directory `written`.
-  /// @param only paths in the backup; empty: all
+  /// Restores the backup `id` into the directories that `into` exposes to restic, or into the
+  /// directory that its option "written" names.
+  /// @param only the paths in the backup to restore; empty: all
   [[nodiscard]] status restore(const std::string& id, instances::helper_wish into,
                                const std::vector<std::string>& only) const;
   /// Reads a backup completely and compares it with its digests, without writing it anywhere. Then
   /// checks the structure of the repository.
   [[nodiscard]] status check(const std::string& id) const;
-  /// Makes `key` open the repository, too. Returns the id of the key that the vault has now.
+  /// Adds `key` as a further key of the repository. Returns restic's id of the vault's current key.
   [[nodiscard]] result<std::string> add_key(const std::string& key) const;
   [[nodiscard]] status remove_key(const std::string& id) const;
-  /// Removes the `flawed` backups, then this vault's backups that `keep` does not retain, and frees
-  /// their space.
+  /// Removes the incomplete backups `flawed`, then this vault's backups that its `keep` setting
+  /// does not retain, and frees their space.
   [[nodiscard]] status prune(const std::vector<std::string>& flawed) const;
 
 private:

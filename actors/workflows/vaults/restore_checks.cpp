@@ -63,7 +63,9 @@ status check_no_surviving_files(const context& ctx, const state_view& s, const v
   });
   const bool is_root = survivor != all.end();
   const project_id in{s.find(table::project, {}, saved.in.name).value_or(object_id{}).value};
-  std::string first;  // "incus admin recover" recovers no instance whose volumes are missing
+  // Advice to restore lost volumes first, because "incus admin recover" does not recover an
+  // instance whose volumes are missing.
+  std::string first;
   for (const auto& v : saved.volumes) {
     const auto found = find_volume(v);
     if (survivor == all.end() && !ignores_volumes) survivor = found;

@@ -25,7 +25,7 @@ namespace muster::workflows {
 
 namespace {
 
-/// Returns a device with the pools and networks that the request asks for.
+/// Returns the device with its pool and network replaced as the request's mappings say.
 string_map mapped_device(string_map device, const restore_request& request) {
   if (const auto pool = value_in(device, "pool"); !pool.empty())
     device["pool"] = request.pools(pool);
@@ -90,7 +90,8 @@ private:
                     (is_name_on_network ? ". Restore it with --as NAME or --network NAME" : ""));
   }
 
-  /// Returns the application of which the saved instance was a replica, if it has replicas now.
+  /// Returns the application that the saved instance belonged to, if that application is currently
+  /// set to run instances.
   [[nodiscard]] std::optional<profile> active_application() const {
     if (!saved_.it || plan_.has_record || !saved_.it->config.contains(replica_of_key))
       return std::nullopt;
@@ -115,7 +116,9 @@ private:
     return ok();
   }
 
-  /// Decides about an instance that has the destination's name.
+  /// Handles an existing instance that has the destination's name. Fails unless it is the saved
+  /// instance itself (`is_same`), and has either lost its files or was restored by an earlier
+  /// attempt.
   status plan_name_conflict(const instance& there, bool is_same) {
     const auto what = "Instance " + in_quotes(there.name);
     if (!is_copy_ || is_same)
@@ -168,7 +171,8 @@ private:
       plan_.next = std::move(next);
     }
     if (plan_.is_complete) return ok();
-    plan_.next->image_fingerprint.clear();  // the backup has all its files
+    // The restored instance needs no base image, because the backup has all its files.
+    plan_.next->image_fingerprint.clear();
     plan_.next->tree = "tree-" + node::make_uuid({0});
     plan_.next->wanted = power::stopped;
     return ok();
@@ -224,8 +228,8 @@ private:
     return ok();
   }
 
-  /// The profiles may have lost, changed or gained disks since the backup. The instance gets the
-  /// volumes that it had, and a copy gets no other writable one.
+  /// Gives the restored instance the disks that it had at the time of the backup, although its
+  /// profiles may have lost, changed or gained disks since. A copy gets no other writable volume.
   void keep_saved_disks() {
     const auto saved = saved_.devices();
     const auto has_same = [](const string_map& a, const string_map& b, const char* key) {
@@ -255,7 +259,8 @@ private:
     }
   }
 
-  /// Gives the instance its own device wherever the profile's would not do.
+  /// Adds a device to the instance itself wherever the device from its profiles is missing or
+  /// differs from what the restore needs.
   void plan_devices() {
     const auto inherited = expand(trial_, *plan_.next).devices;
     for (const auto& [name, device] : devices_) {
@@ -337,9 +342,11 @@ private:
                     " already exists: restore the backup under another name with --as NAME");
   }
 
-  /// Returns the volume of the backup if it still exists, preferably on this member.
+  /// Returns the existing volume that corresponds to the saved volume `v`, preferably on this
+  /// member, or nothing if the volume is gone.
   [[nodiscard]] std::optional<volume> survivor_of(const saved_volume& v, const volume& row) const {
-    if (v.origin.empty()) {  // earlier releases recorded only its name
+    if (v.origin.empty()) {
+      // Backups of earlier releases identify the volume only by its name.
       auto there = volume_with_same_name(row);
       const bool may_be_it = there && (there->head.created_ms <= request_.time_ms ||
                                        request_.is_one_of_many || plan_.has_record);
@@ -368,7 +375,8 @@ private:
 
   status plan_attached_volume(const saved_volume& v) {
     auto row = row_for(v);
-    // A copy never gets the volume of its original. In another project it cannot reach that one.
+    // A copy is never attached to the volume of its original instance. A copy in another project
+    // cannot reach that volume anyway.
     const auto saved_home = saved_.contained().front().shown;
     const bool is_at_home = saved_home.starts_with(project_name(trial_, row.head.project) + "/");
     const bool keeps_origin =
@@ -432,9 +440,9 @@ private:
   restore_plan plan_;
   project_id home_;
   bool is_copy_ = false;
-  device_map
-      devices_;  ///< of the instance and its profiles, before pools and networks are replaced
-  std::map<std::string, std::uint64_t> needed_;  ///< bytes by pool
+  /// The devices of the instance and its profiles, before pools and networks are replaced.
+  device_map devices_;
+  std::map<std::string, std::uint64_t> needed_;  ///< the bytes needed in each pool
 };
 
 }  // namespace

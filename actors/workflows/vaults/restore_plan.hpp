@@ -2,8 +2,8 @@
 #include "actors/workflows/vaults/restore_request.hpp"
 #include "actors/workflows/vaults/saved_record.hpp"
 
-/// Decides what restoring one backup on this member means, and checks every precondition. Planning
-/// changes nothing: the records are tried on a copy of the state.
+/// Plans the restore of one backup on this member, and checks every precondition. Planning changes
+/// nothing: the new records are tried on a copy of the state.
 namespace muster::workflows {
 
 struct planned_volume {
@@ -13,25 +13,37 @@ struct planned_volume {
 };
 
 struct restore_plan {
-  project in;                       ///< is created if it is missing
-  std::vector<profile> profiles{};  ///< to create; one with an id replaces an empty one
+  project in;  ///< the destination project, which is created if it is missing
+  /// The profiles to create; a profile with an id replaces an existing empty profile.
+  std::vector<profile> profiles{};
   std::vector<planned_volume> volumes{};
   std::optional<instance> next{};
-  instances::container root{};  ///< what the files of `next` are laid out for
-  bool has_record = false;      ///< `next` exists, and has lost its files
-  bool is_complete = false;     ///< an interrupted attempt has restored it
+  /// The container description for which the files of `next` are restored.
+  instances::container root{};
+  /// Whether the instance `next` still has a record, and has only lost its files.
+  bool has_record = false;
+  /// Whether an earlier, interrupted attempt has already restored the object.
+  bool is_complete = false;
   bool starts = false;
-  std::string replaced_by{};  ///< not empty: a replica that this application no longer needs
-  std::vector<std::string> actions{};  ///< for the user: what will be created, and its space
-  std::vector<std::string> remarks{};  ///< for the user: what survives, and side effects
+  /// The application that has replaced the saved instance, which is then not restored; usually
+  /// empty.
+  std::string replaced_by{};
+  /// Lines for the user that say what will be created, and how much space it needs.
+  std::vector<std::string> actions{};
+  /// Lines for the user about surviving objects and side effects.
+  std::vector<std::string> remarks{};
 };
 
-/// Blocks while a pool is being set up. @errors the conflict or the unmet precondition
+/// Plans the restore of one backup on this member. Blocks the calling thread while a pool is being
+/// set up.
+/// @errors the conflict or the unmet precondition
 result<restore_plan> plan_restore(const context& ctx, const caller& by, const vault& v,
                                   const restore_request& request, saved_record saved);
-/// Returns the uuid of a copy. It is the same on each attempt, so that a repeat finds the copy.
+/// Returns the uuid for a restored copy of an instance. The uuid is the same on each attempt, so
+/// that a repeated restore finds the copy.
 std::string uuid_of_copy(const std::string& origin, const std::string& destination);
-/// Refuses if a member that has an object is offline: its record says nothing about its files.
+/// Fails if the owner of an existing object is offline, because the record alone does not show
+/// whether the object's files still exist.
 status check_owner_online(const context& ctx, const state_view& s, member_id owner,
                           const std::string& what);
 

@@ -85,7 +85,8 @@ status store_restore_step(const context& ctx, const caller& by, const vault& v,
                           const restore_request& request, const std::string& member_name,
                           const std::string& error) {
   const auto s = ctx.server().local_view();
-  // Members of earlier releases would take the note for that of a backup.
+  // Store no step while members of earlier releases exist: they would mistake the record for the
+  // status of a backup.
   if (request.step.empty() || s->only<cluster>().value_or(cluster{}).level < levels::sixth)
     return ok();
   auto step = note_in(*s, v, restore_step_name(request.origin, request.step));
@@ -101,8 +102,9 @@ status store_restore_step(const context& ctx, const caller& by, const vault& v,
 void record_restore_failure(const context& ctx, const caller& by, const vault& v,
                             const restore_request& request, const std::string& member_name,
                             const std::string& error) {
+  // A failure to store the error is ignored, because the user gets the restore's error anyway.
   if (is_outstanding(*ctx.server().local_view(), v, request.origin, request.step))
-    (void)store_restore_step(ctx, by, v, request, member_name, error).ok();  // the user is told
+    (void)store_restore_step(ctx, by, v, request, member_name, error).ok();
 }
 
 status erase_restore_step(const context& ctx, const caller& by, const vault& v,

@@ -17,7 +17,8 @@ namespace {
 std::string project_in(const std::string& shown) { return shown.substr(0, shown.find('/')); }
 std::string name_in(const std::string& shown) { return shown.substr(shown.rfind('/') + 1); }
 
-/// Chooses the target: where the instance or its volumes are, else where it was saved, else here.
+/// Chooses the member to restore on: the requested member, else the member that has the instance or
+/// its volumes, else the owner at the time of the backup, else this member.
 result<member> member_for(const context& ctx, const found_backup& found,
                           const restore_selection& request) {
   const auto s = ctx.server().local_view();
@@ -36,7 +37,8 @@ result<member> member_for(const context& ctx, const found_backup& found,
   return m ? result<member>(*m) : fail(errc::not_found, "Cluster member not found");
 }
 
-/// Refuses options that a member of an earlier release would ignore.
+/// Fails if the step has options that its target member may ignore because it runs an earlier
+/// release.
 status check_target_understands(const context& ctx, const restore_step& step,
                                 const saved_backup& b) {
   const auto& r = step.request;
@@ -72,7 +74,8 @@ void warn_if_foreign(const context& ctx, const vault_job& job, const saved_backu
     job.add_output("Note: restoring from the backups of another cluster, " + b.cluster);
 }
 
-/// Returns the newest backup of each origin that was in the project at its last backup.
+/// Returns the newest backup of each instance and volume that was in the project at the time of its
+/// last backup.
 result<std::vector<saved_backup>> newest_of_project(const context& ctx, const vault_job& job,
                                                     const vault& v, const backup_query& query) {
   auto all = backups_in(ctx, job.open(v), v);
@@ -89,8 +92,8 @@ result<std::vector<saved_backup>> newest_of_project(const context& ctx, const va
                                    v.name);
 }
 
-/// Returns the origins that the project had at the last run of this vault, and at the last run of
-/// any vault in the repository.
+/// Returns the ids (origins) of the instances and volumes that the project had, one per line, at
+/// the last backup run of this vault and at the last run of any vault in the repository.
 result<std::string> origins_at_last_run(const repository& repo, const vault& v,
                                         const std::vector<saved_backup>& newest) {
   std::string all;
@@ -111,7 +114,8 @@ struct existing_object {
   bool has_files = true;
 };
 
-/// Returns what a backup's origin has become: itself, or its copy in the destination project.
+/// Returns the existing object that corresponds to a backup: the saved object itself, or its
+/// restored copy in the destination project.
 std::optional<existing_object> existing_for(const state_view& s, const saved_backup& b,
                                             const restore_request& request) {
   const bool is_elsewhere = request.project != project_in(b.shown);
@@ -131,7 +135,8 @@ std::optional<existing_object> existing_for(const state_view& s, const saved_bac
   return std::nullopt;
 }
 
-/// Adds steps for the volumes in the backup of an existing instance that have been deleted since.
+/// Adds a restore step for each volume in the backup of an existing instance that has been deleted
+/// since the backup.
 status add_deleted_volumes(const context& ctx, const state_view& s, const saved_backup& b,
                            const restore_selection& request, std::vector<restore_step>& steps) {
   for (const auto& v : b.volumes) {
@@ -175,7 +180,8 @@ status restore_project(const context& ctx, const vault_job& job, const vault& v,
       if (auto added = add_deleted_volumes(ctx, s, b, request, steps); !added) return added;
     } else if (std::any_of(steps.begin(), steps.end(),
                            [&](auto& one) { return one.request.origin == b.of; })) {
-      continue;  // a volume, which a newer backup of its instance has, too
+      // A step already restores this volume from a newer backup of its instance.
+      continue;
     } else if (!there && !is_wanted && had->find(b.of + "\n") == std::string::npos) {
       job.add_output(b.shown +
                      " was deleted before the last backup run: name it explicitly to restore it");
@@ -186,7 +192,8 @@ status restore_project(const context& ctx, const vault_job& job, const vault& v,
   return run_restore_steps(ctx, job, v, steps, failures);
 }
 
-/// Fills in the volumes of a backup of an earlier release, from its record.
+/// Fills in `b.volumes` from the backup's record.json, for backups of earlier releases, whose tags
+/// do not list the volumes.
 status load_volumes(const repository& repo, saved_backup& b) {
   if (b.lists_volumes || b.of == records_note || is_of_volume(b.of)) return ok();
   const auto record = read_saved_record(repo, b.id);

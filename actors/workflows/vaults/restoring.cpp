@@ -21,14 +21,16 @@ namespace muster::workflows {
 
 namespace {
 
-/// Frees the zero blocks of a disk that restic has written in small pieces.
+/// Makes a restored disk image sparse again, by freeing the blocks of zeros that restic has
+/// written.
 void punch_holes(const std::string& disk) {
   std::error_code none;
   if (std::filesystem::is_regular_file(std::filesystem::symlink_status(disk, none)))
     (void)instances::run_program({"fallocate", "--dig-holes", disk}, std::chrono::hours(1)).ok();
 }
 
-/// The journal names the records that a restore is creating. It exists until all of them do.
+/// Returns the path of the restore journal, a file that names the records which a restore is
+/// creating. The file is deleted once all those records exist.
 std::string restore_journal(const context& ctx) {
   return ctx.server().data_dir() + "/vault-restore.json";
 }
@@ -47,7 +49,8 @@ status delete_restore_journal(const context& ctx) {
   return storage::sync_directory(ctx.server().data_dir());
 }
 
-/// Deletes the journal. Unless its instance is complete, its records are deleted first.
+/// Finishes or rolls back the restore that the journal describes, and deletes the journal. If the
+/// restored instance is incomplete, the records that the restore created are deleted first.
 status finish_restore_journal(const context& ctx, const caller& by) {
   const auto path = restore_journal(ctx);
   if (::access(path.c_str(), F_OK) != 0) return ok();
@@ -68,13 +71,15 @@ status finish_restore_journal(const context& ctx, const caller& by) {
     }
     if (auto gone = ctx.submit(by, erase_object{key_of(i), i.head.modified}); !gone)
       return gone.error();
-    (void)ctx.order(by, key_of(i), instances::orders::remove{i}).ok();  // else maintenance does
+    // If this fails, the periodic maintenance removes the files.
+    (void)ctx.order(by, key_of(i), instances::orders::remove{i}).ok();
   }
   for (const auto& v : now->state->all<volume>()) {
     if (std::find(unfinished.begin(), unfinished.end(), v.uuid) == unfinished.end()) continue;
     const auto gone = delete_volume(ctx, by, v);
     if (gone) continue;
-    // A volume that is in use stays. It has its origin, so a repeat of the restore attaches it.
+    // A volume that is in use is kept. It can be recognized by its origin, so a repeated restore
+    // attaches it.
     ctx.log("warning",
             "Volume " + v.name + " of an unfinished restore stays: " + gone.error().detail);
     const auto code = gone.error().code;
@@ -83,7 +88,7 @@ status finish_restore_journal(const context& ctx, const caller& by) {
   return delete_restore_journal(ctx);
 }
 
-/// Executes a plan: first all files, then the records.
+/// Executes a restore plan: first fetches all files, then creates the records.
 class restoration {
 public:
   restoration(const context& ctx, const caller& by, restore_plan& plan)
@@ -132,7 +137,8 @@ public:
     fault_point("vault.after_instance");
     release_volumes();
     if (done) return delete_restore_journal(ctx_);
-    (void)finish_restore_journal(ctx_, by_.for_rollback()).ok();  // else the next poll does
+    // Roll back. If this fails, the vault scheduler's next poll does the rollback.
+    (void)finish_restore_journal(ctx_, by_.for_rollback()).ok();
     return done;
   }
 
@@ -141,7 +147,7 @@ private:
     volume row;
     volumes::place place;
     volumes::volume_lock held;  ///< keeps cleanup from deleting the files
-    bool is_submitted = false;  ///< its record was submitted
+    bool is_submitted = false;  ///< whether the volume's record was submitted
   };
 
   [[nodiscard]] std::unique_ptr<state_view> current_view() const {
@@ -153,7 +159,8 @@ private:
       if (!one.is_submitted) (void)volumes::remove_unrecorded(one.place).ok();
     staged_.clear();
   }
-  /// A restore on another member may have been quicker.
+  /// Creates a project or profile unless it exists. A restore on another member may have created it
+  /// concurrently.
   template <class Row>
   status make_if_missing(const Row& row) {
     const auto find = [&] { return current_view()->find(Row::where, row.head.project, row.name); };
@@ -196,7 +203,8 @@ private:
           !made)
         return made;
     }
-    release_volumes();  // the instance takes their locks
+    // Unlock the volumes, because creating the instance locks them again.
+    release_volumes();
     return ok();
   }
 

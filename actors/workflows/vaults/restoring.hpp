@@ -5,11 +5,13 @@
 /// Carries out one step of a restore on this member. Nothing that exists is replaced.
 namespace muster::workflows {
 
-/// Plans the step and, unless it is a dry run, stores and executes it. An instance and its volumes
-/// are restored together or not at all. Blocks. Returns a report for the user.
+/// Plans one restore step and, unless it is a dry run, stores and executes the step. An instance
+/// and its volumes are restored together or not at all. Blocks the calling thread. Returns a report
+/// for the user.
 result<std::string> restore_locally(const context& ctx, const vault_job& job, const vault& v,
                                     const restore_request& request);
-/// Removes the records that a restore had created when this member was killed. Blocks.
+/// Removes the records that an unfinished restore had created before the daemon was killed. Blocks
+/// the calling thread.
 status roll_back_interrupted_restore(const context& ctx);
 
 }  // namespace muster::workflows

@@ -11,23 +11,26 @@ inline constexpr const char* saved_record_name = "record.json";
 struct saved_volume {
   std::string pool;
   volume row;
-  std::string origin{};     ///< see `volume_origin`; empty in backups of earlier releases
-  std::uint64_t bytes = 0;  ///< space allocated by its files; 0: unknown
+  /// Identifies the volume across renames (see `volume_origin`); empty in backups of earlier
+  /// releases.
+  std::string origin{};
+  std::uint64_t bytes = 0;  ///< disk space that the volume's files occupy; 0: unknown
   /// Returns the directory of the volume's files in the backup.
   [[nodiscard]] std::string folder() const { return "volumes/" + pool + "/" + row.name; }
 };
 
 struct saved_record {
   project in;
-  std::optional<instance> it;  ///< none: the backup holds only a volume
+  std::optional<instance> it;  ///< the saved instance; absent if the backup holds only a volume
   std::vector<profile> profiles{};
   std::vector<saved_volume> volumes{};
-  std::uint64_t root_bytes = 0;         ///< as `saved_volume::bytes`
-  std::vector<std::string> excluded{};  ///< the vault's key `exclude`, for a container
+  std::uint64_t root_bytes = 0;  ///< disk space that the root disk's files occupy; 0: unknown
+  /// Path patterns from the vault's `exclude` key, which apply to containers only.
+  std::vector<std::string> excluded{};
 
   /// Returns the devices of the instance, including those of its saved profiles.
   [[nodiscard]] device_map devices() const;
-  /// Returns the volumes as the repository lists them.
+  /// Returns the origin and the full name of each saved volume, as the backup's tags list them.
   [[nodiscard]] std::vector<contained_volume> contained() const;
   /// Returns `excluded` as patterns of paths in the backup.
   [[nodiscard]] std::vector<std::string> excluded_in_backup() const;
@@ -38,10 +41,10 @@ struct saved_record {
 std::optional<saved_record> record_to_save(const state_view& s, const row_key& of,
                                            const std::string& data_dir);
 std::string text_of(const saved_record& r);
-/// Parses saved records. They have no record heads.
+/// Parses the text of record.json. The parsed records have empty heads: no ids or times.
 /// @errors errc::corrupt
 result<saved_record> read_saved_record(const std::string& text);
-/// Reads the record of the backup `id`. Blocks.
+/// Reads and parses record.json from the backup `id`. Blocks the calling thread.
 result<saved_record> read_saved_record(const repository& repo, const std::string& id);
 
 }  // namespace muster::workflows

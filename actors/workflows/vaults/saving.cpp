@@ -20,19 +20,21 @@ namespace muster::workflows {
 
 namespace {
 
-/// Stable copies of the files to save, and how they are exposed to restic.
+/// Takes point-in-time copies of the files to back up, and collects the options that expose the
+/// copies to restic.
 class stable_copies {
 public:
   stable_copies(const context& ctx, saved_record of) : record(std::move(of)), ctx_(ctx) {}
 
-  /// Containers that use the volumes are paused for the copy. VMs are not: QEMU copies their disks.
+  /// Copies the files of an instance or volume that this member owns. Containers that use the
+  /// volumes are paused for the copy. VMs are not paused, because QEMU copies their disks.
   status capture_own(const caller& by, const row_key& what) {
     std::vector<row_key> still;
     if (record.it) still.push_back(what);
     for (const auto& user : current_users())
       if (std::find(still.begin(), still.end(), user) == still.end()) still.push_back(user);
     if (still.empty()) return copy_own(what, still);
-    // The copy outlives the wait, in case the wait ends first.
+    // The queued command works on its own copy of this object, because it may outlive this call.
     const auto self = std::make_shared<stable_copies>(*this);
     auto done = ctx_.order(
         by, still.front(),
@@ -80,7 +82,7 @@ public:
 
   saved_record record;
   instances::helper_wish shown;
-  std::uint64_t time_ms = 0;  ///< 0: now
+  std::uint64_t time_ms = 0;  ///< the time of the copied data; 0: the current time
 
 private:
   [[nodiscard]] std::vector<row_key> current_users() const {
@@ -132,7 +134,8 @@ private:
     return ok();
   }
 
-  /// Copies the files. The records are read again, since they may have changed during the wait.
+  /// Copies the instance's and the volumes' files while the instances in `still` are paused. Reads
+  /// the records again, because they may have changed while the backup was queued.
   status copy_own(const row_key& what, const std::vector<row_key>& still) {
     const auto s = ctx_.server().local_view();
     auto now = record_to_save(*s, what, ctx_.server().data_dir());
@@ -183,7 +186,8 @@ status check_wanted(const context& ctx, const vault& v, const row_key& what) {
   return fail(errc::changed, "the instance or volume was taken out of the vault during the backup");
 }
 
-/// Adds to the record what a restore needs for its plan: sizes, and the paths that are left out.
+/// Adds to the saved record what a restore needs for planning: the sizes of the files, and the
+/// excluded paths.
 void describe_files(stable_copies& files, const vault_plan& plan) {
   const auto bytes_of = [&](const std::string& option) {
     const auto directory = files.shown.option(option);

@@ -12,14 +12,16 @@ namespace muster::workflows {
 
 namespace {
 
-/// Returns whether the object is gone, and its member was removed or replaced since it was saved.
+/// Returns whether a saved instance or volume is gone, and its member was removed or replaced since
+/// the backup.
 bool was_lost_with_member(const state_view& s, const vault_note& n) {
   const auto owner = s.by_name<member>({}, n.owner);
   return n.saved_ms != 0 && (!owner || owner->head.created_ms > n.saved_ms) &&
          current_name(s, n.name, n.shown).empty();
 }
 
-/// Returns whether the destination of a stored step exists by now, as after "incus admin recover".
+/// Returns whether the object that a stored restore step would create already exists, for example
+/// after "incus admin recover".
 bool is_step_obsolete(const state_view& s, const vault_note& step) {
   const auto start = std::string_view(restore_note_prefix).size();
   const auto origin = step.name.substr(start, step.name.find('@') - start);
@@ -28,7 +30,8 @@ bool is_step_obsolete(const state_view& s, const vault_note& step) {
   return current_name(s, origin, step.shown) == step.shown;
 }
 
-/// Returns this vault's backups of deleted objects by origin, unless a restore is waiting for them.
+/// Returns this vault's backups of deleted instances and volumes, grouped by object (origin).
+/// Leaves out objects for which a restore is outstanding.
 std::map<std::string, std::vector<saved_backup>> backups_of_deleted(
     const state_view& s, const vault& v, const std::vector<saved_backup>& all) {
   std::map<std::string, std::vector<saved_backup>> by_origin;
@@ -38,7 +41,8 @@ std::map<std::string, std::vector<saved_backup>> backups_of_deleted(
   const auto notes = s.all<vault_note>(project_id{v.head.id.value});
   std::erase_if(by_origin, [&](const auto& item) {
     const auto& newest = item.second.front();
-    // A volume that has outlived its instance needs these backups until it has its own.
+    // A volume that has outlived its instance needs the instance's backups until a newer backup
+    // contains the volume.
     const auto is_needed = [&](const contained_volume& one) {
       return !one.origin.empty() && !current_name(s, one.origin, one.shown).empty() &&
              std::none_of(all.begin(), all.end(), [&](const saved_backup& b) {
@@ -73,7 +77,8 @@ void drop_outdated_notes(const context& ctx, const caller& by, const state_view&
         !store_restore_step(ctx, by, v, {.time_ms = n.saved_ms, .origin = n.name, .step = n.shown},
                             n.owner, "it was lost with member " + n.owner))
       continue;
-    (void)ctx.submit(by, erase_object{key_of(n), {}}).ok();  // else the next run does
+    // If this fails, the next backup run deletes the record.
+    (void)ctx.submit(by, erase_object{key_of(n), {}}).ok();
   }
 }
 

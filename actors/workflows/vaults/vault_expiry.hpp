@@ -1,15 +1,17 @@
 #pragma once
 #include "actors/workflows/vaults/vault_jobs.hpp"
 
-/// What a run does about instances and volumes that the vault has saved, and that no longer exist.
+/// Handles, during a backup run, the instances and volumes that the vault has saved but that no
+/// longer exist.
 namespace muster::workflows {
 
-/// Deletes the notes of objects that the vault no longer saves; their backups stay. An object that
-/// was lost with its member becomes an outstanding step of a restore instead. Blocks.
+/// Deletes the backup status records (notes) of objects that the vault does not save any more;
+/// their backups stay. For an object that was lost with its member, stores an outstanding restore
+/// step instead. Blocks the calling thread.
 void drop_outdated_notes(const context& ctx, const caller& by, const state_view& s, const vault& v,
                          const std::vector<vault_subject>& subjects);
-/// Notes which origins are deleted, and returns the ids of the backups of those that have been
-/// deleted for longer than `expire`. Blocks.
+/// Records which saved objects have been deleted, and returns the ids of the backups of objects
+/// that have been deleted for longer than the vault's `expire` setting. Blocks the calling thread.
 result<std::vector<std::string>> expired_backups(const context& ctx, const vault_job& job,
                                                  const vault& v);
 

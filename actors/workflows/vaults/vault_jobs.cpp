@@ -127,7 +127,8 @@ result<node::operation> begin_vault_job(const context& ctx, const caller& by, no
                                      work = std::move(work)](node::operations::handle& operation) {
     const vault_job job(ctx, by, vault_id, operation);
     auto done = std::async(std::launch::async, [&] { return work(job); });
-    // Repeated, because a member may receive its share only after the cancellation.
+    // Forward a cancellation to the other members repeatedly, because a member may receive its
+    // share of the job only after the cancellation.
     while (done.wait_for(std::chrono::milliseconds(500)) != std::future_status::ready)
       if (vault_id && !job.check()) (void)cancel_vault_jobs(ctx, by, vault_id, job.id()).ok();
     return done.get();

@@ -22,7 +22,7 @@ namespace {
 constexpr std::chrono::hours vault_work_max{60};
 constexpr std::size_t savers_at_once = 8;
 
-/// Returns the lock that a run or a check of the vault holds.
+/// Returns the mutex that is held during a backup run or a check of the vault.
 std::timed_mutex& vault_mutex(object_id id) {
   static std::mutex lock;
   static std::map<object_id, std::timed_mutex> all;
@@ -48,7 +48,8 @@ public:
         plan_(std::move(plan)),
         is_asked_(is_asked) {}
 
-  /// The cluster state is saved last, since it describes what the vault holds.
+  /// Backs up all instances and volumes that are due, then prunes old backups. The cluster state is
+  /// saved last, because it describes what the vault holds.
   status run() {
     if (const auto there = job_.open(v_).open(); !there) {
       record_problem(there.error().detail);
@@ -100,8 +101,8 @@ private:
     complaints_.push_back(text);
   }
 
-  /// Returns whether an object is due. A retry saves only what failed, so that it does not displace
-  /// older backups of the rest.
+  /// Returns whether an instance or volume is due for a backup. A retried run saves only the
+  /// objects that failed, so that it does not displace older backups of the other objects.
   [[nodiscard]] bool is_due(const vault_note& n) const {
     return is_asked_ || !n.error.empty() || n.tried_ms > began_ms_ ||
            is_backup_due(plan_, n.tried_ms, began_ms_);
@@ -123,7 +124,8 @@ private:
             static_cast<std::uint64_t>(reported->number("time_ms")), reported->text("error")};
   }
 
-  /// Saves an object on its owner, else on a replica member, else on the owner once that is free.
+  /// Backs up an instance or volume on its owner. If that fails or the owner is busy, tries the
+  /// replica members, and finally waits for the owner.
   void save(const vault_subject& one) {
     const auto s = ctx_.server().local_view();
     auto n = note_in(*s, v_, one.name);
@@ -183,7 +185,8 @@ private:
     std::erase_if(notes, [](const vault_note& n) { return n.flawed.empty(); });
     std::vector<std::string> flawed;
     for (const auto& n : notes) flawed.insert(flawed.end(), n.flawed.begin(), n.flawed.end());
-    const auto now = current_vault(ctx_, v_.head.id);  // the retention may have changed meanwhile
+    // Read the vault again, because its retention settings may have changed during the run.
+    const auto now = current_vault(ctx_, v_.head.id);
     const auto expired = now ? expired_backups(ctx_, job_, *now) : now.error();
     if (expired) flawed.insert(flawed.end(), expired->begin(), expired->end());
     const auto done = expired ? job_.open(*now).prune(flawed) : status(expired.error());
@@ -221,7 +224,8 @@ private:
   std::vector<std::string> complaints_;
 };
 
-/// Has the owner verify the newest backup, which also shows that the owner can read the vault.
+/// Asks the owner of an instance or volume to verify its newest backup, which also shows that the
+/// owner can read the vault.
 status request_check(const context& ctx, const vault_job& job, const vault& v,
                      const vault_note& n) {
   const auto all = backups_in(ctx, job.open(v), v);
@@ -233,7 +237,8 @@ status request_check(const context& ctx, const vault_job& job, const vault& v,
   if (it == all->end())
     return fail(errc::not_found, "the vault has no backup of the instance or volume");
   auto who = s->by_name<member>({}, n.owner);
-  // Members of earlier releases would restore it into a pool.
+  // Verify on this member if the owner is unavailable, or may run an earlier release, which would
+  // restore the backup into a pool.
   if (!who || !ctx.online().contains(who->id()) ||
       s->only<cluster>().value_or(cluster{}).level < levels::sixth)
     who = s->row<member>({}, {ctx.server().self().value});
@@ -277,7 +282,7 @@ result<std::string> work_in_job(const context& ctx, const vault_job& job, const 
   return w.field("error", out.error).end_object().take();
 }
 
-/// Starts a run or a check, unless one is in progress for this vault.
+/// Starts a backup run or a check, unless either is already in progress for this vault.
 void begin_vault_work(const context& ctx, const vault& v, bool is_check,
                       const std::shared_ptr<std::atomic<bool>>& is_at) {
   if (const std::unique_lock free(vault_mutex(v.head.id), std::try_to_lock); !free) return;
@@ -341,7 +346,8 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
   std::erase_if(notes, [](const vault_note& n) { return !is_backup_note(n) || n.saved_ms == 0; });
   auto run = note_in(*s, *v, run_note);
   run.checked_ms = wall_ms();
-  // A backup that failed its check is checked first, until it passes.
+  // Choose the backup that was verified longest ago. A backup that failed its check comes first,
+  // until it passes.
   const auto next = std::min_element(notes.begin(), notes.end(), [](const auto& a, const auto& b) {
     return std::pair(a.check_error.empty(), a.restored_ms) <
            std::pair(b.check_error.empty(), b.restored_ms);
@@ -353,7 +359,8 @@ status check_vault(const context& ctx, const vault_job& job, object_id id) {
   }
   const auto whole = request_check(ctx, job, *v, *next);
   if (auto wanted = job.check(); !wanted) {
-    (void)ctx.submit(by, note_vault{run}).ok();  // the schedule does not start it again at once
+    // Record the attempt, so that the schedule does not restart the cancelled check at once.
+    (void)ctx.submit(by, note_vault{run}).ok();
     return wanted;
   }
   run.shown = next->shown;
@@ -402,7 +409,8 @@ periodic_settings make_vault_scheduler(const context& ctx, raft::stop_member sto
   using flags = std::map<object_id, std::shared_ptr<std::atomic<bool>>>;
   const auto look = [&ctx, at_work = flags{}, is_first = true]() mutable {
     if (std::exchange(is_first, false)) remove_abandoned_staging(ctx.server().data_dir());
-    (void)roll_back_interrupted_restore(ctx).ok();  // without a quorum, the next poll does it
+    // This fails without a quorum, and is then retried at the next poll.
+    (void)roll_back_interrupted_restore(ctx).ok();
     const auto s = ctx.server().local_view();
     for (const auto& v : is_leader_with_quorum(ctx) ? s->all<vault>() : std::vector<vault>{}) {
       advise_on_records(ctx, *s, v);
@@ -413,7 +421,7 @@ periodic_settings make_vault_scheduler(const context& ctx, raft::stop_member sto
       const auto run = note_in(*s, v, run_note);
       const bool is_run = is_run_due(*plan, run, wall_ms());
       const bool is_check = is_check_due(*plan, run, wall_ms());
-      // Runs and checks alternate if runs take longer than their interval.
+      // If both are due, backup runs and checks alternate, so that long runs cannot starve checks.
       if (is_run || is_check)
         begin_vault_work(ctx, v, is_check && (!is_run || run.checked_ms < run.tried_ms), is_at);
     }

@@ -16,8 +16,8 @@ namespace {
 
 constexpr std::size_t random_key_bytes = 24;
 
-/// Returns a warning if the vault is a directory on a file system that this server keeps its
-/// system, its data or a pool on. Otherwise the result is empty.
+/// Returns a warning if the vault is a directory on the same file system as this server's root
+/// directory, its data directory or one of its pools. Otherwise returns an empty string.
 std::string own_disk_warning(const context& ctx, const vault& v) {
   const auto to = value_in(v.config, "to");
   if (!to.starts_with('/')) return {};
@@ -34,7 +34,8 @@ std::string own_disk_warning(const context& ctx, const vault& v) {
   return {};
 }
 
-/// Keeps the cluster's records out of a scoped vault, unless the user has decided.
+/// Sets records=false on a vault that covers only part of the cluster, unless the user has set that
+/// key, so that the vault does not save the cluster's records.
 void omit_records_if_scoped(const context& ctx, const vault_job& job, vault& v) {
   if (!is_scoped(v) || v.config.contains("records")) return;
   if (ctx.server().local_view()->only<cluster>().value_or(cluster{}).level < levels::sixth) {
@@ -82,7 +83,8 @@ status open_or_create(const context& ctx, const vault_job& job, const vault& v,
 
 }  // namespace
 
-/// The record is created first, so that no repository has a key that nobody knows.
+/// Creates the vault's record before its repository, so that no repository ever has a key that is
+/// stored nowhere.
 status create_vault(const context& ctx, const vault_job& job, vault v, new_repository rule) {
   v.uuid = node::make_uuid({0});
   v.secrets.try_emplace(vault_key, node::random_hex(random_key_bytes));
@@ -115,7 +117,7 @@ status change_vault(const context& ctx, const vault_job& job, const vault& old, 
   if (!done || !has_moved) return done ? ok() : status(done.error());
   if (const auto warning = own_disk_warning(ctx, next); !warning.empty())
     job.add_output("Warning: " + warning);
-  // The new location may have none of the backups.
+  // Reset the backup times, because the new location may have none of the backups.
   for (auto n : ctx.server().local_view()->all<vault_note>(project_id{old.head.id.value})) {
     if (n.name.starts_with(restore_note_prefix)) continue;
     n.tried_ms = n.saved_ms = n.restored_ms = 0;
@@ -124,7 +126,8 @@ status change_vault(const context& ctx, const vault_job& job, const vault& old, 
   return ok();
 }
 
-/// The recorded key opens the repository at every moment.
+/// Adds the new key, stores it in the record, and only then removes the old key, so that the
+/// recorded key opens the repository at every moment.
 status rotate_vault_key(const context& ctx, const vault_job& job, object_id id, std::string key) {
   const auto alone = lock_vault(job, id);
   auto v = alone ? current_vault(ctx, id) : alone.error();

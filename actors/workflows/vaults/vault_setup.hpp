@@ -1,22 +1,24 @@
 #pragma once
 #include "actors/workflows/vaults/vault_jobs.hpp"
 
-/// Creates and changes vaults. All of it blocks.
+/// Creates and changes vaults. All functions block the calling thread.
 namespace muster::workflows {
 
-/// What `create_vault` may do where it finds no repository.
+/// Whether `create_vault` may create a repository if it finds none at the vault's location.
 enum class new_repository : unsigned char { allowed, not_on_own_disk, refused };
 
-/// Creates the record, and opens or creates the repository. Reports which of the two it did.
+/// Creates a vault's record, and opens or creates its repository. The job's output says whether the
+/// repository is new.
 status create_vault(const context& ctx, const vault_job& job, vault v, new_repository rule);
-/// Replaces a vault's record. Another location or key has to open a repository first.
-/// @param sets_records the request names the key `records`
+/// Replaces a vault's record. A changed location or key is accepted only if it opens a repository.
+/// @param sets_records whether the request sets the key `records` explicitly
 status change_vault(const context& ctx, const vault_job& job, const vault& old, vault next,
                     bool sets_records);
-/// Replaces the key in the repository and in the record. @param key empty: a random one
+/// Replaces the vault's encryption key, in the repository and in the record.
+/// @param key the new key; if empty, a random key is generated
 status rotate_vault_key(const context& ctx, const vault_job& job, object_id id, std::string key);
-/// Cancels the vault's runs, checks and restores on all members.
-/// @param drops_steps also deletes the outstanding steps of restores
+/// Cancels the vault's backup runs, checks and restores on all members.
+/// @param drops_steps whether to delete the outstanding restore steps too
 status cancel_vault_work(const context& ctx, const vault_job& job, object_id id, bool drops_steps);
 
 }  // namespace muster::workflows

@@ -43,7 +43,8 @@ status run_vm_helper(const char* command, const instances::container& box,
       std::chrono::minutes(1), instances::encode({box, options, {}, {}})));
 }
 
-/// One live migration. Runs as an order of the instance, so no other order overlaps it.
+/// One live migration of a VM. It runs in the instance's command queue, so no other command on the
+/// instance overlaps it.
 class live_move {
 public:
   live_move(const context& ctx, const caller& by, const instance& i, member to)
@@ -67,10 +68,13 @@ public:
     fault_point("live.after_files");
     if (done) done = request_step("begin");
     if (done) done = copy_and_hand_over();
+    // After a failure, end the incoming migration. If that request fails, the target ends it by
+    // itself.
     if (!done && !has_gone_ && done.error().code != errc::unknown_outcome && is_online())
-      (void)request_step("end").ok();  // else the target ends it by itself
+      (void)request_step("end").ok();
     if (!done && !has_gone_ && done.error().code != errc::unknown_outcome) volumes_.abandon();
-    if (has_gone_) (void)ctx_.driver().stop(box_, true, 0).ok();  // else the next reconcile does
+    // Stop the old QEMU after the handover. If that fails, the next reconciliation stops it.
+    if (has_gone_) (void)ctx_.driver().stop(box_, true, 0).ok();
     return done;
   }
 
@@ -89,7 +93,8 @@ private:
     return ctx_.server().local_view()->row<instance>(row_.head.project, row_.head.id);
   }
 
-  /// The target removes volumes that have waited too long for their record.
+  /// Tells the target, at most once a minute, to keep the transferred volumes. The target deletes
+  /// volumes that have waited too long for their record.
   status keep_volumes() {
     if (clock::now() < next_keep_) return ok();
     next_keep_ = clock::now() + std::chrono::minutes(1);
@@ -141,8 +146,8 @@ private:
     return ends[1];
   }
 
-  /// Periodically checks that the target has free space, and tells it that the move is still
-  /// active.
+  /// Fails if the target is offline. Every few seconds, also checks that the target has free space,
+  /// and tells the target that the move is still active.
   status check_target() {
     if (!is_online()) return fail(errc::unavailable, "\"" + to_.name + "\" has gone offline");
     if (clock::now() < next_word_) return ok();
@@ -151,7 +156,7 @@ private:
     return kept ? request_step("wait") : kept;
   }
 
-  /// Gives QEMU a block node that writes to the same disk of the target.
+  /// Adds a block node to QEMU that writes, over NBD, to the corresponding disk on the target.
   status connect_disk(machines::qmp& to, const std::string& node, link::pump& carrier) const {
     using machines::argument;
     const auto disk = connect_to_target("disk", carrier);
@@ -208,14 +213,15 @@ private:
                   : fail(errc::refused, "The instance was moved to \"" + to_.name +
                                             "\", and resumes when that member is able to run it: " +
                                             done.error().detail);
-    carrier.reset();  // so QEMU does not wait for the target
-    (void)machines::cancel_copies_and_resume(directory_)
-        .ok();  // else its monitor or a reconcile does
+    // Close the connections, so that QEMU does not wait for the target.
+    carrier.reset();
+    // If this fails, the VM's monitor process or a reconciliation resumes the VM.
+    (void)machines::cancel_copies_and_resume(directory_).ok();
     return done;
   }
 
-  /// Resolves an unknown outcome. After one more change of the record, the target has either taken
-  /// the VM or never will.
+  /// Finds out whether the target has taken over the VM, after the handover had an unknown outcome.
+  /// Changes the record once more: after that, the target has either taken over or never will.
   status resolve_unknown_outcome() {
     const auto last = current_record().value_or(row_);
     auto patient = internal_caller(by_.trace);
@@ -241,7 +247,7 @@ private:
   clock::time_point next_keep_ = clock::now();
   const device_map devices_ = expand(*ctx_.server().local_view(), row_).devices;
   live_volumes volumes_{ctx_, by_, to_};
-  std::vector<std::string> nodes_;  ///< the disks that are mirrored
+  std::vector<std::string> nodes_;  ///< QEMU's block nodes for the disks that are mirrored
   bool has_gone_ = false;
 };
 
@@ -335,7 +341,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Returns the size that the guest sees of a volume that it writes to; otherwise 0.
+/// Returns the size of a volume as the guest sees it, if the VM has the volume open for writing;
+/// otherwise 0.
 result<std::uint64_t> written_bytes(const std::string& run, const volumes::place& files,
                                     const instances::vms::hardware& has) {
   namespace machines = instances::vms;
@@ -359,7 +366,8 @@ status live_volumes::plan(const instance& i, const instances::vms::hardware& has
     const auto bytes = written_bytes(run, files, has);
     if (!bytes) return bytes.error();
     if (has_volume_with_same_name(*s, v.row, to_.id())) {
-      if (*bytes == 0) continue;  // the target compares the contents
+      // A read-only volume stays behind; the target compares its own volume's contents.
+      if (*bytes == 0) continue;
       return fail(errc::bad_request, "Cluster member " + in_quotes(to_.name) +
                                          " has another storage volume " + in_quotes(v.row.name) +
                                          ": rename one of the two");
@@ -393,7 +401,8 @@ std::string live_volumes::uuid_lines() const {
 status live_volumes::send_one(const moving_volume& v) const {
   auto from = v.from;
   auto sent = ok();
-  std::optional<volumes::volume_lock> held;  // keeps cleanup away while it is sent
+  // Keeps cleanup from deleting the empty placeholder volume while it is sent.
+  std::optional<volumes::volume_lock> held;
   if (v.mirrored_bytes != 0) {
     from[0].uuid = node::make_uuid({0});
     sent = volumes::make(from[0], cluster_of(*ctx_.server().local_view()));
@@ -435,7 +444,8 @@ void live_volumes::mark_moved() const {
 void live_volumes::abandon() const {
   for (const auto& v : volumes_) {
     for (const auto& one : v.from) volumes::note_move(one, "");
-    if (ctx_.online().contains(to_.id()))  // otherwise the target removes them by itself
+    // An offline target removes the received volumes by itself later.
+    if (ctx_.online().contains(to_.id()))
       (void)request_about_arrival(ctx_, by_, v.there, "DELETE", "&unrecorded=1").ok();
   }
 }

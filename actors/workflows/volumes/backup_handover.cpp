@@ -15,7 +15,8 @@ namespace muster::workflows {
 
 namespace {
 
-/// Returns the ids of the volumes of other members that have a directory of backups here.
+/// Returns the ids of the volumes that belong to other members but still have backups on this
+/// member.
 std::set<object_id> departed_volumes(const std::string& data_dir, const acting_member& me) {
   std::set<object_id> ids;
   std::error_code absent;
@@ -67,7 +68,8 @@ status hand_over_volume_backups(const context& ctx) {
     const auto directory = backups_of(ctx, *me->view, v);
     for (const auto& one : backups_in(directory)) {
       const auto path = directory + "/" + one.name;
-      if (!inspect_backup(directory, one.name)) continue;  // it is still being written
+      // Skip a backup that is still being written.
+      if (!inspect_backup(directory, one.name)) continue;
       auto done = send_backup_file(ctx, *me->view, v, *to, path, one);
       if (done) done = instances::move_backup_to_trash(data_dir, path);
       if (!done && first_error)

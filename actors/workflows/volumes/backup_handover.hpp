@@ -3,8 +3,9 @@
 
 namespace muster::workflows {
 
-/// Sends the backups of volumes that have moved or failed over to their present member, if that is
-/// online. A file goes to the trash once it is stored there. Blocks.
+/// Sends the local backups of volumes that have moved or failed over to each volume's current
+/// owner, if that member is online. A backup file is moved to the trash once the owner has stored
+/// it. Blocks the calling thread.
 status hand_over_volume_backups(const context& ctx);
 
 }  // namespace muster::workflows

@@ -18,7 +18,7 @@ failure never_idle_failure() {
               "instances that use the storage volume keep starting and stopping: try again");
 }
 
-/// Copies the volume. The caller holds the instances in `still` paused.
+/// Copies the volume's files to `to`. The caller keeps the instances in `still` paused meanwhile.
 status copy_in_pool(const context& ctx, const volume& v, const volumes::place& to,
                     const std::vector<row_key>& still) {
   const auto now = ctx.server().local_view();
@@ -103,7 +103,8 @@ result<std::unique_ptr<stable_copy>> stable_copy::take(const context& ctx, const
 }
 
 stable_copy::~stable_copy() {
-  if (is_copy_) (void)volumes::remove_unrecorded(files_).ok();  // else cleaned up later
+  // If this fails, a later cleanup deletes the copy.
+  if (is_copy_) (void)volumes::remove_unrecorded(files_).ok();
 }
 
 }  // namespace muster::workflows

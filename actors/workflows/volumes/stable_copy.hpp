@@ -8,8 +8,8 @@ namespace muster::workflows {
 status copy_consistently(const context& ctx, const caller& by, const volume& v,
                          const volumes::place& to);
 
-/// Files that do not change while this object lives: the volume's own, or a temporary copy that is
-/// deleted with the object.
+/// Gives access to files of a volume that do not change while this object lives: either the locked
+/// volume itself, or a temporary copy that is deleted with this object.
 class stable_copy {
 public:
   static result<std::unique_ptr<stable_copy>> take(const context& ctx, const caller& by,
@@ -27,10 +27,11 @@ private:
   bool is_copy_;
 };
 
-/// Returns the instances of this member that use the volume, and run or are to run.
+/// Returns the instances of this member that use the volume, and are running or supposed to be
+/// running.
 std::vector<row_key> running_users(const context& ctx, const volume& v);
-/// Returns the VM among `users` that has a block volume open for writing. Its QEMU can copy the
-/// volume without a pause: see `machines::copy_disks`.
+/// Returns the VM among `users` that has the block volume open for writing. That VM's QEMU can copy
+/// the volume without a pause: see `instances::vms::copy_disks`.
 std::optional<instances::container> vm_writing_to(const context& ctx, const volumes::place& files,
                                                   const std::vector<row_key>& users);
 

@@ -6,11 +6,13 @@
 namespace muster::workflows {
 
 void discard(const volumes::places& all) {
-  for (const auto& one : all) (void)volumes::throw_replaced(one).ok();  // retried later
+  // A failure is ignored, because a later cleanup retries.
+  for (const auto& one : all) (void)volumes::throw_replaced(one).ok();
 }
 
 void remove(const volumes::places& all) {
-  for (const auto& one : all) (void)volumes::remove_unrecorded(one).ok();  // retried later
+  // A failure is ignored, because a later cleanup retries.
+  for (const auto& one : all) (void)volumes::remove_unrecorded(one).ok();
 }
 
 std::string target_of(const arrival& what) {

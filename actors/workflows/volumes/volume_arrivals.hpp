@@ -5,23 +5,24 @@
 /// Transfers the files of custom volumes to another member.
 namespace muster::workflows {
 
-/// Moves files that have been replaced to the trash.
+/// Moves volume directories that have been replaced to the trash.
 void discard(const volumes::places& all);
-/// Deletes files that never had a record.
+/// Deletes volume directories that never had a record.
 void remove(const volumes::places& all);
 
-/// Volume directories that a member has or will have in a pool, by uuid.
+/// The volume directories, by uuid, that another member has received or will receive in a pool.
 struct arrival {
   member at;
   std::string pool;
   std::vector<std::string> uuids;
 };
-/// Returns the path and query of requests about these files.
+/// Returns the URL path and query for requests about the arriving volume directories.
 std::string target_of(const arrival& what);
 result<tls::http_response> request_about_arrival(const context& ctx, const caller& by,
                                                  const arrival& what, const std::string& method,
                                                  const std::string& more = {});
-/// Checks that the member has the files. Earlier versions do not support this request.
+/// Checks that the receiving member has the volumes' files. Members of earlier versions do not
+/// support this request, and pass the check.
 /// @param method GET only checks; POST also keeps the files until their record exists
 /// @errors errc::unavailable
 status confirm_files(const context& ctx, const caller& by, const arrival& what,

@@ -31,7 +31,7 @@ failure name_taken(const std::string& name) {
   return fail(errc::conflict, "Backup \"" + name + "\" already exists");
 }
 
-/// Returns a creation error with the reason from errno.
+/// Returns the error "cannot create PATH", with the reason from errno.
 failure backup_creation_failure(const fs::path& path) {
   return fail(errc::unavailable, "cannot create " + path.string() + ": " + std::strerror(errno));
 }
@@ -43,7 +43,7 @@ std::unique_lock<std::mutex> lock_backup_names() {
   return std::unique_lock(names);
 }
 
-/// Reserves the backup's name before the work begins. Returns the open file.
+/// Reserves the backup's name by creating its unfinished file. Returns the file's descriptor.
 result<int> reserve_name(const std::string& directory, const std::string& name) {
   const auto held = lock_backup_names();
   const auto path = directory + unfinished_name + "/" + name;
@@ -54,7 +54,8 @@ result<int> reserve_name(const std::string& directory, const std::string& name) 
   return fd < 0 ? result<int>(backup_creation_failure(path)) : fd;
 }
 
-/// Records the backup's properties in its mode and modification time, and syncs it.
+/// Records the backup's properties in the file's mode and modification time, and flushes the file
+/// to disk.
 status finish_backup(storage::steady_file& file, const volume_backup& as) {
   const timespec ends[2]{{0, UTIME_OMIT}, {static_cast<time_t>(as.expires_ms / 1000), 0}};
   const mode_t mode = (as.volume_only ? 0600 : 0400) | (as.expires_ms != 0 ? ends_by_time : 0);
@@ -86,7 +87,8 @@ status sync_names(const std::string& data_dir, fs::path directory) {
   return ok();
 }
 
-/// Gives the backup its name once `write` has completed the file.
+/// Lets `write` fill an unfinished backup file, and renames the file to its final name once it is
+/// complete.
 status store_backup(const context& ctx, const std::string& directory, const volume_backup& as,
                     const std::function<status(const std::string& path, int fd)>& write) {
   const auto unfinished = directory + unfinished_name + "/" + as.name;
@@ -107,8 +109,8 @@ status store_backup(const context& ctx, const std::string& directory, const volu
   return done;
 }
 
-/// Returns whether the backups can be this volume's. Its id may have been another's, but no backup
-/// is older than its volume.
+/// Returns whether the backups in `directory` can belong to the volume. Another volume may have had
+/// the same id before, but no backup is older than its volume.
 bool may_belong_to(const volume& v, const std::string& directory) {
   std::error_code none;
   for (const auto& entry : fs::directory_iterator(directory, none))
@@ -118,11 +120,12 @@ bool may_belong_to(const volume& v, const std::string& directory) {
   return true;
 }
 
-/// Returns the volume's backup directory. Ids are reused after the records were rolled back, so the
-/// creation time tells volumes apart.
+/// Returns the volume's backup directory. Its name includes the volume's creation time, because ids
+/// are reused after the cluster's records were rolled back.
 std::string backups_in_cluster(const context& ctx, const std::string& cluster, const volume& v) {
   const auto above = ctx.server().data_dir() + "/backups/custom/" + cluster + "/";
-  const auto before = above + std::to_string(v.head.id.value);  // the path in earlier versions
+  // Earlier versions named the directory after the id alone.
+  const auto before = above + std::to_string(v.head.id.value);
   const auto own = before + "-" + std::to_string(v.head.created_ms);
   std::error_code none;
   if (fs::exists(before, none) && !fs::exists(own, none) && may_belong_to(v, before))
@@ -150,7 +153,8 @@ std::optional<volume_backup> inspect_backup(const std::string& directory, const 
   struct stat about{};
   if (::lstat((directory + "/" + name).c_str(), &about) != 0 || !S_ISREG(about.st_mode)) return {};
   volume_backup f{name, static_cast<std::uint64_t>(about.st_ctim.tv_sec) * 1000};
-  const bool is_later = about.st_mtim.tv_sec > about.st_ctim.tv_sec;  // by earlier versions
+  // Earlier versions marked an expiring backup only by a modification time in the future.
+  const bool is_later = about.st_mtim.tv_sec > about.st_ctim.tv_sec;
   if (is_later || (about.st_mode & ends_by_time) != 0)
     f.expires_ms = static_cast<std::uint64_t>(about.st_mtim.tv_sec) * 1000;
   f.volume_only = (about.st_mode & S_IWUSR) != 0;
@@ -218,7 +222,8 @@ void drop_expired_backups(const context& ctx) {
   update_backup_links(ctx);
 }
 
-/// The links are created beside the clusters' directories, which are named by uuid.
+/// Updates the symbolic links POOL/PROJECT_VOLUME to the backup directories. The links are created
+/// in backups/custom, beside the directories that are named after cluster uuids.
 void update_backup_links(const context& ctx) {
   static std::mutex one_at_a_time;
   const std::lock_guard guard(one_at_a_time);
@@ -240,7 +245,7 @@ void update_backup_links(const context& ctx) {
       else
         fs::remove(entry.path(), none);
     }
-    fs::remove(pool.path(), none);  // if it is empty
+    fs::remove(pool.path(), none);  // succeeds only if the directory is empty
   }
   for (const auto& [path, to] : wanted) {
     fs::create_directories(path.parent_path(), none);

@@ -1,8 +1,9 @@
 #pragma once
 #include "actors/workflows/volumes/volume_work.hpp"
 
-/// Backups of custom volumes. They are only files on the volume's member, without records. An
-/// executable file expires at its modification time; a writable file contains no snapshots.
+/// Backups of custom volumes. A backup is only a file on the volume's member, and has no record.
+/// The file's mode encodes its properties: an executable file expires at its modification time, and
+/// a writable file contains no snapshots.
 namespace muster::workflows {
 
 struct volume_backup {
@@ -24,18 +25,19 @@ struct packed_volume {
 /// Returns the directory of a volume's backups on its member.
 std::string backups_of(const context& ctx, const state_view& s, const volume& v);
 std::optional<volume_backup> inspect_backup(const std::string& directory, const std::string& name);
-/// Lists the backups by name, including those being created.
+/// Lists the backups in a directory, sorted by name, including those that are being created.
 std::vector<volume_backup> backups_in(const std::string& directory);
-/// Deletes unfinished backups. Call it at startup, when none is being created.
+/// Deletes unfinished backups. Call this function only at startup, when no backup is being created.
 void drop_unfinished_backups(const context& ctx);
 /// Deletes this member's expired backups.
 void drop_expired_backups(const context& ctx);
 /// Makes the backups visible to users as backups/custom/POOL/PROJECT_VOLUME.
 void update_backup_links(const context& ctx);
-/// Creates a backup, which appears under its name once it is complete. Blocks.
+/// Creates a backup, which appears under its name once it is complete. Blocks the calling thread.
 status make_volume_backup(const context& ctx, const caller& by, const packed_volume& what,
                           const std::string& directory, const volume_backup& as);
-/// Stores a backup that another member sends. Blocks. @errors errc::conflict: the name is taken
+/// Stores a backup that another member sends. Blocks the calling thread.
+/// @errors errc::conflict: the name is taken
 status receive_volume_backup(const context& ctx, const std::string& directory,
                              const volume_backup& as, const instances::part_source& read);
 /// Renames a backup.

@@ -13,14 +13,15 @@ namespace muster::workflows {
 
 namespace {
 
-/// Locks a snapshot. It cannot change, but it could be deleted.
+/// Locks the snapshot that is being transferred. A snapshot cannot change, but it could be deleted.
 result<volumes::volume_lock> lock_snapshot(const context& ctx, const volume_transfer& j) {
   return volumes::volume_lock::take(places_of(ctx, j.from_pool, j.old_uuids)[0].directory());
 }
 
 arrival arriving(const volume_transfer& j) { return {j.to, j.to_pool, j.new_uuids}; }
 
-/// Discards files that no record refers to any more. After a failure, a later reconciliation does.
+/// Discards the directories that a refresh has replaced, to which no record refers any more. If
+/// that fails, a later reconciliation discards them.
 void discard_replaced(const context& ctx, const caller& by, const volume_transfer& j) {
   if (j.replaced.empty()) return;
   if (j.to.id() == ctx.server().self()) return discard(places_of(ctx, j.to_pool, j.replaced));
@@ -34,8 +35,8 @@ status send_files(const context& ctx, const caller& by, const volume_transfer& j
   return sent ? post->write({}) : sent;
 }
 
-/// Discards the local files once the new owner, which the record now names, confirms that it has
-/// them. The confirmation may be requested again later.
+/// Discards the local files of a moved volume once the new owner confirms that it has the files.
+/// Without a confirmation, raises a warning; the confirmation may be requested again later.
 void release_source_files(const context& ctx, const caller& by, const volume_transfer& j,
                           const volumes::places& from) {
   const bool stays = j.to.id() == ctx.server().self();
@@ -50,15 +51,16 @@ void release_source_files(const context& ctx, const caller& by, const volume_tra
       .ok();
 }
 
-/// Removes the transferred files, which no record refers to.
+/// Removes the files that a failed transfer has created at the destination. No record refers to
+/// them.
 void roll_back_transfer(const context& ctx, const caller& by, const volume_transfer& j) {
   if (j.to.id() == ctx.server().self()) return remove(places_of(ctx, j.to_pool, j.new_uuids));
-  (void)request_about_arrival(ctx, by, arriving(j), "DELETE", "&unrecorded=1")
-      .ok();  // else cleaned up later
+  // If this request fails, the destination cleans up the files later.
+  (void)request_about_arrival(ctx, by, arriving(j), "DELETE", "&unrecorded=1").ok();
 }
 
-/// Marks the files as moving: they are deleted only once the new owner has them, and can be
-/// recovered if it never does.
+/// Marks the source files as moving, so that they are deleted only once the new owner has them, and
+/// can be recovered if the new owner never gets them.
 void mark_as_moving(const context& ctx, const volume_transfer& j, const volumes::places& from) {
   write_volume_record(ctx, key_of(j.of));
   for (std::size_t i = 0; i < from.size(); ++i) volumes::note_move(from[i], j.new_uuids[i]);
@@ -103,7 +105,7 @@ status transfer_copy(const context& ctx, const caller& by, const volume_transfer
   return transfer_and_commit(ctx, by, *j);
 }
 
-/// Plans the transfer again when its turn has come, and carries it out.
+/// Locks the source, plans the transfer again on the current state, and carries out the transfer.
 status run_transfer(const context& ctx, const caller& by, const volume_transfer& asked,
                     const planner& plan) {
   if (asked.old_uuids.empty()) {

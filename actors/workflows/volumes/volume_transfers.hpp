@@ -5,11 +5,12 @@
 /// are transferred first; then a single log entry assigns them to a volume.
 namespace muster::workflows {
 
-/// The directories to transfer, each with its destination, the volume's own first. If there are
-/// none, the files stay in place.
+/// A planned transfer of a volume. `old_uuids` lists the directories to transfer and `new_uuids`
+/// their destinations, the volume's own directory first. If the lists are empty, the files stay in
+/// place.
 struct volume_transfer {
   volume of;                ///< the source volume
-  bool is_at_rest = false;  ///< the source is a snapshot, which cannot change
+  bool is_at_rest = false;  ///< whether the source is a snapshot, which cannot change
   std::string from_pool;
   member to;
   std::string to_pool;
@@ -20,11 +21,11 @@ struct volume_transfer {
   bool is_move = false;
 };
 
-/// Plans the requested transfer against a state.
+/// A function that plans the requested volume transfer from the given cluster state.
 using planner = std::function<result<volume_transfer>(const state_view&)>;
 
-/// Starts the transfer as an operation. `plan` is called again when the transfer's turn comes, so
-/// that it uses the state of that time.
+/// Starts a volume transfer as an operation. `plan` is called again once the source is locked, so
+/// that the transfer uses the cluster state of that time.
 result<node::operation> begin_volume_transfer(const context& ctx, const caller& by,
                                               const state_view& s, const char* description,
                                               const planner& plan);

@@ -84,14 +84,15 @@ void enforce_size(const context& ctx, const row_key& v) {
 
 namespace {
 
-/// Handles the result of committing the record of new files. Without a record the files are
-/// deleted, unless the commit may still succeed.
+/// Finishes the creation of a volume or snapshot after its record was submitted. If the commit
+/// failed, deletes the new files `made`, unless the commit may still succeed.
 status handle_commit_result(const context& ctx, const result<outcome>& done, const row_key& v,
                             const volumes::places& made) {
   if (done) write_volume_record(ctx, v);
   if (done) return ok();
+  // Delete the files unless the commit may still succeed. If that fails, a later cleanup retries.
   if (done.error().code != errc::unknown_outcome)
-    for (const auto& one : made) (void)volumes::remove_unrecorded(one).ok();  // retried later
+    for (const auto& one : made) (void)volumes::remove_unrecorded(one).ok();
   return done.error();
 }
 
@@ -103,8 +104,9 @@ volumes::places files_of(const context& ctx, const state_view& s, const volume& 
   return all;
 }
 
-/// Commits a snapshot under its volume's lock. A move that took the lock after the copy has left
-/// the snapshot's files behind; one that takes it later finds the snapshot in the records.
+/// Commits a snapshot's record while holding its volume's lock. Fails if the volume was moved after
+/// the files were copied, because that move left the snapshot's files behind. A later move finds
+/// the snapshot in the records.
 result<outcome> record_snapshot(const context& ctx, const caller& by, const volume& v,
                                 const volume_snapshot& made) {
   const auto held =
@@ -184,8 +186,9 @@ status make_filled(const context& ctx, const caller& by, const volume& v,
   const auto replaced = old ? files_of(ctx, *now, *old) : volumes::places{};
   const auto done = filled ? ctx.submit(by, made) : result<outcome>(filled.error());
   const auto settled = handle_commit_result(ctx, done, new_key(v, done), to);
+  // Discard the replaced files. If that fails, a later cleanup retries.
   if (settled)
-    for (const auto& one : replaced) (void)volumes::throw_replaced(one).ok();  // retried later
+    for (const auto& one : replaced) (void)volumes::throw_replaced(one).ok();
   return settled;
 }
 
@@ -227,16 +230,19 @@ status restore_volume(const context& ctx, const caller& by, const volume& v,
 status delete_volume(const context& ctx, const caller& by, const volume& v) {
   const auto s = ctx.server().local_view();
   const auto files = files_of(ctx, *s, v);
-  // For a volume that a device names, the state machine gives the usual refusal.
+  // If a device still names the volume, skip this check: the state machine then refuses the
+  // deletion with the usual message.
   if (auto closed = state::users_of_volume(*s, v).empty() ? check_closed(ctx, v) : ok(); !closed)
     return closed;
   write_volume_record(ctx, key_of(v));
   const auto done = ctx.submit(by, erase_object{key_of(v), {}});
   if (!done) return done.error();
-  (void)instances::end_file_servers(files.front().directory()).ok();  // they would write to trash
+  // End the SFTP sessions, which would otherwise go on writing to the files in the trash.
+  (void)instances::end_file_servers(files.front().directory()).ok();
   (void)instances::move_backup_to_trash(ctx.server().data_dir(), backups_of(ctx, *s, v)).ok();
   update_backup_links(ctx);
-  for (const auto& place : files) (void)volumes::move_to_trash(place).ok();  // retried later
+  // A failure is ignored, because a later cleanup retries.
+  for (const auto& place : files) (void)volumes::move_to_trash(place).ok();
   return ok();
 }
 

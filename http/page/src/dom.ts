@@ -1,7 +1,7 @@
 type Child = Node | string | null | false | undefined;
 type Property = string | boolean | ((event: Event) => void);
 
-/** An element with children. Text stays text: nothing on this page reads HTML. */
+/** Creates an HTML element with children. Strings become text nodes: the web UI never parses HTML. */
 export function el(tag: string, properties: Record<string, Property> = {}, ...children: Child[]): HTMLElement {
   const made = document.createElement(tag);
   for (const [name, value] of Object.entries(properties)) {
@@ -13,12 +13,12 @@ export function el(tag: string, properties: Record<string, Property> = {}, ...ch
   return made;
 }
 
-/** A sign, a colour and a word for one thing: whoever lacks one has the others. */
+/** Creates a status label with a symbol, a colour and text, so that it is readable without any one of them. */
 export function mark(isGood: boolean, text: string): HTMLElement {
   return el("span", { class: isGood ? "good" : "bad" }, el("span", { class: "sign", "aria-hidden": "true" }, isGood ? "✓" : "✕"), text);
 }
 
-/** On small screens each row becomes a card, whose cells tell their column. */
+/** Creates a table. On small screens each row becomes a card whose cells are labelled with their column. */
 export function table(columns: string[], rows: Child[][]): HTMLElement {
   const cell = (child: Child, n: number): HTMLElement =>
     el("td", columns[n] ? { "data-of": columns[n] ?? "" } : { class: "act" }, child);
@@ -27,7 +27,7 @@ export function table(columns: string[], rows: Child[][]): HTMLElement {
     el("tbody", {}, ...rows.map((row) => el("tr", {}, ...row.map(cell))))));
 }
 
-/** Asks before something that people would miss. */
+/** Asks the user to confirm a disruptive action in a dialog. Resolves to true if the user confirms. */
 export function sure(question: string, verb: string): Promise<boolean> {
   return new Promise((decide) => {
     const asked = el("dialog", {}, el("p", {}, question), el("div", { class: "row" },
@@ -42,7 +42,7 @@ export function sure(question: string, verb: string): Promise<boolean> {
   });
 }
 
-/** Gives what leads the keyboard back to where it is, after that was drawn anew. */
+/** Remembers the focused element, and returns a function that restores the focus after a redraw. */
 export function noteFocus(): () => void {
   const nameOf = (e: Element): string => [e.tagName, e.textContent, e.closest("tr")?.querySelector("a")?.href].join();
   const was = document.activeElement;

@@ -54,10 +54,11 @@ async function showScreen(i: Instance, view: View, kind: string): Promise<HTMLEl
   const begin = (): void => {
     if (!screen.isConnected) return;
     const attached = attach(screen, i, kind, () => sure(`Another client is connected to the console of ${i.name}.`, "Take over"));
-    view.atEnd(() => void attached.then((end) => end(), () => undefined)); // also what is refused is not asked for again
+    // Register the cleanup even if attaching fails, so that a refresh does not try again.
+    view.atEnd(() => void attached.then((end) => end(), () => undefined));
     void view.work(`${kind} of ${i.name}`, () => attached.then(() => undefined));
   };
-  setTimeout(begin); // it is on the page then, and has a size
+  setTimeout(begin);  // deferred until the element is on the page and has a size
   return screen;
 }
 
@@ -66,7 +67,7 @@ async function showLog(i: Instance): Promise<HTMLElement> {
   return el("pre", { tabindex: "0" }, said || "The console log is empty.");
 }
 
-/** One instance: what it is, why it is there, and ways into it. */
+/** Renders the page of one instance, with the tab `part`: details, terminal, console or log. */
 export async function showInstance(view: View, project: string, name: string, part: string): Promise<HTMLElement> {
   const i = await read<Instance>(pathOf({ name, project }));
   const parts: Record<string, () => Promise<HTMLElement>> = {

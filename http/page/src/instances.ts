@@ -26,7 +26,7 @@ export function actionsOf(i: Instance, view: View): HTMLElement {
   return el("span", {}, act("Restart", "restart", `Restart ${i.name}?`), " ", act("Stop", "stop", `Stop ${i.name}?`));
 }
 
-/** Words that all have to be in it; "on n2": only what is on that member. */
+/** Returns whether the instance matches every word of the search text. "on n2" matches instances on member n2. */
 function fits(i: Instance, wish: string): boolean {
   const on = /(?:^|\s)on (\S+)/.exec(wish);
   if (on && i.location !== on[1]) return false;
@@ -34,7 +34,7 @@ function fits(i: Instance, wish: string): boolean {
   return wish.replace(on?.[0] ?? "", "").toLowerCase().split(/\s+/).every((word) => said.includes(word));
 }
 
-/** @param wish is asked when the answer has come: somebody may have typed meanwhile */
+/** Renders the instance list. `wish` returns the search text; it is called after loading, as the user may have typed meanwhile. */
 export async function showInstances(view: View, wish: () => string): Promise<HTMLElement> {
   const all = await read<Instance[]>("/1.0/instances?recursion=1&all-projects=true");
   const found = el("div");

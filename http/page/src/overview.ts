@@ -3,7 +3,7 @@ import { linkTo } from "./instances.js";
 import { change, Member, Overview, read, Replica, Verdict } from "./server.js";
 import { View } from "./view.js";
 
-/** Commands in what the server tells stand out, so that they can be copied. */
+/** Renders a server message as a list item, with incus and muster commands marked up for copying. */
 function withCommands(told: string): HTMLElement {
   const parts = told.split(/((?:incus|muster) [a-z][^():;,]*)/);
   return el("li", {}, ...parts.map((part, n) => (n % 2 ? el("code", {}, part) : part)));
@@ -42,7 +42,7 @@ function tile(value: string, what: string): HTMLElement {
 
 const replicasMax = 10;
 
-/** What would be lost with a member: those that are late, and the oldest. */
+/** Renders the replicas that would lose the most data in a failover: late replicas first, then the oldest. */
 function showReplicas(all: Replica[]): HTMLElement {
   const age = (r: Replica): number => r.age_ms ?? Number.MAX_SAFE_INTEGER;
   const worst = [...all].sort((a, b) => Number(b.late) - Number(a.late) || age(b) - age(a)).slice(0, replicasMax);
@@ -63,7 +63,7 @@ function showFailover(verdicts: Verdict[]): HTMLElement | null {
       worst.slice(0, replicasMax).map((v) => [el("a", { href: linkTo(v) }, v.name), v.member, mark(v.possible, outcome(v))])));
 }
 
-/** Asks how the cluster is, and says so in the head of the page. */
+/** Fetches the cluster overview, and shows the cluster's state in the page header. */
 export async function readOverview(view: View): Promise<Overview> {
   const o = await read<Overview>("/1.0/cluster/overview");
   view.tellState(o.state === "well", o.state);
@@ -72,7 +72,7 @@ export async function readOverview(view: View): Promise<Overview> {
 
 const noQuorum = "Start the offline members. If they are permanently lost, stop this member, and then run: muster recover";
 
-/** What an operator wants to know at night: is it well, and if not, what helps. */
+/** Renders the overview page: whether the cluster is healthy and, if it is not, what the operator can do. */
 export async function showOverview(view: View): Promise<HTMLElement> {
   const o = await readOverview(view);
   const q = o.quorum;

@@ -5,11 +5,11 @@ import { readOverview, showOverview } from "./overview.js";
 import { Refusal, socket } from "./server.js";
 import { View } from "./view.js";
 
-const together = 200; // ms in which several events are one reason to look again
-const rest = 4; // times as long as a look takes, before the next one
-const restMost = 5_000; // ms
-const between = 60_000; // ms between looks at what no event tells: disks, certificates
-const again = 1_000; // ms before a lost member is tried again
+const together = 200;  // minimum delay of a refresh in ms, so that a burst of events causes one refresh
+const rest = 4;  // the delay of a refresh is this many times the duration of the last refresh
+const restMost = 5_000;  // maximum delay of a refresh in ms
+const between = 60_000;  // ms between refreshes for changes without an event: disks, certificates
+const again = 1_000;  // ms before reconnecting to a member that does not answer
 
 const state = el("span", { role: "status" });
 const told = el("div", { role: "alert" });
@@ -22,7 +22,7 @@ let turn = 0;
 let working = 0;
 let tookMs = 0;
 let settling = 0;
-let waitMs = again; // grows while the cluster is not well
+let waitMs = again;  // polling delay; grows while the cluster is unhealthy
 let refusal: HTMLElement | null = null;
 
 const view: View = {
@@ -42,7 +42,8 @@ const view: View = {
   tellState(isGood, now) {
     state.replaceChildren(mark(isGood, now));
     clearTimeout(settling);
-    // No event tells that a leader was elected, or that a member has caught up.
+    // Poll while the cluster is unhealthy: no event reports that a leader was elected, or that a
+    // member has caught up.
     waitMs = isGood ? again : Math.min(2 * waitMs, now === "no quorum" ? restMost : between);
     if (!isGood) settling = setTimeout(() => void lookAtMembers(), waitMs / 2) as unknown as number;
   },
@@ -51,7 +52,7 @@ const view: View = {
   },
 };
 
-/** People type addresses, too: a "%" may stand for itself. */
+/** Decodes a part of the URL. Invalid escapes are kept, because a hand-typed URL may contain a literal "%". */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
@@ -60,7 +61,7 @@ function decoded(text: string): string {
   }
 }
 
-/** Parts of the address behind "#/", and what stands behind "?". */
+/** Parses the URL fragment into the path segments after "#/" and the search text after "?". */
 function place(): { parts: string[]; wish: string } {
   const [path = "", ...wish] = location.hash.replace(/^#\/?/, "").split("?");
   return { parts: path.split("/").map(decoded), wish: decoded(wish.join("?")) };
@@ -73,7 +74,7 @@ function choose(): Promise<HTMLElement> {
   return showOverview(view);
 }
 
-/** Who may not see the whole cluster sees instances. */
+/** Renders the error of a failed page load. A client that may not see the overview is sent to the instance list. */
 function refused(why: unknown): HTMLElement | null {
   if (!(why instanceof Refusal)) return el("p", { class: "bad" }, `This member does not answer: ${String(why)}`);
   if (why.status !== 403) return el("p", { class: "bad" }, why.message);
@@ -104,7 +105,7 @@ async function show(isNew: boolean): Promise<void> {
   focusAgain();
 }
 
-/** A terminal stays as it is while others work. */
+/** Returns whether refreshes are suspended, because a terminal or a dialog is open, or an action is running. */
 function isStill(): boolean {
   return ends.length > 0 || working > 0 || document.querySelector("dialog") !== null;
 }
@@ -121,7 +122,7 @@ function lookAgain(): void {
 
 let isAsking = false;
 let hasNews = false;
-/** How the members are is told at once, in whatever view; many events cost one request at a time. */
+/** Refreshes the cluster's state at once, in any view. However many events arrive, one request runs at a time. */
 async function lookAtMembers(): Promise<void> {
   hasNews = true;
   if (isAsking) return;

@@ -1,4 +1,4 @@
-/** What the page asks of its member: the API that every client has. */
+/** The web UI's requests to the member that serves it. They use the same REST API as every other client. */
 
 export interface Member {
   name: string;
@@ -49,7 +49,7 @@ export interface Overview {
   members: Member[];
   operations: Work[];
   failures?: { member: string; description: string; error: string; at: string }[];
-  replicas?: Replica[]; // a leader of an older build tells none
+  replicas?: Replica[];  // absent if the leader runs an older build
   failover?: Verdict[];
 }
 
@@ -106,12 +106,12 @@ export async function text(path: string): Promise<string> {
   return answer.text();
 }
 
-/** Has something begun, and gives the operation. */
+/** Sends a POST request that starts an operation, and returns the operation without waiting for it. */
 export async function begin<T>(path: string, body: unknown): Promise<{ id: string; metadata: T }> {
   return (await envelopeOf<{ id: string; metadata: T }>(await answerOf("POST", path, body))).metadata;
 }
 
-/** Has something done, and waits for its end. */
+/** Sends a request that changes something, and waits until its operation has finished. */
 export async function change(method: string, path: string, body: unknown): Promise<void> {
   const workTimeS = 3600;
   const said = await envelopeOf(await answerOf(method, path, body));

@@ -8,10 +8,12 @@ interface Channels {
 
 const shell = ["sh", "-c", "command -v bash >/dev/null && exec bash -l || exec sh -l"];
 
-/** A shell in an instance, or its console. Gives what ends it. */
+/** Attaches a terminal to a new shell in the instance, or to its console. Returns a function that closes the session. */
 export async function attach(screen: HTMLElement, i: { name: string; project: string }, kind: string,
   mayTakeOver: () => Promise<boolean>): Promise<() => void> {
-  let early = ""; // the rest of a command without its beginning is another command
+  // Buffer input typed before the WebSocket opens: a command that lost its beginning would be a
+  // different command.
+  let early = "";
   let send = (typed: string): void => void (early += typed);
   const emulator = openEmulator(screen, (typed) => send(typed));
   const shown = emulator.terminal;

@@ -1,9 +1,9 @@
-/** What the page does for what it shows. */
+/** The services that the page's frame provides to the view that it currently shows. */
 export interface View {
-  /** Tells how something goes that takes a while, and what became of it. */
+  /** Runs a long action, and shows its progress and any error to the user. */
   work(what: string, doing: () => Promise<void>): Promise<void>;
-  /** In the head of the page. */
+  /** Shows the cluster's state in the page header. */
   tellState(isGood: boolean, state: string): void;
-  /** Called when another view comes. */
+  /** Registers a cleanup function that is called when the user navigates to another view. */
   atEnd(end: () => void): void;
 }

@@ -15,7 +15,8 @@ namespace {
 
 using revision_list = std::vector<application_revision>;
 
-/// Adds the names whose values differ. The values stay out, as they may be secret.
+/// Adds to `names` the keys whose values differ between the maps `a` and `b`. The values are not
+/// included, because they may be secret.
 template <class Map>
 void add_changed(std::set<std::string>& names, const std::string& prefix, const Map& a,
                  const Map& b) {
@@ -71,8 +72,8 @@ void write_replicas(json_writer& w, const state_view& s, const std::vector<insta
   w.end_array();
 }
 
-/// Returns the volumes of the image that no disk device covers. A successor does not get their
-/// data.
+/// Returns the volume paths declared by the image on which no disk device is mounted. Their data is
+/// lost when the replica is replaced.
 std::vector<std::string> unmounted_volumes(const state_view& s, const instance& replica) {
   auto paths = split_command(value_in(replica.config, "image.oci.volumes"))
                    .value_or(std::vector<std::string>{});
@@ -85,7 +86,7 @@ std::vector<std::string> unmounted_volumes(const state_view& s, const instance& 
   return paths;
 }
 
-/// Returns the state and its explanation.
+/// Returns the state of an application's rollout, and a message that explains the state.
 std::pair<const char*, std::string> rollout_state(const state_view& s, const profile& p,
                                                   const workflows::application_settings& settings,
                                                   const revision_list& revisions,

@@ -12,13 +12,13 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/basic/wall_clock.hpp"
 
-/// Applications, and the logs of application containers.
+/// The routes for applications, and for the logs of application containers.
 namespace muster::http {
 
 namespace {
 
-/// An application's replicas are in the project of its profile, so other projects that share the
-/// profile do not see it.
+/// Returns the profile of the application that the request names. An application's replicas are in
+/// the project of its profile, so other projects that share the profile do not see the application.
 result<profile> requested_application(const state_view& s, const request& r) {
   const auto& name = r.found.at("name");
   auto p = s.by_name<profile>(api::project_of(s, r, ""), name);

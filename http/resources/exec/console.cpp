@@ -12,7 +12,7 @@
 #include <chrono>
 #include <future>
 
-/// Instance consoles: the terminal and the console log.
+/// The routes for instance consoles: the interactive terminal and the console log.
 namespace muster::http {
 
 namespace {
@@ -29,8 +29,8 @@ std::string channels_json(const exec_session& of) {
   return w.end_object().end_object().take();
 }
 
-/// Ensures that the console is free, since it has one client at a time.
-/// @param by_force disconnects the current client
+/// Ensures that no other client uses the instance's console, which allows one client at a time.
+/// @param by_force whether to disconnect the current client instead of failing
 status take_over_console(api& a, const std::string& instance, bool by_force) {
   auto& all = a.server().ops();
   for (const auto& o : all.list()) {

@@ -7,7 +7,8 @@
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
 
-/// The routes of `muster replica`, and the facts that members give each other for verdicts.
+/// The routes of `muster replica`, and the route by which members exchange the facts needed to
+/// decide whether an instance can fail over.
 namespace muster::http {
 
 namespace {
@@ -58,7 +59,8 @@ response list_verdicts(api& a, const request& r) {
     if (!i) return error(i.error());
     only = *i;
   }
-  // The other instances of its member compete with it for memory.
+  // Assess all protected instances of the same member together, because in a failover they compete
+  // for memory.
   auto all = failover::instances_with_protection(s, only ? only->owner : member_id{});
   if (only && std::ranges::count(all, *only) == 0) all.push_back(*only);
   auto judged = failover::assess_each_member(a.work(), s, all);

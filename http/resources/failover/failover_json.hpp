@@ -4,8 +4,8 @@
 
 namespace muster::http {
 
-/// Writes an array with the verdict and the replicas of each instance. docs/reference/api.md has
-/// the fields.
+/// Writes a JSON array that says for each instance whether it can fail over (its verdict), and
+/// lists its replicas. The fields are described in docs/reference/api.md.
 void write_verdicts(json_writer& w, const state_view& s,
                     const std::vector<failover::assessed>& all);
 

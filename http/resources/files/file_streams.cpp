@@ -16,7 +16,8 @@ namespace {
 
 using stream_result = result<std::shared_ptr<tls::stream>>;
 
-/// Extracts the error of a member that refused the stream.
+/// Converts another member's refusal of the SFTP upgrade ("refused with STATUS TEXT") into an error
+/// with that member's message.
 failure refusal_of(const failure& why) {
   constexpr std::string_view before = "refused with ";
   const std::string_view text = why.detail;
@@ -33,8 +34,9 @@ failure refusal_of(const failure& why) {
               said.empty() ? why.detail : std::string(said));
 }
 
-/// Opens the stream on the member that has the files.
-/// @param for_whom the client; none: this member, which has already checked the request
+/// Opens an SFTP stream to the member `there`, which has the files.
+/// @param for_whom the client whose rights apply; if absent, this member has already authorized the
+/// request and uses its own rights
 stream_result dial_owner(api& a, const state_view& s, member_id there, const std::string& target,
                          const std::optional<workflows::caller>& for_whom) {
   const auto owner = s.row<member>({}, {there.value});

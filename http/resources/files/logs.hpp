@@ -9,7 +9,7 @@ std::optional<std::string> log_of(api& a, const instance& i, const std::string& 
 /// Truncates the log file.
 void clear_log(api& a, const instance& i, const std::string& file);
 
-/// The console log and its predecessor. The log is rotated when it is full.
+/// The file names of the console log and of its predecessor. The log is rotated when it is full.
 constexpr const char* console_log = "console.log";
 constexpr const char* console_log_before = "console.log.1";
 

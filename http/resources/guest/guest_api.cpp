@@ -18,7 +18,8 @@ namespace muster::http {
 
 namespace {
 
-/// Returns the process's PID namespace and its ancestors: containers may be nested.
+/// Returns the inode numbers of the process's PID namespace and of all its ancestors, which matter
+/// because containers may be nested.
 std::vector<ino_t> pid_namespaces_of(pid_t pid) {
   constexpr std::size_t depth_max = 32;
   std::vector<ino_t> all;
@@ -108,7 +109,8 @@ response show_metadata(const instance& i, const expanded& all) {
 }  // namespace
 
 std::string guest_group_of(const peer_info& peer) {
-  const auto spaces = pid_namespaces_of(peer.pid);  // the last is the host's
+  // The last namespace is the host's, so the one before it is the outermost container's.
+  const auto spaces = pid_namespaces_of(peer.pid);
   return spaces.size() < 2 ? "" : std::to_string(spaces[spaces.size() - 2]);
 }
 
@@ -122,7 +124,7 @@ response answer_guest(const workflows::context& ctx, const request& r) {
   const auto s = ctx.server().local_view();
   const auto i = instance_of(ctx, *s, r.peer.pid);
   if (!i) return refused(403, "not authorized: the calling process belongs to no instance");
-  // cloud-init data contains passwords and keys.
+  // Only the instance's root user may ask, because cloud-init data contains passwords and keys.
   if (r.peer.uid != 0 && r.peer.uid != instances::ids_inside(ctx.driver().pid_of(i->head.id)).base)
     return refused(401, "Access denied for non-root user");
   const auto all = expand(*s, *i);

@@ -14,7 +14,7 @@ namespace muster::http {
 
 namespace {
 
-/// Pulls the image for the first of the architectures for which the registry has it.
+/// Pulls the image from the registry for the first of `architectures` that is available.
 result<image> pull_first_available(api& a, const workflows::caller& by,
                                    workflows::image_query quest,
                                    const std::vector<std::string>& architectures, project_id where,
@@ -39,7 +39,8 @@ std::optional<response> create_from_registry(api& a, const request& r, const sta
   const auto where = api::project_of(s, r, "images");
   const auto asked = requested_placement(a, r);
   if (!where || asked.only_look) return std::nullopt;
-  image unknown;  // validates the request before the pull
+  // A placeholder image, with which the request is validated before the pull.
+  image unknown;
   unknown.properties["type"] = "oci";
   auto first = read(s, unknown);
   if (!first) return error(first.error());

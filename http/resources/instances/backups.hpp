@@ -6,17 +6,18 @@ namespace muster::http {
 /// Returns the compression of a backup: from the request, else the project, else the server.
 /// @errors errc::bad_request
 result<std::string> backup_compression(const state_view& s, project_id in, const json_object& body);
-/// The metadata in a backup file's index.
+/// The metadata in backup/index.yaml of a backup file.
 struct indexed {
   std::string name;
   std::string driver;  ///< the pool's driver
   std::string pool;
-  std::string type;  ///< container or custom
+  std::string type;  ///< "container", or "custom" for a custom volume
   std::vector<std::string> snapshots;
 };
 /// Returns the text of backup/index.yaml. `config` is JSON, which YAML parsers accept.
 std::string backup_index(const indexed& what, const std::string& config);
-/// Responds with a backup file, which the member `owner` stores at `path`. Blocks.
+/// Responds with a backup file, which the member `owner` stores at `path`. Blocks the calling
+/// thread.
 response send_backup(api& a, const request& r, member_id owner, const std::string& path);
 
 }  // namespace muster::http

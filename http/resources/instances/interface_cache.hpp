@@ -18,7 +18,7 @@ namespace muster::http {
 class interface_cache {
 public:
   /// Returns the container's interfaces as JSON, from the cache if nothing has changed.
-  /// @param look produces the current JSON
+  /// @param look queries the kernel and returns the current JSON; called on a cache miss
   std::string of(object_id id, const instances::usage& use, std::vector<instances::nic> nics,
                  const std::function<std::string()>& look) {
     const auto counted = storage::read_file("/proc/" + std::to_string(use.pid) + "/net/dev");
@@ -41,7 +41,7 @@ public:
   }
 
 private:
-  /// Addresses also expire by themselves.
+  /// The cache is cleared at this interval, because addresses can also expire without any activity.
   static constexpr std::chrono::minutes kept_for{1};
 
   struct change_signature {

@@ -5,8 +5,8 @@
 /// Helpers shared by the instance request handlers.
 namespace muster::http {
 
-/// Returns the body's `expires_at`, or else now plus `span` (such as "3d", from snapshots.expiry).
-/// 0 means never.
+/// Returns the expiry time in milliseconds: the body's `expires_at`, or else the current time plus
+/// `span` (such as "3d", from snapshots.expiry). 0 means never.
 /// @errors errc::bad_request
 result<std::uint64_t> expiry_in(const json_object& body, const std::string& span);
 /// Sets a snapshot's expiry as `expiry_in` does. Also keeps the original text, so that users read
@@ -35,10 +35,13 @@ std::string shown_expiry(const Snapshot& of) {
 
 /// Handles a request about an instance, on the instance's owner.
 using owner_handler = std::function<response(const state_view&, const instance&)>;
-/// Runs `then` on the instance's owner, after a read index. Blocks.
+/// Calls `then` with the instance that the request names, after a linearizable read. If another
+/// member owns the instance, forwards the request to that member instead. Blocks the calling
+/// thread.
 response at_owner(api& a, const request& r, const char* no_instance, const owner_handler& then);
 
-/// Starts an operation whose resources are the instance, and `url` as a resource of type `kind`.
+/// Starts an operation that runs `work`. The operation lists as its resources the instance, and
+/// `url` under the resource type `kind`.
 response begin_instance_operation(api& a, const state_view& s, const instance& i,
                                   const char* description, const char* kind, std::string url,
                                   std::function<status()> work);

@@ -9,7 +9,7 @@ namespace muster::http::snapshots_json {
 
 std::string snapshot(const state_view& s, const instance_snapshot& of) {
   auto was = of.was;
-  was.head.project = of.home;  // the project of its profiles
+  was.head.project = of.home;  // `expand` looks up the profiles in this project
   const auto all = expand(s, was);
   json_writer w;
   w.begin_object().field("expires_at", shown_expiry(of));

@@ -1,13 +1,15 @@
 #pragma once
 #include "http/routing/api.hpp"
 
-/// Snapshots and backups of instances as Incus shows them.
+/// Renders the snapshots and backups of instances as JSON, in the format of Incus.
 namespace muster::http::snapshots_json {
 std::string snapshot(const state_view& s, const instance_snapshot& of);
-/// Returns the fields that a client may write back, from which the ETag is computed.
+/// Returns, as JSON, the snapshot fields that a client may write. The ETag is computed from this
+/// text.
 std::string writable(const std::string& expires_at);
 std::string backup(const muster::backup& of);
-/// Return JSON lists in order of creation, or "null" if there are no items.
+/// Return the instance's snapshots or backups as a JSON list in order of creation, or "null" if
+/// there are none.
 std::string snapshots_of(const state_view& s, const instance& i);
 std::string backups_of(const state_view& s, const instance& i);
 }  // namespace muster::http::snapshots_json

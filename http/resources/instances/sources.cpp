@@ -23,8 +23,9 @@ result<image> ask_image_server(api& a, const request& r, const state_view& s,
   return std::move(from->what);
 }
 
-/// Returns the image for the first architecture that has one, in the cache or on the server. A
-/// server that has failed is not asked again for the other architectures.
+/// Returns the image for the first of `architectures` that is available, in the cache or on the
+/// image server. After an error other than "not found", the server is not asked for the remaining
+/// architectures.
 result<image> resolve_remote_image(api& a, const request& r, const state_view& s,
                                    workflows::image_query quest,
                                    const std::vector<std::string>& architectures) {
@@ -96,8 +97,8 @@ result<workflows::image_query> image_query_of(api& a, const request& r, const js
 
 result<workflows::image_source> image_source_of(api& a, const request& r, const json_object& source,
                                                 const instance& i) {
-  if (!names_server(source) || i.image_fingerprint.empty())  // the order to create fetches it
-    return workflows::image_source{};
+  // In these cases the command that creates the instance fetches any image itself.
+  if (!names_server(source) || i.image_fingerprint.empty()) return workflows::image_source{};
   auto quest = image_query_of(a, r, source);
   if (!quest) return quest.error();
   quest->of_vm = is_machine(i);

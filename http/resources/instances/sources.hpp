@@ -6,11 +6,12 @@
 /// Resolves the image of a new instance, and the image's source.
 namespace muster::http {
 
-/// Returns the architectures for which to resolve a remote alias, the preferred one first.
+/// A function that returns the architectures for which to resolve a remote image alias, the
+/// preferred architecture first.
 using architecture_source = std::function<result<std::vector<std::string>>()>;
 
-/// Returns the image that a request's "source" names, or an empty image for source types without
-/// one.
+/// Returns the image that a request's "source" names. For the source types "none" and "migration",
+/// returns an empty image.
 result<image> resolve_image(api& a, const request& r, const state_view& s,
                             const json_object& source, bool of_vm,
                             const architecture_source& wanted_architectures);
@@ -18,8 +19,8 @@ result<image> resolve_image(api& a, const request& r, const state_view& s,
 /// @errors errc::bad_request
 status check_image_type(const image& from, const instance& i);
 bool names_server(const json_object& source);
-/// Parses the image request in a source, and decides whether the client may name this host as the
-/// server.
+/// Parses the remote image that a request's "source" names, and decides whether the client may use
+/// this host as the image server.
 result<workflows::image_query> image_query_of(api& a, const request& r, const json_object& source);
 /// Returns the function that fetches an instance's image; empty if the cluster has the image.
 result<workflows::image_source> image_source_of(api& a, const request& r, const json_object& source,

@@ -5,12 +5,14 @@
 /// Reads the placement options of requests.
 namespace muster::http {
 
-/// Parses `?target=`, and the parameters added by a member that has already chosen.
+/// Parses the placement options of a request: `?target=`, and the parameters that a forwarding
+/// member adds when it has already chosen the target.
 workflows::placement_options requested_placement(const api& a, const request& r);
-/// Adds the reason for the choice to `r`, the request that is forwarded to the chosen member.
+/// Rewrites the URL of `r` for forwarding to the chosen member `to`: adds the target, the cluster
+/// group and the reason for the choice.
 void forward_choice(request& r, const instance& what, const member& to);
-/// Forwards the request to the leader. Returns nothing if this member leads, knows no leader, or
-/// got the request from another member.
+/// Forwards the request to the leader, and returns the leader's response. Returns nothing if this
+/// member is the leader, knows no leader, or got the request from another member.
 std::optional<response> forward_to_leader(api& a, const request& r);
 
 }  // namespace muster::http

@@ -6,7 +6,7 @@ namespace muster::http {
 
 /// Returns the current record of the instance that another member's request refers to.
 result<instance> arrival_in(api& a, const request& r);
-/// Returns the layout of the incoming files.
+/// Returns whether the request's incoming files are a full copy or an overlay on an image.
 instances::layout layout_in(const request& r);
 
 }  // namespace muster::http

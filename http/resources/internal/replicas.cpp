@@ -23,8 +23,9 @@ std::uint64_t number_in(const request& r, const char* parameter) {
   return units::number(r.parameter(parameter), most).value_or(0);
 }
 
-/// Returns the age of the state that the owner reports. "ago" lacks the time that the request has
-/// taken. "captured" is by this member's clock; older owners do not send it.
+/// Returns the age of the data that the owner sends or confirms, as the greater of two estimates.
+/// The parameter "ago" omits the time that the request was in transit. The parameter "captured" is
+/// a time by this member's clock; older owners do not send it.
 std::uint64_t reported_age_ms(const request& r) {
   const auto captured_ms = number_in(r, "captured");
   const auto now_ms = wall_ms();

@@ -25,7 +25,8 @@ result<remote_end> remote_end_in(api& a, const request& r, const json_object& of
   return there ? result<remote_end>(*std::move(there)) : result<remote_end>(there.error());
 }
 
-/// Returns the source to pull from; none in push mode, where the source connects.
+/// Returns the source's operation to connect to in pull mode. Returns nothing in push mode, where
+/// the source connects to this server.
 result<remote_end> source_in(api& a, const request& r, const json_object& source) {
   const auto mode = source.text("mode", "pull");
   if (mode == "push") return remote_end{};
@@ -46,7 +47,8 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
   if (source.flag("live")) return error(400, none_runs);
   const auto from = source_in(a, r, source);
   if (!from) return error(from.error());
-  if (!*from) o.who = api::requestor_of(r);  // the sender asks for the secrets again
+  // Record the requestor, because the sender fetches the operation's secrets again.
+  if (!*from) o.who = api::requestor_of(r);
   const auto receive =
       i.head.id ? workflows::receive_instance_refresh : workflows::receive_instance;
   return api::begun(

@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-/// Network ACLs and address sets.
+/// The routes for network ACLs and address sets.
 namespace muster::http {
 
 namespace {
@@ -31,7 +31,8 @@ void write_rules(json_writer& w, const char* name, const std::vector<acl_rule>& 
   w.end_array();
 }
 
-/// Removes the blanks around commas, so that rules that differ only in them are equal.
+/// Removes the blanks around the commas of a list, so that rules that differ only in blanks compare
+/// equal.
 std::string without_blanks(const std::string& list) {
   std::string all;
   for (const auto& one : units::words(list)) all += (all.empty() ? "" : ",") + one;
@@ -94,8 +95,8 @@ const object_kind<address_set> set_kind{
           write_users(w, s, state::users_of_set(s, set), set.head.project, who);
         }};
 
-/// Returns an ACL's log.
-/// @param is_whole includes the lines of other members
+/// Responds with an ACL's log.
+/// @param is_whole whether to include the log lines of the other members
 response show_log(api& a, const request& r, const state_view& s, bool is_whole) {
   const auto at = scope_of_rules(s, r);
   const auto name = r.found.at("name");
@@ -113,7 +114,8 @@ response show_log(api& a, const request& r, const state_view& s, bool is_whole) 
     lines.push_back(text.substr(at_line, end + 1 - at_line));
     at_line = end + 1;
   }
-  std::stable_sort(lines.begin(), lines.end());  // each begins with its time
+  // Each line begins with its timestamp, so this sorts by time.
+  std::stable_sort(lines.begin(), lines.end());
   response out;
   out.content_type = "application/octet-stream";
   for (const auto& line : lines) out.body += line;

@@ -8,7 +8,7 @@
 
 #include <set>
 
-/// Lists the address allocations of all networks.
+/// The route /1.0/network-allocations, which lists the addresses in use on all networks.
 namespace muster::http {
 
 namespace {
@@ -31,7 +31,7 @@ struct allocations {
   }
 };
 
-/// Returns the instances on the network, by the MAC addresses of their NICs on it.
+/// Returns the URLs of the instances on the network, by the MAC addresses of their NICs.
 string_map users_by_hwaddr(const state_view& s, const network& n) {
   string_map all;
   const auto look = [&](const instance& i) {

@@ -4,8 +4,9 @@
 
 namespace muster::http {
 
-/// Returns the response to a change once the members have applied it. It names the members that
-/// failed, and is an error if any are `silent`. Blocks.
+/// Builds the response to a network change after the members have applied the change. The response
+/// names the members that failed, and is an error if any member has not confirmed the change
+/// (`silent`). Blocks the calling thread.
 inline response respond_when_applied(api& a, const row_key& about,
                                      const std::vector<std::string>& silent, response done) {
   const auto failed = workflows::members_that_failed(a.work(), {about}, silent);

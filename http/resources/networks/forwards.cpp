@@ -10,13 +10,15 @@
 #include "schemas/network_local_names.hpp"
 #include "schemas/projects.hpp"
 
-/// Network forwards and load balancers: external addresses that lead to instances.
+/// The routes for network forwards and load balancers, which pass traffic from external addresses
+/// to instances.
 namespace muster::http {
 
 namespace {
 
-/// Restricted clients get here only for projects with networks of their own. These may also use the
-/// shared networks, whose forwards are not theirs to see.
+/// Returns the scope of the forwards and load balancers of the network that the request names.
+/// Restricted clients reach this code only for projects with their own networks. Such projects may
+/// also use the shared networks, but must not see the forwards of those networks.
 result<object_scope> scope_of_network(const state_view& s, const request& r) {
   const auto n = find_network(s, api::project_of(s, r, ""), r.found.at("name"));
   const auto may = api::access_of(r);
@@ -29,7 +31,7 @@ result<object_scope> scope_of_network(const state_view& s, const request& r) {
   return object_scope{{n->head.id.value}, n->head.project};
 }
 
-/// Writes the online members that answer for the listen address.
+/// Writes the field "held_by": the online members that answer for the listen address.
 void write_serving_members(json_writer& w, const state_view& s, const std::string& listen) {
   const auto address = net::address::parse(listen);
   w.field("held_by", address ? state::members_serving(state::member_hosts(s), *address)
@@ -53,7 +55,8 @@ void read_ports(const json_object& body, network_forward& f) {
                        one.text("target_port"), one.text("description"), one.flag("snat")});
 }
 
-/// A forward on a bridge belongs to one member: the target, or else the member that was asked.
+/// Assigns a new forward on a bridge to one member: the request's target, or else this member. A
+/// forward on a cluster-wide network has no member.
 status assign_forward_member(api& a, const request& r, const state_view& s, network_forward& f) {
   const auto n = s.row<network>(f.home, {f.head.project.value});
   if (!n || kind_of_network(n->type).is_cluster_wide || !a.server().is_clustered()) return ok();
@@ -117,7 +120,7 @@ const object_kind<load_balancer> balancer_kind{
       write_serving_members(w, s, b.name);
     }};
 
-/// Returns the health of the backends, as this member sees it.
+/// Responds with the health of a load balancer's backends, as this member sees it.
 response show_health(api& a, const request& r, const state_view& s) {
   const auto at = scope_of_network(s, r);
   if (!at) return error(at.error());
@@ -154,8 +157,8 @@ response show_health(api& a, const request& r, const state_view& s) {
   return sync(w.end_object().end_object().take());
 }
 
-/// Returns the prefixes that external routers must send to this server. They are not announced:
-/// there is no BGP.
+/// Returns, as JSON, the address prefixes that external routers must route to this server. The
+/// prefixes are not announced, because muster does not speak BGP.
 std::string local_prefixes(const state_view& s, member_id here) {
   json_writer w;
   w.begin_object().key("server").begin_object().field("running", false).end_object();

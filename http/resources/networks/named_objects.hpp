@@ -11,16 +11,16 @@ namespace muster::http {
 /// The scope of the records that a request refers to: a project, a network or a zone.
 struct object_scope {
   project_id within;
-  project_id home{};  ///< the project of that network or zone
+  project_id home{};  ///< the project of the network or zone, if the scope is not itself a project
 };
 
 template <class Row>
 struct object_kind {
-  const char* title;           ///< "Network ACL": begins the 404 message
+  const char* title;           ///< the kind's name in error messages, such as "Network ACL"
   const char* key = "name";    ///< JSON field that holds the name
   const char* found = "name";  ///< path parameter that holds the name
   result<object_scope> (*place)(const state_view&, const request&);
-  /// Serialize and parse the user-writable fields other than the name.
+  /// `write` serializes and `read` parses the user-writable fields that are specific to this kind.
   void (*write)(json_writer&, const Row&) = [](json_writer&, const Row&) {};
   void (*read)(const json_object&, Row&) = [](const json_object&, Row&) {};
   /// Returns the part of the configuration that the caller may see.
@@ -34,8 +34,8 @@ struct object_kind {
                    Row&) = [](api&, const request&, const state_view&, Row&) { return ok(); };
 };
 
-/// Returns the scope of the requested project, or of the project whose objects it uses for the
-/// feature.
+/// Returns the scope of the project that holds the request's objects: the requested project, or the
+/// default project if the requested project does not have `feature` enabled.
 inline result<object_scope> scope_in_project(const state_view& s, const request& r,
                                              std::string_view feature) {
   const auto where = api::project_of(s, r, feature);
@@ -47,7 +47,8 @@ template <class Row>
 constexpr bool has_listen_address =
     Row::where == table::network_forward || Row::where == table::load_balancer;
 
-/// A change waits for the networks of its own project, and for the zones only if it is about one.
+/// Returns what a change of `row` has to wait for: the networks of its own project, and also the
+/// DNS zones if `row` is a zone or a zone record.
 template <class Row>
 networks::reconcile_scope scope_of_change(const Row& row) {
   const bool is_of_zones = Row::where == table::network_zone || Row::where == table::zone_record;
@@ -57,15 +58,14 @@ networks::reconcile_scope scope_of_change(const Row& row) {
     return networks::reconcile_scope::of(row.head.project, is_of_zones);
 }
 
-/// Returns the response once the change is in effect on every online member.
+/// Returns a deferred response that is sent once the change is in effect on every online member.
 template <class Row>
 response once_applied(api& a, const Row& row, response done) {
   response answer;
   answer.later = [&a, row, done = std::move(done)](const deliver& give) {
     give([&a, row, done] {
-      const auto now =
-          a.server().local_view()->by_name<Row>(row.head.project,
-                                                row.name);  // a new record has its id by now
+      // Look the record up again, because a new record gets its id only when it is committed.
+      const auto now = a.server().local_view()->by_name<Row>(row.head.project, row.name);
       return respond_when_applied(a, key_of(now.value_or(row)),
                                   a.work().wait_for_networks(scope_of_change(row)), done);
     });
@@ -201,8 +201,8 @@ response change(api& a, const object_kind<Row>& k, const request& r) {
 
 }  // namespace named_objects
 
-/// Adds GET and POST for the collection, and GET, PUT, PATCH and DELETE for each object, with POST
-/// if it can be renamed.
+/// Adds the routes for one kind of object: GET and POST for the collection, and GET, PUT, PATCH and
+/// DELETE for each object, plus POST if objects can be renamed.
 /// @param k must outlive the router
 template <class Row>
 void add_named_objects(router& routes, api& a, const object_kind<Row>& k, const std::string& path,

@@ -3,7 +3,7 @@
 #include "http/resources/networks/named_objects.hpp"
 #include "schemas/projects.hpp"
 
-/// Network zones and their own records.
+/// The routes for network zones and their user-defined DNS records.
 namespace muster::http {
 
 namespace {
@@ -15,7 +15,8 @@ const object_kind<network_zone> zone_kind{
     .shown_config =
         [](const state_view& s, const network_zone& z, const caller& who) {
           auto config = z.config;
-          if (!who.sees(project_name(s, z.head.project)))  // a secret grants the whole zone
+          // Hide the peers' keys from other projects, because a key gives access to the whole zone.
+          if (!who.sees(project_name(s, z.head.project)))
             std::erase_if(config, [](const auto& item) {
               return item.first.starts_with("peers.") && item.first.ends_with(".key");
             });

@@ -17,13 +17,15 @@ namespace {
 
 constexpr auto report_interval = std::chrono::seconds(1);
 constexpr int times_silent_max = 10;
-constexpr int compared_every = 5;  ///< polls
+/// The number of polls between two comparisons with the other members' operations.
+constexpr int compared_every = 5;
 constexpr std::size_t reported_max = 10'000;
 constexpr std::size_t ends_kept = 1'000;
 constexpr std::array kept_fields{"id",         "class",      "description",
                                  "created_at", "updated_at", "location"};
 
-/// Returns the failure event that the operation's member would have sent.
+/// Builds the failure event for an operation that was lost with its member, in the form that the
+/// member would have sent.
 std::string as_lost(const json_object& event) {
   const auto o = event.object("metadata");
   const auto where = o.text("location");
@@ -41,8 +43,8 @@ std::string as_lost(const json_object& event) {
   return w.end_object().take();
 }
 
-/// Returns the final event that was missed.
-/// @param operation the operation as its member shows it
+/// Builds the final event of an operation whose real final event this member has missed.
+/// @param operation the JSON of the operation, as its member reports it
 std::string as_ended(const json_object& event, const std::string& operation) {
   json_writer w;
   w.begin_object().field("type", "operation");
@@ -121,14 +123,16 @@ void remote_operations::check_members() {
 void remote_operations::publish_end(const std::string& id, const std::string& event_json) {
   {
     const std::lock_guard guard(lock_);
-    if (all_.erase(id) == 0) return;  // its member has reported the end meanwhile
+    // The operation's member has reported the end meanwhile.
+    if (all_.erase(id) == 0) return;
   }
   if (const auto event = json_object::parse(event_json))
     report_(event->text("project"), event_json);
 }
 
-/// Asks online members which operations they know, if an operation has been silent for a while.
-/// Members that do not answer are asked again later.
+/// Asks online members about their operations that have sent no event for a while, and publishes
+/// the end of those that have finished or vanished. Members that do not answer are asked again
+/// later.
 void remote_operations::compare() {
   const auto online = online_();
   std::map<member_id, std::map<std::string, std::string>> events;

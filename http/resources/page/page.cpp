@@ -2,7 +2,8 @@
 #include "http/resources/resources.hpp"
 #include "http/routing/api.hpp"
 
-/// Serves the built-in web UI, or Incus's from the directory that INCUS_UI names.
+/// The routes that serve the built-in web UI, or Incus's web UI from the directory that INCUS_UI
+/// names.
 namespace muster::http {
 
 void add_page_routes(router& routes, api&) {

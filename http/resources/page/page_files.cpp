@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::size_t file_bytes_max = 64u << 20;
 
-/// Forbids loading from other origins, and framing by other pages.
+/// The Content-Security-Policy of the web UI. It forbids loading from other origins, and framing by
+/// other pages.
 constexpr const char* policy =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src "
     "'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -68,7 +69,8 @@ response own_file(const request& r, std::string_view name) {
   return out;
 }
 
-/// Serves a file of the external web UI. Paths that are not files are routes within that UI.
+/// Serves a file of the external web UI. A path that is not a file is a route within that UI, and
+/// gets index.html.
 response file_of(const std::string& directory, const std::vector<std::string>& parts) {
   std::filesystem::path at(directory);
   for (std::size_t i = 1; i < parts.size(); ++i) {
@@ -90,12 +92,12 @@ response file_of(const std::string& directory, const std::vector<std::string>& p
 
 response show_page(const request& r, const std::string& directory) {
   const auto& parts = r.segments;
-  // The built-in UI's files are always below /ui/cluster/: `incus webui` opens /ui without a
-  // trailing slash.
+  // The built-in UI's files are always served below /ui/cluster/ too, because `incus webui` opens
+  // /ui without a trailing slash.
   const bool is_below = parts.size() > 1 && parts[1] == "cluster";
   const std::size_t above = is_below ? 2 : 1;
-  // Incus's UI has routes below /ui/cluster/ too, so only the built-in UI's own files are served
-  // from there.
+  // Incus's UI has routes below /ui/cluster/ too, so only the names of the built-in UI's own files
+  // are served from the built-in UI.
   const bool is_own =
       directory.empty() || (is_below && (parts.size() == above || find_own(parts[above])));
   if (!is_own)

@@ -10,7 +10,7 @@ namespace muster::http {
 struct page_file {
   std::string_view name;
   std::string_view bytes;
-  std::string_view packed;  ///< gzip-compressed
+  std::string_view packed;  ///< the contents, compressed with gzip
 };
 const std::vector<page_file>& page_files();
 

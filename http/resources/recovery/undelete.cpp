@@ -11,7 +11,8 @@
 #include <algorithm>
 #include <set>
 
-/// `muster undelete`: deleted files stay in their member's trash for a while.
+/// The routes of `muster undelete`, which restores deleted instances and volumes from their
+/// member's trash.
 namespace muster::http {
 
 namespace {
@@ -22,8 +23,9 @@ const char* kind_of(const deleted_one& one) {
   return table_of(one.what.was.row) == table::instance ? "instance" : "volume";
 }
 
-/// Returns the deleted objects in the trash. An object that still has a record was not deleted: it
-/// has moved, or has other files now. Ids may have been reused.
+/// Returns the deleted instances and volumes in this member's trash. Objects that still have a
+/// record are left out: they were moved, or their files were replaced. An id alone identifies no
+/// object, because ids may have been reused.
 std::vector<deleted_one> all_deleted(api& a, const state_view& s) {
   auto all = instances::find_deleted(a.server().data_dir());
   std::set<std::string> uuids;
@@ -56,7 +58,8 @@ std::string own_list(api& a) {
   return all;
 }
 
-/// Lists the instances that await a promotion, in the form of `own_list`.
+/// Lists the instances that wait for a replica to be promoted, as comma-separated JSON objects like
+/// those of `own_list`.
 std::string kept_list(api& a) {
   std::string all;
   const auto s = a.server().local_view();
@@ -91,7 +94,8 @@ response list_deleted(api& a, const request& r) {
 void return_to_trash(api& a, const deleted_one& one) {
   std::set<std::string> uuids{std::get<volume>(one.what.was.row).uuid};
   for (const auto& row : one.what.was.kept) uuids.insert(std::get<volume_snapshot>(row).uuid);
-  const auto now = a.server().local_view();  // includes this member's own writes
+  // The local view includes this member's own writes.
+  const auto now = a.server().local_view();
   for (const auto& v : now->all<volume>())
     if (uuids.contains(v.uuid)) return;
   for (const auto& uuid : uuids)
@@ -118,14 +122,15 @@ status undelete_object(api& a, const request& r, const state_view& s, const dele
   return taken;
 }
 
-/// Undeletes an object. An instance that was left behind also gets back what is left of its
-/// volumes.
+/// Undeletes an instance or volume. For an instance whose files were left behind on this member by
+/// a failover, also undeletes the volumes that were left behind with it.
 status undelete_with_volumes(api& a, const request& r, const state_view& s, deleted_one one,
                              const std::vector<deleted_one>& all) {
   auto* i = std::get_if<instance>(&one.what.was.row);
   if (!i || !one.is_left_behind) return undelete_object(a, r, s, one);
   const auto in = s.by_name<project>({}, one.what.was.in.name);
-  if (!in) return undelete_object(a, r, s, one);  // reports the error
+  // Without the project, `undelete_object` reports the error.
+  if (!in) return undelete_object(a, r, s, one);
   if (s.find(table::instance, {in->head.id.value}, i->name))
     return fail(errc::conflict,
                 "another instance named \"" + i->name + "\" exists: rename it, and try again");
@@ -146,7 +151,8 @@ status undelete_with_volumes(api& a, const request& r, const state_view& s, dele
              other.what.was.in.name == home && other.what.pool == v.pool &&
              name_of(other.what.was.row) == v.name;
     });
-    if (at == all.end()) continue;  // already restored, or never existed
+    // The volume is already restored, or never existed.
+    if (at == all.end()) continue;
     if (auto back = undelete_object(a, r, s, *at); !back) return back;
   }
   return undelete_object(a, r, s, one);

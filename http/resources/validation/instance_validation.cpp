@@ -58,8 +58,8 @@ status check_paths(const state_view& s, const instance& i, const device_map& dev
     if (value_in(device, "type") != "disk" || source.empty() || !value_in(device, "pool").empty())
       continue;
     const auto below = state::seen_below(in, source);
-    const bool is_shifted =
-        units::is_true(value_in(device, "shift"));  // could create root-owned files
+    // A shifted mount would let the instance create root-owned files on the host.
+    const bool is_shifted = units::is_true(value_in(device, "shift"));
     if (!below || (*below != "/" && is_shifted))
       return fail(errc::forbidden, "Invalid devices: Device validation failed for \"" + name +
                                        "\": restricted projects may use only the host paths in "
@@ -68,8 +68,8 @@ status check_paths(const state_view& s, const instance& i, const device_map& dev
   return ok();
 }
 
-/// Checks for conflicts with the generated MAC addresses of other instances, which are in no
-/// record. `check_instance_references` checks the rest.
+/// Checks that no NIC uses a MAC address that was generated for another instance. Generated
+/// addresses are not stored in any record; `check_instance_references` checks the stored addresses.
 status check_generated_addresses(const state_view& s, const instance& i,
                                  const device_map& devices) {
   for (const auto& [name, device] : devices) {
@@ -164,7 +164,8 @@ status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_mea
   for (const auto& [key, value] : wanted) {
     const auto what = state::volatile_scope_of(key);
     if (what == volatile_scope::none || value_in(now, key) == value) continue;
-    if (what == volatile_scope::unknown && !is_meant) continue;  // another server's key, sent along
+    // Ignore a volatile key of another server that the client merely passes along.
+    if (what == volatile_scope::unknown && !is_meant) continue;
     if (what == volatile_scope::unknown)
       return fail(errc::bad_request, "Unknown configuration key: " + key);
     if (is_meant)
@@ -177,12 +178,15 @@ status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_mea
   std::erase_if(wanted, is_kept);
   std::erase_if(wanted, [&](const auto& item) {
     const std::string_view key = item.first;
-    const bool is_shown =  // NIC keys, computed on each read
+    // These NIC keys are computed on each read, and are not stored.
+    const bool is_shown =
         key.starts_with("volatile.") && (key.ends_with(".hwaddr") || key.ends_with(".host_name"));
     return (is_shown || state::volatile_scope_of(item.first) == volatile_scope::unknown) &&
            !now.contains(item.first);
   });
-  for (const auto& item : now)  // templates stay due even if a client omits all volatile keys
+  // Restore the server's keys. Pending templates stay pending even if a client omits all volatile
+  // keys.
+  for (const auto& item : now)
     if (is_kept(item) || (item.first == due_templates_key && !is_meant)) wanted.insert(item);
   return ok();
 }

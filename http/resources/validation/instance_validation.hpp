@@ -2,27 +2,27 @@
 #include "schemas/basic/result.hpp"
 #include "schemas/state_view.hpp"
 
-/// Validates user changes to instances and profiles. Every entry point calls it before writing: a
-/// request, a copy, a backup import, a migration, a snapshot restore. Only what a change introduces
-/// is checked, so existing values block nothing. Apply repeats the checks that need only the
-/// records (actors/state/restrictions/).
+/// Validates user changes to instances and profiles. Every entry point calls these functions before
+/// writing: a request, a copy, a backup import, a migration, a snapshot restore. Only new or
+/// changed values are checked, so existing values never block a change. The state machine repeats
+/// the checks that need only the records (actors/state/restrictions/).
 namespace muster::http {
 
-/// Validates the name, configuration and devices.
-/// @param before null if the instance is new
-/// @errors names what is wrong
+/// Validates an instance's name, configuration and devices.
+/// @param before the previous record; null if the instance is new
+/// @errors an error that names the invalid value
 status check_instance(const state_view& s, const instance* before, const instance& i);
 status check_profile(const state_view& s, const profile* before, const profile& p);
 
-/// Refuses a change of an instance's uuid in a restricted project. Elsewhere the change is ignored,
-/// like everything else that clients send from another instance.
-/// @param wanted the configuration as it was sent
+/// Refuses a change of an instance's uuid in a restricted project. In other projects the change is
+/// ignored, like other volatile keys that clients copy from another instance.
+/// @param wanted the configuration as the client sent it
 status check_identity(const state_view& s, const instance& now, const string_map& wanted);
 
-/// Keeps the server's volatile keys unchanged, whatever `wanted` says, so that writing back what
-/// was read changes nothing.
-/// @param is_meant the client named each key; otherwise the configuration may be from another time
-/// or instance, as clients send it
+/// Resets the server-managed volatile keys in `wanted` to their values in `now`, so that writing
+/// back a configuration that was read changes nothing.
+/// @param is_meant whether the client set each key explicitly; otherwise the configuration may have
+/// been copied from an earlier time or from another instance
 /// @errors errc::bad_request
 status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_meant);
 

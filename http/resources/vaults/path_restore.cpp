@@ -14,7 +14,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// Returns where an instance's path is in its backup: in the volume with the nearest mount point.
+/// Translates a path in an instance to the path in its backup: in the volume with the nearest mount
+/// point, or else in the root file system.
 /// @param left_out receives a remark on the volumes that are mounted below the path
 std::string path_in_backup(const workflows::saved_record& saved, const std::string& path,
                            std::string& left_out) {
@@ -35,7 +36,7 @@ std::string path_in_backup(const workflows::saved_record& saved, const std::stri
   return place;
 }
 
-/// Sends a directory or file that has been restored to `from` into the instance.
+/// Uploads a restored directory or file from the local path `from` into the instance.
 status deliver_path(api& a, const request& r, const workflows::vault_job& job, const instance& i,
                     const fs::path& from, const std::string& path, const std::string& left_out) {
   const auto stream = a.dial_files(r, *a.server().local_view(), i, access::member);

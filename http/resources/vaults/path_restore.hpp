@@ -4,8 +4,9 @@
 
 namespace muster::http {
 
-/// Restores one directory or file of a backup into the instance, or into `wish.as`, on any member.
-/// It goes to its original path if that is free, otherwise beside it. Blocks.
+/// Restores one directory or file of a backup into the instance, or into the instance `options.as`,
+/// on any member. If the original path exists, the suffix ".restored" is added. Blocks the calling
+/// thread.
 status restore_path(api& a, const request& r, const workflows::vault_job& job, const vault& v,
                     const workflows::restore_selection& options, const std::string& path);
 

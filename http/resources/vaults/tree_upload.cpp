@@ -54,7 +54,8 @@ public:
         sent = send_entry(at->path(),
                           path.string() + at->path().string().substr(from.string().size()));
     if (failed) return fail(errc::refused, failed.message());
-    // Directories come last: their entries would inherit a default ACL, and change their times.
+    // Set the metadata of directories last: files created in a directory would inherit its default
+    // ACL, and change its modification time.
     for (auto at = directories_.rbegin(); sent && at != directories_.rend(); ++at)
       sent = send_metadata(at->from, at->path, at->about);
     return sent;
@@ -111,11 +112,13 @@ private:
                   : closed;
   }
 
-  /// With an ACL, the group bits of the mode are its mask. They are set only through the ACL.
+  /// Sets the owner, mode, times, ACLs and extended attributes of an uploaded file. If the file has
+  /// an ACL, the group bits of its mode are the ACL's mask, so they are set only through the ACL.
   status send_metadata(const fs::path& from, const std::string& path, const struct stat& about) {
     const auto xattrs = xattrs_of_file(from);
     auto wanted = attributes_for(about);
-    // What it has inherited from an existing directory was not in the backup.
+    // Remove ACLs that the file has inherited from an existing directory: they were not in the
+    // backup.
     const bool is_clean = to_.remove_xattr(path, access_acl).ok() &&
                           (!S_ISDIR(about.st_mode) || to_.remove_xattr(path, default_acl).ok());
     if (!is_clean) record_loss("ACLs and the permissions of group and others", path);
@@ -166,7 +169,9 @@ private:
   const std::function<status()>& keep_going_;
   std::vector<sent_directory> directories_;
   std::map<ino_t, std::string> linked_;
-  std::map<std::string, std::pair<std::string, std::size_t>> losses_;  ///< first path, and count
+  /// For each kind of metadata that could not be restored: the first affected path, and the number
+  /// of affected paths.
+  std::map<std::string, std::pair<std::string, std::size_t>> losses_;
 };
 
 }  // namespace

@@ -4,17 +4,19 @@
 #include "schemas/json/json_writer.hpp"
 #include "schemas/state_view.hpp"
 
-/// Renders the status of vaults. docs/reference/api.md has the fields.
+/// Renders the status of vaults as JSON and metrics. docs/reference/api.md describes the fields.
 namespace muster::http {
 
 /// Writes a vault without its secrets, and leaves the JSON object open.
 void begin_vault(json_writer& w, const state_view& s, const vault& v);
-/// Writes what the vault saves, and the outstanding steps of restores.
+/// Writes the backup status of each object in the vault, and the outstanding restore steps.
 void write_vault_notes(json_writer& w, const state_view& s, const vault& v);
-/// Writes the backups of a repository, each with its origin.
+/// Writes the backups of a repository as a JSON array, each with the identity (origin) and the
+/// current name of the saved object.
 void write_vault_backups(json_writer& w, const state_view& s,
                          const std::vector<workflows::saved_backup>& all);
-/// Describes the vaults that are paused or have not run for long. No warning reports these.
+/// Returns a message for each vault that is paused or whose backups are overdue. The cluster raises
+/// no warning for these conditions.
 std::vector<std::string> idle_vaults(const state_view& s);
 void write_vault_metrics(metric_page& page, const state_view& s);
 

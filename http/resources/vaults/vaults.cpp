@@ -18,7 +18,8 @@ namespace {
 
 using vault_work = std::function<status(const workflows::vault_job&)>;
 
-/// Starts an operation whose metadata has the job's output and progress.
+/// Starts an operation that runs a vault job, and publishes the job's output and progress in its
+/// metadata.
 response begin_vault_operation(api& a, const request& r, const std::string& description,
                                object_id id, vault_work work) {
   return a.begun(workflows::begin_vault_job(a.work(), a.for_whom(r), a.new_operation(description),
@@ -82,7 +83,7 @@ response rotate_key_of_vault(const vault_request& q) {
   const auto key = q.body.text("key");
   if (auto good = q.body.good(); !good) return error(good.error());
   if (auto good = check_vault_secret(vault_key, key); !good) return error(good.error());
-  // restic reads the new key from a file.
+  // restic reads the new key from a file, so refuse a key that would not be read back unchanged.
   if (const auto read = decode_secret_file(key); !key.empty() && (!read || *read != key))
     return error(400, "The new key must be text that neither begins nor ends with white space");
   return begin_vault_operation(q.a, q.r, "Replacing the key of vault " + q.v.name, q.v.head.id,
@@ -168,8 +169,8 @@ response restore_from_vault(const vault_request& q) {
       });
 }
 
-/// Restores this server as a member. It listens at the address for the other members, as a joining
-/// server does.
+/// Makes this server a member of the cluster whose records are in the vault. The server starts to
+/// listen at `address` for the other members, as a joining server does.
 status become_member(api& a, const workflows::vault_job& job, const vault& given,
                      const std::string& address, const workflows::recovery_request& options) {
   if (given.config.empty() || !given.secrets.contains(vault_key))
@@ -272,7 +273,8 @@ void add_vault_routes(router& routes, api& a) {
   };
   const auto of_vault = [](response (*then)(const vault_request&)) {
     return [then](api& on, const request& r, const json_object& body) {
-      // Users can read the vault's key and list its backups even without a quorum.
+      // GET requests allow a stale read, so that users can read the vault's key and list its
+      // backups even without a quorum.
       const auto now =
           on.server().read(r.method == "GET" ? node::freshness::usual : node::freshness::strict);
       if (!now) return error(now.error());

@@ -4,12 +4,13 @@
 
 namespace muster::http {
 
-/// Writes the fields of a VM's state that follow its status, from the guest agent or else as seen
-/// from the host. Blocks briefly.
-/// @param use none if the VM does not run
+/// Writes the JSON fields of a VM's state, except for its status. The values come from the guest
+/// agent if it answers, and otherwise from the host. Blocks the calling thread briefly.
+/// @param use the resource usage of the VM's process; absent if the VM is not running
 void write_vm_state(json_writer& w, const instances::container& c,
                     const std::optional<instances::usage>& use);
-/// Returns the device keys that a running VM gets at its next start, as "devices.NAME.KEY".
+/// Returns the changed device keys that take effect only at the running VM's next start, as
+/// "devices.NAME.KEY".
 std::vector<std::string> pending_device_keys(const instances::container& c);
 
 }  // namespace muster::http

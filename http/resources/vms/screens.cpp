@@ -27,7 +27,7 @@ public:
   const std::string data_secret = node::random_hex(32);
   const std::string control_secret = node::random_hex(32);
 
-  /// Returns a socket that is connected to QEMU. Blocks.
+  /// Returns a socket that is connected to QEMU. Blocks the calling thread.
   [[nodiscard]] result<int> connect() {
     constexpr std::size_t pipes_max = 32;
     if (const std::lock_guard guard(lock_); pipes_.size() >= pipes_max)
@@ -45,13 +45,13 @@ public:
     return taken ? result<int>(std::exchange(ours.fd, -1)) : taken.error();
   }
 
-  /// Attaches a WebSocket. Runs on the HTTP server's event loop.
-  /// @param line null for the control WebSocket
+  /// Attaches a client's WebSocket to the console. Runs on the HTTP server's event loop.
+  /// @param line the socket to QEMU; null for the control WebSocket
   void attach(const std::shared_ptr<websocket>& socket,
               const std::shared_ptr<storage::descriptor>& line) {
     socket->on_message = [line](ws_op, const std::string& data) {
-      // Keyboard and mouse input is small: a client that sends more than QEMU accepts is
-      // disconnected.
+      // Disconnect a client that sends more than QEMU accepts at once: keyboard and mouse input is
+      // small.
       if (line && ::send(line->fd, data.data(), data.size(), MSG_DONTWAIT | MSG_NOSIGNAL) !=
                       static_cast<ssize_t>(data.size()))
         ::shutdown(line->fd, SHUT_RDWR);
@@ -134,8 +134,8 @@ result<std::string> screen_directory(api& a, const instance& i) {
               "member, and start it again");
 }
 
-/// Takes a screenshot. QEMU may not open files, and accepts a descriptor only in the mode in which
-/// it would have opened the file.
+/// Returns a PNG screenshot of the VM. QEMU may not open files, so it is passed a descriptor, which
+/// must be write-only: QEMU accepts only the mode in which it would have opened the file.
 result<std::string> take_screenshot(const std::string& directory) {
   constexpr std::size_t picture_bytes_max = 32U << 20;
   const storage::descriptor file(::memfd_create("picture", MFD_CLOEXEC));
@@ -185,7 +185,8 @@ response show_screen(api& a, const request& r, const state_view& s, const instan
   screens().add(uuid, one);
   auto answer = a.start_operation(
       std::move(o), [&a, one, directory, id = i.head.id](node::operations::handle& h) {
-        // When QEMU stops a guest, it waits 30 s for a viewer that does not read.
+        // End the session when the VM is halted: when QEMU stops a guest, it waits 30 s for a
+        // viewer that does not read.
         one->run([&] {
           return !h.is_cancelled() && a.driver().pid_of(id) != 0 &&
                  !instances::vms::is_halted(directory);

@@ -1,7 +1,8 @@
 #include "http/resources/resources.hpp"
 #include "http/routing/api.hpp"
 
-/// Buckets: muster has no S3 server, and reports that. Web UIs that list buckets keep working.
+/// The routes for storage buckets. muster has no S3 server, so creating a bucket fails. Listing
+/// returns an empty list, so that web UIs keep working.
 namespace muster::http {
 
 namespace {

@@ -37,7 +37,8 @@ response receive_volumes(api& a, const request& r) {
   });
 }
 
-/// Stores a backup of a volume that has moved here. A name that is taken gets a number.
+/// Stores a backup of a volume that has moved to this member. If the backup's name is taken, a
+/// number is appended.
 response receive_backup(api& a, const request& r) {
   const auto number = [](const std::string& text) {
     return units::number(text, std::uint64_t{1} << 62).value_or(0);
@@ -69,7 +70,7 @@ response confirm_volumes(api& a, const request& r) {
   return kept ? empty_sync() : error(409, kept.error().detail);
 }
 
-/// Deletes the requested files, except those that a record refers to.
+/// Deletes the volume directories that the request names, except those that a record refers to.
 response drop_volumes(api& a, const request& r) {
   auto gone = requested_directories(a, r);
   if (!gone) return error(gone.error());

@@ -3,7 +3,7 @@
 #include "http/resources/volumes/volume_json.hpp"
 #include "schemas/expanded.hpp"
 
-/// Reports a volume's disk usage, where its file system accounts for that.
+/// The route that reports a volume's disk usage, if the volume's file system tracks usage.
 namespace muster::http {
 
 namespace {

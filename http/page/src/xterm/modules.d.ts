@@ -7,10 +7,10 @@ declare module "xterm-core" {
     open(inside: HTMLElement): void;
     write(output: string): void;
     focus(): void;
-    // Version 3 only
+    // These methods exist only in xterm.js 3.
     on(event: "data", handler: (typed: string) => void): void;
     destroy(): void;
-    // Version 5 only
+    // These methods exist only in xterm.js 5.
     onData(handler: (typed: string) => void): void;
     loadAddon(addon: object): void;
     dispose(): void;
@@ -31,7 +31,7 @@ declare module "xterm5-canvas" {
   export class CanvasAddon {}
 }
 
-/** Either xterm3.ts or xterm5.ts. */
+/** The adapter for the installed version of xterm.js: either xterm3.ts or xterm5.ts. */
 declare module "installed-xterm" {
   export function openEmulator(screen: HTMLElement, onInput: (typed: string) => void): import("./emulator.js").Emulator;
 }

@@ -9,7 +9,8 @@ export function openEmulator(screen: HTMLElement, onInput: (typed: string) => vo
   const terminal = new Terminal(options);
   const fitter = new FitAddon();
   terminal.loadAddon(fitter);
-  // The default renderer writes inline styles, which the Content-Security-Policy forbids.
+  // Use the canvas renderer: the default renderer writes inline styles, which the
+  // Content-Security-Policy forbids.
   terminal.loadAddon(new CanvasAddon());
   terminal.open(screen);
   terminal.onData(onInput);

@@ -1,5 +1,6 @@
 @0xb4a8e0f5d17c2903;
-# Commands in the raft log. Fields are only added; a default means "as before".
+# The commands in the Raft log. Fields may only be added, and the default value of a new field must
+# mean the behavior of earlier releases.
 using Cxx = import "/capnp/c++.capnp";
 using import "records.capnp".Row;
 using import "records.capnp".Pair;

@@ -3,45 +3,47 @@
 #include <span>
 #include <string_view>
 
-/// The description of configuration keys, and value kinds that several tables share. Pure.
+/// Types that describe configuration keys, and the value kinds that several key tables share. Does
+/// no I/O.
 namespace muster {
 
 /// When a known key takes effect.
 enum class effect : unsigned char {
-  acts,    ///< at once
-  start,   ///< at the next start of the instance
-  none,    ///< not implemented: the value is only stored
-  refused  ///< not implemented: storing it would be a false promise
+  acts,    ///< the key takes effect at once
+  start,   ///< the key takes effect at the next start of the instance
+  none,    ///< the key is not implemented, and its value is only stored
+  refused  ///< the key is not implemented, and is refused so that nobody relies on it
 };
 
 /// The values that a key accepts.
 struct value_kind {
-  std::string_view type;  ///< as /1.0/metadata/configuration names it
+  /// The name of the value's type in /1.0/metadata/configuration.
+  std::string_view type;
   bool (*is_valid)(std::string_view value);
 };
 
 /// Whether the value of a key may leave the cluster in the archive of `muster support`.
 enum class secrecy : unsigned char {
-  harmless,  ///< a number, flag, address or name of an object
-  secret     ///< free text or a command line, which may hold a password
+  harmless,  ///< the value is a number, flag, address or object name, and may be included
+  secret     ///< the value is free text or a command line, which may hold a password
 };
 
 /// Whether a key may be set in a project with `restricted=true`.
 enum class tenant_access : unsigned char {
-  allowed,  ///< it may
-  guarded,  ///< it may if a `restricted.*` key of the project allows it
+  allowed,  ///< the key may be set
+  guarded,  ///< the key may be set if a `restricted.*` key of the project allows it
   denied    ///< the key belongs to an object that only unrestricted clients can change
 };
 
-/// The values of the columns, for the files that hold key tables.
+/// Lets the files that hold key tables name the enumerators above without qualification.
 namespace key_columns {
 using enum effect;
 using enum secrecy;
 using enum tenant_access;
 }  // namespace key_columns
 
-/// A configuration key. A `name` that ends in "." stands for all keys with that prefix. The
-/// constructor makes every column up to `about` mandatory.
+/// Describes one configuration key. A `name` that ends in "." stands for all keys with that prefix.
+/// The constructor requires every field up to `about`, so that no table entry can omit one.
 struct config_key {
   constexpr config_key(std::string_view key, value_kind kind, effect when, secrecy value,
                        tenant_access access, std::string_view description,
@@ -62,10 +64,10 @@ struct config_key {
   tenant_access in_restricted_projects;
   std::string_view about;
   std::string_view by_default;
-  bool is_of_member;  ///< each member has its own value
+  bool is_of_member;  ///< each cluster member has its own value of the key
 };
 
-/// Returns the first row of a table that matches `key`, or null.
+/// Returns the first entry of the key table `all` that matches `key`, or null.
 const config_key* find_key(std::span<const config_key> all, std::string_view key);
 
 namespace values {
@@ -86,12 +88,12 @@ bool is_span(std::string_view value);
 constexpr value_kind any{"string", is_any};
 constexpr value_kind flag{"bool", is_flag};
 constexpr value_kind count{"integer", is_count};
-constexpr value_kind size{"string", is_size};  ///< bytes, with an optional unit
+constexpr value_kind size{"string", is_size};  ///< a number of bytes, with an optional unit
 constexpr value_kind seconds{"integer", is_seconds};
 constexpr value_kind mac{"string", is_mac};
 constexpr value_kind mtu{"integer", is_mtu};
 constexpr value_kind plain{"string", is_plain};
-constexpr value_kind priority{"integer", is_priority};  ///< 0 to 10
+constexpr value_kind priority{"integer", is_priority};  ///< an integer from 0 to 10
 }  // namespace values
 
 }  // namespace muster

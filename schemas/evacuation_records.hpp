@@ -8,9 +8,10 @@ namespace muster {
 /// What an evacuation does with one instance.
 struct evacuation_step {
   row_key instance;
-  member_id target;        ///< none: the instance is stopped where it is
-  bool force = false;      ///< it is stopped without a clean shutdown
-  bool must_move = false;  ///< the evacuation fails if the instance stays
+  /// The member that the instance moves to. If unset, the instance is stopped where it is.
+  member_id target;
+  bool force = false;      ///< the instance is stopped without a clean shutdown
+  bool must_move = false;  ///< the evacuation fails if the instance cannot be moved
   bool was_running = false;
   std::string reason;  ///< why this target was chosen, or why there is none
   bool operator==(const evacuation_step&) const = default;
@@ -19,12 +20,14 @@ struct evacuation_step {
   F(instance, Instance), F(target, Target), F(force, Force), F(must_move, MustMove), \
       F(was_running, WasRunning), F(reason, Reason)
 
-/// The plan of an evacuation, kept until the evacuation ends. head.id is the member id.
+/// The plan for evacuating a member, stored until the evacuation ends. head.id is the member's id.
 struct evacuation_plan {
   static constexpr table where = table::evacuation_plan;
   record_head head;
-  std::string mode;         ///< as requested; empty: each instance's `cluster.evacuate`
-  bool is_decided = false;  ///< false: only the mode is known yet
+  /// The requested evacuation mode. If empty, each instance's `cluster.evacuate` applies.
+  std::string mode;
+  /// False until `steps` has been computed; only `mode` is valid before that.
+  bool is_decided = false;
   std::vector<evacuation_step> steps;
   bool operator==(const evacuation_plan&) const = default;
 };

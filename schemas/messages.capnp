@@ -1,5 +1,6 @@
 @0xd92b7c40e6f81a35;
-# Messages between members. Fields are only added; a default means "as before".
+# The messages between members. Fields may only be added, and the default value of a new field must
+# mean the behavior of earlier releases.
 using Cxx = import "/capnp/c++.capnp";
 using import "records.capnp".MemberKey;
 $Cxx.namespace("muster::wire");
@@ -23,7 +24,7 @@ struct Entry {
   index @1 :UInt64;
   kind @2 :UInt8;
   stampMs @3 :UInt64;
-  payload @4 :Data;           # a Command, whole words
+  payload @4 :Data;           # an encoded Command, in whole 8-byte words
   members @5 :Configuration;
 }
 struct RaftMessage {
@@ -53,13 +54,14 @@ struct RaftMessage {
     snapshotOffer @26 :SnapshotMeta;
     timeoutNow @27 :Void;
   }
-  # Of the chain: where an answer's sender stands; heartbeat: where its receiver differs.
+  # A log index and the running checksum of the state at that index. In a response, they describe
+  # the sender's state. In a heartbeat, they name the entry at which the receiver has diverged.
   chainIndex @28 :UInt64;
   chainDigest @29 :UInt64;
-  condemned @30 :Bool;        # heartbeatResponse
+  condemned @30 :Bool;        # in a heartbeatResponse: the sender's state has diverged
 }
 
-# First message of a session, both ways.
+# The first message that each side sends in a session between two members.
 struct Hello {
   protocolLowest @0 :UInt32;
   protocolHighest @1 :UInt32;
@@ -73,40 +75,45 @@ struct Hello {
   version @9 :Text;
 }
 
-# In a large cluster: said whenever it is another than before in this session.
+# Tells the peer what the sender needs from this session in a large cluster. Sent again whenever a
+# field changes.
 struct Presence {
-  isNeedless @0 :Bool;        # the sender can do without this session
-  isDeaf @1 :Bool;            # nobody there listens to operations of other members
-  hears @2 :List(UInt64);     # members that the sender has a session with; empty: others tell that
-  isPatient @3 :Bool;         # the sender can do with rare beats
+  isNeedless @0 :Bool;        # the sender does not need this session
+  isDeaf @1 :Bool;            # no client of the sender listens for operations of other members
+  # The members that the sender has a session with; empty if other members report that.
+  hears @2 :List(UInt64);
+  isPatient @3 :Bool;         # the sender needs only infrequent keepalives (beats)
 }
 
-# Everything a session carries after its hello. In order, at most once.
+# Any message of a session after the Hello. Messages arrive in order, and at most once.
 struct LinkMessage {
   sequence @0 :UInt64;
-  session @1 :UInt64;         # chosen by the dialler; messages of another session are dropped
-  acknowledged @2 :UInt64;    # highest sequence the sender has taken in this session
-  deadlineMs @3 :UInt64;      # milliseconds left when it was sent; 0: none
+  session @1 :UInt64;         # chosen by the connecting side; messages with another id are dropped
+  acknowledged @2 :UInt64;    # the highest sequence that the sender has received in this session
+  deadlineMs @3 :UInt64;      # the milliseconds that were left at sending; 0: no deadline
   union {
     hello @4 :Hello;
     beat @5 :Void;
     raft @6 :RaftMessage;
     submit :group { tag @7 :UInt64; command @8 :Data; }
     submitRefused :group { tag @9 :UInt64; code @10 :UInt8; text @11 :Text; }
-    operationEvent @12 :Text; # JSON of an Incus event, to be shown on this member too
-    handOver @13 :Bool;       # false: the sender stops soon; true: its roles are with others, as far as may be
+    operationEvent @12 :Text; # an Incus event as JSON, which the receiver shows to its clients
+    # False announces that the sender stops soon. True is the leader's answer that the stopping
+    # member's roles were handed over, as far as possible.
+    handOver @13 :Bool;
     presence @15 :Presence;
-    eventForAll @16 :Text;    # as operationEvent; the receiver passes it on to all who listen
+    eventForAll @16 :Text;    # like operationEvent, but the receiver forwards it to all who listen
   }
-  wallMs @14 :UInt64;         # beat: the sender's clock
+  wallMs @14 :UInt64;         # in a beat: the sender's wall clock
 }
 
-# What a joining server sends and gets, over HTTPS.
+# The request of a server that joins the cluster, followed by the response. Both use HTTPS.
 struct JoinRequest {
   name @0 :Text;
   address @1 :Text;
   architecture @2 :Text;
-  secret @3 :Text;            # of the token; empty if the certificate has claimed it before
+  # The join token's secret; empty if this certificate has claimed the token.
+  secret @3 :Text;
   memberConfig @4 :List(MemberKey);
 }
 struct Peer { id @0 :UInt64; name @1 :Text; address @2 :Text; fingerprint @3 :Text; }
@@ -115,24 +122,25 @@ struct JoinAccepted {
   clusterUuid @1 :Text;
   epochCounter @2 :UInt64;
   epochRandom @3 :UInt64;
-  certificate @4 :Text;       # cluster.crt
-  key @5 :Text;               # cluster.key
+  certificate @4 :Text;       # the content of cluster.crt
+  key @5 :Text;               # the content of cluster.key
   peers @6 :List(Peer);
 }
 
-# What a member tells of a snapshot before it gives out chunks of it. Its SHA-256 is the snapshot's id.
+# Describes a Raft snapshot before its chunks are transferred. The SHA-256 of this manifest is the
+# snapshot's id.
 struct SnapshotManifest {
-  index @0 :UInt64;           # the state holds this entry and all before it
-  chunkBytes @1 :UInt32;      # of each but the last of a file
+  index @0 :UInt64;           # the last log entry that the snapshot includes
+  chunkBytes @1 :UInt32;      # the size of every chunk except the last of each file
   files @2 :List(SnapshotFile);
 }
 struct SnapshotFile {
   name @0 :Text;
   sizeBytes @1 :UInt64;
-  digests @2 :Data;           # SHA-256 of each chunk, one behind the other
+  digests @2 :Data;           # the concatenated SHA-256 digests of the file's chunks
 }
 
-# What `muster probe` is told.
+# A member's response to `muster probe`.
 struct ProbeReport {
   name @0 :Text;
   version @1 :Text;

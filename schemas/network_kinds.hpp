@@ -3,16 +3,19 @@
 #include <array>
 #include <string_view>
 
-/// The properties of each network type that apply and containers depend on. Members of different
-/// builds must agree on them, so a new row needs a level (schemas/codec/levels.hpp).
+/// The properties of each network type that the state machine and containers depend on. Members of
+/// different builds must agree on them, so a new type needs a new format level
+/// (schemas/codec/levels.hpp).
 namespace muster {
 
 struct network_kind {
   std::string_view type;
-  std::string_view nictype;      ///< the NIC type of a container on this network
-  bool has_parent = false;       ///< uses a host interface that each member names as `parent`
-  bool has_names = false;        ///< provides DHCP and DNS to its containers
-  bool is_cluster_wide = false;  ///< spans all members; the Raft log assigns addresses
+  std::string_view nictype;  ///< the NIC type of a container on this network
+  /// The network uses a host interface, which each member sets in `parent`.
+  bool has_parent = false;
+  bool has_names = false;  ///< the network provides DHCP and DNS to its containers
+  /// The network spans all members, and its addresses are assigned through the Raft log.
+  bool is_cluster_wide = false;
 };
 
 inline constexpr std::array network_kinds{network_kind{"bridge", "bridged", false, true},

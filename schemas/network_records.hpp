@@ -5,13 +5,13 @@
 #include <vector>
 
 /// The records that belong to networks: ACLs, leases, forwards, load balancers and DNS zones. Part
-/// of schemas/records.hpp, which explains the field lists.
+/// of schemas/records.hpp, which explains the FIELDS_ macros.
 namespace muster {
 
-/// One rule of an ACL, as strings like in Incus. An empty field matches anything.
+/// One rule of a network ACL. The fields are strings, as in Incus. An empty field matches anything.
 struct acl_rule {
   std::string action;  ///< allow, allow-stateless, drop, reject
-  std::string source;  ///< comma-separated addresses, $SETS and names
+  std::string source;  ///< comma-separated addresses, address sets ($NAME) and named subjects
   std::string destination;
   std::string protocol;  ///< icmp4, icmp6, tcp, udp
   std::string source_port;
@@ -27,8 +27,8 @@ struct acl_rule {
       F(source_port, SourcePort), F(destination_port, DestinationPort), F(icmp_type, IcmpType), \
       F(icmp_code, IcmpCode), F(description, Description), F(state, State)
 
-/// Rules for the networks and NICs that name this ACL in `security.acls`. Stored in the networks'
-/// project.
+/// A network ACL: rules for the networks and NICs that name it in `security.acls`. An ACL is stored
+/// in the same project as the networks.
 struct network_acl {
   static constexpr table where = table::network_acl;
   record_head head;
@@ -43,7 +43,7 @@ struct network_acl {
   F(name, Name), F(description, Description), F(config, Config), F(ingress, Ingress), \
       F(egress, Egress)
 
-/// A set of addresses that rules refer to as $NAME.
+/// A set of addresses that ACL rules refer to as $NAME.
 struct address_set {
   static constexpr table where = table::address_set;
   record_head head;
@@ -61,8 +61,8 @@ struct address_set {
 struct network_lease {
   static constexpr table where = table::network_lease;
   record_head head;
-  std::string name;  ///< the address
-  object_id holder;  ///< instance
+  std::string name;  ///< the leased IP address
+  object_id holder;  ///< the instance that has the lease
   std::string device;
   bool operator==(const network_lease&) const = default;
 };
@@ -90,9 +90,10 @@ struct network_forward {
   std::string description;
   string_map config;
   std::vector<forward_port> ports;
-  member_id location;  ///< the only member that has it; none: a cluster-wide network
-  /// Selects the inner address on an overlay network. Allocated by apply, from 1; 0 on a bridge and
-  /// below level 11.
+  /// The only member that serves the forward. Unset if the network is cluster-wide.
+  member_id location;
+  /// A number from which the forward's internal address on an overlay network is derived. The state
+  /// machine allocates it, starting at 1. It is 0 on a bridge, and below format level 11.
   std::uint32_t inner_number = 0;
   bool operator==(const network_forward&) const = default;
 };
@@ -122,7 +123,8 @@ struct balancer_port {
   F(description, Description), F(protocol, Protocol), F(listen_port, ListenPort), \
       F(backends, Backends)
 
-/// An external address with several instances behind each port. head.project is the network's id.
+/// A load balancer: an external address with several instances behind each port. head.project is
+/// the network's id.
 struct load_balancer {
   static constexpr table where = table::load_balancer;
   record_head head;
@@ -132,7 +134,9 @@ struct load_balancer {
   string_map config;
   std::vector<balancer_backend> backends;
   std::vector<balancer_port> ports;
-  std::uint32_t inner_number = 0;  ///< as in network_forward, and unique among both
+  /// A number from which the balancer's internal address on an overlay network is derived. It is
+  /// unique among forwards and load balancers.
+  std::uint32_t inner_number = 0;
   bool operator==(const load_balancer&) const = default;
 };
 #define FIELDS_load_balancer(F)                                                 \
@@ -153,7 +157,7 @@ struct network_zone {
 struct zone_entry {
   std::string type;
   std::string value;
-  std::uint64_t ttl = 0;  ///< seconds; 0: the default
+  std::uint64_t ttl = 0;  ///< the time to live in seconds; 0 selects the default
   bool operator==(const zone_entry&) const = default;
 };
 #define FIELDS_zone_entry(F) F(type, Type), F(value, Value), F(ttl, Ttl)
@@ -177,10 +181,12 @@ struct zone_record {
 struct host_report {
   static constexpr table where = table::host_report;
   record_head head;
-  std::vector<std::string> addresses;  ///< with their prefix length: "192.0.2.1/24"
-  std::vector<std::string> routes;     ///< destinations, without default routes
+  std::vector<std::string> addresses;  ///< the host's addresses, such as "192.0.2.1/24"
+  /// The destinations of the host's routes, without default routes.
+  std::vector<std::string> routes;
   std::vector<std::string> gateways;
-  std::vector<std::string> listeners;  ///< sockets of the host's services: "tcp 0.0.0.0 22"
+  /// The listening sockets of the host's services, such as "tcp 0.0.0.0 22".
+  std::vector<std::string> listeners;
   /// Listen addresses of forwards and load balancers that keepalived has assigned to this member.
   std::vector<std::string> shared_addresses;
   /// The IP address for tunnels, if the member's cluster address is a host name.
@@ -191,7 +197,7 @@ struct host_report {
   F(addresses, Addresses), F(routes, Routes), F(gateways, Gateways), F(listeners, Listeners), \
       F(shared_addresses, SharedAddresses), F(tunnel_address, TunnelAddress)
 
-/// The structs that are nested in these records.
+/// Lists the structs that are nested in the network records, for code generation by macros.
 #define NETWORK_PARTS(P) \
   P(acl_rule) P(forward_port) P(balancer_backend) P(balancer_port) P(zone_entry)
 

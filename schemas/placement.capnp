@@ -1,5 +1,5 @@
 @0xa4d7c31b5e9f2068;
-# What members say to each other to find places for instances.
+# The messages that members exchange to choose the member on which an instance is placed.
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("muster::wire");
 

@@ -1,5 +1,6 @@
 @0xe3f1c7b2a9d84601;
-# Rows of the replicated state on disk. Fields are only added; a default means "as before".
+# The records of the replicated state on disk. Fields may only be added, and the default value of a
+# new field must mean the behavior of earlier releases.
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("muster::wire");
 

@@ -9,17 +9,18 @@ namespace muster {
 struct replica_policy {
   std::uint64_t count = 0;  ///< number of other members that hold a replica
   std::uint64_t interval_ms = 10'000;
-  std::uint64_t oldest_ms = 0;  ///< no automatic failover from an older replica
-  std::string healing{};        ///< recreate, replica, or empty
-  std::string barred_by{};      ///< why it cannot have replicas; empty: it can
+  std::uint64_t oldest_ms = 0;  ///< automatic failover does not use replicas older than this
+  std::string healing{};        ///< the value of `cluster.healing`: "recreate", "replica" or empty
+  std::string barred_by{};      ///< why the instance cannot have replicas; empty if it can
 };
 replica_policy replica_policy_of(const state_view& s, const instance& i);
 
-/// Returns why changes to the files of this pool cannot be determined for a sync; empty if they
-/// can.
+/// Returns why replicas cannot be synced from this pool, for example because changed files cannot
+/// be detected. Returns an empty string if they can be synced.
 std::string pool_sync_obstacle(const state_view& s, const std::string& pool);
-/// Returns whether btrfs reports the changes on every member; otherwise files are compared.
-/// Instances of the pool `default` are stored in the data directory, whatever the pool's type.
+/// Returns whether replicas of this pool are synced with btrfs snapshots on every member, rather
+/// than by comparing files. Instances of the pool `default` are stored in the data directory,
+/// whatever the pool's driver, so that pool never qualifies.
 bool has_subvolume_syncs(const state_view& s, const std::string& pool);
 
 constexpr std::uint64_t replicas_most = 5;

@@ -9,23 +9,25 @@ namespace muster {
 
 /// The rights of a requestor when its request was admitted.
 enum class principal_kind : std::uint8_t {
-  unresolved,     ///< not stated, as by earlier releases: apply derives it from the identity
+  unresolved,     ///< not recorded, as in earlier releases; the state machine derives it
   system,         ///< the cluster itself, or one of its members
-  administrator,  ///< the unix socket, or a client certificate without restrictions
+  administrator,  ///< a client of the Unix socket, or with an unrestricted certificate
   restricted,     ///< a client certificate that is restricted to projects
-  untrusted,      ///< has no rights; it may still present a token
+  untrusted,      ///< a client without rights, which may still present a token
   last = untrusted
 };
 
-/// The principal of a request: its identity, and the rights that it was admitted with. It travels
-/// in every command. Lifecycle events keep only the identity.
+/// The principal of a request: its identity, and the rights that it had when the request was
+/// admitted. Every command in the Raft log carries a requestor. Lifecycle events keep only the
+/// identity.
 struct requestor {
   std::string username;
-  std::string protocol;  ///< unix, tls, cluster, internal
+  std::string protocol;  ///< "unix", "tls", "cluster" or "internal"
   std::string address;
   principal_kind kind = principal_kind::unresolved;
-  object_id certificate_id{};           ///< of a client; a renewed certificate keeps its id
-  std::vector<std::string> projects{};  ///< of a restricted client
+  /// The id of the client's certificate. A renewed certificate keeps its id.
+  object_id certificate_id{};
+  std::vector<std::string> projects{};  ///< the projects that a restricted client may use
   bool operator==(const requestor&) const = default;
 };
 #define FIELDS_requestor(F)                                                                   \

@@ -4,34 +4,39 @@
 #include <map>
 #include <string>
 
-/// Storage pools and networks, with their status on each member. Part of schemas/records.hpp, which
-/// explains the field lists.
+/// The records of storage pools and networks, with their status on each member. Part of
+/// schemas/records.hpp, which explains the FIELDS_ macros.
 namespace muster {
 
 enum class part_state : std::uint8_t { pending, created, errored, last = errored };
 
 /// The configuration and status of a pool or network on one member.
 struct part {
-  string_map config;  ///< member-specific keys
+  string_map config;  ///< the configuration keys that are specific to this member
   part_state state = part_state::pending;
-  std::string reason;         ///< the error message
-  std::uint64_t version = 0;  ///< the `spread` version that the member has reported on
+  std::string reason;  ///< the error message, if `state` is `errored`
+  /// The version of the pool or network (`spread::version`) that this status refers to.
+  std::uint64_t version = 0;
   bool operator==(const part&) const = default;
 };
 #define FIELDS_part(F) F(config, Config), F(state, State), F(reason, Reason), F(version, Version)
 
-/// The desired version of a pool or network, and each member's progress.
+/// Tracks a pool or network across the cluster: the version of its desired configuration, and how
+/// far each member has applied it.
 struct spread {
-  bool is_pending = false;    ///< being defined member by member; nobody acts yet
-  std::uint64_t version = 0;  ///< raised by apply with each change; 0: there is nothing to do
+  /// The pool or network is still being defined member by member, so no member creates it yet.
+  bool is_pending = false;
+  /// The state machine increments the version with each change. 0 means that members have nothing
+  /// to do.
+  std::uint64_t version = 0;
   std::map<member_id, part> parts;
   bool operator==(const spread&) const = default;
 };
 #define FIELDS_spread(F) F(is_pending, IsPending), F(version, Version), F(parts, Parts)
 
-/// A value of `member_config`.
+/// One entry of the API's `member_config`: a member-specific key of a pool or network.
 struct member_key {
-  table where = table::storage_pool;  ///< or network
+  table where = table::storage_pool;  ///< `storage_pool` or `network`
   std::string name;
   std::string key;
   std::string value;
@@ -45,7 +50,7 @@ struct storage_pool {
   std::string name;
   std::string driver;
   std::string description;
-  string_map config;  ///< cluster-wide keys
+  string_map config;  ///< the configuration keys that are the same on all members
   spread across{};
   bool operator==(const storage_pool&) const = default;
 };
@@ -61,10 +66,11 @@ struct network {
   std::string description;
   string_map config;
   spread across{};
-  /// Overlay networks: selects the name and the addresses of the uplink interface. Allocated by
-  /// apply, from 1; 0 while the cluster acts below level 11.
+  /// A number from which the name and the addresses of an overlay network's uplink interface are
+  /// derived. The state machine allocates it, starting at 1. It is 0 below format level 11.
   std::uint32_t uplink_number = 0;
-  /// The network was created below level 11, and isolates tenants only when configured to.
+  /// The network was created below format level 11, so it isolates tenants only if
+  /// `security.isolation` asks for that.
   bool predates_isolation = false;
   bool operator==(const network&) const = default;
 };

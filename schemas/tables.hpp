@@ -17,7 +17,8 @@ inline std::string value_in(const string_map& config, const std::string& key) {
   return at == config.end() ? std::string{} : at->second;
 }
 
-/// First byte of a row's key. Never reuse a number.
+/// The tables of the replicated state. The number is the first byte of a record's stored key, so a
+/// number must never be reused.
 enum class table : std::uint8_t {
   counters = 1,
   cluster = 2,
@@ -60,8 +61,9 @@ enum class table : std::uint8_t {
   last = application_revision,
 };
 
-/// The key of a record. `project` is none for tables without projects. For snapshots and backups it
-/// holds the id of their instance or volume, so that their names are unique within that.
+/// The key of a record. `project` is unset for tables without projects. For snapshots and backups,
+/// `project` holds the id of their instance or volume, so that their names are unique per instance
+/// or volume.
 struct row_key {
   table where = table::counters;
   project_id project;
@@ -70,12 +72,13 @@ struct row_key {
 };
 #define FIELDS_row_key(F) F(where, Table), F(project, Project), F(id, Id)
 
-/// What every row starts with.
+/// The header that every record of the replicated state begins with.
 struct record_head {
   object_id id;
   project_id project;
-  log_index created;             ///< the entry that created the record
-  log_index modified;            ///< the entry that last changed it; the basis of If-Match
+  log_index created;  ///< the log entry that created the record
+  /// The log entry that last changed the record. If-Match is checked against this index.
+  log_index modified;
   std::uint64_t created_ms = 0;  ///< creation time, in ms since the epoch
   std::uint64_t modified_ms = 0;
   bool operator==(const record_head&) const = default;

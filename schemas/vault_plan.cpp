@@ -23,7 +23,7 @@ failure invalid_location(std::string_view to) {
                                      "sftp://USER@HOST[:PORT]/DIRECTORY or s3:https://HOST/BUCKET");
 }
 
-/// Validates a login, which ssh must not read as an option.
+/// Returns whether `text` is a valid [USER@]HOST that ssh cannot mistake for an option.
 bool is_login(std::string_view text) {
   constexpr std::string_view letters =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@";
@@ -49,7 +49,8 @@ result<vault_location> read_sftp(std::string_view to) {
   return at;
 }
 
-/// "7d,4w,12m": the last of each of 7 days, 4 weeks and 12 months; "5": the last five.
+/// Converts a retention policy to options of `restic forget`. "7d,4w,12m" keeps the last backup of
+/// each of 7 days, 4 weeks and 12 months; "5" keeps the last five backups.
 result<std::vector<std::string>> read_keep(const std::string& text) {
   constexpr std::pair<std::string_view, const char*> units_of_keep[]{
       {"", "last"},    {"h", "hourly"},  {"d", "daily"},
@@ -132,7 +133,7 @@ result<std::vector<std::string>> read_exclusions(const std::string& text) {
   return patterns;
 }
 
-/// Parses `newer_vault_keys` into the plan.
+/// Parses the keys at, expire, exclude, bandwidth and records (`newer_vault_keys`) into `plan`.
 status read_newer_keys(const vault& v, vault_plan& plan) {
   const auto first_run = read_first_run(v, plan.every_ms);
   if (!first_run) return first_run.error();
@@ -171,7 +172,8 @@ bool is_chosen(const state_view& s, const vault_plan& plan, const instance& i) {
                      [&](const std::string& name) { return is_listed(plan.profiles, name); });
 }
 
-/// Returns whether the span has passed. A start time well ahead of the clock is ignored.
+/// Returns whether `span_ms` has passed since `since_ms`. Also returns true if `since_ms` is more
+/// than an hour in the future, because the clock was wrong then.
 bool has_passed(std::uint64_t since_ms, std::uint64_t span_ms, std::uint64_t now_ms) {
   return since_ms > now_ms + vault_hour_ms || since_ms + span_ms <= now_ms;
 }

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-/// The records of vaults. records.hpp explains the FIELDS_x lists.
+/// The records of vaults (off-site backup repositories). records.hpp explains the FIELDS_ macros.
 namespace muster {
 
 /// An off-site restic repository, with its contents and schedule: see vault_plan.hpp.
@@ -11,7 +11,8 @@ struct vault {
   static constexpr table where = table::vault;
   record_head head;
   std::string name;
-  std::string uuid;  ///< tags this vault's backups; it expires no others
+  /// Tags the vault's backups in the repository. The vault expires only backups with this tag.
+  std::string uuid;
   std::string description;
   string_map config;
   string_map secrets;  ///< the repository's key and access credentials
@@ -30,19 +31,21 @@ struct vault {
 struct vault_note {
   static constexpr table where = table::vault_note;
   record_head head;
-  project_id home;    ///< none, since a vault has no project
-  std::string name;   ///< survives renames; restic's host name for the backups
-  std::string shown;  ///< PROJECT/INSTANCE, PROJECT/POOL/VOLUME
+  project_id home;  ///< always unset, since a vault belongs to no project
+  /// Identifies the object even after a rename. restic gets this name as the backups' host name.
+  std::string name;
+  std::string shown;  ///< the display name: PROJECT/INSTANCE or PROJECT/POOL/VOLUME
   std::string owner;  ///< name of the member that owns the object
   std::uint64_t tried_ms = 0;
   std::uint64_t saved_ms = 0;  ///< time of the newest backup; 0: there is none
-  std::uint64_t bytes = 0;     ///< bytes that this backup added to the repository
-  std::string saved_by;        ///< name of a member
+  std::uint64_t bytes = 0;     ///< the bytes that the newest backup added to the repository
+  std::string saved_by;        ///< the name of the member that made the newest backup
   std::string error;           ///< error of the last attempt
   std::uint64_t checked_ms = 0;
   std::uint64_t restored_ms = 0;  ///< when a check last verified the backup
   std::string check_error;
-  std::vector<std::string> flawed;  ///< backups that lack files, until they are removed
+  /// The ids of incomplete backups that are still to be removed from the repository.
+  std::vector<std::string> flawed;
   bool operator==(const vault_note&) const = default;
 };
 #define FIELDS_vault_note(F)                                                            \

@@ -8,7 +8,7 @@ namespace muster::storage {
 
 namespace {
 
-/// The mark has a fixed size within one sector, so it is overwritten atomically.
+/// The fixed size of the file. It fits into one sector, so overwriting the file is atomic.
 constexpr std::size_t applied_mark_bytes = 256;
 
 }  // namespace

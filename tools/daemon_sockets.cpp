@@ -43,7 +43,8 @@ void daemon::follow_address() {
                            [this] { return is_stopping_.load(); }));
 }
 
-/// Changes the listen address. An unchanged name may resolve differently, and is then opened again.
+/// Changes the daemon's listen address. An unchanged host name may resolve to a new IP address, so
+/// its listener is reopened.
 status daemon::move_to(const std::string& address) {
   if (is_stopping_) return fail(errc::unavailable, "This server is shutting down");
   if (address != node_->address()) return addresses_->set({address, address});
@@ -63,8 +64,8 @@ status daemon::give_to_group(const std::string& path) const {
   return ok();
 }
 
-/// Serves the guest API on a socket of its own, in a directory that every instance can see. No
-/// other API answers there.
+/// Serves the guest API on a socket of its own, in a directory that every instance can see. The
+/// socket serves no other API.
 status daemon::serve_guests() {
   const auto directory = with_.data_dir + "/guestapi";
   std::error_code failed;

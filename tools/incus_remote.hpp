@@ -6,13 +6,15 @@ namespace muster::tools {
 
 struct incus_remote {
   std::string name;
-  std::string address;      ///< HOST:PORT
-  std::string fingerprint;  ///< of the server's certificate; empty if a public CA has signed it
+  std::string address;  ///< the server's address, as HOST:PORT
+  /// The fingerprint of the server's certificate; empty if a public CA has signed the certificate.
+  std::string fingerprint;
   tls::pem_pair client;
 };
 
 /// Reads a remote from $INCUS_CONF, or else from the directory "incus" of the user's configuration.
-/// @errors errc::not_found, errc::bad_request: it is no Incus server with TLS authentication
+/// @errors errc::not_found; errc::bad_request: the remote is not an Incus server with TLS
+/// authentication
 result<incus_remote> load_incus_remote(const std::string& name);
 
 }  // namespace muster::tools

@@ -276,7 +276,7 @@ std::optional<std::string> json_at(std::string_view json, std::string_view dotte
   static thread_local dom::parser parser;
   dom::element e;
   if (parser.parse(json.data(), json.size()).get(e) != simdjson::SUCCESS) return std::nullopt;
-  // A key may itself hold dots (config.user.x): the longest key that fits wins.
+  // A key may itself contain dots (config.user.x), so the longest matching key is used.
   while (!dotted.empty()) {
     dom::object fields;
     if (e.get(fields) != simdjson::SUCCESS) return std::nullopt;

@@ -14,7 +14,8 @@ namespace muster {
 /// errc::bad_request with its name, which `good()` reports so that getters can be chained.
 class json_object {
 public:
-  /// @errors errc::bad_request with the position of what is wrong; errc::too_large
+  /// Parses `text`, which must be a JSON object of at most `bytes_max` bytes.
+  /// @errors errc::bad_request with the position of the syntax error; errc::too_large
   static result<json_object> parse(std::string_view text, std::size_t bytes_max = 1u << 20);
 
   [[nodiscard]] std::string text(std::string_view field, std::string_view otherwise = {}) const;
@@ -30,7 +31,7 @@ public:
   [[nodiscard]] json_object object(std::string_view field) const;
   [[nodiscard]] bool has(std::string_view field) const;
   [[nodiscard]] std::vector<std::string> names() const;
-  /// Returns all fields, if each is a string.
+  /// Returns all fields as a map of strings, or nothing if any field is not a string.
   [[nodiscard]] std::optional<string_map> texts() const;
   /// Returns the error for the first field of the wrong type, if there was one.
   [[nodiscard]] status good() const;

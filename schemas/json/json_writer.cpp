@@ -95,7 +95,7 @@ json_writer& json_writer::value(const std::vector<std::string>& list) {
 
 namespace {
 
-/// Returns for each byte whether it needs no escaping in a string.
+/// Returns a table that tells for each byte value whether it may appear unescaped in a JSON string.
 constexpr std::array<bool, 256> plain_bytes() {
   std::array<bool, 256> all{};
   for (std::size_t c = 0x20; c < 0x80; ++c)
@@ -126,7 +126,7 @@ void escape(std::string& out, char c) {
 
 void json_writer::quote(std::string_view text) {
   static constexpr auto is_plain = plain_bytes();
-  std::optional<bool> is_utf8;  // most strings are ASCII
+  std::optional<bool> is_utf8;  // computed only when needed, since most strings are ASCII
   out_ += '"';
   std::size_t written = 0;
   for (std::size_t i = 0; i < text.size(); ++i) {

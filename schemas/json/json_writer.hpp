@@ -11,7 +11,7 @@ namespace muster {
 /// Appends JSON to a string. Strings are escaped as Go's encoder does (also <, > and &).
 class json_writer {
 public:
-  /// @param bytes the expected size of the output
+  /// Creates a writer, and reserves `bytes` for the expected size of the output.
   explicit json_writer(std::size_t bytes = 1024) { out_.reserve(bytes); }
   json_writer& begin_object();
   json_writer& end_object();

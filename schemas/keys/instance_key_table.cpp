@@ -24,7 +24,8 @@ namespace {
 namespace instance_rows {
 
 constexpr std::uint64_t cpus_max = 4096;
-constexpr std::uint64_t some_memory = 1ULL << 40;  // arbitrary base for percentages
+// An arbitrary host memory size, against which percentages are validated.
+constexpr std::uint64_t some_memory = 1ULL << 40;
 
 bool is_cpus(std::string_view v) {
   return units::cpu_set(v) || units::number(v, cpus_max).value_or(0) != 0;
@@ -43,19 +44,19 @@ bool is_memory(std::string_view v) {
   return units::bytes_or_percent(v, some_memory).value_or(0) >= instance_memory_bytes_min;
 }
 bool is_positive(std::string_view v) { return units::number(v, 1ULL << 31).value_or(0) != 0; }
-/// The upper bound is the kernel's maximum number of process ids.
+/// Returns whether `v` is a valid process limit: from 1 to the kernel's maximum number of PIDs.
 bool is_process_count(std::string_view v) { return units::number(v, 1 << 22).value_or(0) != 0; }
 bool is_shutdown(std::string_view v) {
   return values::is_one_of(v, {"stop", "stateful-stop", "force-stop"});
 }
 bool is_enforcement(std::string_view v) { return values::is_one_of(v, {"hard", "soft"}); }
 bool is_swap(std::string_view v) { return values::is_flag(v) || values::is_size(v); }
-/// "50%", or "25ms/100ms".
+/// Returns whether `v` is a valid CPU allowance, such as "50%" or "25ms/100ms".
 bool is_allowance(std::string_view v) {
   if (v.ends_with('%')) return units::number(v.substr(0, v.size() - 1), 100).value_or(0) != 0;
   const auto slash = v.find('/');
   if (slash == std::string_view::npos) return false;
-  constexpr std::uint64_t period_ms_max = 1000;  // the kernel's limit
+  constexpr std::uint64_t period_ms_max = 1000;  // the kernel's longest CFS period
   for (const auto part : {v.substr(0, slash), v.substr(slash + 1)})
     if (!part.ends_with("ms") ||
         units::number(part.substr(0, part.size() - 2), period_ms_max).value_or(0) == 0)
@@ -107,8 +108,8 @@ bool is_health_check(std::string_view v) {
   return v == "none" || health_check_of({{"oci.healthcheck", std::string(v)}});
 }
 
-/// For values whose parser belongs to the code that acts on them. `http::instance_keys` puts that
-/// parser in its place.
+/// A placeholder for values whose parser lives in the code that uses them. It rejects every value;
+/// `http::instance_keys` replaces it with the real parser.
 constexpr value_kind parsed_by_api{"string", [](std::string_view) { return false; }};
 
 using namespace key_columns;

@@ -8,15 +8,16 @@ namespace muster {
 
 /// The smallest limits.memory that a container starts with.
 inline constexpr std::uint64_t instance_memory_bytes_min = 1U << 20;
-/// The largest application.replicas.
+/// The largest allowed value of application.replicas.
 inline constexpr std::uint64_t application_replicas_max = 1000;
 
-/// Returns the keys of instances and profiles. Apply reads the column `in_restricted_projects`, so
-/// a change of that column needs a level. To check values, use `http::instance_keys`.
+/// Returns the configuration keys of instances and profiles. The state machine reads their field
+/// `in_restricted_projects`, so changing that field needs a new format level
+/// (schemas/codec/levels.hpp). To validate values, use `http::instance_keys`.
 std::span<const config_key> instance_key_table();
 
-/// Returns the volatile.* keys whose meaning is declared. The server writes them, so they are not
-/// listed among the keys that users set.
+/// Returns the documented volatile.* keys of instances. The server writes these keys, so they are
+/// not listed among the keys that users set.
 std::span<const config_key> instance_state_keys();
 
 /// Returns the hard limit in a value of limits.kernel.*: "unlimited", "N" or "SOFT:HARD". Returns

@@ -1,10 +1,10 @@
 #pragma once
 #include "schemas/config_key.hpp"
 
-/// Rows and value kinds that several key tables share.
+/// Key definitions and value kinds that several tables of configuration keys share.
 namespace muster {
 
-// Rows of the tables of instances and volumes.
+// Keys that both instances and volumes have.
 inline constexpr config_key snapshots_expiry{
     "snapshots.expiry", {"string", values::is_span}, effect::acts,
     secrecy::harmless,  tenant_access::allowed,      "How long snapshots are kept: 2w, or 1d 3H"};
@@ -15,7 +15,8 @@ inline constexpr config_key snapshots_expiry_manual{
     secrecy::harmless,
     tenant_access::allowed,
     "How long manually created snapshots are kept; unset: as snapshots.expiry"};
-/// Returns the row of snapshots.pattern, whose values `takes` checks.
+/// Returns the definition of the key snapshots.pattern, with `takes` as the validator of its
+/// values.
 constexpr config_key snapshots_pattern_key(value_kind takes) {
   return {"snapshots.pattern",
           takes,
@@ -26,7 +27,7 @@ constexpr config_key snapshots_pattern_key(value_kind takes) {
           "snap%d"};
 }
 
-/// Values of the replica keys of instances and projects.
+/// Validators for the keys that configure the failover replicas of instances and projects.
 namespace replica_values {
 bool is_healing(std::string_view value);
 bool is_count(std::string_view value);

@@ -21,7 +21,7 @@ address with_host_bits(address value, unsigned length, bool is_set) {
   return value;
 }
 
-/// The number of leading bits that two addresses of one family have in common.
+/// Returns the number of leading bits that two addresses of one family have in common.
 unsigned common_length(const address& a, const address& b) {
   unsigned length = 0;
   for (auto bit = all_bits - a.bit_count(); bit < all_bits; ++bit, ++length)

@@ -5,15 +5,15 @@
 #include <vector>
 
 /// IP and MAC addresses as typed values. `text()` gives the canonical form, which consists only of
-/// hexadecimal digits and ".:/-", so it is safe in any command or generated file. Pure.
+/// hexadecimal digits and ".:/-", so it is safe in any command or generated file. Does no I/O.
 namespace muster::net {
 
 struct address {
-  int family = 4;                        ///< 4 or 6
-  std::array<std::uint8_t, 16> bytes{};  ///< an IPv4 address takes the last four
+  int family = 4;                        ///< the IP version: 4 or 6
+  std::array<std::uint8_t, 16> bytes{};  ///< an IPv4 address uses the last four bytes
   auto operator<=>(const address&) const = default;
 
-  /// Accepts what inet_pton accepts: no leading zeros, zone, brackets or white space.
+  /// Parses an address as inet_pton does: without leading zeros, zone, brackets or white space.
   static std::optional<address> parse(std::string_view text);
   static address v4(std::uint32_t number);
   [[nodiscard]] std::string text() const;
@@ -29,10 +29,10 @@ struct range {
   address last;
   auto operator<=>(const range&) const = default;
 
-  /// Accepts "10.1.2.3", "10.1.2.0/24" and "10.1.2.3-10.1.2.9".
+  /// Parses a range in one of the forms "10.1.2.3", "10.1.2.0/24" and "10.1.2.3-10.1.2.9".
   static std::optional<range> parse(std::string_view text);
   static range of(const address& one) { return {one, one}; }
-  /// The shortest of the three forms that `parse` accepts.
+  /// Formats the range as a single address or a subnet if possible, and otherwise as "FIRST-LAST".
   [[nodiscard]] std::string text() const;
   [[nodiscard]] bool contains(const address& one) const { return first <= one && one <= last; }
   [[nodiscard]] bool contains(const range& part) const {
@@ -50,7 +50,7 @@ struct prefix {
   auto operator<=>(const prefix&) const = default;
 
   static std::optional<prefix> parse(std::string_view text);
-  /// Also accepts a single address, as a prefix of full length.
+  /// Parses a prefix, or a single address, which becomes a prefix of full length.
   static std::optional<prefix> parse_route(std::string_view text);
   static prefix of(const address& one) { return {one, one.bit_count()}; }
   [[nodiscard]] std::string text() const;
@@ -64,7 +64,7 @@ struct mac_address {
   std::array<std::uint8_t, 6> bytes{};
   auto operator<=>(const mac_address&) const = default;
 
-  /// Accepts six pairs of hexadecimal digits, in either case, separated by colons.
+  /// Parses six pairs of hexadecimal digits, in either case, separated by colons.
   static std::optional<mac_address> parse(std::string_view text);
   [[nodiscard]] std::string text() const;
 };
@@ -75,19 +75,19 @@ address eui64(const prefix& subnet, const mac_address& hwaddr);
 /// Sorts the ranges and joins those that overlap or touch.
 std::vector<range> merged(std::vector<range> ranges);
 
-/// Why no network or forward may use addresses in the range: "loopback", "multicast", "link-local"
-/// and so on. Empty for ordinary unicast addresses.
+/// Returns why no network or forward may use addresses in the range: "loopback", "multicast",
+/// "link-local" and so on. Returns an empty string for ordinary unicast addresses.
 std::string_view reserved_use(const range& addresses);
 
-/// Removes the leading zeros of the numbers in an IPv4 text. Earlier releases accepted them, so
-/// stored values are read through this function. New values are not.
+/// Removes the leading zeros of the numbers in an IPv4 text. Earlier releases accepted such zeros,
+/// so stored values are read through this function. New values must not have them.
 std::string without_leading_zeros(std::string_view text);
 
 /// Splits a comma-separated list and removes the spaces around each item. Empty items are kept, so
 /// that their parser refuses them. An empty text has no items.
 std::vector<std::string_view> list_items(std::string_view text);
 
-/// Parses a comma-separated list with `parse_item`; fails if any item does.
+/// Parses a comma-separated list with `parse_item`. Returns nothing if any item is invalid.
 template <class Value>
 std::optional<std::vector<Value>> parse_list(
     std::string_view text, std::optional<Value> (*parse_item)(std::string_view) = Value::parse) {

@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-/// Names that appear in commands and generated files. A value exists only if its text has passed
-/// the parser, and then contains nothing but letters, digits and "-_.". Pure.
+/// Validated names that appear in commands and generated files. An object can only be created by
+/// parsing, so it contains nothing but letters, digits and "-_.". Does no I/O.
 namespace muster::net {
 
 /// The name of a network interface: 1 to 15 characters, not beginning with a hyphen.

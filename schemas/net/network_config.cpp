@@ -12,7 +12,8 @@ namespace muster::net {
 
 namespace {
 
-/// As `parse_list`, but empty items are skipped, as they have always been in network keys.
+/// Parses a comma-separated list like `parse_list`, but skips empty items, which network keys have
+/// always allowed.
 template <class Value>
 std::optional<std::vector<Value>> parse_items(
     std::string_view text, std::optional<Value> (*parse_item)(std::string_view) = Value::parse) {
@@ -43,7 +44,8 @@ std::optional<unsigned> parse_mtu(std::string_view text) {
   return parse_number(text, mtu_max, number_syntax::lenient);
 }
 
-/// Reads stored values, and collects those that do not parse.
+/// Parses the values of a stored network configuration, and adds a message to `problems` for each
+/// invalid value.
 struct config_reader {
   const string_map& config;
   std::vector<std::string>& problems;

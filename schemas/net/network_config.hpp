@@ -3,8 +3,8 @@
 #include "schemas/net/names.hpp"
 #include "schemas/spread_records.hpp"
 
-/// The configuration of a bridge or overlay network as typed values. The key tables validate with
-/// the same parsers, and the drivers use nothing else. Pure.
+/// The configuration of a bridge or overlay network as typed values. Validation of the keys uses
+/// the same parsers, and the network drivers use only these typed values. Does no I/O.
 namespace muster::net {
 
 inline constexpr const char* isolation_key = "security.isolation";
@@ -18,16 +18,16 @@ struct dhcp_route {
 
 /// A DHCP lease time.
 struct lease_time {
-  unsigned count = 1;  ///< 0: infinite
-  char unit = 'h';     ///< one of "smhdw"
+  unsigned count = 1;  ///< the number of units; 0 means an infinite lease
+  char unit = 'h';     ///< one of "smhdw": seconds, minutes, hours, days or weeks
   bool operator==(const lease_time&) const = default;
   static std::optional<lease_time> parse(std::string_view text);
   [[nodiscard]] std::string text() const;
 };
 
-/// The keys "ipv4.*" or "ipv6.*".
+/// The settings of one address family, parsed from the keys "ipv4.*" or "ipv6.*".
 struct family_config {
-  std::optional<prefix> gateway;  ///< not set: the network does not have this family
+  std::optional<prefix> gateway;  ///< unset if the network does not use this address family
   bool has_nat = false;
   std::optional<address> nat_address;
   bool has_dhcp = true;
@@ -57,19 +57,21 @@ struct network_config {
   bool has_uplink = true;
   bool is_encrypted = false;
   std::string raw_dnsmasq;
-  /// One sentence for each stored value that does not parse, with what is used in its place.
+  /// One message for each invalid stored value, which also says what is used in its place.
   std::vector<std::string> problems;
   bool operator==(const network_config&) const = default;
 
   [[nodiscard]] const family_config& family(int number) const { return number == 4 ? ipv4 : ipv6; }
-  /// The subnets of both families.
+  /// Returns the network's IPv4 and IPv6 subnets.
   [[nodiscard]] std::vector<prefix> subnets() const;
 };
 
-/// Never fails: a value that an earlier release accepted affects only its own key.
+/// Parses a network's configuration. Never fails: an invalid value that an earlier release accepted
+/// affects only its own key.
 network_config parse_network_config(const string_map& config);
 
-/// The subnets for which members have a route to the network, and further routes of a bridge.
+/// Returns the destinations that each member's host routes to the network: its routed subnets, and
+/// the additional routes of a bridge.
 std::vector<prefix> host_routes_of(const network& row);
 
 // Parsers of single values. Lists are separated by commas.
@@ -78,17 +80,17 @@ std::optional<prefix> parse_gateway6(std::string_view text);
 std::optional<address> parse_address4(std::string_view text);
 std::optional<address> parse_address6(std::string_view text);
 std::optional<std::vector<address>> parse_addresses(std::string_view text);
-/// "FIRST-LAST" items.
+/// Parses a list of IPv4 ranges, each in the form "FIRST-LAST".
 std::optional<std::vector<range>> parse_dhcp_ranges(std::string_view text);
-/// "SUBNET,GATEWAY" pairs.
+/// Parses a list of "SUBNET,GATEWAY" pairs.
 std::optional<std::vector<dhcp_route>> parse_dhcp_routes(std::string_view text);
-/// Addresses or subnets without host bits; the default route is refused.
+/// Parses a list of addresses and of subnets without host bits. Refuses the default route.
 std::optional<std::vector<prefix>> parse_routes(std::string_view text);
 std::optional<std::vector<dns_name>> parse_dns_names(std::string_view text);
-/// Separated by commas or spaces.
+/// Parses a list of interface names that are separated by commas or spaces.
 std::optional<std::vector<interface_name>> parse_interface_names(std::string_view text);
 
-/// The addresses that DHCP gives out when `ipv4.dhcp.ranges` is not set.
+/// Returns the addresses that DHCP assigns when `ipv4.dhcp.ranges` is not set.
 range default_dhcp_range(const prefix& gateway);
 
 }  // namespace muster::net

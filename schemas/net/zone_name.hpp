@@ -8,15 +8,16 @@ namespace muster::net {
 
 /// A name in a DNS zone file or in nsd's configuration. Unlike a host name it may contain slashes,
 /// as classless reverse zones do, and begin with the wildcard label "*". Labels have 1 to 63
-/// characters, the name at most 253. Pure.
+/// characters, and the whole name has at most 253.
 class zone_name {
 public:
-  /// Accepts and drops a final dot.
+  /// Parses a name. A final dot is accepted and dropped.
   static std::optional<zone_name> parse(std::string_view text);
   [[nodiscard]] const std::string& text() const { return text_; }
   /// Returns the name with a final dot.
   [[nodiscard]] std::string absolute() const { return text_ + "."; }
-  /// Returns "LABELS.NAME"; fails if that is not a valid name.
+  /// Returns this name with `labels` prepended ("LABELS.NAME"), or nothing if the result is
+  /// invalid.
   [[nodiscard]] std::optional<zone_name> child(std::string_view labels) const;
   auto operator<=>(const zone_name&) const = default;
 

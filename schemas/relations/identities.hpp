@@ -14,7 +14,7 @@ inline target by_dns_name(std::string_view name) {
 inline target by_hwaddr(std::string_view link, std::string_view address) {
   return by_address(link, text_rules::lower(address));
 }
-/// Returns the record head for a copy, which keeps the creation time of its source.
+/// Returns the record header for a copy of the object `of`. The copy keeps the creation time.
 inline record_head head_of_copy(const object& of) {
   record_head head;
   head.created_ms = head_of(of).created_ms;

@@ -4,8 +4,8 @@
 
 namespace muster::texts {
 
-/// Normalizes text saved by editors and shells to plain UTF-8 with \n: no byte order mark, no
-/// UTF-16, no no-break spaces.
+/// Normalizes text that an editor or shell has saved to plain UTF-8: converts UTF-16, removes the
+/// byte order mark, and replaces CRLF by \n and no-break spaces by spaces.
 std::string normalize_saved_text(std::string_view bytes);
 /// Normalizes a pasted word such as a token. Also removes the blanks, line breaks and quotes that
 /// mail, terminals and shells add.

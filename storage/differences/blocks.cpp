@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::uint64_t read_bytes = 256U << 10;
 
-/// Returns the block size: the usual page size, or more for large files to keep the list small.
+/// Returns the block size in which a file of this size is compared: 4 KiB, or 16 KiB for large
+/// files to keep the list of block digests small.
 std::uint64_t block_bytes_for(std::uint64_t size) {
   constexpr std::uint64_t large = 2ULL << 30;
   return size < large ? 4U << 10 : 16U << 10;
@@ -22,7 +23,8 @@ bool is_all_zeros(std::string_view block) {
   return block.front() == 0 && std::memcmp(block.data(), block.data() + 1, block.size() - 1) == 0;
 }
 
-/// Returns the offset of the next data. On ext4 this also waits for a write in progress.
+/// Returns the offset of the first data at or after `from`, skipping holes. On ext4 this call also
+/// waits for a write in progress.
 std::uint64_t next_data_offset(int fd, std::uint64_t from, std::uint64_t size) {
   const auto at = ::lseek(fd, static_cast<off_t>(from), SEEK_DATA);
   if (at >= 0) return static_cast<std::uint64_t>(at);

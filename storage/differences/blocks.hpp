@@ -7,13 +7,13 @@ namespace muster::storage {
 struct block_listener {
   /// Called for each changed range. Empty content means `size` zero bytes.
   std::function<void(std::uint64_t at, std::uint64_t size, std::string_view content)> differs;
-  /// Called between reads. False aborts the comparison.
+  /// Called between reads. Returning false aborts the comparison.
   std::function<bool()> keep_going;
 };
 
-/// Reads a file up to the size in `listed`, skipping holes, and updates its block list. The list
-/// matches the reported differences even during concurrent writes. Returns false and sets errno on
-/// failure.
+/// Compares a file with the block digests in `listed`, reports the changed ranges, and updates the
+/// digests. Reads up to the size in `listed`, and skips holes. The digests match the reported
+/// content even during concurrent writes. Returns false and sets errno on failure.
 bool compare_blocks(int fd, listed_file& listed, std::uint64_t seed, const block_listener& report);
 
 }  // namespace muster::storage

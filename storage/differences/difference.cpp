@@ -18,11 +18,13 @@ using std::chrono::steady_clock;
 constexpr auto sign_of_life_every = 5s;
 constexpr auto held_time_max = 3s;
 constexpr std::uint64_t held_bytes_max = 2ULL << 30;
-constexpr std::uint64_t little_bytes = 32U << 20;  ///< not worth another pass before the pause
-constexpr std::uint64_t few_files = 500;           ///< not worth another pass either
+/// Changes below both of these limits are not worth another scan before the instance is paused.
+constexpr std::uint64_t little_bytes = 32U << 20;
+constexpr std::uint64_t few_files = 500;
 constexpr int passes_max = 4;
 constexpr std::uint64_t shared_bytes_min = 256U << 10;
-constexpr std::size_t shared_files_max = 400;  ///< each needs a descriptor
+/// The most files that are cloned during a pause. Each clone holds a file descriptor.
+constexpr std::size_t shared_files_max = 400;
 
 int open_scratch(const std::string& directory) {
   return ::open(directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
@@ -50,8 +52,9 @@ result<bool> scan_all(const std::vector<scan_root>& trees, tree_list& list,
   return has_read;
 }
 
-/// The steps found while the trees are paused, buffered in an unnamed file. Where the file system
-/// supports reflinks, large files are only cloned during the pause.
+/// The final scan, which runs while writers are paused, and buffers the differences in an unnamed
+/// file. Where the file system supports reflinks, large files are only cloned during the pause, and
+/// compared afterwards.
 class buffered_pass {
 public:
   explicit buffered_pass(std::string scratch)
@@ -84,7 +87,7 @@ private:
     explicit shared_file(int fd) : copy(fd) {}
     descriptor copy;
     listed_file* listed = nullptr;
-    std::uint64_t at = 0;  ///< position among the steps
+    std::uint64_t at = 0;  ///< the offset in the buffer at which the file's changed blocks belong
   };
 
   std::uint64_t kept_bytes() {
@@ -122,7 +125,8 @@ private:
   std::uint64_t reported_ = 0;
 };
 
-/// Repeats scans while each greatly reduces the remaining work. Returns what remains.
+/// Repeats the scan while each pass greatly reduces the unread changes. Returns an estimate of the
+/// changes that remain.
 result<unread> catch_up(const std::vector<scan_root>& trees, tree_list& list,
                         const scan_options& how) {
   std::optional<unread> before;

@@ -5,22 +5,23 @@
 /// system.
 namespace muster::storage {
 
-/// How to get a consistent state of trees that are in use.
+/// How to pause the writers of directory trees that are in use, to get a consistent state.
 struct pause_options {
-  /// Runs `work` while nothing writes to the trees.
+  /// Runs `work` while nothing writes to the directory trees.
   std::function<status(const std::function<status()>& work)> hold;
-  std::string scratch;  ///< a directory on the trees' file system
+  std::string scratch;  ///< a directory for temporary files, on the same file system as the trees
 };
 
-/// Writes the steps from `list` to the current trees, without the end frame, and updates `list`.
-/// Returns whether the list has changed. Nearly everything is read while the trees are in use. They
-/// are paused only if they changed meanwhile, and never while `to` is written.
-/// @param pause none: the files may be from different points in time
+/// Writes the changes (steps) between the state in `list` and the current directory trees, without
+/// the end frame, and updates `list`. Returns whether the list has changed. Nearly everything is
+/// read while the trees are in use. Writers are paused only if the trees changed meanwhile, and
+/// never while `to` is written.
+/// @param pause if not given, the files may be from different points in time
 /// @errors errc::refused, also if the pause would be long; errc::unavailable: the output is closed
 result<bool> write_difference(const std::vector<scan_root>& trees, tree_list& list,
                               frame_writer& to, const std::optional<pause_options>& pause);
 
-/// Lists trees that are not in use. The list gets a new mark.
+/// Scans directory trees that are not in use, and returns their list with a new id (`mark`).
 result<tree_list> list_trees(const std::vector<scan_root>& trees);
 
 }  // namespace muster::storage

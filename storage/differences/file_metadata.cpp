@@ -13,8 +13,9 @@ namespace muster::storage {
 
 namespace {
 
-/// Returns whether an extended attribute is replicated. SELinux labels are specific to each host,
-/// and XFS exposes ACLs a second time.
+/// Returns whether an extended attribute is copied to replicas. SELinux labels are not, as they are
+/// specific to each host. Neither are btrfs properties, nor the duplicates of ACLs that XFS
+/// exposes.
 bool is_replicated_attribute(std::string_view attribute) {
   return attribute != "security.selinux" && !attribute.starts_with("trusted.SGI_") &&
          !attribute.starts_with("btrfs.");
@@ -61,7 +62,8 @@ std::optional<file_metadata> metadata_of(int fd, const struct stat& about) {
   return facts;
 }
 
-/// The owner is set first, because changing it clears capabilities and set-user-id bits.
+/// Sets the owner before the other metadata, because chown clears capabilities and set-user-id
+/// bits.
 bool apply_metadata(int fd, const file_metadata& facts) {
   if (::fchownat(fd, "", static_cast<uid_t>(facts.user), static_cast<gid_t>(facts.group),
                  AT_EMPTY_PATH) != 0)

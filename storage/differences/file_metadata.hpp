@@ -14,7 +14,7 @@ struct file_metadata {
   std::uint64_t mode = 0;  ///< includes the file type; 0: the file does not exist
   std::uint64_t user = 0;
   std::uint64_t group = 0;
-  std::uint64_t size = 0;  ///< file size, or device number
+  std::uint64_t size = 0;  ///< the size of a regular file, or the device number of a device
   std::uint64_t written_s = 0;
   std::uint64_t written_ns = 0;
   std::string target{};  ///< target of a symbolic link

@@ -8,7 +8,7 @@
 /// end, so a truncated or damaged stream is never taken for complete.
 namespace muster::storage {
 
-/// Consumes bytes. Returns false if it accepts no more.
+/// A function that consumes output bytes, and returns false if it accepts no more.
 using byte_sink = std::function<bool(std::string_view)>;
 byte_sink sink_of(int fd);
 

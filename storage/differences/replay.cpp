@@ -19,7 +19,8 @@ bool is_single_component(std::string_view name) {
          name.find_first_of(std::string_view("/\0", 2)) == std::string_view::npos;
 }
 
-/// Applies the steps. On failure its functions return false and set errno; EBADMSG: invalid steps.
+/// Applies a stream of file changes (steps) to directory trees. On failure, the member functions
+/// return false and set errno, which is EBADMSG for an invalid stream.
 class replay {
 public:
   replay(frame_reader& steps, const replay_options& how) : steps_(steps), how_(how) {}
@@ -115,7 +116,7 @@ private:
     const auto there = stat_current();
     if (!there || !steps_.is_good()) return false;
     const bool is_it = S_ISREG(there->st_mode) && there->st_nlink == 1;
-    errno = ESTALE;  // the tree was modified from outside
+    errno = ESTALE;  // reported below if something else has modified the directory tree
     if (!is_new && !is_it && !how_.is_again) return false;
     if ((is_new || !is_it) && !remove_below(current_directory(), name_)) return false;
     way_.emplace_back(::openat(current_directory(), name_.c_str(),
@@ -123,7 +124,7 @@ private:
     return current_directory() >= 0 && ::ftruncate(current_directory(), size) == 0;
   }
 
-  /// Merges adjacent blocks into one write.
+  /// Buffers the content of a `bytes` step, so that adjacent blocks are written in one call.
   bool gather_bytes() {
     constexpr std::size_t gathered_max = 256U << 10;
     const auto at = steps_.number();
@@ -186,8 +187,8 @@ private:
     return next.fd >= 0 && link_from(next.fd, path.substr(slash + 1));
   }
 
-  /// Creates a hard link. In a repeated replay, a later step may have removed the link's target;
-  /// another step then defines this name.
+  /// Creates a hard link. If the stream is replayed a second time, a later step may already have
+  /// removed the link's target. That is no error, because another step then creates this name.
   bool make_hard_link() {
     if (!remove_below(current_directory(), name_)) return false;
     return link_from(way_.front().fd, steps_.text()) ||
@@ -197,8 +198,9 @@ private:
 
   frame_reader& steps_;
   const replay_options& how_;
-  std::deque<descriptor> way_;  ///< open path from the tree's root to the current file
-  std::string name_;            ///< the name in the last step
+  /// The open directories from the root of the tree down to the current directory or file.
+  std::deque<descriptor> way_;
+  std::string name_;  ///< the file name in the most recent step
   std::string gathered_;
   std::uint64_t gathered_at_ = 0;
   std::uint64_t written_ = 0;

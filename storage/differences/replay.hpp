@@ -5,8 +5,8 @@
 namespace muster::storage {
 
 struct replay_options {
-  /// Returns the directory of a tree, and creates it if necessary.
-  /// @errors if the tree is not expected
+  /// Returns the directory for the tree that the stream calls `name`, and creates it if necessary.
+  /// Fails if no tree of that name is expected.
   std::function<result<std::string>(const std::string& name)> directory_for;
   /// Called every few megabytes. A failure aborts the replay.
   std::function<status()> keep_going;
@@ -14,8 +14,9 @@ struct replay_options {
   bool is_again = false;
 };
 
-/// Applies all steps to the trees. Follows no symbolic links, and does not sync to disk.
-/// @errors errc::corrupt: the steps are incomplete; errc::unavailable: the disk accepts no more
+/// Applies a stream of file changes (steps) to directory trees. Follows no symbolic links, and does
+/// not sync to disk.
+/// @errors errc::corrupt: the stream is incomplete; errc::unavailable: the disk accepts no more
 /// data; errc::refused
 status replay_difference(frame_reader& steps, const replay_options& how);
 

@@ -15,8 +15,9 @@ namespace {
 
 constexpr std::uint64_t disk_block = 4096;
 
-/// Returns whether the file system supports the file's size, attributes and link target. Values
-/// above the limits common to all file systems are tested. Sets errno if not.
+/// Returns whether the file system of `directory` supports the file's size, attributes and link
+/// target, and sets errno if not. Only values above the limits that all file systems support are
+/// tested, by creating a temporary file.
 bool supports_file(const file_metadata& facts, const std::string& directory) {
   constexpr std::size_t all_take_bytes = 1000;
   constexpr std::uint64_t all_take_size = 16ULL << 30;

@@ -32,19 +32,21 @@ file_stamp stable_stamp(const struct stat& about) {
   return std::abs(age_ns) > tick_ns ? stamp_of(about) : file_stamp{};
 }
 
-/// Returns whether timestamps show all writes. Some file systems miss stores into mapped pages.
+/// Returns whether the file's timestamps reflect all writes. Some file systems miss writes through
+/// memory mappings.
 bool times_show_all(int fd) {
   struct statfs disk{};
   return ::fstatfs(fd, &disk) == 0 && timestamps_show_all_writes(disk);
 }
 
-/// Whiteouts do not count: overlayfs links them to each other only to save inodes.
+/// Returns whether the file has several hard links. Whiteouts do not count, because overlayfs links
+/// them to each other only to save inodes.
 bool has_hard_links(const struct stat& about) {
   const bool is_whiteout = S_ISCHR(about.st_mode) && about.st_rdev == 0;
   return !S_ISDIR(about.st_mode) && !is_whiteout && about.st_nlink > 1;
 }
 
-/// Returns the names in a directory, taken from the list unless the directory has changed.
+/// Returns the names in a directory. Takes them from `listed` if the directory has not changed.
 std::optional<std::vector<std::string>> current_names(int directory, const struct stat& about,
                                                       const listed_file& listed) {
   if (listed.stamp != stamp_of(about)) return names_in_folder(directory);
@@ -54,8 +56,8 @@ std::optional<std::vector<std::string>> current_names(int directory, const struc
   return all;
 }
 
-/// Writes the steps for a file's changed blocks.
-/// @param writer returns the destination of a step; null: the step is discarded
+/// Compares a file with its digests in `listed`, and writes a step for each changed block.
+/// @param writer returns the stream to write a step to, or null to discard the step
 status write_changed_blocks(int fd, listed_file& listed, const scan_options& how,
                             const std::function<frame_writer*()>& writer) {
   status keep_going = ok();
@@ -87,8 +89,8 @@ public:
   }
 
 private:
-  /// A directory or file that the scan has entered. Its step is written once something in it
-  /// differs.
+  /// A directory or file that the scan has entered. The step that enters it is written only when
+  /// the first difference in it is found.
   struct opened {
     step as;
     std::string name;
@@ -189,8 +191,9 @@ private:
     return ok();
   }
 
-  /// A store into a dirty mapped page changes no timestamp. So all pages are written back after the
-  /// timestamp is taken and before the file is read.
+  /// Scans a regular file for changed metadata and blocks. A write to a dirty mapped page changes
+  /// no timestamp, so all pages are written back after the timestamp is taken and before the file
+  /// is read.
   status scan_file(int place, const struct stat& about, const std::string& name,
                    listed_file& listed, bool tells) {
     constexpr unsigned write_back =
@@ -215,8 +218,9 @@ private:
     return done;
   }
 
-  /// A hard-linked file is recreated if anything in it differs. A repeated replay would otherwise
-  /// write into an inode that now belongs to another file.
+  /// Scans a file that has several hard links. If anything in the file differs, the receiver must
+  /// recreate it, because a repeated replay would otherwise write into an inode that belongs to
+  /// another file by then.
   status scan_linked(int fd, const struct stat& about, const std::string& name,
                      listed_file& listed) {
     const auto [at, is_first] =
@@ -253,8 +257,8 @@ private:
   bool has_read_ = false;
 };
 
-/// Counts the unread files. One that cannot be inspected counts as changed; the scan reports the
-/// error.
+/// Adds the files at and below `name` that a scan would have to read to `all`. A file that cannot
+/// be inspected counts as changed, and the scan reports the error later.
 void count_below(int above, const std::string& name, const listed_file& listed, std::size_t depth,
                  unread& all) {
   constexpr std::uint64_t sector = 512;

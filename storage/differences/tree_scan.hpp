@@ -1,29 +1,31 @@
 #pragma once
 #include "storage/differences/tree_list.hpp"
 
-/// Scans a tree that may be in use for differences from its list. Timestamps select the files to
-/// read, and digests select the blocks to report.
+/// Scans a directory tree, which may be in use, for differences from its index (`tree_list`).
+/// Timestamps select the files to read, and digests select the blocks to report.
 namespace muster::storage {
 
 struct scan_root {
-  std::string name;  ///< the tree's name in the list
+  std::string name;  ///< the name of the directory tree in the `tree_list`
   std::string directory;
-  bool is_final = false;  ///< the tree is immutable
+  bool is_final = false;  ///< the directory tree is immutable, so it is scanned only once
 };
 
 struct scan_options {
-  frame_writer* to = nullptr;  ///< receives the steps; null: only the list is updated
+  frame_writer* to = nullptr;  ///< receives the changes; if null, only the list is updated
   std::uint64_t seed = 0;
   /// Called frequently. A failure aborts the scan.
   std::function<status()> keep_going = [] { return ok(); };
   /// Whether the scan must be quick. Dirty pages are then not written back first, and the next scan
   /// reads the same files again.
   bool is_hurried = false;
-  /// Returns true to defer a file's blocks, which are later inserted at this position in the steps.
+  /// Called for each file that must be read. Returning true defers the comparison of its blocks;
+  /// the caller later inserts the changed blocks at this position of the stream.
   std::function<bool(int fd, listed_file&)> put_off{};
 };
 
-/// Updates `listed`, and returns whether anything had to be read.
+/// Scans a directory tree, writes its changes to `how.to`, and updates `listed`. Returns whether
+/// anything had to be read.
 /// @errors errc::refused; the list is then invalid
 result<bool> scan_tree(const scan_root& tree, listed_file& listed, const scan_options& how);
 /// Scans the blocks of a file that `put_off` has deferred.

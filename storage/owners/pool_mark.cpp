@@ -17,7 +17,8 @@ namespace {
 constexpr const char* number_file = "/number";
 constexpr std::size_t mark_bytes_max = 16u << 10;
 
-/// Returns the attribute's name. Root uses the trusted namespace, which other users cannot access.
+/// Returns the name of the extended attribute that records a pool's owner. Root uses the trusted
+/// namespace, which other users cannot access.
 const char* attribute() { return ::geteuid() == 0 ? "trusted.muster.pool" : "user.muster.pool"; }
 
 std::optional<std::string> content_of(const std::string& directory) {

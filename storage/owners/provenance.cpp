@@ -18,13 +18,15 @@ namespace {
 constexpr const char* note = "/set-back";
 constexpr const char* beginnings = "/begun/";
 constexpr const char* old_are_noted = "/begun/old-ones-are-noted";
-constexpr const char* gathered = ".coming";  ///< temporary, until the directory is moved into place
+/// The suffix that a directory has while it is filled, before it is moved into place.
+constexpr const char* gathered = ".coming";
 constexpr std::size_t beginning_bytes_max = 1u << 20;
 constexpr std::string_view life_label = "Life ";
 
 std::int64_t ns_of(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv_nsec; }
 
-/// Returns whether the path predates the current life by its ctime, the test of earlier versions.
+/// Returns whether `path` is older than the current lineage (see provenance.hpp), judged by its
+/// ctime. Earlier releases used this test.
 bool predates_lineage_by_ctime(const std::string& data_dir, const std::string& path) {
   struct stat since{};
   struct stat about{};
@@ -62,7 +64,8 @@ std::string lineage_id_of(const std::string& data_dir) {
 std::optional<provenance> load_provenance(const std::string& data_dir,
                                           const std::string& directory) {
   const auto text = read_file(provenance_path(data_dir, directory), beginning_bytes_max);
-  if (!text || text->empty()) return std::nullopt;  // a power cut may have emptied it
+  // A power failure may have left the file empty.
+  if (!text || text->empty()) return std::nullopt;
   static const std::map<std::string, std::string provenance::*> texts{
       {"life", &provenance::life},
       {"birth", &provenance::birth},
@@ -93,7 +96,7 @@ status store_provenance(const std::string& data_dir, const std::string& director
 
 std::string record_creation(const std::string& data_dir, const std::string& directory) {
   const auto creation_token = new_token();
-  // on failure, the directory is kept
+  // A failure is harmless: a directory without a provenance file is never deleted automatically.
   (void)store_provenance(data_dir, directory, {lineage_id_of(data_dir), creation_token}).ok();
   return creation_token;
 }
@@ -119,7 +122,8 @@ void record_legacy_provenance(const std::string& data_dir,
         !predates_lineage_by_ctime(data_dir, directory + "/identity"))
       (void)store_provenance(data_dir, directory, {}).ok();
   fs::create_directories(data_dir + beginnings, failed);
-  (void)write_file_durably(data_dir + old_are_noted, "").ok();  // on failure, this is repeated
+  // If this write fails, the next call repeats the work.
+  (void)write_file_durably(data_dir + old_are_noted, "").ok();
 }
 
 status record_arrival(const std::string& data_dir, const std::string& directory) {

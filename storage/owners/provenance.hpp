@@ -5,26 +5,33 @@
 #include <string>
 #include <vector>
 
-/// After a restore, recovery, reset or join, a server's cluster state may not know the files on its
-/// disks. Each such event starts a new "life", whose id is in DIR/set-back. Files from an earlier
-/// life or from elsewhere may be needed although they have no record, so they are kept.
+/// Tracks which directories this server may delete when the cluster state has no record for them.
+/// After a restore, recovery, reset or join, the cluster state may not know the files on the
+/// server's disks. Each such event starts a new lineage, whose id is in DIR/set-back. Files from an
+/// earlier lineage or from elsewhere may be needed although they have no record, so they are kept.
 namespace muster::storage {
 
-/// Starts a new life.
+/// Starts a new lineage after a restore, recovery, reset or join. Directories that exist at this
+/// point are kept even if the cluster state has no record for them.
 status begin_new_lineage(const std::string& data_dir);
-/// Returns the id of the current life; empty for the first life, or if the id was discarded.
+/// Returns the id of the current lineage, which is the period since the last restore, recovery,
+/// reset or join. Returns an empty string for the first lineage, or if the id was discarded.
 std::string lineage_id_of(const std::string& data_dir);
 
-/// DIR/begun/NAME records that this server created the directory NAME of an instance or volume, or
-/// had a record for it. The file exists until the directory is discarded. It is stored outside the
-/// directory, because a restored copy would have the same content.
+/// The content of the provenance file DIR/begun/NAME. The file shows that this server created the
+/// directory NAME of an instance or volume, or had a record for it, and exists until the directory
+/// is discarded. It is stored outside the directory, because a restored copy would have the same
+/// content.
 struct provenance {
   std::string life;
-  std::string birth;                  ///< a token that is also stored in the directory
-  std::string arrival{};              ///< a token of the sender, who is about to write the record
-  std::vector<std::string> spared{};  ///< contents that have no record but are kept
-  /// The UUID under which the record names another member's copy. The local files are kept until
-  /// that member has the copy.
+  /// A random token from the directory's creation, which is also stored in the directory.
+  std::string birth;
+  /// A random token that is set while the directory's sender is about to write its record.
+  std::string arrival{};
+  /// Entries of the directory that are kept although they have no record.
+  std::vector<std::string> spared{};
+  /// After a move, the UUID of the copy on the other member. The local files are kept until that
+  /// member has the copy.
   std::string moved_to{};
   bool operator==(const provenance&) const = default;
 };
@@ -33,25 +40,29 @@ std::optional<provenance> load_provenance(const std::string& data_dir,
 status store_provenance(const std::string& data_dir, const std::string& directory,
                         const provenance& what);
 
-/// Records that the directory is created in this life. Returns the token to store in it.
+/// Records that this server creates the directory in the current lineage. Returns the creation
+/// token, which the caller stores in the directory.
 std::string record_creation(const std::string& data_dir, const std::string& directory);
-/// Returns whether this server created the directory in this life.
+/// Returns whether this server created the directory since the last restore, recovery, reset or
+/// join.
 /// @param creation_token the token stored in the directory
 bool is_created_here(const std::string& data_dir, const std::string& directory,
                      const std::string& creation_token);
-/// Removes the entry of a directory that is discarded or may have to be kept. Without an entry, the
-/// directory is never deleted automatically, even if it reappears.
+/// Removes the provenance file of a directory that is discarded or may have to be kept. Without
+/// that file, the directory is never deleted automatically, even if it reappears.
 void remove_provenance(const std::string& data_dir, const std::string& directory);
-/// Creates entries for directories of an earlier version that wrote none: those that it would have
-/// deleted if they had no record. Only the first call has an effect.
+/// Creates provenance files for the directories of an earlier release, which wrote no such files.
+/// Covers only the directories that the earlier release would have deleted once they had no record.
+/// Only the first call has an effect.
 void record_legacy_provenance(const std::string& data_dir,
                               const std::vector<std::string>& directories);
 
-/// Records that the directory's sender is about to write its record. The sender may stall, so the
-/// directory is kept for a long time.
+/// Records that the directory was received from another member, which is about to write its record
+/// to the cluster state. The sender may stall, so the directory is kept for a long time.
 status record_arrival(const std::string& data_dir, const std::string& directory);
 
-/// Returns whether an image file, which can be fetched again, existed before this life.
+/// Returns whether an image file, which can be fetched again, existed before the last restore,
+/// recovery, reset or join.
 bool predates_lineage(const std::string& data_dir, const std::string& file);
 
 }  // namespace muster::storage

@@ -13,7 +13,8 @@ namespace {
 constexpr std::uint64_t stored_every_s = 300;
 constexpr const char* running_file = "/running-clock";
 
-/// The clock's value at a given second since a boot.
+/// A stored reading of the running clock: its value `at`, taken `steady` seconds into the boot
+/// `boot`.
 struct clock_reading {
   std::uint64_t at = 0;
   std::uint64_t steady = 0;

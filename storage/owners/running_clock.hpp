@@ -7,7 +7,8 @@
 /// may read it.
 namespace muster::storage {
 
-constexpr std::uint64_t running_since_s = 1'577'836'800;  ///< 2020: the clock's minimum value
+/// The minimum value of the running clock: 1 January 2020, in seconds since the epoch.
+constexpr std::uint64_t running_since_s = 1'577'836'800;
 std::uint64_t running_s(const std::string& data_dir);
 
 }  // namespace muster::storage

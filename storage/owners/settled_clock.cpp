@@ -35,8 +35,8 @@ std::uint64_t settled_clock::read(std::uint64_t wall_ms, std::uint64_t steady_ms
   }
   if (steady_ms - doubted_at_ < doubt_ms) return at_ms_ = expected;
   doubted_at_ = 0;
-  if (went_on_from_ms_ != 0)  // otherwise the gap is the server's downtime
-    jumps_.push_back({went_on_from_ms_, expected, wall_ms - expected});
+  // At the first reading, the gap is the server's downtime and not a jump of the clock.
+  if (went_on_from_ms_ != 0) jumps_.push_back({went_on_from_ms_, expected, wall_ms - expected});
   went_on_from_ms_ = wall_ms;
   return at_ms_ = wall_ms;
 }
@@ -52,7 +52,7 @@ struct stored_clock {
   settled_clock clock;
   std::uint64_t kept_at = 0;
   std::vector<clock_jump> earlier{};
-  std::size_t jumps_kept = 0;  ///< number of this run's jumps that are stored
+  std::size_t jumps_kept = 0;  ///< how many of the jumps seen by this process have been stored
 };
 
 std::vector<clock_jump> all_jumps(const stored_clock& of) {
@@ -78,7 +78,8 @@ void store_jumps(const std::string& data_dir, stored_clock& of) {
   if (write_file_durably(data_dir + jumps_file, text)) of.jumps_kept = of.clock.jumps().size();
 }
 
-/// Loads the stored clock. Earlier versions stored none; the server's last start time is used then.
+/// Loads the last trusted time and the recorded jumps. Earlier releases stored no time, so the
+/// server's last start time is used in that case.
 stored_clock load_clock(const std::string& data_dir) {
   const auto text = read_file(data_dir + clock_file, 64);
   const auto known = text ? units::number(*text) : std::nullopt;

@@ -7,22 +7,22 @@
 
 namespace muster::storage {
 
-/// Caches the results of small prefix scans. Members read the same small tables many times a
-/// second, and a seek costs more than their rows. Valid for one immutable snapshot of the database.
-/// Thread-safe.
+/// Caches the results of small prefix scans of the database. Members read the same small tables
+/// many times a second, and a seek costs more than reading their records. A cache is valid for one
+/// immutable snapshot of the database. Thread-safe.
 template <class Item>
 class scan_cache {
 public:
   using items = std::vector<Item>;
   static constexpr std::size_t bytes_of_one_max = 512U << 10;
 
-  /// Returns the cached items, or null.
+  /// Returns the cached result of the scan for `prefix`, or null.
   [[nodiscard]] std::shared_ptr<const items> find(const std::string& prefix) const {
     const std::lock_guard guard(lock_);
     const auto at = all_.find(prefix);
     return at == all_.end() ? nullptr : at->second;
   }
-  /// Caches the items if they fit.
+  /// Caches the result of the scan for `prefix`, unless it exceeds the size limits.
   /// @param bytes the stored size of the items
   void insert(const std::string& prefix, items whole, std::size_t bytes) {
     const std::lock_guard guard(lock_);

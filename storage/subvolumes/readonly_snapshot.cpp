@@ -41,7 +41,7 @@ std::optional<subvolume_facts> inspect_subvolume(const std::string& directory) {
   struct stat about{};
   btrfs_ioctl_get_subvol_info_args info{};
   if (it.fd < 0 || ::fstat(it.fd, &about) != 0 || about.st_ino != BTRFS_FIRST_FREE_OBJECTID ||
-      ::ioctl(it.fd, BTRFS_IOC_GET_SUBVOL_INFO, &info) < 0)  // success may also return 1
+      ::ioctl(it.fd, BTRFS_IOC_GET_SUBVOL_INFO, &info) < 0)  // it may return 1 on success
     return std::nullopt;
   subvolume_facts facts{text_of_uuid(info.uuid), text_of_uuid(info.parent_uuid),
                         text_of_uuid(info.received_uuid), info.ctransid};
@@ -106,7 +106,7 @@ void drop_readonly_snapshots_in(const std::string& directory) {
   for (const auto& entry : std::filesystem::directory_iterator(directory, failed))
     if (const auto facts = inspect_subvolume(entry.path()); facts && facts->is_kept)
       all.push_back(entry.path());
-  // a failure is retried on a later call
+  // Failures are ignored, because a later call retries the deletion.
   for (const auto& one : all) (void)drop_subvolume(one).ok();
 }
 

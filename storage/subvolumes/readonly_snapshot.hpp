@@ -11,20 +11,22 @@ namespace muster::storage {
 
 struct subvolume_facts {
   std::string uuid;
-  std::string parent;  ///< UUID of the snapshot's source; empty: it was created empty
+  /// The UUID of the subvolume that this is a snapshot of; empty if it is not a snapshot.
+  std::string parent;
   /// The UUID of the original snapshot, which its copies on all members share.
   std::string origin;
-  std::uint64_t changed = 0;  ///< increasing number of the last change to its files
+  std::uint64_t changed = 0;  ///< the btrfs transaction id of the last change to the subvolume
   bool is_kept = false;       ///< the subvolume is read-only
 };
 /// Returns the properties of a subvolume, or nothing if the directory is not one.
 std::optional<subvolume_facts> inspect_subvolume(const std::string& directory);
-/// Creates the read-only snapshot `as` of a subvolume.
-/// @errors errc::refused: the directory is not a subvolume, or has nested ones, which would be
-/// missing
+/// Creates a read-only snapshot of the subvolume `directory` at the path `as`.
+/// @errors errc::refused: the directory is not a subvolume, or has nested subvolumes, which the
+/// snapshot would lack
 status create_readonly_snapshot(const std::string& directory, const std::string& as);
-/// Gives a read-only subvolume that was created here its own uuid as received uuid. `btrfs receive`
-/// finds the source of cloned extents only by that. The subvolume is writable for an instant.
+/// Sets the received UUID of a locally created read-only subvolume to the subvolume's own UUID,
+/// because `btrfs receive` finds the source of cloned extents only by the received UUID. The
+/// subvolume is writable for an instant.
 status mark_as_received(const std::string& directory);
 /// Deletes a subvolume. Its space is freed some time later.
 status drop_subvolume(const std::string& directory);

@@ -7,7 +7,7 @@ using namespace muster::events;
 
 namespace {
 
-/// A sink that stores the events it receives while `takes` is true.
+/// An event sink that stores the events it receives, and asks for more while `takes` is true.
 struct kept : sink {
   std::string all;
   std::string last_word;

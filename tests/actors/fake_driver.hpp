@@ -10,8 +10,8 @@ class fake_driver final : public instance_driver {
 public:
   std::map<object_id, found> running;
   mutable std::set<object_id> killed;
-  std::vector<std::string> done;  ///< the calls, such as "start 7"
-  status start_ends = ok();       ///< the result of the next starts
+  std::vector<std::string> done;  ///< the calls so far, such as "start 7" for instance 7
+  status start_ends = ok();       ///< the result that `start` returns
 
   [[nodiscard]] std::pair<std::string, std::string> program() const override {
     return {"fake", "1"};

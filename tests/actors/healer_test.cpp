@@ -15,8 +15,8 @@ std::uint64_t ms_of(std::chrono::steady_clock::time_point t) {
       std::chrono::duration_cast<std::chrono::milliseconds>(t.time_since_epoch()).count());
 }
 
-/// A leader that is in contact with two members. The test reports the result of each failover to
-/// it.
+/// The healer actor of a leader that has two other members. The test itself supplies the result of
+/// each failover.
 struct healed_cluster {
   stepped actors;
   std::map<member_id, std::uint64_t> last_heard;
@@ -67,7 +67,7 @@ struct healed_cluster {
 
 BOOST_AUTO_TEST_SUITE(healer_actor)
 
-BOOST_AUTO_TEST_CASE(member_that_is_silent_beyond_its_lease_is_healed_once) {
+BOOST_AUTO_TEST_CASE(member_that_is_silent_beyond_its_lease_is_failed_over_once) {
   healed_cluster c;
   c.pass(3s, {{2}, {3}});
   BOOST_TEST(c.begun.empty());
@@ -79,13 +79,14 @@ BOOST_AUTO_TEST_CASE(member_that_is_silent_beyond_its_lease_is_healed_once) {
   BOOST_TEST(c.begun.size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(members_are_healed_one_after_the_other) {
+BOOST_AUTO_TEST_CASE(two_lost_members_are_failed_over_one_at_a_time) {
   healed_cluster c;
   c.pass(7s, {});
   BOOST_REQUIRE(c.begun.size() == 1U);
   const auto back = c.taken_back;
   c.pass(1s, {});
-  BOOST_TEST(c.taken_back == back);  // otherwise two decisions about one member would race
+  // No instances are returned to a lost member during a failover, or the two decisions could race.
+  BOOST_TEST(c.taken_back == back);
   c.with_instances.erase(c.begun[0]);
   c.ends(ok());
   c.pass(400ms, {});
@@ -93,7 +94,7 @@ BOOST_AUTO_TEST_CASE(members_are_healed_one_after_the_other) {
   BOOST_CHECK(c.begun[0] != c.begun[1]);
 }
 
-BOOST_AUTO_TEST_CASE(failed_healing_is_retried_after_a_delay) {
+BOOST_AUTO_TEST_CASE(failed_failover_is_retried_after_a_delay) {
   healed_cluster c;
   c.pass(7s, {{3}});
   BOOST_REQUIRE(c.begun.size() == 1U);
@@ -104,9 +105,9 @@ BOOST_AUTO_TEST_CASE(failed_healing_is_retried_after_a_delay) {
   BOOST_TEST(c.begun.size() == 2U);
 }
 
-/// The previous leader may have answered reads, so the timeout counts from the start of this
-/// member's leadership.
-BOOST_AUTO_TEST_CASE(new_leader_waits_for_the_full_lease) {
+/// The previous leader may have renewed a member's lease by answering a read, so the timeout counts
+/// from the start of the new leadership.
+BOOST_AUTO_TEST_CASE(new_leader_waits_a_full_lease_before_it_starts_a_failover) {
   healed_cluster c;
   c.leads = false;
   c.pass(20s, {{3}});

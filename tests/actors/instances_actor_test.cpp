@@ -18,7 +18,7 @@ struct kept_instances {
   std::string data_dir;
   std::shared_ptr<fake_driver> driver = std::make_shared<fake_driver>();
   std::vector<std::function<void()>> work;  ///< jobs that have not finished yet
-  std::uint64_t forced_ends = 0;            ///< how often the guard has fenced
+  std::uint64_t forced_ends = 0;            ///< how often fencing has killed the member's instances
   instances_handle keeper;
 
   kept_instances() {
@@ -72,7 +72,7 @@ struct kept_instances {
       actors.run();
     }
   }
-  /// Advances the time; jobs finish immediately.
+  /// Advances the time, and runs every job to completion as soon as it begins.
   void pass(std::chrono::milliseconds time) {
     for (; time.count() > 0; time -= 1s) {
       actors.pass(1s);
@@ -105,7 +105,7 @@ bool is_there(std::future<status>& answer) {
 
 BOOST_AUTO_TEST_SUITE(instances_actor_itself)
 
-BOOST_AUTO_TEST_CASE(wanted_instance_starts_and_is_restarted_after_it_exits) {
+BOOST_AUTO_TEST_CASE(instance_that_should_run_is_started_exactly_once) {
   kept_instances k;
   const auto i = k.make("a", power::running);
   const auto start = "start " + std::to_string(i.head.id.value);
@@ -116,7 +116,7 @@ BOOST_AUTO_TEST_CASE(wanted_instance_starts_and_is_restarted_after_it_exits) {
   BOOST_TEST(k.count(start) == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(an_instance_that_is_fenced_during_its_start_starts_again) {
+BOOST_AUTO_TEST_CASE(instance_that_is_fenced_during_its_start_is_restarted) {
   kept_instances k;
   const auto i = k.make("a", power::running);
   for (int n = 0; n < 2; ++n) k.actors.pass(1s);  // the start begins but does not finish yet
@@ -126,7 +126,7 @@ BOOST_AUTO_TEST_CASE(an_instance_that_is_fenced_during_its_start_starts_again) {
   kill_and_expect_restart(k, i);
 }
 
-BOOST_AUTO_TEST_CASE(an_instance_that_was_seen_while_it_was_being_fenced_starts_again) {
+BOOST_AUTO_TEST_CASE(running_instance_that_dies_after_fencing_was_noticed_is_restarted) {
   kept_instances k;
   const auto i = k.make("a", power::running);
   k.pass(3s);
@@ -149,8 +149,8 @@ BOOST_AUTO_TEST_CASE(failed_start_is_retried_with_back_off) {
   BOOST_CHECK(k.now(i).status == instance_status::running);
 }
 
-/// Orders for one instance run sequentially and do not block orders for other instances.
-BOOST_AUTO_TEST_CASE(orders_for_one_instance_run_one_at_a_time) {
+/// The commands for one instance run sequentially, and do not block commands for other instances.
+BOOST_AUTO_TEST_CASE(commands_for_one_instance_run_one_at_a_time) {
   kept_instances k;
   const auto a = k.make("a", power::stopped);
   const auto b = k.make("b", power::stopped);
@@ -168,7 +168,7 @@ BOOST_AUTO_TEST_CASE(orders_for_one_instance_run_one_at_a_time) {
 }
 
 /// A forced stop does not wait for the clean stop that it overrides.
-BOOST_AUTO_TEST_CASE(forced_stop_ends_the_order_that_blocks_the_queue) {
+BOOST_AUTO_TEST_CASE(forced_stop_kills_the_instance_while_a_clean_stop_is_pending) {
   kept_instances k;
   const auto i = k.make("a", power::running);
   k.pass(2s);

@@ -34,7 +34,8 @@ struct kept_server {
   bool is_member = true;
   bool takes_writes = true;
   int ready = 0;
-  std::map<std::string, std::string> reported;  ///< why each pool is unusable
+  /// The reported error of each pool; empty if usable.
+  std::map<std::string, std::string> reported;
 
   kept_server() {
     std::filesystem::create_directories(directory_);
@@ -145,7 +146,7 @@ using texts = std::vector<std::string>;
 
 BOOST_AUTO_TEST_SUITE(keeper_at_work)
 
-BOOST_AUTO_TEST_CASE(new_pool_is_created_once_and_reported) {
+BOOST_AUTO_TEST_CASE(new_pool_is_created_once_and_its_status_is_reported) {
   kept_server s;
   s.pools.chosen = {{"source", "/there"}};
   s.want(a_pool());
@@ -210,7 +211,7 @@ BOOST_AUTO_TEST_CASE(pool_change_is_applied_at_once_with_the_previous_configurat
   BOOST_TEST(s.pools.made[1].config.at("user.a") == "2");
 }
 
-BOOST_AUTO_TEST_CASE(a_report_that_was_lost_is_written_again) {
+BOOST_AUTO_TEST_CASE(pool_status_is_reported_again_after_a_failed_write) {
   kept_server s;
   s.takes_writes = false;
   s.want(a_pool());
@@ -252,7 +253,7 @@ BOOST_AUTO_TEST_CASE(all_pools_are_reconciled_after_a_restart) {
   BOOST_TEST(s.pools.made[1].before.has_value());
 }
 
-BOOST_AUTO_TEST_CASE(a_driver_of_a_newer_build_is_refused_with_its_name) {
+BOOST_AUTO_TEST_CASE(pool_with_an_unknown_driver_fails_with_an_error_that_names_the_driver) {
   kept_server s;
   s.want(a_pool("newer"));
   s.pass(seconds(1));

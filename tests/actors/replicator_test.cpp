@@ -11,7 +11,8 @@ namespace {
 
 const std::string print(64, 'a');
 
-/// The leader of three members. The first has an image that must be copied to the others.
+/// The image replicator on the leader of three members. The first member has an image that must be
+/// copied to the other two.
 struct replicated {
   stepped actors;
   world w = cluster_of({"n2", "n3"});
@@ -64,7 +65,7 @@ struct replicated {
 
 BOOST_AUTO_TEST_SUITE(replicator_actor)
 
-BOOST_AUTO_TEST_CASE(each_member_is_asked_once_to_fetch_its_image_copy) {
+BOOST_AUTO_TEST_CASE(each_member_without_the_image_is_asked_once_to_fetch_it) {
   replicated r;
   BOOST_REQUIRE(r.copies.size() == 2U);
   BOOST_CHECK(
@@ -97,7 +98,7 @@ BOOST_AUTO_TEST_CASE(failed_image_copy_is_retried_and_reported) {
   BOOST_TEST(!state::is_raised(r.w.state, state::few_copies, {}, r.image_key()));
 }
 
-BOOST_AUTO_TEST_CASE(follower_orders_no_image_copies) {
+BOOST_AUTO_TEST_CASE(member_that_lost_leadership_requests_no_more_image_copies) {
   replicated r;
   r.ends(r.copies[0], fail(errc::unavailable, "gone"));
   r.leads = false;

@@ -57,7 +57,7 @@ struct scheduled {
 
 BOOST_AUTO_TEST_SUITE(scheduler_actor_itself)
 
-/// A placement counts towards the member's load before its record is committed.
+/// A placement counts towards the member's load even before the instance's record is committed.
 BOOST_AUTO_TEST_CASE(burst_of_placements_spreads_over_the_members) {
   scheduled s;
   std::set<member_id> chosen;
@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(burst_of_placements_spreads_over_the_members) {
   BOOST_TEST(looked->coming.size() == 3U);
 }
 
-BOOST_AUTO_TEST_CASE(abandoned_placement_no_longer_counts) {
+BOOST_AUTO_TEST_CASE(abandoned_placement_stops_counting_towards_the_load_of_its_member) {
   scheduled s;
   const auto first = s.choose("a")->chosen;
   BOOST_REQUIRE(s.choose("a", given_up()).ok());
@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(only_the_leader_places_instances) {
 }
 
 /// An instance's record replaces the reservation that was made for it.
-BOOST_AUTO_TEST_CASE(existing_instances_count_for_placement) {
+BOOST_AUTO_TEST_CASE(created_instance_replaces_its_reservation_in_the_load_of_its_member) {
   scheduled s;
   const auto first = s.choose("a")->chosen;
   auto i = an_instance(s.w, "a");

@@ -22,7 +22,7 @@ std::vector<sync_stream> streams_to(std::uint64_t to, std::uint64_t count, bool 
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_running_sync_delays_only_its_own_stream) {
+BOOST_AUTO_TEST_CASE(running_sync_to_one_member_does_not_delay_syncs_to_another) {
   sync_schedule schedule;
   const std::vector all{stream(1, 2), stream(1, 3)};
   BOOST_TEST(schedule.start_due(all, start).size() == 2U);
@@ -33,7 +33,7 @@ BOOST_AUTO_TEST_CASE(a_running_sync_delays_only_its_own_stream) {
   BOOST_TEST(next[0].to.value == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(a_trigger_that_changes_during_a_sync_starts_the_next_when_it_ends) {
+BOOST_AUTO_TEST_CASE(change_during_a_sync_starts_the_next_sync_as_soon_as_it_ends) {
   sync_schedule schedule;
   std::vector all{stream(1, 2)};
   BOOST_TEST(schedule.start_due(all, start).size() == 1U);

@@ -17,7 +17,8 @@ inline bool has_only(std::string_view text, std::string_view punctuation) {
   });
 }
 
-/// An accepted text has no metacharacters, and its canonical form parses to the same value.
+/// Checks that a text which `Value::parse` accepts has no metacharacters, and that its canonical
+/// form parses to the same value.
 template <class Value>
 bool round_trips(std::string_view text, std::string_view punctuation) {
   const auto value = Value::parse(text);
@@ -50,7 +51,8 @@ inline bool ports_round_trip(std::string_view text) {
   return again && *again == *lenient && (!strict || *strict == *lenient);
 }
 
-/// Merging keeps every range covered, and leaves ranges sorted and apart.
+/// Checks that merging the ranges in the text keeps each range covered, and yields sorted ranges
+/// that do not overlap.
 inline bool ranges_merge(std::string_view text) {
   const auto ranges = net::parse_list<net::range>(text).value_or(std::vector<net::range>{});
   const auto joined = net::merged(ranges);

@@ -6,10 +6,10 @@
 namespace muster::keeper {
 
 struct fake {
-  std::vector<pool_request> made;    ///< the request of each call
+  std::vector<pool_request> made;    ///< the request of each call that creates or updates a pool
   std::vector<std::string> removed;  ///< the names of removed pools
-  string_map chosen;                 ///< the keys that the driver fills in
-  std::string cannot;                ///< the error of each call; empty for success
+  string_map chosen;                 ///< the configuration keys that the driver adds to a pool
+  std::string cannot;                ///< the error that every call returns; empty for success
 };
 
 /// Returns a pool driver backed by `f`, which must outlive the driver.

@@ -58,7 +58,7 @@ struct tenant_world : world {
     p.config[key] = value;
     return apply(replace_object{p, {}});
   }
-  /// Makes `count` events in a project.
+  /// Generates `count` events in a project by creating and deleting profiles.
   void churn(project_id in, int count) {
     for (int i = 0; i < count; i += 2)
       apply(erase_object{{table::profile, in, add_profile(in, "churn").id}, {}});
@@ -77,7 +77,7 @@ bool is_forbidden(const outcome& o) { return !o.done && o.why.code == errc::forb
 
 BOOST_AUTO_TEST_SUITE(principals)
 
-BOOST_AUTO_TEST_CASE(a_renewed_client_keeps_exactly_its_rights) {
+BOOST_AUTO_TEST_CASE(client_with_a_renewed_certificate_keeps_exactly_its_rights) {
   tenant_world w(levels::sixth, low_level_allowed);
   w.renew_client();
   BOOST_TEST(is_forbidden(w.add_profile(w.shop, "raw", raw_lxc_config, w.tenant)));
@@ -85,7 +85,7 @@ BOOST_AUTO_TEST_CASE(a_renewed_client_keeps_exactly_its_rights) {
   BOOST_CHECK((w.events.at(0).who == requestor{first_fingerprint, "tls", "192.0.2.1:1"}));
 }
 
-BOOST_AUTO_TEST_CASE(a_removed_client_is_denied_but_facts_are_recorded) {
+BOOST_AUTO_TEST_CASE(removed_client_cannot_create_objects_but_its_warnings_are_recorded) {
   tenant_world w;
   w.remove_client();
   BOOST_TEST(is_forbidden(w.add_profile(w.shop, "plain", {}, w.tenant)));
@@ -95,7 +95,7 @@ BOOST_AUTO_TEST_CASE(a_removed_client_is_denied_but_facts_are_recorded) {
   BOOST_TEST(w.apply(raise_warning{"type", {}, {}, "text"}, {}, w.tenant).done);
 }
 
-BOOST_AUTO_TEST_CASE(a_client_that_lost_rights_is_denied) {
+BOOST_AUTO_TEST_CASE(request_is_denied_if_its_client_has_lost_rights_since_admission) {
   tenant_world w;
   auto was_administrator = w.tenant;
   was_administrator.kind = principal_kind::administrator;
@@ -106,7 +106,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_lost_rights_is_denied) {
   BOOST_TEST(is_forbidden(w.add_profile(w.shop, "b", {}, w.tenant)));
 }
 
-BOOST_AUTO_TEST_CASE(rights_gained_during_a_request_do_not_count) {
+BOOST_AUTO_TEST_CASE(rights_gained_after_a_request_was_admitted_do_not_apply_to_it) {
   tenant_world w(levels::sixth, low_level_allowed);
   auto freed = w.client();
   freed.restricted = false;
@@ -121,7 +121,7 @@ BOOST_AUTO_TEST_CASE(the_cluster_and_its_members_are_not_restricted) {
     BOOST_TEST(!state::is_restricted_client(w.state, who), who.username);
 }
 
-BOOST_AUTO_TEST_CASE(below_the_level_apply_decides_as_before_and_the_proposer_checks) {
+BOOST_AUTO_TEST_CASE(before_the_upgrade_client_rights_are_checked_by_the_proposing_member) {
   tenant_world w(levels::fifth, low_level_allowed);
   w.renew_client();
   BOOST_TEST(
@@ -137,7 +137,7 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE(tenant_keys)
 
-BOOST_AUTO_TEST_CASE(apply_follows_the_column_of_the_key_table) {
+BOOST_AUTO_TEST_CASE(restricted_project_accepts_exactly_the_keys_that_the_key_table_allows) {
   tenant_world w;
   std::string guarded;
   int count = 0;
@@ -148,7 +148,7 @@ BOOST_AUTO_TEST_CASE(apply_follows_the_column_of_the_key_table) {
     BOOST_TEST(is_set == (row.in_restricted_projects == tenant_access::allowed), key);
     if (!is_set) guarded += key + " ";
   }
-  // Members must agree on this list: a change needs a new level.
+  // All members must agree on this list, so a change needs a new format level.
   BOOST_TEST(guarded ==
              "linux.kernel_modules nvidia.driver.capabilities nvidia.require.cuda "
              "nvidia.require.driver nvidia.runtime raw.idmap raw.lxc raw.qemu raw.x "
@@ -156,7 +156,7 @@ BOOST_AUTO_TEST_CASE(apply_follows_the_column_of_the_key_table) {
              "security.privileged security.syscalls.deny_default security.syscalls.x ");
 }
 
-BOOST_AUTO_TEST_CASE(new_tenant_keys_are_refused_below_the_level) {
+BOOST_AUTO_TEST_CASE(newly_allowed_keys_are_refused_in_restricted_projects_before_the_upgrade) {
   tenant_world w(levels::fifth);
   BOOST_TEST(!w.add_profile(w.shop, "a", {{"cluster.replicas", "1"}}).done);
   BOOST_TEST(!w.add_profile(w.shop, "b", {{"security.guestapi", "false"}}).done);
@@ -167,7 +167,7 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE(quotas)
 
-BOOST_AUTO_TEST_CASE(each_quota_stops_at_its_limit_and_names_its_key) {
+BOOST_AUTO_TEST_CASE(exceeding_a_project_quota_fails_with_an_error_that_names_its_key) {
   tenant_world w;
   const auto add = [&w](auto row, project_id within, const std::string& name) {
     row.head.project = within;
@@ -197,7 +197,7 @@ BOOST_AUTO_TEST_CASE(each_quota_stops_at_its_limit_and_names_its_key) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(defaults_hold_only_for_restricted_projects_from_the_level_on) {
+BOOST_AUTO_TEST_CASE(default_quotas_apply_only_to_restricted_projects_after_the_upgrade) {
   for (const auto level : {levels::fifth, levels::sixth}) {
     tenant_world w(level);
     for (const auto in : {w.shop, a_profile(w, "").head.project}) {
@@ -217,7 +217,7 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_AUTO_TEST_SUITE(warning_scopes)
 
-BOOST_AUTO_TEST_CASE(warnings_end_with_their_object_and_are_not_raised_again) {
+BOOST_AUTO_TEST_CASE(warnings_are_deleted_with_their_object_and_cannot_be_raised_again) {
   tenant_world w;
   address_set set;
   set.head.project = w.shop;
@@ -239,7 +239,7 @@ BOOST_AUTO_TEST_CASE(the_upgrade_removes_warnings_about_deleted_objects) {
   BOOST_TEST(left[0].type == "server");
 }
 
-BOOST_AUTO_TEST_CASE(advisories_and_tenant_faults_leave_the_cluster_healthy) {
+BOOST_AUTO_TEST_CASE(advisory_warnings_and_failures_of_tenants_do_not_affect_cluster_health) {
   tenant_world w;
   const auto affects = [&w](const char* type, project_id in) {
     warning x;
@@ -271,7 +271,8 @@ namespace {
 
 constexpr std::uint64_t history_bytes = 100U << 10;
 
-/// "shop" has made three events, and "busy" then more than the history holds.
+/// A cluster in which the project "shop" has generated three events, and the project "busy" has
+/// then generated more events than the history holds.
 struct flooded_world : tenant_world {
   flooded_world() {
     BOOST_REQUIRE(apply(set_config{{{"cluster.events_kept", "100KiB"}}, {}}).done);
@@ -300,7 +301,7 @@ events::listener_wish tenant_listener(const std::string& project) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_quiet_project_resumes_after_another_has_flooded) {
+BOOST_AUTO_TEST_CASE(events_of_a_quiet_project_survive_a_flood_of_events_in_another) {
   const flooded_world w;
   BOOST_TEST(state::kept_in(w.state).first > w.last_of_shop);
   const auto next = events::events_after(w.state, w.last_of_shop - 2, 2, tenant_listener("shop"));
@@ -310,7 +311,7 @@ BOOST_AUTO_TEST_CASE(a_quiet_project_resumes_after_another_has_flooded) {
   BOOST_TEST(w.kept_bytes() <= history_bytes);
 }
 
-BOOST_AUTO_TEST_CASE(listeners_that_would_miss_events_must_accept_gaps) {
+BOOST_AUTO_TEST_CASE(listener_cannot_resume_past_dropped_events_unless_it_accepts_gaps) {
   const flooded_world w;
   BOOST_TEST(!events::can_resume(w.state, tenant_listener("busy"), w.last_of_shop));
   BOOST_TEST(!events::can_resume(w.state, {.all_projects = true}, w.last_of_shop));
@@ -320,7 +321,7 @@ BOOST_AUTO_TEST_CASE(listeners_that_would_miss_events_must_accept_gaps) {
   BOOST_TEST(all->front().number == state::oldest_event(w.state));
 }
 
-BOOST_AUTO_TEST_CASE(a_project_loses_its_own_oldest_events_first) {
+BOOST_AUTO_TEST_CASE(project_that_floods_the_history_loses_its_own_oldest_events_first) {
   flooded_world w;
   w.churn(w.shop, 1200);
   w.drop_surplus();
@@ -332,7 +333,7 @@ BOOST_AUTO_TEST_CASE(a_project_loses_its_own_oldest_events_first) {
   BOOST_TEST(counted == w.kept_bytes());
 }
 
-BOOST_AUTO_TEST_CASE(reserved_events_expire) {
+BOOST_AUTO_TEST_CASE(events_kept_for_a_quiet_project_still_expire) {
   flooded_world w;
   BOOST_REQUIRE(w.apply(set_config{{{"cluster.events_expiry", "1H"}}, {}}).done);
   w.now_ms += 7'200'000;
@@ -340,7 +341,7 @@ BOOST_AUTO_TEST_CASE(reserved_events_expire) {
   BOOST_TEST(w.kept_bytes() == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(reserved_events_are_deleted_with_their_project) {
+BOOST_AUTO_TEST_CASE(events_kept_for_a_project_are_deleted_with_the_project) {
   flooded_world w;
   w.churn(w.shop, 1200);
   BOOST_REQUIRE(!w.state.all<event>(w.busy).empty());

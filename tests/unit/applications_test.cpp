@@ -20,7 +20,8 @@ std::size_t serving(const std::vector<application_replica>& all) {
       all.begin(), all.end(), [](const application_replica& r) { return r.serves && !r.is_away; }));
 }
 
-/// Applies rollout steps until none is left. @param is_good whether new replicas become healthy
+/// Applies rollout steps to the replicas in `all` until no step is left.
+/// @param is_good whether new replicas become healthy
 void renew(std::size_t wanted, std::vector<application_replica>& all, bool is_good) {
   for (std::uint64_t n = 0; n < 100; ++n) {
     const auto step = next_rollout_step(wanted, all);
@@ -45,7 +46,7 @@ BOOST_AUTO_TEST_CASE(command_lines_are_split_like_in_a_shell) {
   BOOST_CHECK_EQUAL(join_command(odd).find('\n'), std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(restart_delay_grows_to_a_minute_and_is_reset) {
+BOOST_AUTO_TEST_CASE(restart_delay_grows_to_a_minute_and_resets_after_a_minute_of_running) {
   instances::memory known;
   std::uint64_t now_ms = 1;
   for (const std::uint64_t pause_s : {0, 1, 2, 4, 8, 16, 32, 60, 60}) {
@@ -81,7 +82,7 @@ BOOST_AUTO_TEST_CASE(rollout_never_retires_a_needed_replica) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(replicas_are_spread_again_when_a_member_is_back) {
+BOOST_AUTO_TEST_CASE(surplus_replica_is_retired_once_the_replica_of_a_returned_member_serves) {
   std::vector<application_replica> all{
       {{1}, {1}, true, true}, {{2}, {2}, true, true}, {{3}, {3}, true}, {{4}, {1}, true, true}};
   BOOST_CHECK(next_rollout_step(3, all) == rollout_step{});
@@ -89,7 +90,7 @@ BOOST_AUTO_TEST_CASE(replicas_are_spread_again_when_a_member_is_back) {
   BOOST_CHECK(next_rollout_step(3, all).retires == object_id{4});
 }
 
-BOOST_AUTO_TEST_CASE(several_replicas_of_a_member_that_is_back_are_waited_for_but_not_for_ever) {
+BOOST_AUTO_TEST_CASE(rollout_waits_for_the_replicas_of_a_returned_member_until_they_are_overdue) {
   std::vector<application_replica> all;
   for (std::uint64_t n = 0; n < 6; ++n) all.push_back({{n + 1}, {n % 2 + 1}, true, true});
   all.push_back({{7}, {3}, true});
@@ -99,7 +100,7 @@ BOOST_AUTO_TEST_CASE(several_replicas_of_a_member_that_is_back_are_waited_for_bu
   BOOST_CHECK(next_rollout_step(6, all).retires == object_id{7});
 }
 
-BOOST_AUTO_TEST_CASE(failed_rollout_fills_up_from_the_last_good_version) {
+BOOST_AUTO_TEST_CASE(failed_rollout_adds_missing_replicas_from_the_last_good_version) {
   const rollout_policy failed{.has_last_good = true, .has_failed = true};
   const auto good = [](std::uint64_t n, bool serves) {
     return application_replica{.id = {n}, .on = {n}, .serves = serves, .is_last_good = true};
@@ -111,10 +112,11 @@ BOOST_AUTO_TEST_CASE(failed_rollout_fills_up_from_the_last_good_version) {
   all.push_back({{5}, {3}, true});  // a second replica of the failed version is back
   const auto retired = next_rollout_step(3, all, failed).retires;
   BOOST_CHECK(retired == object_id{4} || retired == object_id{5});
-  BOOST_CHECK(next_rollout_step(3, all).retires == retired);  // also without a last good version
+  // The same replica is retired if no last good version exists.
+  BOOST_CHECK(next_rollout_step(3, all).retires == retired);
 }
 
-BOOST_AUTO_TEST_CASE(stop_first_never_has_more_replicas_than_wanted_and_rolls_back) {
+BOOST_AUTO_TEST_CASE(stop_first_rollout_never_exceeds_the_replica_count_and_rolls_back_on_failure) {
   for (const bool is_good : {true, false}) {
     rollout_policy policy{.stops_first = true, .is_tied = true, .has_last_good = true};
     std::vector<application_replica> all;
@@ -140,7 +142,7 @@ BOOST_AUTO_TEST_CASE(stop_first_never_has_more_replicas_than_wanted_and_rolls_ba
   }
 }
 
-BOOST_AUTO_TEST_CASE(replica_with_data_is_not_replaced_while_away_or_stopped) {
+BOOST_AUTO_TEST_CASE(replica_with_data_is_not_replaced_while_it_is_offline_or_stopped) {
   const rollout_policy tied{.stops_first = true, .is_tied = true};
   application_replica only{.id = {1}, .on = {1}, .is_current = true, .is_away = true};
   BOOST_CHECK(next_rollout_step(1, {only}, tied) == rollout_step{});

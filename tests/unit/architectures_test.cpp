@@ -36,12 +36,12 @@ BOOST_AUTO_TEST_CASE(a_host_runs_its_own_architecture_and_its_personalities) {
   BOOST_TEST(!architectures::can_run("i686", "x86_64"));
 }
 
-BOOST_AUTO_TEST_CASE(debian_names_become_kernel_names) {
+BOOST_AUTO_TEST_CASE(debian_architecture_names_are_converted_to_kernel_names) {
   BOOST_TEST(architectures::kernel_name("arm64") == "aarch64");
   BOOST_TEST(architectures::kernel_name("riscv64") == "riscv64");
 }
 
-BOOST_AUTO_TEST_CASE(a_refusal_names_both_architectures) {
+BOOST_AUTO_TEST_CASE(architecture_mismatch_error_names_both_architectures) {
   const auto refused = scheduler::check_architecture(instance_of("x86_64"), member_of("aarch64"));
   BOOST_REQUIRE(!refused);
   BOOST_TEST(refused.error().detail.starts_with(
@@ -56,20 +56,20 @@ BOOST_AUTO_TEST_CASE(a_virtual_machine_is_refused_on_aarch64_even_with_an_aarch6
   BOOST_TEST(refused.error().detail.ends_with("virtual machines run on x86_64 only"));
 }
 
-BOOST_AUTO_TEST_CASE(without_a_target_an_alias_resolves_in_the_order_of_the_members) {
+BOOST_AUTO_TEST_CASE(image_alias_without_a_target_tries_architectures_in_member_order) {
   const std::vector ranked{member_of("aarch64"), member_of("x86_64"), member_of("aarch64")};
   BOOST_TEST(scheduler::image_architectures(ranked, {}, "") == (names{"aarch64", "x86_64"}));
   BOOST_TEST(scheduler::image_architectures(ranked, {}, "x86_64") == names{"x86_64"});
 }
 
-BOOST_AUTO_TEST_CASE(a_target_overrides_a_default_architecture_that_it_cannot_run) {
+BOOST_AUTO_TEST_CASE(target_member_overrides_a_default_architecture_that_it_cannot_run) {
   const std::vector ranked{member_of("aarch64"), member_of("x86_64")};
   BOOST_TEST(scheduler::image_architectures(ranked, ranked[1], "") == names{"x86_64"});
   BOOST_TEST(scheduler::image_architectures(ranked, ranked[1], "aarch64") == names{"x86_64"});
   BOOST_TEST(scheduler::image_architectures(ranked, ranked[1], "i686") == names{"i686"});
 }
 
-BOOST_AUTO_TEST_CASE(a_member_without_a_32_bit_mode_is_rejected_for_its_architecture) {
+BOOST_AUTO_TEST_CASE(member_without_a_32_bit_mode_is_not_chosen_for_a_32_bit_instance) {
   scheduler::host only;
   only.id = {1};
   only.name = "n1";

@@ -10,7 +10,8 @@
 
 namespace {
 
-/// A listener on loopback. A silent one has a full queue, so the kernel drops new connections.
+/// A TCP listener on the loopback interface. With `is_silent`, its accept queue is full, so the
+/// kernel drops new connections.
 struct loopback_listener {
   muster::storage::descriptor socket{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
   muster::storage::descriptor queued{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
@@ -36,7 +37,7 @@ auto deadline_in_ms(int ms) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(silent_first_address_does_not_keep_the_second_from_being_tried) {
+BOOST_AUTO_TEST_CASE(second_address_is_tried_when_the_first_does_not_answer) {
   const loopback_listener silent(true);
   const loopback_listener answering(false);
   const auto fd = muster::tls::connect_to_first({&silent.address, &answering.address}, "n3:8443",
@@ -49,7 +50,7 @@ BOOST_AUTO_TEST_CASE(silent_first_address_does_not_keep_the_second_from_being_tr
   BOOST_TEST(peer.sin_port == answering.where.sin_port);
 }
 
-BOOST_AUTO_TEST_CASE(silent_address_is_reported_as_timed_out) {
+BOOST_AUTO_TEST_CASE(address_that_does_not_answer_is_reported_as_timed_out) {
   const loopback_listener silent(true);
   const auto fd = muster::tls::connect_to_first({&silent.address}, "n3:8443", deadline_in_ms(100));
   BOOST_REQUIRE(!fd.ok());

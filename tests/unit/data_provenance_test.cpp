@@ -18,7 +18,7 @@ constexpr std::uint64_t minute = 60'000;
 constexpr std::uint64_t day = 1440 * minute;
 constexpr std::uint64_t today = 20'000 * day;
 
-/// A temporary tree for data directories and the files next to them.
+/// A temporary directory that holds the data directories and other files of a test.
 struct folders {
   fs::path top = fs::temp_directory_path() / ("owners_test." + std::to_string(::getpid()));
   folders() { fs::create_directories(top); }
@@ -62,7 +62,8 @@ BOOST_AUTO_TEST_CASE(expiry_is_postponed_by_as_much_as_the_clock_was_behind) {
   BOOST_TEST(storage::settled_time(today + 2 * day, clock.jumps()).has_expired(made, made + day));
   BOOST_TEST(then.has_expired(today - 2 * day, today - day));
   BOOST_TEST(!then.has_expired(made, 0));
-  storage::settled_clock after_a_pause(today);  // expiry during the downtime counts
+  // A gap from downtime is no jump, and delays no expiry.
+  storage::settled_clock after_a_pause(today);
   for (int n = 0; n < 12; ++n) after_a_pause.read(today + 40 * day, steady += minute);
   BOOST_TEST(after_a_pause.jumps().empty());
 }
@@ -81,7 +82,7 @@ BOOST_AUTO_TEST_CASE(small_and_backward_clock_steps_are_accepted_at_once) {
   BOOST_TEST(clock.read(today - day, 3 * minute) == today - day);
 }
 
-BOOST_AUTO_TEST_CASE(files_from_another_epoch_or_server_may_not_be_deleted) {
+BOOST_AUTO_TEST_CASE(copied_directory_or_one_from_before_a_restore_does_not_count_as_created_here) {
   const folders at;
   const auto data_dir = at.make("d");
   const auto volume = at.make("d/v");
@@ -96,24 +97,24 @@ BOOST_AUTO_TEST_CASE(files_from_another_epoch_or_server_may_not_be_deleted) {
       storage::is_created_here(data_dir, volume, storage::record_creation(data_dir, volume)));
 }
 
-BOOST_AUTO_TEST_CASE(files_restored_from_the_trash_may_not_be_deleted) {
+BOOST_AUTO_TEST_CASE(directory_whose_provenance_was_removed_does_not_count_as_created_here) {
   const folders at;
   const auto data_dir = at.make("d");
   const auto volume = at.make("d/v");
   const auto creation_token = storage::record_creation(data_dir, volume);
   storage::remove_provenance(data_dir, volume);
-  BOOST_TEST(!storage::is_created_here(data_dir, volume,
-                                       creation_token));  // the old birth id no longer counts
+  // The creation token in the directory proves nothing without the provenance file.
+  BOOST_TEST(!storage::is_created_here(data_dir, volume, creation_token));
 }
 
-BOOST_AUTO_TEST_CASE(copied_data_directory_keeps_its_list_of_unfinished_objects) {
+BOOST_AUTO_TEST_CASE(copied_data_directory_keeps_the_provenance_of_its_volumes) {
   const folders at;
   const auto creation_token = storage::record_creation(at.make("d"), at.make("d/v"));
   fs::copy(at.top / "d", at.top / "new", fs::copy_options::recursive);
   BOOST_TEST(storage::is_created_here(at.top / "new", at.top / "new/v", creation_token));
 }
 
-BOOST_AUTO_TEST_CASE(unfinished_objects_of_an_earlier_version_are_imported_once) {
+BOOST_AUTO_TEST_CASE(provenance_for_directories_of_an_earlier_release_is_created_only_once) {
   const folders at;
   const auto data_dir = at.make("d");
   const auto volume = at.make("d/v");
@@ -125,18 +126,18 @@ BOOST_AUTO_TEST_CASE(unfinished_objects_of_an_earlier_version_are_imported_once)
   BOOST_TEST(!storage::is_created_here(data_dir, volume, ""));
 }
 
-BOOST_AUTO_TEST_CASE(the_running_clock_never_goes_back) {
+BOOST_AUTO_TEST_CASE(running_clock_does_not_go_back_after_a_reboot) {
   const folders at;
   const auto data_dir = at.make("d");
   std::ofstream(data_dir + "/running-clock") << "1800000000 0 of-another-boot";
   const auto now = storage::running_s(data_dir);
-  BOOST_TEST(now >= 1'800'000'000U);  // plus the time since the boot
+  BOOST_TEST(now >= 1'800'000'000U);  // the stored value plus the time since the boot
   BOOST_TEST(storage::running_s(data_dir) - now <= 1U);
   fs::remove(data_dir + "/running-clock");
   BOOST_TEST(storage::running_s(data_dir) >= storage::running_since_s);
 }
 
-BOOST_AUTO_TEST_CASE(pool_belongs_to_one_data_directory) {
+BOOST_AUTO_TEST_CASE(pool_is_owned_only_by_the_data_directory_that_marked_it) {
   const folders at;
   const auto one = at.make("one");
   const auto other = at.make("other");

@@ -23,7 +23,8 @@ using namespace muster;
 using namespace muster::storage;
 namespace fs = std::filesystem;
 
-/// Describes everything that must be equal in two trees, independently of the product's code.
+/// Returns a text that describes everything that must be equal in two directory trees. Does not use
+/// the code under test.
 std::string picture_of(const fs::path& root) {
   std::set<fs::path> all{root};
   for (const auto& one : fs::recursive_directory_iterator(root)) all.insert(one.path());
@@ -71,7 +72,8 @@ struct two_trees {
     fs::remove_all(above, ignored);
   }
 
-  /// Returns the stream of differences. @param meanwhile runs between the first pass and the pause
+  /// Returns the stream of changes to the directory `from` since the last call.
+  /// @param meanwhile runs between the first scan and the pause
   std::string difference(const std::function<void()>& meanwhile = [] {}) {
     std::string bytes;
     frame_writer out([&](std::string_view some) { return !bytes.append(some).empty(); });
@@ -95,7 +97,7 @@ struct two_trees {
                               [] { return ok(); }, is_again});
   }
 
-  /// Syncs the trees, checks that they are equal, and returns the size of the stream.
+  /// Syncs `from` to `to`, checks that both directories are equal, and returns the stream's size.
   std::size_t bring() {
     const auto bytes = difference();
     BOOST_REQUIRE(replay(bytes).ok());
@@ -103,8 +105,8 @@ struct two_trees {
     return bytes.size();
   }
 
-  /// Makes a random change, which often fails. It uses few names, so that a name often changes its
-  /// file type.
+  /// Attempts a random change in the directory `from`, and ignores failures. Uses few names, so
+  /// that a name often changes its file type.
   void change(std::mt19937& random) const {
     const auto any = [&] {
       auto path = from;
@@ -164,7 +166,7 @@ struct two_trees {
 
 }  // namespace
 
-BOOST_FIXTURE_TEST_CASE(random_changes_reach_the_mirror_even_if_replayed_twice, two_trees) {
+BOOST_FIXTURE_TEST_CASE(random_changes_reach_the_replica_even_if_replayed_twice, two_trees) {
   std::mt19937 random(1);
   const auto some = [&] {
     for (auto left = random() % 12; left != 0; --left) change(random);
@@ -183,7 +185,7 @@ BOOST_FIXTURE_TEST_CASE(random_changes_reach_the_mirror_even_if_replayed_twice, 
   BOOST_TEST(pauses > 0);
 }
 
-BOOST_FIXTURE_TEST_CASE(hard_links_between_symlinks_and_between_fifos_survive, two_trees) {
+BOOST_FIXTURE_TEST_CASE(sync_preserves_hard_links_between_symlinks_and_between_fifos, two_trees) {
   fs::create_symlink("nowhere", from / "link");
   BOOST_REQUIRE(::mkfifo((from / "fifo").c_str(), 0600) == 0);
   bring();
@@ -261,7 +263,7 @@ BOOST_FIXTURE_TEST_CASE(replay_does_not_follow_a_symlink_out_of_its_directory, t
   BOOST_TEST(picture_of(above / "outside") == outside);
 }
 
-BOOST_FIXTURE_TEST_CASE(damaged_or_truncated_journal_is_refused, two_trees) {
+BOOST_FIXTURE_TEST_CASE(damaged_or_truncated_change_stream_is_refused, two_trees) {
   write_at(from / "file", 0, "content");
   const auto bytes = difference();
   for (std::size_t at = 0; at < bytes.size(); ++at) {

@@ -76,14 +76,14 @@ BOOST_AUTO_TEST_CASE(a_missing_module_is_an_error_only_if_it_is_required) {
   BOOST_TEST(level_of(seen, "kernel.8021q") == "note");
 }
 
-BOOST_AUTO_TEST_CASE(without_a_module_list_an_unloaded_module_is_unchecked) {
+BOOST_AUTO_TEST_CASE(unloaded_module_is_reported_as_unchecked_without_a_module_list) {
   seen.kernel.on_disk.reset();
   seen.kernel.loaded = {"veth"};
   BOOST_TEST(level_of(seen, "kernel.vxlan") == "unchecked");
   BOOST_TEST(level_of(seen, "kernel.veth") == "ok");
 }
 
-BOOST_AUTO_TEST_CASE(a_module_that_may_not_be_loaded_is_an_error) {
+BOOST_AUTO_TEST_CASE(module_whose_loading_is_forbidden_is_an_error) {
   seen.kernel.load_errors["veth"] = "install /bin/false";
   BOOST_TEST(level_of(seen, "kernel.veth") == "error");
   seen.kernel.sysctls["kernel.modules_disabled"] = "1";
@@ -104,14 +104,15 @@ BOOST_AUTO_TEST_CASE(the_apparmor_restriction_of_ubuntu_is_a_note_because_root_i
   BOOST_TEST(level_of(seen, "kernel.apparmor_restrict_unprivileged_userns") == "ok");
 }
 
-BOOST_AUTO_TEST_CASE(an_unreadable_list_of_profiles_is_unchecked_and_a_missing_profile_warns) {
+BOOST_AUTO_TEST_CASE(
+    apparmor_is_unchecked_if_its_profiles_are_unreadable_and_warns_if_one_is_missing) {
   seen.apparmor.is_profile_loaded.reset();
   BOOST_TEST(level_of(seen, "apparmor") == "unchecked");
   seen.apparmor.is_profile_loaded = false;
   BOOST_TEST(level_of(seen, "apparmor") == "warning");
 }
 
-BOOST_AUTO_TEST_CASE(new_subordinate_ids_begin_behind_those_of_other_users) {
+BOOST_AUTO_TEST_CASE(proposed_subordinate_ids_begin_after_those_of_other_users) {
   seen.ids = {std::string("ann:2000000:65536"), std::string{}, 0};
   BOOST_TEST(finding_of(seen, "subordinate-ids").fix ==
              "echo >> /etc/subuid && echo root:2065536:1000000000 >> /etc/subuid && "
@@ -127,14 +128,14 @@ BOOST_AUTO_TEST_CASE(proposed_subordinate_ids_are_free_and_fit_into_32_bits) {
   BOOST_TEST(finding_of(seen, "subordinate-ids").fix.starts_with("echo root:1000000:1000000000 "));
 }
 
-BOOST_AUTO_TEST_CASE(subordinate_ids_of_the_host_or_of_another_user_are_a_warning) {
+BOOST_AUTO_TEST_CASE(subordinate_ids_that_overlap_the_host_or_another_user_are_a_warning) {
   for (const std::string text : {"root:0:65536\n", "root:100000:65536\nann:100000:65536\n"}) {
     seen.ids = {text, text, 65536};
     BOOST_TEST(level_of(seen, "subordinate-ids") == "warning", text);
   }
 }
 
-BOOST_AUTO_TEST_CASE(subordinate_group_ids_are_made_to_match_the_user_ids) {
+BOOST_AUTO_TEST_CASE(proposed_fix_makes_subordinate_group_ids_match_the_user_ids) {
   seen.ids = {std::string("root:500000:65536\n"), std::string{}, 0};
   BOOST_TEST(finding_of(seen, "subordinate-ids").fix == "echo root:500000:65536 >> /etc/subgid");
   seen.ids.subgid = std::string("root:900000:65536\n");
@@ -155,11 +156,11 @@ BOOST_AUTO_TEST_CASE(versions_are_found_in_the_output_of_programs) {
   BOOST_TEST(version_in("usage").empty());
 }
 
-BOOST_AUTO_TEST_CASE(qemu_is_not_asked_for_on_aarch64) {
+BOOST_AUTO_TEST_CASE(qemu_is_not_required_on_aarch64) {
   for (const auto& one : programs_for("aarch64")) BOOST_TEST(one.purpose != "virtual machines");
 }
 
-BOOST_AUTO_TEST_CASE(pools_are_judged_by_their_file_system) {
+BOOST_AUTO_TEST_CASE(pool_is_flagged_if_its_file_system_is_unsuited_to_replicas) {
   auto& pool = seen.pools.front();
   pool.shares_blocks = false;
   BOOST_TEST(level_of(seen, "pool.fast.replicas") == "note");
@@ -169,14 +170,14 @@ BOOST_AUTO_TEST_CASE(pools_are_judged_by_their_file_system) {
   BOOST_TEST(level_of(seen, "pool.fast.replicas") == "unchecked");
 }
 
-BOOST_AUTO_TEST_CASE(a_clock_offset_counts_only_beyond_the_uncertainty_of_its_measurement) {
+BOOST_AUTO_TEST_CASE(clock_offset_is_reported_only_beyond_the_uncertainty_of_its_measurement) {
   seen.cluster.peers.front().clock = {-6000, 2000};
   BOOST_TEST(level_of(seen, "member.n2.clock") == "unchecked");
   seen.cluster.peers.front().clock = {-60'000, 2000};
   BOOST_TEST(finding_of(seen, "member.n2.clock").message == "its clock is 60 s behind");
 }
 
-BOOST_AUTO_TEST_CASE(a_small_path_mtu_gives_each_network_the_mtu_that_fits) {
+BOOST_AUTO_TEST_CASE(small_path_mtu_yields_a_fix_with_an_mtu_that_fits_each_network) {
   seen.cluster.peers.front().path_mtu = 1440U;
   seen.cluster.overlays = {{"small", "default", 1330}, {"secret", "a;b", 1350, true}};
   BOOST_TEST(finding_of(seen, "member.n2.mtu").fix ==
@@ -185,14 +186,14 @@ BOOST_AUTO_TEST_CASE(a_small_path_mtu_gives_each_network_the_mtu_that_fits) {
   BOOST_TEST(finding_of(seen, "member.n2.mtu").fix.starts_with("ip link set INTERFACE mtu 1430 "));
 }
 
-BOOST_AUTO_TEST_CASE(without_ping_only_a_small_route_mtu_is_a_result) {
+BOOST_AUTO_TEST_CASE(mtu_is_unchecked_without_ping_unless_the_route_mtu_is_too_small) {
   seen.cluster.peers.front().path_mtu = fail(errc::refused, "ping is missing");
   BOOST_TEST(level_of(seen, "member.n2.mtu") == "unchecked");
   seen.cluster.peers.front().route_mtu = 1400;
   BOOST_TEST(level_of(seen, "member.n2.mtu") == "warning");
 }
 
-BOOST_AUTO_TEST_CASE(tunnels_are_judged_by_the_probes_of_musterd) {
+BOOST_AUTO_TEST_CASE(tunnel_check_reports_the_probe_results_of_musterd) {
   seen.cluster.are_tunnels_probed = false;
   BOOST_TEST(level_of(seen, "tunnels") == "unchecked");
   seen.cluster.tunnel_warnings = {"no UDP response from 10.0.0.2, port 8444: a firewall"};
@@ -200,7 +201,7 @@ BOOST_AUTO_TEST_CASE(tunnels_are_judged_by_the_probes_of_musterd) {
                  .fix.starts_with("nft insert rule inet filter input udp dport 8444 accept"));
 }
 
-BOOST_AUTO_TEST_CASE(a_busy_port_is_unchecked_if_musterd_cannot_be_asked) {
+BOOST_AUTO_TEST_CASE(busy_port_is_reported_as_unchecked_if_musterd_is_inaccessible) {
   seen.cluster.port.tcp = port_facts::state::in_use;
   seen.cluster.daemon = daemon_state::inaccessible;
   BOOST_TEST(level_of(seen, "port.tcp") == "unchecked");

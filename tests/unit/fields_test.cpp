@@ -16,7 +16,7 @@ namespace {
 /// Sets each field to a value derived from its name, so that swapped fields are detected.
 struct filler {
   bool only_set = false;  ///< skips fields that have their initial value
-  bool as_first = false;  ///< skips fields that the first format lacks
+  bool as_first = false;  ///< skips fields that were added after the first format level
 
   static std::uint64_t number(std::string_view name) {
     std::uint64_t n = name.size();
@@ -35,8 +35,9 @@ struct filler {
   void fill(T& to, std::string_view) {
     to = T::last;
   }
-  void fill(table& to, std::string_view) { to = table::volume_snapshot; }  // formerly the last
-  void fill(member_state& to, std::string_view) { to = member_state::restoring; }  // likewise
+  // These two enums get the value that was their last when the golden file was written.
+  void fill(table& to, std::string_view) { to = table::volume_snapshot; }
+  void fill(member_state& to, std::string_view) { to = member_state::restoring; }
   template <class Tag>
   void fill(strong<std::uint64_t, Tag>& to, std::string_view name) {
     to = {number(name)};
@@ -70,7 +71,7 @@ struct filler {
   }
   void set(instance& was, std::string_view name) {
     fill(was, name);
-    was.head = {};  // snapshots store no head
+    was.head = {};  // the copy of an instance in a snapshot has no record header
   }
 
 #define SET(member, Name, ...) set(to.member, #member __VA_OPT__(, levels::) __VA_ARGS__)
@@ -134,7 +135,8 @@ std::vector<codec::link_message> messages() {
   return all;
 }
 
-/// Refills the fields that are set. The result equals the input if each had its own value.
+/// Returns `all` with every non-default field filled again. The result equals the input only if
+/// each field held the value derived from its own name.
 template <class Kinds>
 Kinds refilled(Kinds all) {
   std::visit([](auto& value) { filler{true}.fill(value, ""); }, all);
@@ -165,7 +167,7 @@ blob unhex(std::string_view text) {
   return blob::copy_of(bytes);
 }
 
-/// Returns whether two messages are equal. One may have additional fields that are not set.
+/// Returns whether two Cap'n Proto messages are equal, ignoring additional fields that are not set.
 bool is_alike(const blob& a, const blob& b) {
   const auto open = [](const blob& all) {
     return capnp::FlatArrayMessageReader(
@@ -207,9 +209,9 @@ BOOST_AUTO_TEST_CASE(every_message_survives_encoding_and_decoding) {
   BOOST_CHECK(*codec::decode_join_accepted(codec::encode(reported).bytes()) == reported);
 }
 
-/// Each line of golden/fields.txt holds a kind, its digests in the first and third format (0:
-/// none), and its bytes. MUSTER_WRITE_GOLDEN=FILE writes this build's lines to FILE. Append new
-/// lines only; never change existing ones.
+/// Each line of golden/fields.txt holds the kind of an object, its digests at the first and third
+/// format level (0 if it has none), and its bytes. MUSTER_WRITE_GOLDEN=FILE writes this build's
+/// lines to FILE. Append new lines only; never change existing lines.
 BOOST_AUTO_TEST_CASE(stored_data_is_decoded_and_encoded_to_the_same_bytes) {
   if (const char* to = std::getenv("MUSTER_WRITE_GOLDEN")) {
     std::ofstream out(to);

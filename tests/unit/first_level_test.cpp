@@ -7,7 +7,7 @@ using namespace muster;
 namespace {
 
 struct step {
-  std::uint64_t digest;  ///< the first release's digest after this step
+  std::uint64_t digest;  ///< the state digest that the first release has after this step
   const char* what;
   std::function<command_body(const world&)> does;
 };
@@ -175,9 +175,9 @@ const std::vector<step> steps{
 
 }  // namespace
 
-/// Members of the first release apply the same entries alongside this build until they are
-/// upgraded.
-BOOST_AUTO_TEST_CASE(entries_do_at_the_first_level_what_they_did_in_the_first_release) {
+/// During an upgrade, members of the first release apply the same log entries as this build, so
+/// both must reach the same state.
+BOOST_AUTO_TEST_CASE(log_entries_at_the_first_format_level_yield_the_digests_of_the_first_release) {
   world w;
   for (const auto& s : steps) {
     w.apply(s.does(w), {{1}, {1}, w.index + 1});

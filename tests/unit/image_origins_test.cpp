@@ -3,7 +3,7 @@
 
 using namespace muster;
 
-/// A restricted project sees the images of the default project.
+/// A restricted project without images of its own shares the images of the default project.
 BOOST_AUTO_TEST_CASE(image_origin_is_untrusted_if_a_restricted_project_may_have_set_it) {
   auto w = cluster_of_one(levels::of_this_build);
   image i;

@@ -7,10 +7,10 @@ using namespace muster::instances;
 
 BOOST_AUTO_TEST_SUITE(image_texts)
 
-BOOST_AUTO_TEST_CASE(text_that_expands_while_it_is_parsed_is_refused) {
+BOOST_AUTO_TEST_CASE(yaml_that_expands_exponentially_through_aliases_is_refused) {
   BOOST_TEST(metadata_as_json("a: [x, y]\n").value() == R"({"a":["x","y"]})");
   std::string yaml = "l0: &l0 [x,x,x,x,x,x,x,x,x,x]\n";
-  for (int i = 1; i < 30; ++i) {  // more than any memory holds
+  for (int i = 1; i < 30; ++i) {  // expands to more than any memory holds
     const auto alias = "*l" + std::to_string(i - 1);
     yaml += "l" + std::to_string(i) + ": &l" + std::to_string(i) + " [" + alias;
     for (int n = 1; n < 10; ++n) yaml += "," + alias;

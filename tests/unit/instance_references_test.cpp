@@ -6,7 +6,8 @@ using namespace muster;
 
 namespace {
 
-/// Two projects, a bridge with DNS names, and two members.
+/// A cluster with the projects "red" and "blue", a storage pool, and two bridges, of which only br0
+/// provides DNS names.
 struct shared_world : world {
   project_id red;
   project_id blue;
@@ -41,7 +42,7 @@ struct shared_world : world {
     BOOST_REQUIRE_MESSAGE(made.done, made.why.detail);
     return made.id;
   }
-  /// Tries to create an instance. @return the reason for a refusal, or an empty string
+  /// Tries to create an instance. Returns the reason for a refusal, or an empty string on success.
   std::string create(project_id where, const std::string& name, device_map devices,
                      std::vector<std::string> profiles = {}) {
     return apply(create_object{made_up(where, name, std::move(devices), std::move(profiles))})
@@ -69,7 +70,7 @@ device_map on(const char* network, const char* hwaddr = "", const char* address 
 
 BOOST_AUTO_TEST_SUITE(ties)
 
-BOOST_FIXTURE_TEST_CASE(dns_name_on_a_network_belongs_to_one_instance, shared_world) {
+BOOST_FIXTURE_TEST_CASE(two_instances_cannot_share_a_dns_name_on_one_network, shared_world) {
   BOOST_TEST(create(red, "web", on("br0")) == "");
   BOOST_TEST(create(blue, "Web", on("br0")) ==
              "Instance DNS name \"Web\" already used on network "
@@ -85,7 +86,7 @@ BOOST_FIXTURE_TEST_CASE(dns_name_on_a_network_belongs_to_one_instance, shared_wo
   must(rename_object{{table::instance, blue, id}, "other"});
 }
 
-BOOST_FIXTURE_TEST_CASE(address_belongs_to_one_nic, shared_world) {
+BOOST_FIXTURE_TEST_CASE(two_nics_cannot_share_a_mac_or_ip_address_on_one_network, shared_world) {
   BOOST_TEST(create(red, "a", on("br0", "10:66:6a:00:00:aa", "10.0.0.5")) == "");
   const std::string mac =
       "Invalid devices: Device validation failed for \"eth0\": MAC address \"10:66:6A:00:00:AA\" "
@@ -129,7 +130,7 @@ BOOST_FIXTURE_TEST_CASE(two_instances_cannot_share_a_uuid, shared_world) {
   must(create_object{first});
 }
 
-BOOST_FIXTURE_TEST_CASE(attached_volumes_must_be_on_the_member_of_the_instance, shared_world) {
+BOOST_FIXTURE_TEST_CASE(instance_can_attach_only_an_existing_volume_of_its_project, shared_world) {
   const device_map data{
       {"data", {{"type", "disk"}, {"path", "/data"}, {"pool", "fast"}, {"source", "data"}}}};
   BOOST_TEST(create(red, "a", data).find("Storage volume \"data\" not found") != std::string::npos);
@@ -144,7 +145,7 @@ BOOST_FIXTURE_TEST_CASE(attached_volumes_must_be_on_the_member_of_the_instance, 
 }
 
 /// The instance may have moved to another pool since the snapshot.
-BOOST_FIXTURE_TEST_CASE(a_restore_leaves_the_files_in_their_pool, shared_world) {
+BOOST_FIXTURE_TEST_CASE(snapshot_restore_keeps_the_instance_in_its_current_pool, shared_world) {
   const auto root = [](const char* in, const char* size) {
     return device_map{{"root", {{"type", "disk"}, {"path", "/"}, {"pool", in}, {"size", size}}}};
   };
@@ -161,8 +162,9 @@ BOOST_FIXTURE_TEST_CASE(a_restore_leaves_the_files_in_their_pool, shared_world) 
   BOOST_TEST((state.row<instance>(red, id)->devices == root("fast", "1GiB")));
 }
 
-/// A restore is never applied partially.
-BOOST_FIXTURE_TEST_CASE(a_restore_says_what_is_missing, shared_world) {
+/// A snapshot restore is applied completely or not at all.
+BOOST_FIXTURE_TEST_CASE(snapshot_restore_with_a_taken_address_or_missing_profile_fails_and_says_why,
+                        shared_world) {
   profile p;
   p.head.project = red;
   p.name = "web";

@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(input_and_forward_chains_that_drop_by_default_are_found) {
   BOOST_TEST(found == "ip filter FORWARD\ninet own late\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_ruleset_is_reloaded_only_when_its_own_part_was_changed) {
+BOOST_AUTO_TEST_CASE(ruleset_is_reloaded_only_when_its_own_chains_or_sets_were_changed) {
   const host_net::ruleset_part part{space, {"inet", "shared"}, ".br0"};
   const std::string definition =
       "table inet shared {\nset s.br0 { type ipv4_addr; elements = { 192.0.2.1 } }\n"
@@ -70,7 +70,7 @@ BOOST_AUTO_TEST_CASE(a_ruleset_is_reloaded_only_when_its_own_part_was_changed) {
   BOOST_TEST(left->front().name == "c.other.br0");
 }
 
-BOOST_AUTO_TEST_CASE(a_batch_refuses_an_argument_that_is_not_one_word) {
+BOOST_AUTO_TEST_CASE(ip_command_batch_refuses_an_argument_that_is_not_one_word) {
   for (const char* name : {"a b", "a\nlink add dev b type bridge", "\"a\"", "a#", ""}) {
     host_net::batch commands;
     commands.add({"link", "add", "dev", "first", "type", "bridge"});

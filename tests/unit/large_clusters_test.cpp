@@ -17,10 +17,11 @@ constexpr std::uint32_t rest_ticks = 15;
 
 raft::configuration five_members() { return {{{1}, {2}, {3}}, {}, {{4}}, {{5}}}; }
 
-/// Five Raft cores with instantaneous disks and network. Member 1 leads, and 5 is the spare.
+/// Five Raft state machines with instantaneous disks and network. Member 1 is the leader, and
+/// member 5 is a spare.
 struct five_cores {
   std::map<member_id, raft::core> cores;
-  std::map<member_id, int> got;  ///< number of messages received
+  std::map<member_id, int> got;  ///< the number of messages that each member has received
   std::vector<raft::read_ready> reads;
 
   five_cores() {
@@ -69,7 +70,7 @@ struct five_cores {
 
 BOOST_AUTO_TEST_SUITE(large_clusters)
 
-BOOST_AUTO_TEST_CASE(only_hubs_are_linked_to_all) {
+BOOST_AUTO_TEST_CASE(only_hub_members_are_connected_to_all_other_members) {
   auto in_log = five_members();
   in_log.standbys = {{6}};
   const auto plan = link::large_topology(in_log, five_members(), {7});
@@ -82,7 +83,7 @@ BOOST_AUTO_TEST_CASE(only_hubs_are_linked_to_all) {
   BOOST_TEST((leaderless.is_witness({1}) && !leaderless.is_witness({5})));
 }
 
-BOOST_AUTO_TEST_CASE(member_without_hubs_dials_all_others_in_turn) {
+BOOST_AUTO_TEST_CASE(member_that_reaches_no_hub_dials_all_other_members_in_turn) {
   std::vector<member_id> all;
   for (std::uint64_t id = 1; id <= 20; ++id) all.push_back({id});
   const auto narrow = link::large_topology(five_members(), {}, {});
@@ -96,7 +97,7 @@ BOOST_AUTO_TEST_CASE(member_without_hubs_dials_all_others_in_turn) {
   BOOST_TEST(!asked.contains({9}));
 }
 
-BOOST_AUTO_TEST_CASE(released_slot_goes_to_the_next_waiter) {
+BOOST_AUTO_TEST_CASE(released_handshake_slot_goes_to_the_next_waiter) {
   link::handshake_slots places;
   const link::handshake_slots::time now{std::chrono::seconds(1)};
   const auto mine = places.take(now);
@@ -116,11 +117,11 @@ BOOST_FIXTURE_TEST_CASE(idle_spare_gets_fewer_heartbeats_and_keeps_its_leader, f
   BOOST_TEST(got[{5}] == 10);
   BOOST_TEST(got[{4}] == 80);
   for (std::uint32_t i = 0; i < 2 * rest_ticks; ++i) step({5}, raft::tick{});
-  BOOST_TEST(cores.at({5}).ticks_silent() >= rest_ticks);  // a lost member is detected
+  // Without heartbeats, the spare still notices that its leader is lost.
+  BOOST_TEST(cores.at({5}).ticks_silent() >= rest_ticks);
 }
 
-BOOST_FIXTURE_TEST_CASE(spare_keeps_a_leader_that_it_heard_before_heartbeats_were_slowed,
-                        five_cores) {
+BOOST_FIXTURE_TEST_CASE(spare_does_not_suspect_its_leader_when_heartbeats_are_slowed, five_cores) {
   cores.at({5}).let_spares_rest(0);
   write({5});
   cores.at({5}).let_spares_rest(rest_ticks);
@@ -128,7 +129,7 @@ BOOST_FIXTURE_TEST_CASE(spare_keeps_a_leader_that_it_heard_before_heartbeats_wer
   BOOST_TEST(cores.at({5}).ticks_silent() == 0U);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_spare_gets_the_writes_of_a_tick_together, five_cores) {
+BOOST_FIXTURE_TEST_CASE(spare_receives_all_writes_of_a_tick_in_one_batch, five_cores) {
   for (int i = 0; i < 10; ++i) write();
   BOOST_TEST(got[{5}] == 0);
   tick();
@@ -146,7 +147,7 @@ BOOST_FIXTURE_TEST_CASE(request_on_a_spare_does_not_wait_for_the_next_tick, five
   BOOST_TEST(is_current({5}));
 }
 
-BOOST_FIXTURE_TEST_CASE(a_read_asks_voters_only, five_cores) {
+BOOST_FIXTURE_TEST_CASE(linearizable_read_contacts_only_voters, five_cores) {
   step({1}, raft::read{{1}});
   BOOST_TEST(reads.size() == 1U);
   BOOST_TEST(got[{4}] + got[{5}] == 0);

@@ -16,7 +16,7 @@ muster::event event_at(std::string action, std::string source, muster::string_ma
 
 BOOST_AUTO_TEST_SUITE(narration)
 
-BOOST_AUTO_TEST_CASE(line_names_the_object_the_action_and_the_requestor) {
+BOOST_AUTO_TEST_CASE(event_line_names_the_object_the_action_and_the_requestor) {
   auto e = event_at("storage-volume-snapshot-renamed",
                     "/1.0/storage-pools/fast/volumes/custom/db/snapshots/s%201?project=shop",
                     {{"old_name", "s0"}});
@@ -28,7 +28,7 @@ BOOST_AUTO_TEST_CASE(line_names_the_object_the_action_and_the_requestor) {
   BOOST_TEST(!muster::events::concerns(e, "custom"));
 }
 
-BOOST_AUTO_TEST_CASE(failover_is_a_warning_with_both_members_and_the_loss) {
+BOOST_AUTO_TEST_CASE(failover_event_is_a_warning_that_names_both_members_and_the_data_loss) {
   const auto line =
       muster::events::narrate(event_at("instance-migrated", "/1.0/instances/db",
                                        {{"from", "n3"}, {"location", "n1"}, {"lost_seconds", "4"}}),
@@ -39,7 +39,7 @@ BOOST_AUTO_TEST_CASE(failover_is_a_warning_with_both_members_and_the_loss) {
              "by muster (automatic)");
 }
 
-BOOST_AUTO_TEST_CASE(text_of_users_stays_on_one_line_and_inside_its_quotes) {
+BOOST_AUTO_TEST_CASE(user_text_in_an_event_is_escaped_to_stay_on_one_quoted_line) {
   const auto e = event_at("instance-file-pushed", "/1.0/instances/db", {{"file", "a\"\n\x1b"}});
   BOOST_TEST(muster::events::narrate(e, "").text ==
              R"(Instance "db" file pushed (file="a\"\n\x1b"); by muster (automatic))");

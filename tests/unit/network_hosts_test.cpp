@@ -10,7 +10,8 @@ using namespace muster;
 
 namespace {
 
-/// The member is on 192.0.2.0/24 behind 192.0.2.254, has a route to 198.51.100.0/24, and runs sshd.
+/// A cluster whose member is on 192.0.2.0/24 with the gateway 192.0.2.254, has a route to
+/// 198.51.100.0/24, and runs sshd.
 struct hosts_world : net_world {
   explicit hosts_world(std::uint32_t level = levels::of_this_build) : net_world(level) {
     host_report report;
@@ -110,7 +111,7 @@ BOOST_AUTO_TEST_CASE(a_listen_address_or_port_that_a_member_needs_is_refused) {
       has_text(w.refused(create_object{hosts_world::forward(lan, "2001:DB8:0::1")}), "overlaps"));
 }
 
-BOOST_AUTO_TEST_CASE(a_tenant_publishes_only_within_its_subnets_and_stays_isolated) {
+BOOST_AUTO_TEST_CASE(tenant_can_forward_only_within_its_subnets_and_cannot_disable_isolation) {
   hosts_world w;
   project_id shop;
   const auto tenant = w.add_tenant(shop);
@@ -130,7 +131,7 @@ BOOST_AUTO_TEST_CASE(a_tenant_publishes_only_within_its_subnets_and_stays_isolat
   BOOST_CHECK(state::isolation_of(w.state, w.row(made.id, shop)) == state::isolation::nobody);
 }
 
-BOOST_AUTO_TEST_CASE(isolation_covers_broadcasts_and_spares_the_forwards_of_all_networks) {
+BOOST_AUTO_TEST_CASE(isolation_blocks_broadcasts_but_allows_the_forwards_of_all_networks) {
   hosts_world w;
   project_id shop;
   w.add_tenant(shop);
@@ -182,7 +183,7 @@ BOOST_AUTO_TEST_CASE(the_upgrade_separates_colliding_uplinks_and_keeps_reachabil
   BOOST_TEST(!state::is_raised(w.state, state::network_not_isolated, {}, key_of(lan)));
 }
 
-BOOST_AUTO_TEST_CASE(invalid_stored_values_affect_only_their_own_object) {
+BOOST_AUTO_TEST_CASE(invalid_value_from_an_earlier_release_affects_only_its_own_network) {
   hosts_world w(levels::fifth);
   w.must(create_object{w.acl("octal", {rule("allow", "", "tcp", "0120")})});
   const auto id = w.must(create_object{
@@ -203,7 +204,7 @@ BOOST_AUTO_TEST_CASE(invalid_stored_values_affect_only_their_own_object) {
                       "leading zeros"));
 }
 
-BOOST_AUTO_TEST_CASE(rules_grow_linearly_with_the_sets_that_they_name) {
+BOOST_AUTO_TEST_CASE(firewall_rules_grow_linearly_with_the_number_of_address_sets) {
   const auto size_with = [](unsigned count) {
     hosts_world w;
     std::string names;
@@ -252,7 +253,7 @@ BOOST_AUTO_TEST_CASE(an_acl_that_would_not_be_enforced_is_refused) {
   BOOST_TEST(w.address_of(w.must(create_object{other})) == "10.0.0.2");
 }
 
-BOOST_AUTO_TEST_CASE(a_tenant_neither_weakens_a_shared_network_nor_takes_a_derived_address) {
+BOOST_AUTO_TEST_CASE(tenant_cannot_weaken_the_acls_of_a_shared_network_or_claim_an_eui64_address) {
   hosts_world w;
   project_id shop;
   const auto tenant = w.add_tenant(shop);
@@ -272,7 +273,7 @@ BOOST_AUTO_TEST_CASE(a_tenant_neither_weakens_a_shared_network_nor_takes_a_deriv
   BOOST_TEST(model.ports[0].derived_address.has_value());
 }
 
-BOOST_AUTO_TEST_CASE(leases_follow_the_configuration) {
+BOOST_AUTO_TEST_CASE(lease_blocks_a_subnet_change_until_its_nic_is_removed) {
   hosts_world w;
   const auto id = w.must(create_object{w.on_lan("a", {{"ipv4.address", "10.7.0.5"}})});
   BOOST_TEST(w.address_of(id) == "10.7.0.5");

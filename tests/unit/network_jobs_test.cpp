@@ -16,9 +16,10 @@ using std::chrono::seconds;
 
 namespace {
 
-/// Records the calls to a fake network type that builds nothing, and holds its answers.
+/// The state of a fake network driver that creates nothing: the calls that it has received, and the
+/// results that it returns.
 struct fake_kernel {
-  unsigned builds = 0;  ///< runs that found something missing
+  unsigned builds = 0;  ///< how many reconcile runs had to create the network
   unsigned runs = 0;
   std::vector<std::string> removed;
   std::string missing = "it was gone";
@@ -46,7 +47,7 @@ private:
   fake_kernel& kernel_;
 };
 
-/// One member whose networks actor runs when the test lets time pass.
+/// A simulated member whose networks actor runs when the test advances the time.
 struct simulated_member {
   world log = cluster_of_one(levels::of_this_build);
   fake_kernel kernel;
@@ -114,7 +115,7 @@ row_key network_of(std::uint64_t project, std::uint64_t id) {
 
 BOOST_FIXTURE_TEST_SUITE(network_jobs, simulated_member)
 
-BOOST_AUTO_TEST_CASE(a_network_that_others_have_changed_is_built_again) {
+BOOST_AUTO_TEST_CASE(network_that_was_removed_from_the_host_is_created_again) {
   want_network();
   time.pass(seconds(10));
   BOOST_TEST(kernel.builds == 1U);
@@ -129,7 +130,7 @@ BOOST_AUTO_TEST_CASE(a_network_that_others_have_changed_is_built_again) {
   BOOST_CHECK(all[0].status == warning_status::resolved);
 }
 
-BOOST_AUTO_TEST_CASE(a_blocking_firewall_is_reported_while_it_blocks) {
+BOOST_AUTO_TEST_CASE(firewall_warning_is_raised_and_resolved_when_the_firewall_stops_blocking) {
   kernel.blocked = "it drops";
   want_network();
   time.pass(seconds(1));
@@ -139,7 +140,7 @@ BOOST_AUTO_TEST_CASE(a_blocking_firewall_is_reported_while_it_blocks) {
   BOOST_TEST(open_warnings() == "");
 }
 
-BOOST_AUTO_TEST_CASE(after_a_reboot_nothing_is_built_before_a_quorum_confirms_the_records) {
+BOOST_AUTO_TEST_CASE(no_network_is_created_after_a_reboot_until_a_quorum_is_reached) {
   want_network();
   time.pass(seconds(1));
   stop();
@@ -166,7 +167,7 @@ BOOST_AUTO_TEST_CASE(a_failing_network_is_reported_and_retried_with_back_off) {
   BOOST_TEST(open_warnings() == "");
 }
 
-BOOST_AUTO_TEST_CASE(a_deleted_network_is_removed_before_its_namesake_is_built) {
+BOOST_AUTO_TEST_CASE(deleted_network_is_removed_before_a_new_one_of_the_same_name_is_created) {
   const auto first = want_network();
   time.pass(seconds(1));
   BOOST_REQUIRE(log.apply(erase_object{first, {}}).done);
@@ -186,7 +187,7 @@ BOOST_AUTO_TEST_CASE(a_removed_member_tears_its_networks_down) {
   BOOST_TEST(kernel.removed.size() == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_busy_project_delays_neither_the_jobs_nor_the_waiters_of_another) {
+BOOST_AUTO_TEST_CASE(project_with_many_network_jobs_does_not_delay_another_project) {
   job_queue queue;
   for (std::uint64_t id = 1; id <= 40; ++id) queue.request(network_of(100, id), {}, 1);
   BOOST_TEST(queue.start_due().size() == job_queue::project_workers_max);
@@ -198,7 +199,7 @@ BOOST_AUTO_TEST_CASE(a_busy_project_delays_neither_the_jobs_nor_the_waiters_of_a
   BOOST_CHECK((answered == std::vector<std::pair<job_queue::waiter_id, bool>>{{2, true}}));
 }
 
-BOOST_AUTO_TEST_CASE(a_waiter_is_not_answered_by_a_run_that_began_before_it) {
+BOOST_AUTO_TEST_CASE(request_is_not_answered_by_a_job_that_began_before_it) {
   job_queue queue;
   queue.request(network_of(0, 1), {});
   BOOST_TEST(queue.start_due().size() == 1U);

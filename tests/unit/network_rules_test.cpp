@@ -86,8 +86,8 @@ BOOST_AUTO_TEST_CASE(each_address_is_leased_to_one_nic) {
   const auto b = w.must(create_object{w.on_lan("b", {{"ipv4.address", "10.7.0.3"}})});
   const auto c = w.must(create_object{w.on_lan("c")});
   BOOST_TEST(w.address_of(a) == "10.7.0.2");
-  BOOST_TEST(w.address_of(c) ==
-             "10.7.0.4");  // b has not started yet, but has reserved the preceding address
+  // Instance b has not started yet, but has reserved 10.7.0.3.
+  BOOST_TEST(w.address_of(c) == "10.7.0.4");
   BOOST_TEST(w.address_of(b) == "10.7.0.3");
   w.must(erase_object{{table::instance, w.common, a}, {}});
   BOOST_TEST(w.address_of(c) == "10.7.0.4");  // c keeps its address when lower ones are freed
@@ -140,7 +140,7 @@ BOOST_AUTO_TEST_CASE(only_changed_routes_are_updated) {
   BOOST_TEST(changes_to(before, before) == "del 10.7.0.4/32\nreplace 10.7.0.3/32 nhid 3\n");
 }
 
-BOOST_AUTO_TEST_CASE(ipv4_and_ipv6_addresses_are_handled) {
+BOOST_AUTO_TEST_CASE(ipv4_and_ipv6_ranges_are_parsed_compared_and_formatted) {
   using namespace ip_text;
   for (const char* bad : {"", "10.0.0", "10.0.0.1/33", "10.0.0.9-10.0.0.1", "10.0.0.1-fd42::1", "x",
                           "fd42::/129", "10.0.0.1/"})
@@ -152,7 +152,7 @@ BOOST_AUTO_TEST_CASE(ipv4_and_ipv6_addresses_are_handled) {
   BOOST_TEST(eui64("2001:db8:1::1/64", "10:66:6a:92:f3:c1") == "2001:db8:1:0:1266:6aff:fe92:f3c1");
 }
 
-BOOST_AUTO_TEST_CASE(projects_have_networks_of_their_own) {
+BOOST_AUTO_TEST_CASE(projects_can_have_their_own_networks_with_equal_names_and_subnets) {
   net_world w;
   project p;
   p.config = {{"features.networks", "true"}, {"limits.networks", "1"}};
@@ -237,7 +237,7 @@ BOOST_AUTO_TEST_CASE(zone_is_rendered_as_a_valid_zone_file) {
                  .text.ends_with("\n5.0.7.10.in-addr.arpa. 300 IN PTR web.example.org.\n"));
 }
 
-BOOST_AUTO_TEST_CASE(a_backend_is_down_after_some_failures_in_a_row) {
+BOOST_AUTO_TEST_CASE(backend_health_changes_only_after_enough_consecutive_results) {
   const networks::backend_check how{"tcp", "10.7.0.5", 80, {}, {}, 2, 3};
   networks::backend_streak s;
   using enum networks::backend_health;

@@ -14,14 +14,14 @@ namespace {
 
 constexpr int rounds = 5000;
 
-/// The seed is fixed unless SEED is set.
+/// Generates random network values. The seed is fixed unless the environment variable SEED is set.
 struct random_values {
   std::mt19937_64 engine{
       std::strtoull(std::getenv("SEED") ? std::getenv("SEED") : "1", nullptr, 10)};
 
   unsigned below(std::size_t bound) { return static_cast<unsigned>(engine() % bound); }
 
-  /// Bytes are often 0 or 255, where carries and abbreviations happen.
+  /// Returns a random address. Its bytes are often 0 or 255, to provoke carries and abbreviations.
   net::address address(int family) {
     net::address value{family};
     for (std::size_t i = family == 4 ? 12 : 0; i < value.bytes.size(); ++i)
@@ -65,7 +65,7 @@ struct random_values {
 
 BOOST_FIXTURE_TEST_SUITE(network_values, random_values)
 
-BOOST_AUTO_TEST_CASE(a_mutated_text_is_refused_or_keeps_all_properties) {
+BOOST_AUTO_TEST_CASE(mutated_text_is_refused_or_satisfies_all_parser_properties) {
   for (int sync = 0; sync < 10 * rounds; ++sync) {
     const auto text = mutated(valid_text());
     const auto violated = fuzz::violated_property(text);
@@ -73,7 +73,7 @@ BOOST_AUTO_TEST_CASE(a_mutated_text_is_refused_or_keeps_all_properties) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(every_value_parses_from_its_text) {
+BOOST_AUTO_TEST_CASE(formatted_addresses_prefixes_and_ranges_parse_to_the_same_value) {
   for (int sync = 0; sync < rounds; ++sync) {
     const auto one = address();
     const auto subnet = prefix();
@@ -124,7 +124,7 @@ BOOST_AUTO_TEST_CASE(merged_ranges_cover_the_same_values_and_do_not_touch) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_filter_label_that_is_unsafe_or_ambiguous_becomes_a_digest) {
+BOOST_AUTO_TEST_CASE(unsafe_or_ambiguous_nic_filter_label_is_replaced_by_a_digest) {
   BOOST_TEST(instances::filter_label("", "c1", "eth0", "ab") == "c1.eth0");
   BOOST_TEST(instances::filter_label("web", "c1", "eth0", "ab") == "web_c1.eth0");
   BOOST_TEST(instances::filter_label("", "c1", "a;b", "ab") == "nic/ab");

@@ -1,10 +1,10 @@
 #pragma once
 #include "tests/unit/state_world.hpp"
 
-/// A replicated state with networks, for tests of their rules.
+/// A cluster state with networks, for tests of the rules that validate network changes.
 namespace muster {
 
-/// A cluster with a bridge "br0" and a network "lan" on all members.
+/// A cluster with the bridge "br0" and the overlay network "lan".
 struct net_world : world {
   project_id common;
   object_id bridge;

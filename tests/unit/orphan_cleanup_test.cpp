@@ -38,7 +38,7 @@ struct kept_folder {
   ~kept_folder() { fs::remove_all(data_dir); }
 
   void hold(const std::string& tree) const { fs::create_directories(directory + "/" + tree); }
-  /// Returns the trees that are deleted once they are a minute old.
+  /// Returns the instance's subdirectories that the cleanup would delete a minute from now.
   [[nodiscard]] std::vector<std::string> left() const {
     const auto later = static_cast<std::uint64_t>(std::time(nullptr) + 60) * 1000;
     return instances::upkeep_of(w.state, row, data_dir, later).trees;
@@ -51,7 +51,7 @@ using names = std::vector<std::string>;
 
 BOOST_AUTO_TEST_SUITE(upkeep)
 
-BOOST_AUTO_TEST_CASE(new_epoch_protects_only_the_files_that_existed_before) {
+BOOST_AUTO_TEST_CASE(cleanup_spares_only_directories_that_existed_before_a_cluster_restore) {
   const kept_folder k;
   k.hold("tree-1");
   BOOST_CHECK(k.left() == names{"tree-1"});
@@ -61,7 +61,7 @@ BOOST_AUTO_TEST_CASE(new_epoch_protects_only_the_files_that_existed_before) {
   BOOST_CHECK(k.left() == names{"tree-2"});
 }
 
-BOOST_AUTO_TEST_CASE(restored_instance_directory_is_not_deleted) {
+BOOST_AUTO_TEST_CASE(directory_that_returns_from_the_trash_is_not_cleaned_up) {
   const kept_folder k;
   k.hold("snapshots/s");
   BOOST_CHECK(k.left() == names{"snapshots/s"});
@@ -70,7 +70,7 @@ BOOST_AUTO_TEST_CASE(restored_instance_directory_is_not_deleted) {
   BOOST_CHECK(k.left().empty());
 }
 
-BOOST_AUTO_TEST_CASE(partly_deleted_directory_counts_as_trash) {
+BOOST_AUTO_TEST_CASE(directory_whose_deletion_was_interrupted_is_removed_with_the_trash) {
   const kept_folder k;
   const auto trash = k.data_dir + "/trash";
   k.hold("upper/file");
@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(partly_deleted_directory_counts_as_trash) {
 
 namespace {
 
-/// A pool on this server that contains volumes.
+/// A storage pool that this server owns, in which tests create volumes.
 struct pool_of_volumes : kept_folder {
   pool_of_volumes() {
     storage_pool p;
@@ -115,7 +115,7 @@ struct pool_of_volumes : kept_folder {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(interrupted_volume_without_a_record_is_deleted) {
+BOOST_AUTO_TEST_CASE(half_created_volume_without_a_record_is_cleaned_up) {
   const pool_of_volumes k;
   (void)storage::record_creation(k.data_dir, k.at("begun").directory());
   (void)storage::record_creation(k.data_dir, k.at("filled").directory());
@@ -126,7 +126,7 @@ BOOST_AUTO_TEST_CASE(interrupted_volume_without_a_record_is_deleted) {
   BOOST_CHECK(k.left_volumes().empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_volume_that_has_moved_stays_until_its_new_owner_has_it) {
+BOOST_AUTO_TEST_CASE(files_of_a_moved_volume_are_kept_until_its_new_owner_has_them) {
   pool_of_volumes k;
   volume v;
   v.head.project = k.row.head.project;
@@ -146,7 +146,7 @@ BOOST_AUTO_TEST_CASE(a_volume_that_has_moved_stays_until_its_new_owner_has_it) {
   BOOST_CHECK(k.left_volumes().empty());
 }
 
-BOOST_AUTO_TEST_CASE(volume_with_a_record_awaits_no_new_owner) {
+BOOST_AUTO_TEST_CASE(taking_ownership_of_a_received_volume_clears_its_arrival_token) {
   const pool_of_volumes k;
   BOOST_REQUIRE(volumes::make(k.at("v"), "u").ok());
   BOOST_REQUIRE(volumes::keep_waiting({k.at("v")}).ok());

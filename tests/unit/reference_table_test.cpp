@@ -10,7 +10,8 @@ namespace {
 
 record_head head_in(project_id in, object_id id = {}) { return {id, in, {}, {}}; }
 
-/// Three members, and one target of each kind. `refer` adds a record for one declared reference.
+/// A cluster of three members with one object of each kind that records can refer to. `refer` adds
+/// a record that holds the named reference.
 struct referring_world : world {
   project_id home;
   std::map<table, row_key> targets;
@@ -127,7 +128,8 @@ struct referring_world : world {
   }
 };
 
-/// Checks the effect on the referring record. @param successor the target's successor, if any
+/// Checks that the referring record `from` has reacted to a change of its target as expected.
+/// @param successor the renamed or replacing target, or null if the target was removed
 void check_reaction(const referring_world& w, const state::declared_reference& reference,
                     reaction expected, const row_key& from, const object& before,
                     const row_ptr& successor, bool is_done) {
@@ -191,7 +193,8 @@ BOOST_AUTO_TEST_CASE(no_reference_to_a_member_survives_its_replacement_or_forced
     }
 }
 
-BOOST_AUTO_TEST_CASE(an_instance_with_a_replica_is_kept_until_its_last_replica_member_goes) {
+BOOST_AUTO_TEST_CASE(
+    instance_of_a_replaced_member_is_kept_until_its_last_replica_member_is_removed) {
   referring_world w;
   const auto key = w.put_instance([](instance& i) {
     i.owner = {2};

@@ -7,7 +7,7 @@ namespace {
 
 using ids = std::vector<member_id>;
 
-/// Three members, and an instance on the first whose desired state is running.
+/// A cluster of three members. The first member owns an instance that is supposed to be running.
 struct replicated_world : world {
   row_key key;
 
@@ -17,7 +17,7 @@ struct replicated_world : world {
       BOOST_REQUIRE(apply(join_member{name, named(name, name), {}}).done);
     }
     auto i = an_instance(*this, "c1");
-    i.holders = {{7}};  // a copy carries the replica members of its source
+    i.holders = {{7}};  // as in a copied instance; creation must clear the replica members
     const auto made = apply(create_object{i});
     BOOST_REQUIRE(made.done);
     key = {table::instance, i.head.project, made.id};
@@ -31,13 +31,14 @@ struct replicated_world : world {
 
 BOOST_AUTO_TEST_SUITE(replica_records)
 
-BOOST_AUTO_TEST_CASE(replica_members_exclude_the_owner_and_are_marked_as_seeded_once) {
+BOOST_AUTO_TEST_CASE(owner_cannot_hold_a_replica_and_a_first_sync_is_recorded_once) {
   replicated_world w;
   BOOST_TEST(!w.apply(place_replicas{w.key, 1, {{1}}}).done);
   BOOST_TEST(!w.apply(place_replicas{w.key, 1, {{9}}}).done);
   BOOST_TEST(!w.apply(place_replicas{w.key, 2, {{2}}}).done);
   BOOST_TEST(w.apply(place_replicas{w.key, 1, {{2}, {3}}}).done);
-  BOOST_TEST(!w.apply(seed_replica{w.key, 1, "tree-9", {2}}).done);  // a replica of other files
+  // A replica of another version of the instance's files (another tree) is refused.
+  BOOST_TEST(!w.apply(seed_replica{w.key, 1, "tree-9", {2}}).done);
   for (int n = 0; n < 2; ++n) BOOST_TEST(w.apply(seed_replica{w.key, 1, "", {2}}).done);
   BOOST_CHECK(w.row().seeded == (ids{{2}}));
   BOOST_TEST(w.apply(place_replicas{w.key, 1, {{3}}}).done);
@@ -68,7 +69,7 @@ BOOST_AUTO_TEST_CASE(lost_instance_fails_over_to_the_member_with_its_replica) {
   BOOST_TEST(!w.apply(heal_instance{w.key, {2}, 1, 1500}).done);
 }
 
-BOOST_AUTO_TEST_CASE(instance_moves_with_all_its_volumes_or_not_at_all) {
+BOOST_AUTO_TEST_CASE(instance_fails_over_with_all_its_volumes_or_not_at_all) {
   replicated_world w;
   const auto home = w.key.project;
   storage_pool fast;

@@ -12,7 +12,8 @@ using namespace muster::instances;
 
 namespace {
 
-/// The model's choice among replicas of the current files. verdict_test.cpp tests the product's.
+/// Returns the newest replica of the instance's current files. This is the model's simplified
+/// choice; verdict_test.cpp tests the real one.
 std::optional<reported_replica> newest_of(const std::vector<reported_replica>& all,
                                           const file_lineage& now) {
   std::optional<reported_replica> best;
@@ -21,8 +22,8 @@ std::optional<reported_replica> newest_of(const std::vector<reported_replica>& a
   return best;
 }
 
-/// The protocol's rules. When a test disables one, the search must find a history that violates a
-/// guarantee.
+/// The rules of the replication protocol. When a test disables a rule, the random search must find
+/// a history that violates a guarantee.
 struct replica_rules {
   bool waits_for_lease = true;  ///< failover waits for the lost member's lease
   bool counts_when_synced = true;
@@ -31,8 +32,8 @@ struct replica_rules {
   decltype(&may_drop_replica) may_drop = may_drop_replica;
 };
 
-/// The files at one point in time. Only the search knows how much was written, and in which
-/// history.
+/// An instance's files at one point in time: how much had been written, and in which history. Only
+/// the test knows these numbers, not the simulated servers.
 struct moment {
   int written = 0;
   int history = 0;
@@ -45,9 +46,9 @@ struct server {
   bool is_linked = true;
   bool is_leased = true;
   bool runs = false;
-  std::optional<int> live;        ///< what its container has written
-  std::uint64_t generation = 0;   ///< of `live`
-  std::optional<moment> arrived;  ///< prepared for a start
+  std::optional<int> live;        ///< how many writes the instance's files on this server contain
+  std::uint64_t generation = 0;   ///< the instance generation that `live` belongs to
+  std::optional<moment> arrived;  ///< the replica that a failover has prepared for a start
   std::map<std::string, moment> parts;
   std::optional<sync_manifest> sync;
   std::vector<std::pair<sync_manifest, moment>> incoming;
@@ -60,7 +61,7 @@ struct record {
   file_lineage of{1, ""};
   std::vector<member_id> replica_members;
   std::vector<member_id> seeded;
-  member_id lost{};  ///< has the previous files, except the last writes
+  member_id lost{};  ///< the former owner, which has the files from before the failover
 };
 
 template <class T>
@@ -124,7 +125,7 @@ private:
       return;
     }
     s.runs = false;
-    s.live.reset();  // the lost files are set aside
+    s.live.reset();  // a former owner sets its outdated files aside
     const former_replica_member here{wanted_ != 0, all_[row_.owner].is_heard(), row_.seeded.size()};
     if (!is_in(row_.replica_members, m) && !s.parts.empty() && by_.may_drop(here)) {
       s.parts.clear();
@@ -132,7 +133,7 @@ private:
     }
   }
 
-  /// Returns the names of the server's complete parts, as held_parts does.
+  /// Returns the names of the server's complete replica snapshots, as `complete_parts` does.
   [[nodiscard]] static std::vector<std::string> whole_of(const server& s) {
     std::vector<std::string> names;
     names.reserve(s.parts.size());
@@ -164,7 +165,7 @@ private:
     auto maybe = whole_of(replica_member);
     maybe.push_back(own_part(note));
     from.reported[to] = maybe;
-    replica_member.incoming = {{note, files}};  // a new stream ends the older one
+    replica_member.incoming = {{note, files}};  // a new transfer aborts the previous one
     const bool is_answered = below(10) >= 3 && arrive(to) && below(10) >= 2;
     if (is_answered) {
       from.reported[to] = std::vector{own_part(note)};
@@ -258,7 +259,8 @@ private:
     s.reported.clear();
   }
   void link(member_id m) { all_[m].is_linked = !all_[m].is_linked || below(10) < 7; }
-  /// Ends the lease as the guard does, regardless of what else the member is doing.
+  /// Expires the lease of an unreachable member and stops its instance, as fencing does, regardless
+  /// of what else the member is doing.
   void end_lease(member_id m) {
     if (!all_[m].is_heard()) all_[m].is_leased = all_[m].runs = false;
   }
@@ -291,7 +293,7 @@ private:
   bool has_had_copy_ = false;
 };
 
-/// Returns the first guarantee that was violated, or an empty string.
+/// Runs random histories. Returns the first guarantee that was violated, or an empty string.
 std::string search(unsigned histories, const replica_rules& by, int* healed = nullptr) {
   constexpr int steps = 400;
   for (unsigned seed = 0; seed < histories; ++seed) {
@@ -316,7 +318,7 @@ BOOST_AUTO_TEST_CASE(a_thousand_random_histories_keep_all_invariants) {
   BOOST_TEST(healed > 200);
 }
 
-BOOST_AUTO_TEST_CASE(removing_any_rule_breaks_an_invariant) {
+BOOST_AUTO_TEST_CASE(disabling_any_replication_rule_breaks_an_invariant) {
   const std::pair<const char*, void (*)(replica_rules&)> broken[]{
       {"lease", [](replica_rules& r) { r.waits_for_lease = false; }},
       {"sync", [](replica_rules& r) { r.counts_when_synced = false; }},

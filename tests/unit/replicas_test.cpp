@@ -21,7 +21,7 @@ using names = std::vector<std::string>;
 
 BOOST_AUTO_TEST_SUITE(replicas)
 
-BOOST_AUTO_TEST_CASE(sync_metadata_is_read_as_it_was_written) {
+BOOST_AUTO_TEST_CASE(sync_manifest_round_trips_and_invalid_text_is_refused) {
   const auto note = note_of(3, 40);
   const auto text = text_of(note);
   BOOST_REQUIRE(parse_sync_manifest(text).ok());
@@ -35,7 +35,7 @@ BOOST_AUTO_TEST_CASE(sync_metadata_is_read_as_it_was_written) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(snapshot_names_identify_their_sync) {
+BOOST_AUTO_TEST_CASE(snapshot_name_encodes_the_generation_and_number_of_its_sync) {
   BOOST_CHECK(parts_of(note_of(3, 40)) ==
               (names{"snapshot-a-1", "snapshot-b-2", "round-3-40", "snapshot-d-4", "snapshot-e-5",
                      "volume-12-3-40", "volume-13-3-40"}));
@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(snapshot_names_identify_their_sync) {
     BOOST_TEST(!number_of_part(name));
 }
 
-BOOST_AUTO_TEST_CASE(only_a_later_sync_replaces_the_stored_one) {
+BOOST_AUTO_TEST_CASE(only_a_later_sync_may_replace_the_stored_sync) {
   BOOST_TEST(may_follow({}, note_of(1, 1)));
   BOOST_TEST(may_follow(note_of(3, 40), note_of(3, 41)));
   BOOST_TEST(may_follow(note_of(3, 40), note_of(4, 1)));
@@ -61,13 +61,13 @@ BOOST_AUTO_TEST_CASE(owner_keeps_the_snapshots_that_its_replica_members_have) {
                                       "round-2-9", "round-2-8", "snapshot-a", "snapshot-b"};
   BOOST_CHECK(unneeded_parts(have, {"a", "b"}, {{{2}, names{"round-3-2"}}}) ==
               (std::vector<std::string>{"round-3-3", "round-3-1", "round-2-9", "round-2-8"}));
-  // One replica member has not reported its parts: it may have the last earlier sync, as after a
-  // failover.
+  // Member 3 has not reported its snapshots. As after a failover, it may have the last sync of the
+  // previous generation, so that snapshot is kept.
   BOOST_CHECK(unneeded_parts(have, {"a"}, {{{2}, names{"round-3-4"}}, {{3}, std::nullopt}}) ==
               (std::vector<std::string>{"snapshot-b", "round-3-1", "round-2-8"}));
 }
 
-BOOST_AUTO_TEST_CASE(volume_files_are_deleted_with_their_sync) {
+BOOST_AUTO_TEST_CASE(volume_snapshots_of_an_unneeded_sync_are_deleted_with_it) {
   const names have{"round-3-1",     "round-3-2",  "round-3-3",  "volume-12-3-1", "volume-12-3-2",
                    "volume-12-3-3", "snapshot-a", "snapshot-v", "volume-x"};
   BOOST_CHECK(unneeded_parts(have, {"a", "v"}, {{{2}, names{"round-3-2"}}}) ==
@@ -81,7 +81,7 @@ BOOST_AUTO_TEST_CASE(last_replica_is_not_deleted) {
   BOOST_TEST(!may_drop_replica({false, false, 0}));
 }
 
-BOOST_AUTO_TEST_CASE(replica_members_are_spread_over_failure_domains_and_kept) {
+BOOST_AUTO_TEST_CASE(replica_placement_prefers_other_failure_domains_and_keeps_existing_members) {
   const std::vector<replica_candidate> others{{{5}, false, 0}, {{6}, true, 4}, {{7}, true, 1}};
   BOOST_CHECK(choose_replica_members(1, {}, others) == (ids{{7}}));
   BOOST_CHECK(choose_replica_members(2, {}, others) == (ids{{7}, {6}}));

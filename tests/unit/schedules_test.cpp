@@ -6,7 +6,7 @@ using namespace muster;
 
 namespace {
 
-constexpr std::uint64_t minute_ms = 1'700'000'040'000;  ///< the start of a minute
+constexpr std::uint64_t minute_ms = 1'700'000'040'000;  ///< a time exactly at the start of a minute
 
 instance_snapshot taken(const instance& of, std::string name) {
   instance_snapshot s;
@@ -31,12 +31,13 @@ BOOST_AUTO_TEST_CASE(scheduled_snapshot_is_taken_despite_other_snapshots) {
   const auto next = due(minute_ms - 1);
   BOOST_REQUIRE(next && *next);
   BOOST_TEST((*next)->name == "auto1");
-  const auto after_restart = due(minute_ms + 20);  // the previous run may have taken the snapshot
+  // After a restart within this minute, the previous process may have taken the snapshot.
+  const auto after_restart = due(minute_ms + 20);
   BOOST_REQUIRE(after_restart);
   BOOST_TEST(!after_restart->has_value());
 }
 
-BOOST_AUTO_TEST_CASE(schedules_cover_startup_and_stopped_instances) {
+BOOST_AUTO_TEST_CASE(snapshots_at_startup_and_of_stopped_instances_are_taken_only_if_configured) {
   auto w = cluster_of_one();
   auto i = an_instance(w, "c1");
   const auto at_start = [&](const char* schedule) {
@@ -55,7 +56,7 @@ BOOST_AUTO_TEST_CASE(schedules_cover_startup_and_stopped_instances) {
   BOOST_TEST((of_stopped("true") && !of_stopped("false") && !of_stopped("")));
 }
 
-BOOST_AUTO_TEST_CASE(schedule_without_a_free_snapshot_name_reports_the_reason) {
+BOOST_AUTO_TEST_CASE(schedule_with_an_invalid_snapshot_pattern_reports_the_reason) {
   auto w = cluster_of_one();
   auto i = an_instance(w, "c1");
   i.config = {{"snapshots.schedule", "* * * * *"}, {"snapshots.pattern", "x%d%d"}};

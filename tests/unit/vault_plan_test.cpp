@@ -19,7 +19,7 @@ result<vault_plan> plan_with(string_map config) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(vault_locations_are_parsed_in_both_forms) {
+BOOST_AUTO_TEST_CASE(sftp_locations_are_parsed_in_url_and_scp_form_and_invalid_ones_are_refused) {
   const auto url = parse_vault_location("sftp://me@nas.example:2222/srv/a b");
   BOOST_REQUIRE(url.ok());
   BOOST_CHECK_EQUAL(url->login + "|" + url->port + "|" + url->path, "me@nas.example|2222|/srv/a b");
@@ -29,7 +29,7 @@ BOOST_AUTO_TEST_CASE(vault_locations_are_parsed_in_both_forms) {
     BOOST_CHECK_MESSAGE(!parse_vault_location(bad).ok(), bad);
 }
 
-BOOST_AUTO_TEST_CASE(newest_backup_is_always_kept) {
+BOOST_AUTO_TEST_CASE(retention_policy_always_keeps_the_newest_backup) {
   const auto plan = plan_with({{"keep", " 7D, 4w ,12m"}, {"every", "6h"}});
   BOOST_REQUIRE(plan.ok());
   const std::vector<std::string> keep{"--keep-daily=7", "--keep-weekly=4", "--keep-monthly=12",
@@ -40,7 +40,7 @@ BOOST_AUTO_TEST_CASE(newest_backup_is_always_kept) {
     BOOST_CHECK_MESSAGE(!plan_with({{"keep", bad}}).ok(), bad);
 }
 
-BOOST_AUTO_TEST_CASE(runs_are_due_on_schedule_after_failures_and_after_a_clock_was_ahead) {
+BOOST_AUTO_TEST_CASE(backup_is_due_on_schedule_an_hour_after_a_failure_and_after_a_clock_reset) {
   const auto plan = *plan_with({});
   vault_note run;
   run.tried_ms = run.saved_ms = 1000 * hour_ms;
@@ -56,7 +56,7 @@ BOOST_AUTO_TEST_CASE(runs_are_due_on_schedule_after_failures_and_after_a_clock_w
   BOOST_CHECK(!is_run_due(*plan_with({{"every", "never"}}), run, 5000 * hour_ms));
 }
 
-BOOST_AUTO_TEST_CASE(a_manual_run_does_not_move_the_time_of_day) {
+BOOST_AUTO_TEST_CASE(manual_backup_does_not_shift_the_scheduled_time_of_day) {
   const auto plan = *plan_with({{"at", "02:00"}});
   vault_note run;
   BOOST_CHECK(!is_run_due(plan, run, 2 * hour_ms - 1));

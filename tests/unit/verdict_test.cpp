@@ -11,7 +11,8 @@ namespace {
 constexpr member_id second_member{2};
 constexpr member_id third_member{3};
 
-/// Three voters. A protected instance runs on n1; n2 has a newer replica of it than n3.
+/// A cluster of three voters. An instance with failover protection runs on n1, and its replica on
+/// n2 is newer than its replica on n3.
 struct protected_world : world {
   instance row;
   failover::facts known{{{1}, {2}, {3}}, {{1}, {2}, {3}}};
@@ -63,13 +64,14 @@ struct protected_world : world {
 
 BOOST_FIXTURE_TEST_SUITE(verdict, protected_world)
 
-BOOST_AUTO_TEST_CASE(the_newest_replica_is_chosen_and_silence_is_no_loss) {
+BOOST_AUTO_TEST_CASE(newest_replica_is_chosen_and_time_since_the_outage_is_not_counted_as_loss) {
   BOOST_CHECK(judged().is_protected && judged().target == second_member);
   BOOST_TEST(failover::loss_seconds(judged().loss_ms) == 2U);
   BOOST_TEST(judged({.silent_ms = 1000}).loss_ms == 500U);
 }
 
-BOOST_AUTO_TEST_CASE(a_later_sync_of_other_files_or_an_earlier_owner_is_not_preferred) {
+BOOST_AUTO_TEST_CASE(
+    replica_of_an_earlier_owner_or_of_other_files_is_not_preferred_for_being_newer) {
   row.generation = 3;
   row.carried = 2;
   row.config[fence::guarded_key] = "3";
@@ -80,7 +82,7 @@ BOOST_AUTO_TEST_CASE(a_later_sync_of_other_files_or_an_earlier_owner_is_not_pref
   }
 }
 
-BOOST_AUTO_TEST_CASE(no_verdict_relies_on_a_surplus_replica_while_the_owner_is_online) {
+BOOST_AUTO_TEST_CASE(failover_is_not_planned_on_a_surplus_replica_while_the_owner_is_online) {
   row.config["cluster.replicas"] = "1";
   row.holders = {third_member, second_member};
   BOOST_CHECK(judged().target == third_member && judged().loss_ms == 6500);
@@ -93,7 +95,7 @@ BOOST_AUTO_TEST_CASE(no_verdict_relies_on_a_surplus_replica_while_the_owner_is_o
   BOOST_CHECK(judged().target == second_member);
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_is_given_up_only_for_one_that_a_failover_would_use) {
+BOOST_AUTO_TEST_CASE(only_replicas_usable_for_failover_count_towards_the_replica_count) {
   const std::function<void(protected_world&)> defects[]{
       [](auto& w) { w.known.silent.insert(third_member); },
       [](auto& w) { w.known.online.erase(third_member); },
@@ -108,7 +110,7 @@ BOOST_AUTO_TEST_CASE(a_replica_is_given_up_only_for_one_that_a_failover_would_us
   }
 }
 
-BOOST_AUTO_TEST_CASE(each_obstacle_on_the_best_member_leads_to_the_next) {
+BOOST_AUTO_TEST_CASE(failover_uses_the_next_member_if_the_best_one_has_an_obstacle) {
   const std::pair<const char*, std::function<void(protected_world&)>> cases[]{
       {"it does not answer", [](auto& w) { w.known.silent.insert(second_member); }},
       {"it lacks the base image", [](auto& w) { w.replica(second_member).has_image = false; }},
@@ -151,7 +153,7 @@ BOOST_AUTO_TEST_CASE(each_obstacle_on_the_best_member_leads_to_the_next) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(each_missing_precondition_is_the_reason) {
+BOOST_AUTO_TEST_CASE(missing_precondition_makes_failover_impossible_and_is_given_as_the_reason) {
   const std::pair<const char*, std::function<void(protected_world&)>> cases[]{
       {"cluster.healing is not set", [](auto& w) { w.row.config.erase("cluster.healing"); }},
       {"it is stopped", [](auto& w) { w.row.wanted = power::stopped; }},
@@ -174,19 +176,19 @@ BOOST_AUTO_TEST_CASE(each_missing_precondition_is_the_reason) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_instance_that_a_restart_has_stopped_fails_over) {
+BOOST_AUTO_TEST_CASE(instance_that_is_stopped_in_the_middle_of_a_restart_still_fails_over) {
   row.wanted = power::stopped;
   row.resume = power::running;
   BOOST_TEST(judged().is_possible());
 }
 
-BOOST_AUTO_TEST_CASE(a_returned_member_is_a_target) {
+BOOST_AUTO_TEST_CASE(member_that_returned_after_an_outage_can_be_a_failover_target) {
   BOOST_REQUIRE(
       apply(turn_member{second_member, member_state::created, member_state::returned}).done);
   BOOST_CHECK(judged().target == second_member);
 }
 
-BOOST_AUTO_TEST_CASE(only_the_previous_owners_replica_is_used_automatically) {
+BOOST_AUTO_TEST_CASE(replica_from_before_the_previous_owner_is_used_only_on_request) {
   row.carried = 1;
   row.generation = 2;
   row.config[fence::guarded_key] = "2";
@@ -198,7 +200,7 @@ BOOST_AUTO_TEST_CASE(only_the_previous_owners_replica_is_used_automatically) {
   BOOST_CHECK(judged({.is_requested = true}).target == second_member);
 }
 
-BOOST_AUTO_TEST_CASE(an_old_replica_or_one_without_a_volume_needs_a_request) {
+BOOST_AUTO_TEST_CASE(replica_that_is_too_old_or_lacks_a_volume_is_used_only_on_request) {
   row.config["cluster.replicas.oldest"] = "1S";
   BOOST_TEST(judged().reason.starts_with("n2: the replica is older than cluster.replicas.oldest"));
   row.config.erase("cluster.replicas.oldest");
@@ -212,7 +214,7 @@ BOOST_AUTO_TEST_CASE(an_old_replica_or_one_without_a_volume_needs_a_request) {
   BOOST_CHECK(judged().target == third_member);
 }
 
-BOOST_AUTO_TEST_CASE(vms_that_are_lost_together_share_the_free_memory) {
+BOOST_AUTO_TEST_CASE(vms_that_fail_over_together_must_fit_into_the_free_memory_together) {
   row.type = machine_type;
   row.holders = {second_member};
   known.members[second_member].memory_total = 4ULL << 30;
@@ -222,7 +224,7 @@ BOOST_AUTO_TEST_CASE(vms_that_are_lost_together_share_the_free_memory) {
   BOOST_TEST(both[1].reason == "n2: it has too little memory for the 1024 MiB of the instance");
 }
 
-BOOST_AUTO_TEST_CASE(instances_that_are_lost_together_cannot_share_a_port) {
+BOOST_AUTO_TEST_CASE(instances_that_fail_over_together_cannot_share_a_listen_port) {
   row.holders = {second_member};
   row.devices["http"] = {
       {"type", "proxy"}, {"listen", "tcp:0.0.0.0:80"}, {"connect", "tcp:127.0.0.1:80"}};
@@ -239,7 +241,7 @@ BOOST_AUTO_TEST_CASE(instances_that_are_lost_together_cannot_share_a_port) {
   BOOST_TEST(second_verdict("tcp:0.0.0.0:81", {}).is_possible());
 }
 
-BOOST_AUTO_TEST_CASE(instances_of_two_lost_members_are_not_promised_the_same_port) {
+BOOST_AUTO_TEST_CASE(instances_of_two_lost_members_cannot_fail_over_to_the_same_listen_port) {
   row.holders = {second_member};
   row.devices["http"] = {
       {"type", "proxy"}, {"listen", "tcp:0.0.0.0:80"}, {"connect", "tcp:127.0.0.1:80"}};
@@ -257,7 +259,7 @@ BOOST_AUTO_TEST_CASE(instances_of_two_lost_members_are_not_promised_the_same_por
                "n2: another instance that is assigned to that member listens on the same port");
 }
 
-BOOST_AUTO_TEST_CASE(an_instance_that_is_starting_on_the_target_holds_its_port_and_memory) {
+BOOST_AUTO_TEST_CASE(instance_starting_on_the_failover_target_reserves_its_port_and_memory) {
   row.holders = {second_member};
   row.devices["http"] = {
       {"type", "proxy"}, {"listen", "tcp:0.0.0.0:80"}, {"connect", "tcp:127.0.0.1:80"}};
@@ -279,7 +281,7 @@ BOOST_AUTO_TEST_CASE(an_instance_that_is_starting_on_the_target_holds_its_port_a
   BOOST_TEST(judged().is_possible());
 }
 
-BOOST_AUTO_TEST_CASE(a_recreated_instance_goes_to_a_member_that_can_start_it) {
+BOOST_AUTO_TEST_CASE(failover_by_recreation_chooses_a_member_that_can_start_the_instance) {
   row.config = {{"cluster.healing", "recreate"}, {fence::guarded_key, "1"}};
   row.holders.clear();
   known.fleet.set_hosts(scheduler::hosts_of(state, known.online, {}));

@@ -24,7 +24,8 @@ instances::container a_machine(string_map config = {}) {
 
 constexpr host_facts with_kvm{true, false, 8, 16ULL << 30};
 
-/// A monitor and an agent, with a port between them.
+/// The host side (monitor) and the guest agent of a VM, connected by a socket pair in place of the
+/// virtio port.
 struct both_ends {
   both_ends() {
     agent.reset(7);
@@ -68,7 +69,7 @@ struct both_ends {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(firmware_and_processor_follow_from_keys) {
+BOOST_AUTO_TEST_CASE(vm_firmware_and_cpu_model_are_derived_from_the_configuration) {
   const std::tuple<string_map, std::string> all[]{
       {string_map{}, "secure host"},
       {{{"security.secureboot", "false"}, {"migration.stateful", "true"}},
@@ -84,7 +85,7 @@ BOOST_AUTO_TEST_CASE(firmware_and_processor_follow_from_keys) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_first_interface_keeps_its_port_and_priorities_order_the_boot) {
+BOOST_AUTO_TEST_CASE(first_nic_gets_a_fixed_pci_slot_and_boot_priorities_set_the_boot_order) {
   auto c = a_machine();
   c.drives["a"] = {{"pool", "default"}, {"source", "a"}, {"io.bus", "nvme"}};
   c.drives["cd"] = {{"source", "/x.iso"}};
@@ -100,7 +101,7 @@ BOOST_AUTO_TEST_CASE(the_first_interface_keeps_its_port_and_priorities_order_the
   BOOST_TEST(!matches_configuration(all, c, 0));
 }
 
-BOOST_AUTO_TEST_CASE(an_attribute_that_the_guest_sees_stays_pending_and_others_are_applied) {
+BOOST_AUTO_TEST_CASE(guest_visible_device_changes_wait_for_a_restart_and_others_apply_live) {
   auto c = a_machine();
   const auto running = plan_hardware(c, with_kvm, true).value();
   c.drives["root"]["io.cache"] = "none";
@@ -129,7 +130,7 @@ BOOST_AUTO_TEST_CASE(a_vm_started_by_an_earlier_release_has_no_pending_changes) 
   BOOST_TEST(pending_changes(running, c, 0).empty());
 }
 
-BOOST_AUTO_TEST_CASE(a_live_move_needs_disks_that_can_be_mirrored_or_found_again) {
+BOOST_AUTO_TEST_CASE(live_migration_is_refused_for_writable_host_files_and_nvme_disks) {
   const std::pair<string_map, const char*> all[]{
       {{{"source", "/x.iso"}}, ""},
       {{{"source", "/x.img"}, {"readonly", "true"}}, ""},
@@ -150,7 +151,7 @@ BOOST_AUTO_TEST_CASE(the_mtu_of_a_nic_is_a_json_number_as_qemu_10_requires) {
   BOOST_TEST(json.find(R"("host_mtu":1442)") != std::string::npos, json);
 }
 
-BOOST_AUTO_TEST_CASE(the_kvm_trial_has_the_machine_type_and_processor_of_the_real_vm) {
+BOOST_AUTO_TEST_CASE(kvm_probe_uses_the_machine_type_and_cpu_model_of_the_real_vm) {
   const auto value_of = [](const std::vector<std::string>& words, const char* option) {
     return *std::next(std::find(words.begin(), words.end(), option));
   };
@@ -164,7 +165,7 @@ BOOST_AUTO_TEST_CASE(the_kvm_trial_has_the_machine_type_and_processor_of_the_rea
   }
 }
 
-BOOST_AUTO_TEST_CASE(machines_go_to_members_with_kvm) {
+BOOST_AUTO_TEST_CASE(vms_are_placed_on_members_with_kvm) {
   std::vector<scheduler::host> hosts;
   for (const std::uint64_t n : {1U, 2U, 3U})
     hosts.push_back({{n}, "n" + std::to_string(n), "", "", "", {}, {}, true});

@@ -97,7 +97,8 @@ status api_server::upload(const std::string& target,
   for (ssize_t n = 0; given && (n = ::read(ends[0], part.data(), part.size())) > 0;)
     given = body->give({part.data(), static_cast<std::size_t>(n)});
   ::close(ends[0]);
-  if (auto whole = written.get(); !whole && given) return whole;  // an incomplete body is rejected
+  // If `write` has failed, the body is left unfinished, so that the server rejects the upload.
+  if (auto whole = written.get(); !whole && given) return whole;
   return await(read_answer(body->end({from_now(1h), answer_bytes_max, {}})));
 }
 

@@ -4,11 +4,12 @@
 
 namespace muster::adopt {
 
-/// A server that implements the Incus API: the adopting member, or the source server. Calls block,
-/// and fail with the server's message; a 404 becomes errc::not_found.
+/// A client for a server that implements the Incus API: the local member, or the source server of
+/// the import. Calls block the calling thread, and fail with the server's message. A 404 becomes
+/// errc::not_found.
 struct api_server {
-  std::string socket;     ///< its Unix socket, if it is not reached at `address`
-  std::string address{};  ///< host:port
+  std::string socket;     ///< the path of the server's Unix socket; empty to use `address`
+  std::string address{};  ///< the server's HTTPS address, as HOST:PORT
   std::string fingerprint{};
   tls::pem_pair client{};
 
@@ -21,7 +22,8 @@ struct api_server {
   [[nodiscard]] status request_and_wait(const std::string& method, const std::string& target,
                                         const std::string& body = {}) const;
   [[nodiscard]] status await(const result<json_object>& answer) const;
-  /// Like `request_and_wait`, with a body that `write` writes to a descriptor on a separate thread.
+  /// Sends a POST request with a streamed body, and waits for the operation that it starts. `write`
+  /// runs on a separate thread, and writes the body to the descriptor that it is given.
   [[nodiscard]] status upload(const std::string& target,
                               const std::function<status(int)>& write) const;
   [[nodiscard]] status download(const std::string& target, int to) const;

@@ -8,7 +8,7 @@
 #include <archive.h>
 #include <archive_entry.h>
 
-/// Imports tarballs: exports of Incus and LXD, and the parts that Proxmox backups share with them.
+/// Imports tarballs: exports of Incus and LXD. Proxmox backups are read with the same functions.
 namespace muster::adopt {
 
 namespace {
@@ -53,7 +53,8 @@ status write_backup(archive* from, int fd, const std::string& index, const renam
     const auto name = name_of(*clean);
     if (name.empty()) continue;
     archive_entry_copy_pathname(entry, name.c_str());
-    resolve_acl_names(entry);  // `survey_tarball` has listed what is lost
+    // `survey_tarball` has already reported the ACL entries that are lost.
+    resolve_acl_names(entry);
     if (link) archive_entry_copy_hardlink(entry, name_of(*linked).c_str());
     if (auto copied = copy_entry(from, entry, to.get()); !copied) return copied;
   }
@@ -127,7 +128,8 @@ status import_export_file(const adopt_context& with, const std::string& file,
     auto then = read_import_plan(shown, one.type);
     drop_unsupported(with, then);
     then.profiles = one.profiles;
-    then.devices = one.devices;  // their references exist here
+    // The instance's devices refer to objects that exist in this cluster.
+    then.devices = one.devices;
     write_fields(w.begin_object(), then);
     w.field("created_at", shown.text("created_at"))
         .field("expires_at", shown.text("expires_at"))
@@ -152,7 +154,7 @@ status adopt_export(const adopt_context& with) {
         errc::bad_request,
         "The file is not the export of an instance. For a volume, use incus storage volume import");
   auto one = read_import_plan(shown, shown.text("type", "container"));
-  // Settings from profiles that do not exist here become the instance's own.
+  // If a profile does not exist in this cluster, its settings are copied into the instance.
   for (const auto& p :
        index->object("config").objects("profiles").value_or(std::vector<json_object>{})) {
     const auto from = read_import_plan(p, "");

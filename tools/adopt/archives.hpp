@@ -15,13 +15,15 @@ result<archive_ptr> open_archive(const std::string& file, bool is_tar);
 /// Reads up to `size` bytes of the current entry.
 /// @errors errc::bad_request: the archive is damaged
 result<std::string> read_bytes(archive* from, std::size_t size);
-/// Returns a small file from among the first entries of a tarball.
+/// Returns the content of the small file `name`, which must be among the first entries of a
+/// tarball.
 /// @errors errc::not_found
 result<std::string> early_file(const std::string& file, const std::string& name);
 
-/// Maps an entry's name to its name in the backup. An empty result omits the entry.
+/// A function that maps the name of a tarball entry to its name in the uploaded backup. An empty
+/// result omits the entry.
 using renaming = std::function<std::string(const std::string&)>;
-/// Imports the files of a tarball, with the given index, as an instance.
+/// Imports a tarball as an instance, by uploading its files as a backup with `index` as index.yaml.
 status import_tarball(const adopt_context& with, const std::string& file, const std::string& index,
                       const renaming& name_of);
 

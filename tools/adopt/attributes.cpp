@@ -14,7 +14,8 @@ namespace muster::adopt {
 
 namespace {
 
-/// Returns the id of a name that is the same on every Debian system, such as www-data.
+/// Returns the numeric id of a user or group whose id is the same on every Debian system, such as
+/// www-data. Returns nothing for other names.
 std::optional<int> fixed_id_of(const std::string& name, bool is_user) {
   constexpr unsigned fixed_below = 100;
   constexpr unsigned nobody = 65534;
@@ -93,7 +94,8 @@ result<std::uint64_t> survey_tarball(const std::string& file, std::vector<std::s
   constexpr std::size_t kinds_max = 100;
   const auto in = open_archive(file, true);
   if (!in) return in.error();
-  std::map<std::string, std::pair<std::string, std::uint64_t>> lost;  // first file, and count
+  // For each kind of loss: the first affected file, and the number of affected files.
+  std::map<std::string, std::pair<std::string, std::uint64_t>> lost;
   std::uint64_t bytes = 0;
   archive_entry* entry = nullptr;
   for (int code = 0; (code = archive_read_next_header(in->get(), &entry)) != ARCHIVE_EOF;) {

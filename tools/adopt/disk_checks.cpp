@@ -19,7 +19,8 @@ std::uint64_t little_endian(std::string_view bytes, std::size_t at, std::size_t 
   return n;
 }
 
-/// Returns the number of sectors up to the end of the last partition, or 0 without a table.
+/// Returns the number of sectors up to the end of the last partition, or 0 if `head` contains no
+/// partition table.
 std::uint64_t partitioned_sectors(std::string_view head) {
   constexpr std::size_t mbr_table = 446;
   constexpr std::size_t mbr_end = 510;
@@ -37,14 +38,16 @@ std::uint64_t partitioned_sectors(std::string_view head) {
     return end;
   }
   for (auto at = mbr_table; at < mbr_end; at += mbr_entry) {
-    if ((little_endian(head, at, 1) & 0x7f) != 0) return 0;  // boot code, and no table
+    // An invalid status byte means that the sector holds boot code instead of a partition table.
+    if ((little_endian(head, at, 1) & 0x7f) != 0) return 0;
     if (const auto type = little_endian(head, at + 4, 1); type != 0 && type != protective_type)
       end = std::max(end, little_endian(head, at + 8, 4) + little_endian(head, at + 12, 4));
   }
   return end;
 }
 
-/// A block device has no file size, and counts as long enough.
+/// Returns whether the file is smaller than `bytes`. A block device has no file size, and counts as
+/// long enough.
 bool is_shorter(const std::string& file, std::uint64_t bytes) {
   std::error_code unknown;
   const auto size = std::filesystem::file_size(file, unknown);

@@ -20,12 +20,14 @@ using namespace std::chrono_literals;
 result<std::string> qemu_img(std::vector<std::string> words) {
   words.insert(words.begin(), "qemu-img");
   auto said = instances::run_program(words, 24h, "qemu-utils");
-  constexpr std::string_view prefix = "qemu-img: ";  // which the program prints, too
+  // Both `run_program` and qemu-img put this prefix before an error, so one copy is removed.
+  constexpr std::string_view prefix = "qemu-img: ";
   if (said || said.error().detail.find(prefix, 1) != prefix.size()) return said;
   return fail(said.error().code, said.error().detail.substr(prefix.size()));
 }
 
-/// Returns whether the first bytes declare a UEFI partition; nothing if the disk is not bootable.
+/// Returns whether the first sectors of a disk declare an EFI system partition. Returns nothing if
+/// the disk has no boot sector.
 std::optional<bool> has_efi_partition(const std::string& head) {
   constexpr std::size_t first_type = 450;
   constexpr std::size_t entry = 16;
@@ -38,8 +40,8 @@ std::optional<bool> has_efi_partition(const std::string& head) {
   return head.find(in_gpt) != std::string::npos;
 }
 
-/// Checks a vmdk's extents: its descriptor could name any file of this server as a part of the
-/// disk.
+/// Checks that all extents of a VMDK disk are .vmdk files in the disk's own directory. Otherwise
+/// the descriptor could name any file of this server as a part of the disk.
 status check_extents(const json_object& about, const std::filesystem::path& file) {
   const auto data = about.object("format-specific").object("data");
   for (const auto& part : data.objects("extents").value_or(std::vector<json_object>{})) {
@@ -54,7 +56,8 @@ status check_extents(const json_object& about, const std::filesystem::path& file
   return ok();
 }
 
-/// VMware writes to NAME-000001.vmdk after a snapshot, and NAME.vmdk stays as it was.
+/// Adds a warning to `left_out` for each VMware snapshot file next to the disk. After a snapshot,
+/// VMware writes to NAME-000001.vmdk, so NAME.vmdk lacks the newer data.
 void warn_of_snapshot_files(const std::filesystem::path& file, std::vector<std::string>& left_out) {
   constexpr std::size_t digits = 6;
   if (!has_extension(file, ".vmdk")) return;
@@ -82,7 +85,8 @@ status decompress(const adopt_context& with, disk_file& disk) {
   return write_sparse(in->get(), *scratch, with.work_dir);
 }
 
-/// qemu-img takes a VHD of fixed size for raw, and its footer for data.
+/// Returns whether the file ends with a VHD footer. qemu-img detects a fixed-size VHD as raw, and
+/// would treat the footer as data.
 bool has_vhd_footer(const std::string& file) {
   constexpr std::streamoff footer_bytes = 512;
   std::string mark(8, '\0');
@@ -130,7 +134,8 @@ status write_sparse(archive* from, int to, const std::string& work_dir) {
 result<disk_file> inspect_disk(const adopt_context& with, const std::string& file,
                                std::vector<std::string>& left_out) {
   constexpr std::uint64_t sector = 512;
-  disk_file disk{std::filesystem::absolute(file), ""};  // so no protocol is read into the name
+  // The path is made absolute, so that qemu-img cannot read a protocol prefix into the name.
+  disk_file disk{std::filesystem::absolute(file), ""};
   warn_of_snapshot_files(disk.path, left_out);
   if (auto plain = decompress(with, disk); !plain) return plain.error();
   auto said = qemu_img({"info", "--output=json", disk.path});

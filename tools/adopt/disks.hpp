@@ -6,20 +6,24 @@
 
 struct archive;
 
-/// Disks in files, which qemu-img reads, and the virtual machines that are made of them.
+/// Inspects disk image files with qemu-img, and creates virtual machines from them.
 namespace muster::adopt {
 
 struct disk_file {
-  std::string path;  ///< empty: a new, empty disk
+  std::string path;  ///< the image file; empty for a new, blank disk
   std::string format;
   std::uint64_t bytes = 0;
-  std::optional<bool> has_efi{};                    ///< none: it has no boot sector
-  std::shared_ptr<storage::descriptor> unpacked{};  ///< keeps a decompressed copy
-  std::string name{};                               ///< of the file that the user has
+  /// Whether the disk has an EFI system partition. Unset if the disk has no boot sector.
+  std::optional<bool> has_efi{};
+  /// Keeps the temporary decompressed copy of the file alive.
+  std::shared_ptr<storage::descriptor> unpacked{};
+  /// The name of the original file, for messages.
+  std::string name{};
 };
 
-/// Decompresses a disk if needed, and checks it. @param left_out gets what will not be adopted
-/// @errors errc::bad_request: it is no disk, or needs another file
+/// Decompresses a disk image if needed, checks it, and returns its properties.
+/// @param left_out receives a line for each thing that will not be imported
+/// @errors errc::bad_request: the file is not a disk image, or needs another file
 result<disk_file> inspect_disk(const adopt_context& with, const std::string& file,
                                std::vector<std::string>& left_out);
 /// Writes the current entry of an archive to a file, with holes for zeros.
@@ -27,18 +31,20 @@ status write_sparse(archive* from, int to, const std::string& work_dir);
 
 /// Returns a valid instance name for a file name or a display name.
 std::string instance_name_for(const std::string& text);
-/// Sets the firmware keys; `--firmware` has precedence.
+/// Sets the VM's configuration keys for UEFI or BIOS firmware. `--firmware` overrides `is_uefi`.
 void set_firmware(const adopt_context& with, bool is_uefi, import_plan& one);
-/// Lists a disk controller or NIC model that becomes virtio as left out.
+/// Notes in the plan that a disk controller or NIC model will be replaced by virtio.
 void list_replaced_hardware(const std::string& what, bool is_disk, import_plan& one);
 
-/// A disk of a new VM. The first is its root disk, and the others become block volumes.
+/// A disk of a new VM. The first disk of a VM is its root disk, and the others become block
+/// volumes.
 struct vm_disk {
   std::string device;
   std::uint64_t bytes = 0;
   std::string bus{};
 };
-/// Adds the disks to the VM, settles and prints it, and runs the checks of the import.
+/// Adds the disks to the VM's import plan, completes and prints the plan, and checks that the
+/// import would succeed.
 status plan_vm(const adopt_context& with, import_plan& one, const std::vector<vm_disk>& disks);
 /// Creates the volumes and the VM from raw files, one for each disk. After a failure, the volumes
 /// that this call has created are deleted again.
@@ -46,7 +52,7 @@ status import_vm(const adopt_context& with, const import_plan& one,
                  const std::vector<vm_disk>& disks, const std::vector<int>& files);
 /// Moves the first disk that has a boot sector to the front.
 void put_boot_disk_first(std::vector<disk_file>& files);
-/// Plans a VM whose disks are files, and creates it if requested.
+/// Plans and prints the import of a VM from disk image files. With `--yes`, also creates the VM.
 status adopt_vm(const adopt_context& with, import_plan one, const std::vector<disk_file>& files);
 
 }  // namespace muster::adopt

@@ -35,7 +35,7 @@ bool exists_locally(const adopt_context& with, const std::string& what, const st
       .ok();
 }
 
-/// Returns why the device cannot be adopted; empty if it can.
+/// Returns why the device cannot be imported, or an empty string if it can.
 std::string device_obstacle(const import_plan& of, const std::string& name,
                             const string_map& device) {
   constexpr std::string_view before = "\": ";
@@ -264,7 +264,8 @@ std::string extract_key(string_map& config, const std::string& key, const std::s
 }
 
 result<int> scratch_file(const adopt_context& with) {
-  const int fd = ::open(with.work_dir.c_str(), O_TMPFILE | O_RDWR, 0600);  // children inherit it
+  // Opened without O_CLOEXEC, so that child processes inherit the descriptor.
+  const int fd = ::open(with.work_dir.c_str(), O_TMPFILE | O_RDWR, 0600);
   if (fd >= 0) return fd;
   return fail(errc::refused, "cannot write to " + with.work_dir + ": " + std::strerror(errno) +
                                  "; choose another --work-dir");

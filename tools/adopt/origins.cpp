@@ -9,7 +9,7 @@ namespace muster::adopt {
 
 std::string origin_on_server(const std::string& server, const std::string& path,
                              const json_object& shown) {
-  // Volumes of Incus have no UUID. Their time of creation tells a new one from its predecessor.
+  // Incus volumes have no UUID, so the creation time distinguishes volumes of the same name.
   const auto uuid = value_in(shown.map("config").value_or(string_map{}), "volatile.uuid");
   return "server " + server.substr(0, 16) + " " + path + " " +
          (uuid.empty() ? shown.text("created_at") : uuid);

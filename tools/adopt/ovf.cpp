@@ -15,15 +15,15 @@
 #include <set>
 #include <sstream>
 
-/// Appliances in the Open Virtualization Format: a descriptor with its disks, or a tar file of
-/// them.
+/// Imports appliances in the Open Virtualization Format: a descriptor with its disks (OVF), or a
+/// tar file of them (OVA).
 namespace muster::adopt {
 
 namespace {
 
 using xml_node = boost::property_tree::ptree;
 
-/// Exporters choose their own namespace prefixes.
+/// Returns an XML name without its namespace prefix, which differs between exporters.
 std::string local_name(const std::string& name) { return name.substr(name.find(':') + 1); }
 
 /// Returns the elements of that name at any depth.
@@ -67,6 +67,7 @@ result<xml_node> read_xml(const std::string& file) {
   }
 }
 
+/// Converts a size in an OVF descriptor to bytes.
 /// @param unit "byte * 2^20", "MegaBytes", or empty for bytes
 result<std::uint64_t> ovf_bytes(const std::string& count, std::string unit) {
   constexpr unsigned bits_max = 50;
@@ -116,7 +117,7 @@ public:
   }
 
 private:
-  /// Returns the id of the default deployment option, and lists the others.
+  /// Returns the id of the default deployment option, and lists the other options as left out.
   std::string default_configuration() {
     const auto all = elements_named(envelope_, "Configuration");
     std::string chosen;
@@ -161,7 +162,8 @@ private:
     if (std::ranges::count(disk_ids_, id) == 0) disk_ids_.push_back(id);
   }
 
-  /// Lists the settings outside of the hardware items, and returns the firmware if one is named.
+  /// Reads the settings outside of the hardware items, and lists the unsupported ones as left out.
+  /// Returns the firmware type if the descriptor names one.
   std::string read_settings(const xml_node& system) {
     std::string firmware;
     for (const char* kind : {"Config", "ExtraConfig", "Property"})
@@ -183,7 +185,8 @@ private:
   }
 
   status add_item(const xml_node& item) {
-    // Resource types of CIM_ResourceAllocationSettingData.
+    // The numbers are the resource types of CIM_ResourceAllocationSettingData: 3 CPU, 4 memory, 10
+    // NIC, 17 and 31 disk, and 5, 6 and 20 disk controller.
     const auto type = xml_value(item, "ResourceType");
     const auto model = xml_value(item, "ResourceSubType");
     const auto title = xml_value(item, "ElementName") + xml_value(item, "Caption");
@@ -208,7 +211,8 @@ private:
     return ok();
   }
 
-  /// The reference is a URI, but some exporters do not encode it.
+  /// Returns the file name that a File element refers to. The reference is a URI, but some
+  /// exporters do not percent-encode it.
   [[nodiscard]] std::string file_name_of(const xml_node& file) const {
     auto href = xml_value(file, "href");
     std::error_code none;
@@ -247,7 +251,7 @@ private:
   const std::string file_;
   const xml_node& envelope_;
   import_plan one_;
-  std::vector<std::string> disk_ids_;  ///< in the order of the hardware items
+  std::vector<std::string> disk_ids_;  ///< the VM's disks, in the order of the hardware items
 };
 
 status adopt_descriptor(const adopt_context& with, const std::string& file) {

@@ -11,13 +11,13 @@
 #include <set>
 #include <sstream>
 
-/// Backups that vzdump has made, of containers and of virtual machines.
+/// Imports the backups of containers and virtual machines that Proxmox's vzdump has made.
 namespace muster::adopt {
 
 namespace {
 
-/// Reads lines "key: value" up to the first section. Comments are the description. Sections, and
-/// lines whose key comes again, are listed as left out.
+/// Parses the "key: value" lines of a Proxmox guest configuration up to the first section. Comments
+/// become the description. Sections, and lines whose key is repeated later, are listed as left out.
 string_map read_guest_config(const std::string& text, import_plan& to) {
   string_map all;
   bool is_in_section = false;
@@ -50,7 +50,7 @@ void list_firewall_loss(const std::string& rules, import_plan& to) {
       to.left_out.push_back("of its firewall: " + line);
 }
 
-/// Parses "a=b,c=d". A value without a name gets the empty name.
+/// Parses options in the form "a=b,c=d". A value without a name is stored under the empty name.
 string_map options_in(const std::string& value) {
   string_map all;
   for (const auto& one : units::words(value)) {
@@ -60,13 +60,13 @@ string_map options_in(const std::string& value) {
   return all;
 }
 
-/// Lists the options of a setting that have not been taken.
+/// Lists the remaining options of the setting `key`, which were not converted, as left out.
 void list_unused_options(const std::string& key, const string_map& options, import_plan& to) {
   for (const auto& [name, value] : options)
     if (!name.empty()) to.left_out.push_back("of " + key + ": " + name + "=" + value);
 }
 
-/// Parses "8G" or "4.5G". None: it is missing or malformed.
+/// Parses a size such as "8G" or "4.5G". Returns nothing if the size is missing or malformed.
 std::optional<std::uint64_t> proxmox_bytes(const std::string& size) {
   constexpr double bytes_max = 1e18;
   char* unit = nullptr;
@@ -78,8 +78,10 @@ std::optional<std::uint64_t> proxmox_bytes(const std::string& size) {
                                          : std::nullopt;
 }
 
-/// The archive has the mount points' files in its root, so the root disk gets their sizes too.
-/// @param used bytes of the files: the source may have stored them compressed
+/// Adds the container's root disk to the plan. The archive holds the files of mount points within
+/// the root file system, so their sizes are added to the root disk.
+/// @param used the total size of the files. It may exceed the configured sizes, because the source
+/// may have stored the files compressed
 void add_container_root(string_map& config, std::uint64_t used, import_plan& to) {
   constexpr std::uint64_t mebibyte = 1U << 20;
   std::uint64_t total = 0;
@@ -108,7 +110,8 @@ void add_container_root(string_map& config, std::uint64_t used, import_plan& to)
                         {"size", std::to_string((total + mebibyte - 1) / mebibyte) + "MiB"}};
 }
 
-/// Adds a NIC on its former bridge, if this server has a bridge of that name.
+/// Adds a NIC to the plan. The NIC is attached to the local bridge or network that has the name of
+/// its Proxmox bridge.
 void add_interface(const adopt_context& with, import_plan& to, const std::string& key,
                    const std::string& value) {
   auto options = options_in(value);
@@ -140,7 +143,8 @@ void add_interface(const adopt_context& with, import_plan& to, const std::string
   to.devices["eth" + key.substr(3)] = nic;
 }
 
-/// Takes the settings that containers and VMs share. Whatever then remains in `config` is left out.
+/// Converts the settings that containers and VMs share, and lists the remaining keys of `config` as
+/// left out.
 void convert_common_settings(const adopt_context& with, string_map config, import_plan& to) {
   to.profiles = {"default"};
   if (const auto dot = to.name.find('.'); dot != std::string::npos) {
@@ -176,7 +180,7 @@ unsigned boot_disk_of(const vma_header& in, string_map& config) {
   return in.disks.begin()->first;
 }
 
-/// Describes a disk of the archive, and lists what it loses.
+/// Converts a disk of the archive to a VM disk, and lists its unsupported options as left out.
 vm_disk convert_drive(const vma_disk& disk, string_map& config, import_plan& to) {
   const auto key = disk.name.substr(disk.name.find('-') + 1);
   auto options = options_in(extract_key(config, key));
@@ -190,7 +194,8 @@ vm_disk convert_drive(const vma_disk& disk, string_map& config, import_plan& to)
   return {key, disk.bytes, key.starts_with("virtio") ? "virtio-blk" : ""};
 }
 
-/// A value that is no number stays in `config`, and so is listed as left out.
+/// Removes a numeric key from `config` and returns its value, or 1 by default. A value that is not
+/// a number stays in `config`, so that it is listed as left out.
 std::uint64_t convert_count(string_map& config, const char* key) {
   const auto count = units::number(value_in(config, key), 4096);
   if (count) config.erase(key);

@@ -10,16 +10,16 @@
 #include <filesystem>
 #include <set>
 
-/// Adopts everything from a running Incus or LXD server. A repeated run transfers the changes to
-/// what an earlier run has adopted, unless that has been started here. A failure does not hold up
-/// other objects.
+/// Imports everything from a running Incus or LXD server. A repeated run updates the copies that an
+/// earlier run has made, unless they have been started in this cluster. The failure of one object
+/// does not stop the import of the others.
 namespace muster::adopt {
 
 namespace {
 
 using text_rules::percent_encode;
 
-/// In place of the name of a volume that is left out.
+/// A placeholder for the local name of a volume that is not imported.
 constexpr const char* stays_there = "/";
 
 string_map config_of(const json_object& shown) {
@@ -75,7 +75,8 @@ private:
     print("    failed: " + how.error().detail, {});
   }
 
-  /// For a project that does not exist here yet, the default project's objects may show through.
+  /// Returns whether the object exists in this cluster, and prints a line if so. In a preview of a
+  /// new project the result is false, because the API might show the default project's objects.
   [[nodiscard]] bool exists_locally(const std::string& collection, const std::string& name) const {
     if (is_new_ && !with_.does_it) return false;
     const bool is = with_.here.show(path(collection + "/" + percent_encode(name))).ok();
@@ -116,9 +117,9 @@ private:
     for (const auto& [key, value] : is_new_ ? string_map{} : config)
       if (value_in(config_of(*ours), key) != value && !key.starts_with("features."))
         print("    left out, as the project is here already: " + key + "=" + value, {});
-    string_map features{
-        {unfinished,
-         "true"}};  // limits and restrictions come last: existing objects may predate them
+    // The project is created with its features only. Its limits and restrictions are set last,
+    // because existing objects may predate them.
+    string_map features{{unfinished, "true"}};
     for (const std::string what :
          {"images", "networks", "networks.zones", "profiles", "storage.buckets", "storage.volumes"})
       features["features." + what] = own(what.c_str()) ? "true" : "false";
@@ -172,7 +173,8 @@ private:
         body_of(shown, config, "\"type\":" + json_writer().value(type).take())));
   }
 
-  /// Has the source server push its files to the operation that waits for them here.
+  /// Creates a local operation that receives a migration, makes the source server push the files to
+  /// it, and waits for both sides.
   status request_push(const std::string& to, const std::string& body, const std::string& from,
                       const std::string& name) const {
     const auto waits = with_.here.request("POST", to, body);
@@ -191,7 +193,8 @@ private:
     w.field("secrets", waits->object("metadata").map("metadata").value_or(string_map{}));
     const auto sends = with_.there.request("POST", from, w.end_object().end_object().take());
     if (!sends) {
-      (void)with_.here.request("DELETE", operation).ok();  // else it times out
+      // Cancel the local operation, which would otherwise wait until it times out.
+      (void)with_.here.request("DELETE", operation).ok();
       return sends.error();
     }
     const auto taken = with_.here.await(waits);
@@ -201,8 +204,9 @@ private:
                                                    "; the other server: " + sent.error().detail);
   }
 
-  /// Returns the name here for a volume: its own, or another if an unrelated volume has that.
-  /// @param existing gets the copy that an earlier run has made
+  /// Returns the local name for a source volume: the same name, or NAME-adopted if an unrelated
+  /// volume has that name.
+  /// @param existing receives the copy that an earlier run has made, if any
   result<std::string> local_name(const std::string& collection, const std::string& name,
                                  const std::string& origin, std::optional<json_object>& existing) {
     std::string free;
@@ -223,7 +227,8 @@ private:
 
   void adopt_volume(const std::string& pool, const json_object& shown) {
     const auto name = shown.text("name");
-    if (name.find('/') != std::string::npos) return;  // snapshots come with their volume
+    // Snapshots are transferred together with their volume.
+    if (name.find('/') != std::string::npos) return;
     const auto place = is_cluster_ ? shown.text("location") : "";
     auto& becomes = volume_names_[with_.project + "/" + pool + "/" + name][place];
     if (const auto content = shown.text("content_type", "filesystem"); content != "filesystem") {
@@ -235,7 +240,8 @@ private:
     std::vector<std::string> left_out;
     const auto shift = value_in(config, "volatile.idmap.last");
     drop_unsupported_keys(http::volume_keys().of, "", config, left_out);
-    if (!shift.empty()) config["volatile.idmap.last"] = shift;  // used to unshift the owners
+    // The server needs the last ID map to undo the shifting of the files' owners.
+    if (!shift.empty()) config["volatile.idmap.last"] = shift;
     config[origin_key] = origin_on_server(server_, with_.project + "/" + pool + "/" + name, shown);
     const auto pool_here = pool_for(with_, pool);
     const auto here = "storage-pools/" + percent_encode(pool_here) + "/volumes/custom";
@@ -270,7 +276,9 @@ private:
     w.field("refresh", is_refresh).end_object();
   }
 
-  /// @param started the instance that has been started here, if any
+  /// Prints that an object was imported before, and whether it is updated.
+  /// @param started names the local instance whose start prevents the update; empty if there is
+  /// none
   static void print_repetition(const std::string& started) {
     print("    it is here already" +
               (started.empty() ? ", and gets the changes made since"
@@ -278,8 +286,10 @@ private:
           {});
   }
 
-  /// Returns the name here of a device's volume: `stays_there`, or empty if it failed. None: the
-  /// project has no such volume on the source. @param place the cluster member of an instance
+  /// Returns the local name of the volume that a disk device uses: `stays_there` if the volume is
+  /// not imported, or an empty string if its import failed. Returns nothing if the project has no
+  /// such volume on the source.
+  /// @param place the source's cluster member that has the instance
   [[nodiscard]] std::optional<std::string> local_volume_name(const std::string& project,
                                                              const string_map& device,
                                                              const std::string& place) const {
@@ -291,8 +301,9 @@ private:
     return own == known->second.end() ? known->second.begin()->second : own->second;
   }
 
-  /// Points disk devices at the volumes that they had on the source. A device whose volume stays
-  /// there is left out. @errors errc::refused: its volume could not be adopted
+  /// Points the plan's disk devices at the local copies of their volumes. A device whose volume is
+  /// not imported is left out.
+  /// @errors errc::refused: the import of a device's volume has failed
   status map_volume_devices(import_plan& one, const std::string& place) const {
     for (const auto& [name, device] : device_map(one.devices)) {
       const auto source = value_in(device, "source");
@@ -312,8 +323,8 @@ private:
     return ok();
   }
 
-  /// Gives an instance its own copy of a profile's disk device, if that would lead to another
-  /// volume here than on the source.
+  /// Copies a profile's disk device into the instance if the imported profile would give the
+  /// instance another volume than it had on the source.
   void override_profile_volumes(const json_object& shown, import_plan& one,
                                 const std::string& place) const {
     for (const auto& [name, device] : shown.devices("expanded_devices").value_or(device_map{})) {
@@ -326,7 +337,8 @@ private:
     }
   }
 
-  /// Adopts a profile. If a different profile has its name here, it gets a new name.
+  /// Imports a profile. If a different local profile has the same name, the imported one is
+  /// renamed.
   void adopt_profile(const json_object& shown) {
     auto one = read_import_plan(shown, "");
     const auto theirs = one.name;
@@ -354,7 +366,7 @@ private:
                                               w.end_object().take()));
   }
 
-  /// Deletes the copy that an earlier run has made.
+  /// Deletes the local copy of an instance that an earlier run has made.
   status delete_copy(const std::string& name) const {
     const auto target = path("instances/" + percent_encode(name));
     const auto unprotected = with_.here.request_and_wait(
@@ -362,8 +374,8 @@ private:
     return unprotected ? with_.here.request_and_wait("DELETE", target) : unprotected;
   }
 
-  /// Adopts an instance through a backup, as `incus export` does. An earlier copy is replaced once
-  /// the backup is here.
+  /// Imports an instance through a backup, as `incus export` does. An earlier copy is replaced only
+  /// after the backup has been downloaded.
   status adopt_through_backup(const import_plan& one, bool replaces) const {
     const auto backups = "instances/" + percent_encode(one.name) + "/backups";
     const auto name = "adopt-" + std::to_string(wall_ms());
@@ -437,7 +449,7 @@ private:
     }
     if (has_new_settings) print("    its settings have changed there, and replace those here", {});
     if (!with_.does_it) return ours ? ok() : check_preview(one);
-    if (ours && !has_new_settings) {  // edits made here stay
+    if (ours && !has_new_settings) {  // keep local edits if the source's settings are unchanged
       one = read_import_plan(*ours, one.type);
       std::erase_if(one.config,
                     [](const auto& item) { return item.first.starts_with("volatile."); });
@@ -458,7 +470,8 @@ private:
     return with_.here.request_and_wait("PUT", target, settings.end_object().take());
   }
 
-  /// Runs the import's checks on what does not depend on objects that are still to be adopted.
+  /// Checks in a preview whether the instance could be imported. Skips everything that depends on
+  /// objects that have not been imported yet.
   [[nodiscard]] status check_preview(import_plan one) const {
     if (is_new_) return ok();
     const auto exists = [&](const std::string& what) { return with_.here.show(path(what)).ok(); };
@@ -470,8 +483,8 @@ private:
     return has_all ? check_import(with_, one) : ok();
   }
 
-  /// Returns the parameter that places an instance on the member that is asked, which has the
-  /// volumes.
+  /// Returns the query parameter that places an instance on the local member, which has the
+  /// imported volumes.
   [[nodiscard]] std::string own_target() const {
     const auto ours = with_.here.show("/1.0");
     if (!ours || !ours->object("environment").flag("server_clustered")) return {};
@@ -482,15 +495,15 @@ private:
   std::string address_;
   std::string certificate_;
   bool is_cluster_ = false;
-  bool is_new_ = false;  ///< the project does not exist here yet
-  std::string home_;     ///< the project that has the profiles
+  bool is_new_ = false;  ///< the current project does not exist in this cluster yet
+  std::string home_;     ///< the project that holds the profiles of the current project
   string_map renamed_;
   std::set<std::string> volumes_;
   std::set<std::string> failed_profiles_;
-  std::string server_;       ///< the fingerprint of the source's certificate
-  std::string volume_home_;  ///< the project that has the volumes
-  /// The name here of each PROJECT/POOL/VOLUME of the source, by its cluster member. Empty: it
-  /// failed.
+  std::string server_;       ///< the fingerprint of the source server's certificate
+  std::string volume_home_;  ///< the project that holds the volumes of the current project
+  /// Maps each PROJECT/POOL/VOLUME of the source, and then the source member that has it, to the
+  /// volume's local name. An empty name means that the import failed.
   std::map<std::string, string_map> volume_names_;
   int failed_ = 0;
 };

@@ -6,7 +6,7 @@
 #include <deque>
 #include <iostream>
 
-/// Creates virtual machines and their volumes.
+/// Creates the virtual machines and volumes that `muster adopt` imports.
 namespace muster::adopt {
 
 namespace {
@@ -74,7 +74,8 @@ status plan_vm(const adopt_context& with, import_plan& one, const std::vector<vm
   if (!disks[0].bus.empty()) root["io.bus"] = disks[0].bus;
   one.profiles = {"default"};
   prepare_standalone(with, one);
-  auto checked = one;  // its volumes do not exist yet, so the root disk stands for their space
+  // The VM's volumes do not exist yet, so the check uses a root disk with the total size.
+  auto checked = one;
   std::uint64_t bytes = 0;
   for (const auto& disk : disks) bytes += disk.bytes;
   checked.devices["root"]["size"] = std::to_string(bytes);

@@ -26,7 +26,8 @@ std::uint64_t big_endian(std::string_view bytes, std::size_t at, std::size_t siz
   return n;
 }
 
-/// Verifies a checksum, which was computed with zeros in its own place.
+/// Verifies the MD5 checksum at offset `at`, which was computed with the checksum field set to
+/// zero.
 bool has_valid_checksum(std::string bytes, std::size_t at) {
   const auto reported = bytes.substr(at, sum_bytes);
   bytes.replace(at, sum_bytes, sum_bytes, '\0');
@@ -118,7 +119,8 @@ status read_vma_disks(archive* from, const vma_header& of) {
       ++clusters[number];
     }
   }
-  for (const auto& [number, disk] : of.disks)  // empty clusters are listed, too
+  // The archive lists empty clusters too, so a missing cluster means that it is truncated.
+  for (const auto& [number, disk] : of.disks)
     if (disk.to >= 0 && clusters[number] * cluster_bytes < disk.bytes)
       return damaged_vma("it is truncated in " + disk.name);
   return ok();

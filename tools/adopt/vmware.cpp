@@ -11,7 +11,7 @@ namespace muster::adopt {
 
 namespace {
 
-/// Reads lines `key = "value"`. Keys are not case-sensitive.
+/// Parses the `key = "value"` lines of a .vmx file. Keys are converted to lower case.
 string_map read_vmx(const std::string& text) {
   const auto trimmed = [](const std::string& part) {
     const auto first = part.find_first_not_of(" \t\r\"");
@@ -27,7 +27,7 @@ string_map read_vmx(const std::string& text) {
   return all;
 }
 
-/// Removes the keys of a device, and returns them without its name.
+/// Removes the keys "DEVICE.*" from `config`, and returns them without that prefix.
 string_map extract_vmx_device(string_map& config, const std::string& device) {
   string_map own;
   for (auto at = config.lower_bound(device + ".");
@@ -36,8 +36,8 @@ string_map extract_vmx_device(string_map& config, const std::string& device) {
   return own;
 }
 
-/// Returns the names of the devices: the boot disk, if one is named, then those on SCSI
-/// controllers, which usually boot, then the others.
+/// Returns the names of the devices in a .vmx file: first the boot disk, if one is named, then the
+/// devices on SCSI controllers, which usually hold the boot disk, then the others.
 std::vector<std::string> vmx_devices(const string_map& config, const std::string& boot_disk) {
   std::vector<std::string> all;
   for (const auto& [key, value] : config)

@@ -31,7 +31,9 @@ unsigned number_in(const std::string& text) {
   ::_exit(code);
 }
 
-/// @param words see `message_type::command`
+/// Sets up the user, directory and environment in the child process, and executes the command.
+/// @param words the strings of a `message_type::command` message
+/// @param own the descriptors for standard input, output and error
 [[noreturn]] void exec_command(std::vector<std::string> words, const int (&own)[3]) {
   constexpr std::size_t first_variable = 5;
   constexpr int not_run = 126;
@@ -41,7 +43,8 @@ unsigned number_in(const std::string& text) {
   ::setsid();
   for (int fd = 0; fd < 3; ++fd) {
     ::dup2(own[fd], fd);
-    (void)!::fchown(fd, user, group);  // for /dev/stdout
+    // Lets the user reopen the descriptor, as through /dev/stdout.
+    (void)!::fchown(fd, user, group);
   }
   if (!words[3].empty()) ::ioctl(STDIN_FILENO, TIOCSCTTY, 0);
   sigset_t none;
@@ -79,7 +82,7 @@ public:
     has_terminal_ = !words[3].empty();
     if (has_terminal_ ? !open_terminal(theirs) : !open_pipes(theirs))
       return refuse("failed to create a pipe or terminal");
-    if (has_terminal_) read_message();  // reads the terminal size
+    if (has_terminal_) read_message();  // the next message holds the terminal size
     child_ = ::fork();
     if (child_ == 0) exec_command(words, theirs);
     if (child_ < 0) return refuse("failed to start a process");
@@ -88,7 +91,8 @@ public:
     int state = 0;
     while (::waitpid(child_, &state, WNOHANG) == 0)
       if (!relay(ends)) return hang_up();
-    constexpr int last_parts_max = 64;  // leftover children may write forever
+    // Limits the output that is read after the exit, since leftover children may write forever.
+    constexpr int last_parts_max = 64;
     for (int n = 0; n < last_parts_max && (forward_output(0) || forward_output(1));) ++n;
     send_message(line_, message_type::ended,
                  std::to_string(WIFEXITED(state) ? WEXITSTATUS(state) : 128 + WTERMSIG(state)));
@@ -118,7 +122,7 @@ private:
     send_message(line_, message_type::ended, "126");
   }
 
-  /// Ends the command. As in containers, a command is useless without its client.
+  /// Ends the command after its client has disconnected, as is done for commands in containers.
   void hang_up() const { ::kill(child_, has_terminal_ ? SIGHUP : SIGKILL); }
 
   bool read_message() {
@@ -148,14 +152,16 @@ private:
     }
   }
 
-  /// Forwards pending output. Returns whether there was any.
+  /// Forwards pending standard output (`which` is 0) or standard error (1) to the host. Returns
+  /// whether any was sent.
   bool forward_output(int which) {
     char part[32 << 10];
     const auto n = out_[which] < 0 ? 0 : ::read(out_[which], part, sizeof part);
     if (n > 0)
       return send_message(line_, which == 0 ? message_type::output : message_type::errors,
                           {part, static_cast<std::size_t>(n)});
-    if (n == 0 || errno != EAGAIN) out_[which] = -1;  // closing a terminal would hang it up
+    // The descriptor is dropped but not closed, because closing a terminal would hang it up.
+    if (n == 0 || errno != EAGAIN) out_[which] = -1;
     return false;
   }
 

@@ -25,8 +25,9 @@ bool write_text_file(const std::string& path, const std::string& text) {
   return file.fd >= 0 && storage::write_all(file.fd, text);
 }
 
-/// Writes a template file. An existing file keeps its owner and mode.
-/// @param of path, whether only if missing, user, group, mode, text
+/// Writes the file of an image template. An existing file keeps its owner and mode.
+/// @param of six strings: the path, a flag to write only if the file is missing, the user, the
+/// group, the mode and the content
 void write_template_file(const std::string* of) {
   const auto number = [&](int n) {
     return static_cast<unsigned>(std::strtoul(of[n].c_str(), nullptr, 10));
@@ -49,12 +50,13 @@ void freeze_file_systems(int line) {
   constexpr int frozen_ms_max = 30'000;
   sigset_t all;
   ::sigfillset(&all);
-  ::sigprocmask(SIG_BLOCK, &all, nullptr);  // stopping the agent must leave nothing frozen
+  // Block signals, so that stopping the agent cannot leave a file system frozen.
+  ::sigprocmask(SIG_BLOCK, &all, nullptr);
   std::vector<int> mounted;
   auto* list = ::setmntent("/proc/mounts", "r");
   while (const auto* one = list ? ::getmntent(list) : nullptr)
-    if (std::string_view(one->mnt_fsname)
-            .starts_with("/dev/"))  // reverse order: a mount may be on top of others
+    // Freeze in reverse mount order, because a mount may be on top of others.
+    if (std::string_view(one->mnt_fsname).starts_with("/dev/"))
       mounted.insert(mounted.begin(), ::open(one->mnt_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   std::erase_if(mounted, [](int fd) { return ::ioctl(fd, FIFREEZE, 0) != 0; });
   pollfd ended{line, POLLIN, 0};
@@ -63,7 +65,7 @@ void freeze_file_systems(int line) {
 }
 
 void online_hotplugged_hardware() {
-  constexpr int polls = 10;  // the kernel may not have seen them yet
+  constexpr int polls = 10;  // the kernel may not have detected the new CPUs or memory yet
   constexpr int poll_interval_ms = 200;
   write_text_file("/sys/devices/system/memory/auto_online_blocks", "online");
   for (int n = 0; n < polls; ++n) {

@@ -15,7 +15,8 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
-/// The file server calls this before it writes. A guest reserves no space for a Raft log.
+/// Replaces the free-space check that the SFTP server calls before it writes. It always succeeds,
+/// because a guest need not reserve space for a Raft log.
 muster::status muster::storage::check_room(const std::string&, std::uint64_t) { return ok(); }
 
 namespace muster::agent {
@@ -101,7 +102,8 @@ int run() {
   const auto directory = std::filesystem::read_symlink("/proc/self/exe", none).parent_path();
   ::umask(022);
   write_template_files(directory);
-  if (::fork() == 0) {  // memory added before a reboot is present from the start
+  // Memory that was hot-plugged before a reboot is present at boot, and may still be offline.
+  if (::fork() == 0) {
     online_hotplugged_hardware();
     ::_exit(0);
   }

@@ -4,16 +4,16 @@
 /// The guest agent's services. Each runs in its own process, which owns the connection.
 namespace muster::agent {
 
-/// Runs a command in the guest.
-/// @param request see `said::command`
+/// Runs a command in the guest, and relays its input and output over the connection `line`.
+/// @param request the content of a `message_type::command` message
 void run_command(int line, const std::string& request);
-/// Returns lines that describe the processes, memory, interfaces and the system.
+/// Returns text lines that describe the guest's processes, memory, network interfaces and OS.
 std::string facts();
-/// Freezes the file systems until the connection ends, or for half a minute.
+/// Freezes the guest's file systems until the connection `line` ends, for at most 30 seconds.
 void freeze_file_systems(int line);
 /// Brings hot-plugged CPUs and memory online.
 void online_hotplugged_hardware();
-/// Writes the files of the image's templates, which are in `directory`.
+/// Writes the files that the image's templates define. Their contents are read from `directory`.
 void write_template_files(const std::string& directory);
 
 /// Returns a file's contents; empty if it does not exist.

@@ -20,7 +20,7 @@ struct adopt_options {
   std::string key;
 };
 
-/// Chooses the adopter by the source's contents, whatever its name.
+/// Returns the import function for a source. Files are recognised by content, not by name.
 result<adopt::adopter> source_of(const std::string& what) {
   namespace fs = std::filesystem;
   std::error_code none;

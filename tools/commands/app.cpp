@@ -9,7 +9,7 @@
 #include <iostream>
 #include <thread>
 
-/// `muster app`: shows and steers the rollouts of applications.
+/// `muster app`: shows, undoes and restarts the rollouts of applications.
 namespace muster::tools {
 
 namespace {
@@ -52,7 +52,8 @@ std::string joined_list(const json_object& of, const char* field) {
   return text;
 }
 
-/// Returns the whole answer; its field "metadata" holds the application, or the list of all.
+/// Fetches one application, or the list of all, and returns the whole response. The data is in its
+/// field "metadata". Stores the raw JSON in `text`.
 result<json_object> fetch_applications(const app_options& with, std::string& text) {
   auto answer = ask_member_text(with.data_dir, "GET", application_path(with), "");
   if (!answer) return answer.error();
@@ -86,10 +87,12 @@ void print_applications(const json_object& answer) {
   std::cout << table_of(rows);
 }
 
-/// With `--wait`, the exit code tells the result of the rollout.
+/// Prints the status of one application, or of all. With `--wait`, first waits for the rollout, and
+/// fails unless the rollout completes.
 status show_status(const app_options& with) {
   using clock = std::chrono::steady_clock;
-  constexpr std::chrono::seconds degraded_max{15};  // the leader repeats a failed step after 10 s
+  // How long to tolerate a degraded application. The leader retries a failed step after 10 s.
+  constexpr std::chrono::seconds degraded_max{15};
   const auto deadline = clock::now() + std::chrono::seconds(with.timeout_s);
   progress_printer progress;
   for (auto well_at = clock::now();; std::this_thread::sleep_for(std::chrono::milliseconds(250))) {

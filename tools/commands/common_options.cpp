@@ -15,7 +15,8 @@ std::array<CLI::Option*, 2> add_format(CLI::App* to, bool& as_json) {
 
 CLI::Option* add_remote(CLI::App* to) {
   const auto connect = [to](const std::string& remote) {
-    // INCUS_DIR also sets --data-dir, so `excludes` would refuse too much.
+    // Only an explicit --data-dir conflicts. CLI11's `excludes` would also refuse the value that
+    // the environment variable INCUS_DIR sets.
     for (const auto* given : to->parse_order())
       if (given->check_lname("data-dir")) throw CLI::ExcludesError("--remote", "--data-dir");
     use_remote(remote);

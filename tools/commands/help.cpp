@@ -6,7 +6,7 @@ namespace {
 
 struct help_example {
   const char* group;
-  std::string_view command;  ///< begins with the name of its subcommand
+  std::string_view command;  ///< the example's arguments, beginning with the subcommand
 };
 
 constexpr const char* setup_group = "Set up a cluster";

@@ -14,7 +14,7 @@ struct history_options {
   std::string data_dir;
   std::string object;
   std::string project;
-  std::size_t last = 0;  ///< 0: all
+  std::size_t last = 0;  ///< how many of the newest events to show; 0: all
   bool only_warnings = false;
   bool as_json = false;
 };
@@ -31,7 +31,7 @@ event event_in(const json_object& json) {
   return e;
 }
 
-/// Returns the event's line of the timeline, or nothing if the options exclude it.
+/// Formats an event as one line of the history. Returns an empty string if the options exclude it.
 std::string timeline_line(const history_options& with, const json_object& json) {
   const auto e = event_in(json);
   if (!with.object.empty() && !events::concerns(e, with.object)) return {};
@@ -44,7 +44,7 @@ std::string timeline_line(const history_options& with, const json_object& json) 
   return json.text("timestamp").substr(0, without_fraction) + "Z " + level + " " + line.text;
 }
 
-/// Reads the kept events. The member sends a mark after the last one.
+/// Prints the stored lifecycle events. The member sends an event of type "mark" after the last one.
 status show_history(const history_options& with) {
   const auto stream = dial_member(with.data_dir, tls::clock::now() + answer_within);
   if (!stream) return stream.error();

@@ -8,7 +8,7 @@
 #include <iostream>
 #include <thread>
 
-/// `muster logs`: what programs have written to their consoles.
+/// `muster logs`: prints what the programs in instances have written to their consoles.
 namespace muster::tools {
 
 namespace {
@@ -21,7 +21,8 @@ struct logs_options {
   bool has_timestamps = false;
 };
 
-/// Returns the instance with that name, else the replicas of the profile with that name.
+/// Returns the requested name if an instance has it. Otherwise returns the instances of the
+/// application whose profile has that name.
 result<std::vector<std::string>> instances_named(const logs_options& with, const std::string& in) {
   const auto name = text_rules::percent_encode(with.name);
   const auto one = ask_member(with.data_dir, "GET", "/1.0/instances/" + name + in, "");
@@ -40,7 +41,7 @@ result<std::vector<std::string>> instances_named(const logs_options& with, const
   return names;
 }
 
-/// Prints the logs of instances, and remembers how far.
+/// Prints the logs of instances, and remembers how much of each log has been printed.
 class log_printer {
 public:
   explicit log_printer(const logs_options& with)
@@ -55,7 +56,8 @@ public:
           path_of(name, "/output") + "&after=" + std::to_string(read.last_number), "");
       const auto answer = text ? json_object::parse(*text, text->size()) : text.error();
       if (!answer && read.last_number != 0) return answer.error();
-      if (!answer) return print_console(name, read);  // only application containers have records
+      // Only application containers have structured logs; other instances have a console log.
+      if (!answer) return print_console(name, read);
       const auto page = answer->object("metadata");
       for (const auto& record : page.objects("records").value_or(std::vector<json_object>{}))
         print_record(name, record, read);
@@ -89,7 +91,8 @@ private:
                record.text("text") + (kind == "line" ? "\n" : ""));
   }
 
-  /// Prints the console log, which loses its beginning as it grows.
+  /// Prints the new part of an instance's console log. That log drops its oldest text as it grows,
+  /// so the new part is found by searching for the end of the previous text.
   status print_console(const std::string& name, position& read) {
     const auto now = ask_member_text(with_.data_dir, "GET", path_of(name, "/console"), "");
     if (!now) return now.error();
@@ -113,7 +116,8 @@ private:
     std::cerr << "Gap in the log of " << name << ": " << what << "\n";
   }
 
-  /// Leaves out control characters, so that the text gives no commands to the terminal.
+  /// Prints log text, with the instance name and time before each line where needed. Omits control
+  /// characters, so that the text cannot send commands to the terminal.
   void print_text(const std::string& name, const std::string& time, const std::string& text) {
     if (text.empty()) return;
     if (!unfinished_of_.empty() && unfinished_of_ != name) std::cout << "\n";

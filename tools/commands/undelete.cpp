@@ -36,7 +36,8 @@ void print_one(const json_object& one) {
             << " snapshots\n";
 }
 
-/// Undeletes the newest object with that name, on any member.
+/// Restores the most recently deleted instance or volume with the given name, on any member.
+/// Without a name, lists the deleted objects.
 status undelete(const undelete_options& with) {
   const auto json = ask_member(with.data_dir, "GET", "/internal/deleted", "");
   if (!json) return json.error();

@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include <utility>
 
-/// `muster vault`: off-site backups.
+/// `muster vault`: manages off-site backups.
 namespace muster::tools {
 
 namespace {
@@ -23,19 +23,19 @@ namespace {
 struct vault_options {
   std::string data_dir;
   std::string name;
-  string_map config;        ///< options that were not given are empty
-  string_map secret_files;  ///< by the name of the secret
+  string_map config;        ///< the vault's keys; a key whose option was not given is empty
+  string_map secret_files;  ///< the file to read each secret from, by the secret's name
   std::map<std::string, std::vector<std::string>> lists;
-  std::vector<std::string> changes;  ///< KEY=VALUE
-  string_map asked;                  ///< fields of a restore
+  std::vector<std::string> changes;  ///< the KEY=VALUE arguments of `muster vault set`
+  string_map asked;                  ///< the string fields of a restore request
   std::string token;
   bool shows_key = false;
   bool as_json = false;
   bool everything = false;
-  std::map<std::string, bool> flags;  ///< fields of the request
+  std::map<std::string, bool> flags;  ///< the boolean fields of the request
   bool is_confirmed = false;
   bool saves_records = false;
-  std::vector<std::string> pools;  ///< of a restore
+  std::vector<std::string> pools;  ///< the --pool options of a restore
   std::vector<std::string> networks;
 
   [[nodiscard]] std::string url(const char* below = "") const {
@@ -50,7 +50,8 @@ result<std::string> read_secret_file(const std::string& file) {
   return text ? text : fail(errc::bad_request, "Cannot use " + file + ": " + text.error().detail);
 }
 
-/// Writes the vault's fields, and leaves the JSON object open.
+/// Begins the JSON body of a request with the vault's secrets, configuration and flags. The caller
+/// adds further fields, and closes the object.
 result<json_writer> begin_vault_body(const vault_options& with) {
   string_map config;
   for (const auto& [key, value] : with.config)
@@ -84,7 +85,8 @@ result<json_writer> begin_vault_body(const vault_options& with) {
   return w;
 }
 
-/// Prints the output of an operation until it ends, and at a terminal its progress.
+/// Starts an operation, and prints its output until it ends. At a terminal, also prints its
+/// progress.
 status follow_operation(const vault_options& with, const char* method, const std::string& url,
                         const std::string& body, std::ostream& out = std::cout) {
   auto shown = ask_member(with.data_dir, method, url, body);
@@ -130,7 +132,8 @@ status print_key_of_vault(const vault_options& with) {
   return ok();
 }
 
-/// The report goes to standard error: scripts read the key from standard output.
+/// Sends the request that creates a vault. The operation's output goes to standard error, because
+/// scripts read the vault's key from standard output.
 status request_vault(const vault_options& with, bool refuses_own_disk) {
   auto body = begin_vault_body(with);
   if (!body) return body.error();
@@ -304,7 +307,8 @@ void add_create_options(CLI::App* to, vault_options& with) {
   add_location_options(to, with);
 }
 
-/// Adds the options that say how a backup is restored. Returns those that --everything lacks.
+/// Adds the options that say how a backup is restored. Returns the options that cannot be combined
+/// with --everything.
 std::vector<CLI::Option*> add_destination_options(CLI::App* to, vault_options& with) {
   to->add_option("--pool", with.pools,
                  "Restore into the pool NEW, or replace one: OLD=NEW. With --everything, set a key "

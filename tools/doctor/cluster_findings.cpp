@@ -7,7 +7,8 @@ namespace muster::doctor {
 
 namespace {
 
-/// Installing systemd-timesyncd would remove another time daemon, so it is the last resort.
+/// The command that enables time synchronisation. It installs systemd-timesyncd only as a last
+/// resort, because the installation would remove another time daemon.
 constexpr const char* enable_ntp =
     "timedatectl set-ntp true || apt-get install --no-remove systemd-timesyncd";
 constexpr unsigned smallest_overlay_mtu = 1280;
@@ -90,7 +91,7 @@ finding own_port(const cluster_facts& seen) {
 
 void add_tunnel_findings(const cluster_facts& seen, findings& to) {
   const char* check = "port.udp";
-  // The tunnels of a stopped member keep their port.
+  // The tunnels of a stopped member keep their UDP port open, so that case is no conflict.
   if (seen.port.is_udp_in_use && seen.daemon != daemon_state::stopped && seen.overlays.empty() &&
       seen.failed_queries.empty() &&
       (seen.port.tcp == port_facts::state::free || seen.port.tcp == port_facts::state::served))

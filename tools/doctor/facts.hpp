@@ -9,19 +9,20 @@
 #include <string>
 #include <vector>
 
-/// What `muster doctor` has observed. A missing value or a failure means "could not be observed".
+/// The observations of `muster doctor`. A missing value or a failure means that the fact could not
+/// be observed.
 namespace muster::doctor {
 
-/// The result of trying something.
+/// The result of an active test, such as creating a user namespace.
 struct attempt {
   enum class outcome { not_tried, worked, failed };
   outcome how = outcome::not_tried;
-  std::string reason{};  ///< why it failed or was not tried
+  std::string reason{};  ///< why the test failed or was not run
 };
 
 struct kernel_feature {
   const char* module;
-  const char* config;  ///< its option without "CONFIG_"
+  const char* config;  ///< the kernel configuration option, without "CONFIG_"
   bool is_required;
   const char* purpose;
 };
@@ -31,25 +32,28 @@ std::span<const kernel_feature> kernel_features();
 struct kernel_facts {
   std::string release;
   std::string architecture;
-  std::set<std::string> loaded{};                  ///< names in /sys/module
-  std::set<std::string> built_in{};                ///< by modules.builtin or the configuration
-  std::optional<std::set<std::string>> on_disk{};  ///< by modules.dep
-  bool is_monolithic = false;  ///< its configuration says that it has no modules
+  std::set<std::string> loaded{};  ///< the modules listed in /sys/module
+  /// The modules that modules.builtin or the kernel configuration lists as built in.
+  std::set<std::string> built_in{};
+  std::optional<std::set<std::string>> on_disk{};  ///< the modules listed in modules.dep
+  bool is_monolithic = false;  ///< the kernel is configured without support for loadable modules
   std::map<std::string, std::string> load_errors{};  ///< why a module on disk would not load
-  std::map<std::string, std::string> sysctls{};      ///< those that exist, by dotted name
+  /// The values of the relevant sysctls that exist, by their dotted names.
+  std::map<std::string, std::string> sysctls{};
   attempt user_namespace{};
   std::optional<unsigned> kvm_mode{};  ///< permissions of /dev/kvm, if it exists
-  attempt kvm{};                       ///< as the running musterd reports it
+  attempt kvm{};                       ///< whether KVM works, as reported by the running musterd
 };
 
 struct id_facts {
-  result<std::string> subuid = std::string{};  ///< the file's text; empty if it does not exist
+  /// The content of /etc/subuid; empty if the file does not exist.
+  result<std::string> subuid = std::string{};
   result<std::string> subgid = std::string{};
-  unsigned granted = 0;  ///< how many ids musterd would use; 0: none
+  unsigned granted = 0;  ///< how many subordinate ids musterd would use; 0 if root has no range
 };
 
 struct cgroup_facts {
-  int version = 0;  ///< 0: none is mounted
+  int version = 0;  ///< the cgroup version, 1 or 2; 0 if no cgroup file system is mounted
   std::set<std::string> controllers{};
 };
 
@@ -57,12 +61,15 @@ struct apparmor_facts {
   bool is_enabled = false;
   std::optional<bool> is_profile_loaded{};
   bool has_profile_file = false;
-  bool is_userns_profile_loaded = false;  ///< muster-userns, for Ubuntu
+  /// Whether the profile muster-userns, which Ubuntu needs, is loaded.
+  bool is_userns_profile_loaded = false;
 };
 
 struct program {
-  const char* name;              ///< searched where musterd searches, unless it is an absolute path
-  const char* version_argument;  ///< null: it is not run
+  /// An absolute path, or a program name that is searched in the same directories as musterd does.
+  const char* name;
+  /// The argument that prints the version. If null, the program is not run.
+  const char* version_argument;
   const char* package;
   bool is_required;
   const char* purpose;
@@ -77,13 +84,14 @@ struct program_facts {
 };
 
 struct pool_facts {
-  std::string name{};  ///< empty: the data directory, as there is no pool yet
+  std::string name{};  ///< the pool's name; empty for the data directory, if no pool exists yet
   std::string driver{};
   std::string path{};
   std::string error{};  ///< why the file system could not be inspected
   bool shares_blocks = false;
   bool timestamps_show_all_writes = false;
-  std::int64_t slow_interval_s = 0;  ///< the shortest interval without shared blocks
+  /// The shortest interval between replica syncs on a file system without reflinks.
+  std::int64_t slow_interval_s = 0;
   attempt idmapped_mount{};
 };
 
@@ -99,7 +107,7 @@ struct port_facts {
 };
 
 struct clock_offset {
-  std::int64_t ms = 0;  ///< positive: the other clock is ahead
+  std::int64_t ms = 0;  ///< positive if the other member's clock is ahead
   std::int64_t uncertainty_ms = 0;
 };
 
@@ -107,10 +115,11 @@ struct peer_facts {
   std::string name{};
   std::string address{};
   std::string port{};
-  status api = ok();        ///< errc::forbidden: it has another certificate
-  bool is_refused = false;  ///< nothing listens on the port
+  /// Whether the member's API answers. errc::forbidden means that it has an unexpected certificate.
+  status api = ok();
+  bool is_refused = false;  ///< the connection was refused, as nothing listens on the port
   std::optional<clock_offset> clock{};
-  std::optional<unsigned> route_mtu{};  ///< of this host's route to it
+  std::optional<unsigned> route_mtu{};  ///< the MTU of this host's route to the member
   result<unsigned> path_mtu = fail(errc::unavailable, "the member is not reachable");
 };
 
@@ -127,16 +136,19 @@ inline constexpr unsigned usual_path_mtu = 1500;
 
 struct cluster_facts {
   daemon_state daemon = daemon_state::absent;
-  std::vector<std::string> failed_queries{};  ///< what musterd was asked and did not answer
+  /// A message for each query that musterd did not answer.
+  std::vector<std::string> failed_queries{};
   bool has_token = false;
   bool is_clustered = false;
   bool has_quorum = true;
-  std::string expired_token_of{};  ///< the name in a join token that has expired
+  std::string expired_token_of{};  ///< the member name in the join token, if the token has expired
   port_facts port{};
   std::vector<peer_facts> peers{};
   std::vector<overlay_facts> overlays{};
-  bool are_tunnels_probed = false;             ///< musterd probes them, and its warnings were read
-  std::vector<std::string> tunnel_warnings{};  ///< about tunnels from or to this member
+  /// Whether musterd probes the tunnels of overlay networks, and its warnings could be read.
+  bool are_tunnels_probed = false;
+  /// The warnings of musterd about tunnels from or to this member.
+  std::vector<std::string> tunnel_warnings{};
 };
 
 struct facts {

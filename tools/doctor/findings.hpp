@@ -1,13 +1,14 @@
 #pragma once
 #include "tools/doctor/facts.hpp"
 
-/// Turns facts into findings. Pure.
+/// Evaluates the facts that `muster doctor` has gathered, and turns them into findings. Does no
+/// I/O.
 namespace muster::doctor {
 
 enum class level {
   ok,
   note,       ///< an optional feature is unavailable, or something could be better
-  unchecked,  ///< nothing is known; never counted as ok
+  unchecked,  ///< the check could not be made, which never counts as ok
   warning,    ///< muster works, but not as documented
   error,      ///< containers or the cluster will not work
 };
@@ -15,9 +16,10 @@ const char* name_of(level of);
 
 struct finding {
   level severity;
-  std::string check;  ///< a stable name such as "kernel.veth"
+  std::string check;  ///< the stable name of the check, such as "kernel.veth"
   std::string message;
-  std::string fix{};  ///< a shell command for root; empty if none is needed or none exists
+  /// A shell command for root that fixes the problem; empty if none is needed or none exists.
+  std::string fix{};
 };
 using findings = std::vector<finding>;
 
@@ -25,18 +27,18 @@ using findings = std::vector<finding>;
 findings evaluate_host(const facts& seen);
 /// Evaluates musterd, the clock, the ports and the paths to the other members.
 findings evaluate_cluster(const facts& seen);
-/// Returns 2 if there is an error, else 1 if there is a warning, else 0.
+/// Returns the exit code for the findings: 2 with an error, else 1 with a warning, else 0.
 int exit_code(const findings& all);
 
-/// Returns the text as one word of a shell command.
+/// Quotes the text if necessary, so that a shell reads it as one word.
 std::string shell_word(const std::string& text);
 /// Returns the first word of a program's output that is a version number; empty if there is none.
 std::string version_in(const std::string& output);
 
-/// Checks that root has subordinate ids, and that they are nobody else's.
+/// Checks that root has a range of subordinate ids, and that no other user shares that range.
 finding evaluate_subordinate_ids(const id_facts& ids);
 
-/// The fix of a check that needs root.
+/// The fix that is suggested when a check could not run without root.
 inline constexpr const char* rerun_as_root = "sudo muster doctor  # with the same arguments";
 
 }  // namespace muster::doctor

@@ -19,7 +19,8 @@ namespace muster::doctor {
 
 namespace {
 
-/// The other members, each as a name and an address, and the certificate that they must show.
+/// The names and addresses of the other members, and the fingerprint of the certificate that they
+/// must present.
 struct peer_list {
   std::vector<std::pair<std::string, std::string>> members;
   std::string fingerprint;
@@ -35,7 +36,8 @@ result<json_object> query(const std::string& data_dir, const std::string& target
   return text ? json_object::parse(*text, limits::answer_bytes_max) : text.error();
 }
 
-/// Returns the objects of a collection. A failure is recorded as a fact and gives none.
+/// Returns the objects of an API collection. On failure, adds a message to `to.failed_queries` and
+/// returns nothing.
 std::optional<std::vector<json_object>> query_list(const std::string& data_dir,
                                                    const std::string& target, cluster_facts& to) {
   const auto answer = query(data_dir, target);
@@ -46,7 +48,7 @@ std::optional<std::vector<json_object>> query_list(const std::string& data_dir,
   return std::nullopt;
 }
 
-/// Tells why `GET /1.0` has failed.
+/// Determines the state of musterd after `GET /1.0` has failed with the error `why`.
 daemon_state state_without_answer(const std::string& data_dir, const failure& why) {
   if (why.code != errc::unavailable) return daemon_state::silent;
   if (::access((data_dir + "/unix.socket").c_str(), W_OK) != 0 && errno == EACCES)
@@ -82,7 +84,8 @@ void gather_overlays(const std::string& data_dir, const std::string& own_name, c
   }
 }
 
-/// Adds what the running musterd knows, and returns the other members of its cluster.
+/// Adds the facts that the running musterd reports to `to`, and returns the other members of its
+/// cluster.
 peer_list gather_member(const std::string& data_dir, const json_object& environment, facts& to) {
   const std::vector<json_object> none;
   const auto pools =

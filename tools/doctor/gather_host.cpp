@@ -65,9 +65,9 @@ public:
   scratch_user_namespace(const scratch_user_namespace&) = delete;
   scratch_user_namespace& operator=(const scratch_user_namespace&) = delete;
 
-  /// Returns the errno of the creation, or 0.
+  /// Returns the errno with which creating the namespace failed, or 0 on success.
   [[nodiscard]] int error() const { return error_; }
-  /// Maps one id and opens the namespace. Returns -1 on failure.
+  /// Maps one user and group id in the namespace, and returns a descriptor of it, or -1 on failure.
   [[nodiscard]] int open_mapped() const {
     const auto process = "/proc/" + std::to_string(child_);
     for (const char* map : {"/uid_map", "/gid_map"})
@@ -80,7 +80,8 @@ private:
   int error_ = 0;
 };
 
-/// Idmaps a detached clone of the mount. No process ever sees the clone.
+/// Tests whether the file system at `path` supports idmapped mounts. Uses a detached clone of the
+/// mount, which no process ever sees.
 attempt try_idmapped_mount(const std::string& path) {
   const auto not_tried = [](const std::string& step, int error) {
     return attempt{attempt::outcome::not_tried, step + ": " + std::strerror(error)};
@@ -117,7 +118,8 @@ std::optional<std::set<std::string>> modules_in(const std::string& path) {
   return all;
 }
 
-/// Reads a file that may be compressed. Returns nothing if it cannot be read to its end.
+/// Reads a file that may be compressed with gzip. Returns an empty string if the file cannot be
+/// read to its end.
 std::string read_uncompressed(const std::string& path) {
   char part[4096];
   const std::unique_ptr<archive, int (*)(archive*)> file(::archive_read_new(), ::archive_read_free);
@@ -134,7 +136,8 @@ std::string read_uncompressed(const std::string& path) {
   }
 }
 
-/// Asks modprobe, without loading anything, whether an "install" rule replaces the module.
+/// Returns why a kernel module would not load, for example because an "install" rule replaces it.
+/// Asks modprobe, and loads nothing.
 std::optional<std::string> module_load_error(const std::string& name) {
   const auto steps =
       instances::run_program({"modprobe", "--dry-run", "--show-depends", name}, host_probe_timeout);
@@ -162,7 +165,8 @@ kernel_facts gather_kernel() {
     else if (kernel.on_disk && kernel.on_disk->contains(name))
       if (auto why = module_load_error(name)) kernel.load_errors[name] = *std::move(why);
   }
-  // Inside a container the host's modules are invisible, so "=m" alone decides nothing.
+  // Inside a container the host's module files are invisible, so a missing module list proves
+  // nothing unless the kernel is built without module support.
   kernel.is_monolithic =
       !config.empty() && config.find("\nCONFIG_MODULES=y\n") == std::string::npos;
   for (const std::string name :

@@ -82,7 +82,8 @@ finding user_namespaces(const facts& seen) {
           "incus config set NAME security.nesting=true  # on the outer host; Docker: --privileged"};
 }
 
-/// Neither sysctl restricts a process with CAP_SYS_ADMIN, such as a musterd that root has started.
+/// Adds findings for the Debian and Ubuntu sysctls that restrict user namespaces. Neither restricts
+/// a process with CAP_SYS_ADMIN, such as a musterd that root has started.
 void add_user_namespace_restrictions(const facts& seen, findings& to) {
   const std::string effect =
       "only processes with CAP_SYS_ADMIN may use new user namespaces; this affects musterd only if "

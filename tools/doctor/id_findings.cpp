@@ -48,8 +48,8 @@ std::optional<subordinate_range> range_of_root(const subordinate_ranges& all) {
   return found == all.end() ? std::nullopt : std::optional(*found);
 }
 
-/// Returns why containers must not use the range, or nothing. LXD registers root's range a second
-/// time under its own name.
+/// Returns why containers must not use the id range, or an empty string if they may. An overlap
+/// with LXD is allowed, because LXD registers root's range a second time under its own name.
 std::string why_unsafe(const subordinate_range& range, const subordinate_ranges& all) {
   if (range.base < ids_of_a_container) return "it includes the ids of this host's own users";
   for (const auto& other : all)
@@ -58,7 +58,7 @@ std::string why_unsafe(const subordinate_range& range, const subordinate_ranges&
   return {};
 }
 
-/// Returns the largest range, up to the usual size, that no other user has.
+/// Returns the largest id range that no other user has, with at most `proposed_id_count` ids.
 subordinate_range free_range(subordinate_ranges all) {
   std::erase_if(all, [](const subordinate_range& range) { return range.is_of_root(); });
   all.push_back({"", UINT32_MAX, 1});
@@ -74,7 +74,8 @@ subordinate_range free_range(subordinate_ranges all) {
   return best;
 }
 
-/// Returns the command after which `range` is root's first usable range in the file, or nothing.
+/// Returns the shell command that makes `range` root's first usable range in the file, or an empty
+/// string if it already is.
 std::string grant_command(const subordinate_range& range, const std::string& file,
                           const std::string& text) {
   const auto present = range_of_root(parse_ranges(text));

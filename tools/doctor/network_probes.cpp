@@ -22,8 +22,8 @@ namespace {
 constexpr std::chrono::seconds connect_timeout{5};
 constexpr std::chrono::seconds peer_timeout{40};
 
-/// Binds a socket and closes it. An empty host means all addresses.
-/// @errors errc::conflict if the port is in use, errc::not_found if the host is not this one
+/// Tests whether a socket can be bound, and closes it again. An empty host means all addresses.
+/// @errors errc::conflict if the port is in use; errc::not_found if `host` is not a local address
 status try_bind(const std::string& host, const std::string& port, int type) {
   addrinfo hints{};
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
@@ -43,13 +43,15 @@ status try_bind(const std::string& host, const std::string& port, int type) {
   return fail(error == EADDRNOTAVAIL ? errc::not_found : errc::refused, std::strerror(error));
 }
 
-/// The tunnels of overlay networks listen on all addresses.
+/// Returns whether the UDP port is in use on any address. The tunnels of overlay networks need the
+/// port on all addresses.
 bool is_udp_port_in_use(const std::string& port) {
   const auto bound = try_bind("", port, SOCK_DGRAM);
   return !bound && bound.error().code == errc::conflict;
 }
 
-/// Returns an address of this host with the first free port from `port` on, or nothing.
+/// Returns HOST:PORT with an address of this host and the first free port from `port` on, or an
+/// empty string if no port is free.
 std::string free_address(std::string host, const std::string& port) {
   constexpr std::uint64_t ports_tried = 100;
   if (const auto own = host::reachable_at("", port); host.empty() && !own.empty())
@@ -80,7 +82,8 @@ port_facts try_port(const std::string& address, bool may_be_wildcard) {
   return seen;
 }
 
-/// Compares the header "Date", which counts whole seconds, with this host's clock.
+/// Measures the offset of a member's clock by comparing the HTTP header "Date", which has a
+/// resolution of one second, with this host's clock.
 result<std::optional<clock_offset>> ask_for_time(tls::stream& stream) {
   tls::http_request request;
   request.target = "/1.0";
@@ -109,7 +112,7 @@ result<unsigned> measure_path_mtu(const std::string& host, bool is_ipv6, unsigne
           .ok();
     };
     if (ping()) return true;
-    return ping();  // one lost packet must not decide
+    return ping();  // retry once, so that a single lost packet does not decide the result
   };
   if (is_answered(most)) return most;
   unsigned passes = std::min(most, is_ipv6 ? 1280U : 576U);

@@ -10,7 +10,7 @@ std::string address_of_interface(const std::string& host);
 /// Tests whether the server with this certificate answers at its own address.
 port_facts probe_served_port(const std::string& address, const std::string& fingerprint);
 /// Asks a member's API for its time, without credentials, and measures the path MTU with ping.
-/// @param needed_mtu larger packets are not tried
+/// @param needed_mtu the largest packet size to try
 peer_facts probe_peer(const std::string& name, const std::string& address,
                       const std::string& fingerprint, unsigned needed_mtu);
 

@@ -10,7 +10,7 @@ class event_reader {
 public:
   explicit event_reader(std::shared_ptr<tls::stream> on) : on_(std::move(on)) {}
 
-  /// Performs the handshake.
+  /// Performs the WebSocket handshake for the URL path `target`.
   /// @errors errc::refused with the response's text, if the status is not 101
   status begin(const std::string& target) {
     const auto hello = "GET " + target +
@@ -52,8 +52,8 @@ public:
 
 private:
   static constexpr auto answer_time_max = std::chrono::seconds(15);
-  static constexpr auto silence_max =
-      std::chrono::seconds(60);  ///< members send pings more often than this
+  /// The read timeout. Members send pings more often than this.
+  static constexpr auto silence_max = std::chrono::seconds(60);
 
   status read_more(tls::clock::time_point until) {
     char part[65536];

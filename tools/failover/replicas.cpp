@@ -122,11 +122,12 @@ status promote_replica(const replica_options& with) {
   if (!verdicts) return verdicts.error();
   auto member = with.member;
   for (const auto& verdict : *verdicts) {
-    const auto replicas = objects_in(verdict, "replicas");  // the best first
+    const auto replicas = objects_in(verdict, "replicas");  // sorted with the best replica first
     const auto chosen = std::ranges::find_if(replicas, [&](const json_object& r) {
       return member.empty() || r.text("member") == member;
     });
-    if (chosen == replicas.end() || !chosen->flag("usable")) break;  // the server says why not
+    // Without a usable replica, send the request anyway, so that the server's error says why.
+    if (chosen == replicas.end() || !chosen->flag("usable")) break;
     if (auto agreed = confirm_promotion(with, verdict, *chosen); !agreed) return agreed;
     member = chosen->text("member");
   }

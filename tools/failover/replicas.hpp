@@ -1,14 +1,16 @@
 #pragma once
 #include "schemas/json/json_reader.hpp"
 
-/// Shows verdicts and replicas, and asks a member to sync or promote them.
+/// `muster replica`: shows whether instances can fail over (their verdicts) and lists their
+/// replicas, and asks a member to sync or promote replicas.
 namespace muster::tools {
 
 struct replica_options {
   std::string data_dir;
-  std::string name;  ///< of the instance; empty in a list: all
+  std::string name;  ///< the instance's name; if empty, all instances are listed
   std::string project = "default";
-  std::string member{};  ///< that has the replica; empty: all, or the best
+  /// The member whose replica is meant. If empty, all replicas are synced, or the best is promoted.
+  std::string member{};
   bool as_json = false;
   bool stays_stopped = false;
   bool is_confirmed = false;
@@ -16,12 +18,13 @@ struct replica_options {
 
 status list_replicas(const replica_options& with);
 status sync_replicas(const replica_options& with);
-/// Asks for a confirmation at a terminal. A script gets a warning instead.
+/// Makes a replica the instance's live copy after its member was lost. Asks for confirmation at a
+/// terminal, and only prints a warning in a script.
 status promote_replica(const replica_options& with);
 
-/// Returns "yes: to n2, losing up to 4 s" or "no: REASON".
+/// Formats whether an instance can fail over: "yes: to n2, losing up to 4 s" or "no: REASON".
 std::string verdict_sentence(const json_object& verdict);
-/// Returns a table with one row for each verdict.
+/// Returns a table that shows for each instance whether it can fail over.
 std::string verdict_table(const std::vector<json_object>& verdicts);
 
 }  // namespace muster::tools

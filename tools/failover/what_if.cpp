@@ -26,7 +26,8 @@ std::optional<json_object> ask_what_if(const std::string& data_dir, const std::s
   return std::nullopt;
 }
 
-/// Returns whether there is room for all of them.
+/// Prints where the instances that do not fail over could be placed. Returns whether the other
+/// members have room for all of these instances.
 bool print_unprotected(const std::vector<json_object>& instances) {
   std::map<std::string, std::size_t> counts;
   for (const auto& i : instances) ++counts[i.text("to")];
@@ -41,7 +42,8 @@ bool print_unprotected(const std::vector<json_object>& instances) {
   return !counts.contains("");
 }
 
-/// Returns whether all protected instances fail over. @param moved receives those that do
+/// Prints whether each protected instance would fail over, and returns whether all would.
+/// @param moved receives the names of the instances that would fail over
 bool print_failovers(const std::vector<json_object>& verdicts, std::set<std::string>& moved) {
   bool all_move = true;
   for (const auto& verdict : verdicts) {

@@ -10,8 +10,8 @@ namespace muster::tools {
 
 namespace {
 
-/// Returns why the daemon should run. Asks the server if it is running, otherwise inspects its
-/// disk.
+/// Returns why the daemon should be started, or an empty string if it need not be. Asks the daemon
+/// if it is running, and otherwise inspects the data directory.
 result<std::string> reason_to_run(const std::string& data_dir) {
   if (!http::load_addresses(data_dir + "/addresses").core.empty())
     return std::string("core.https_address set");

@@ -27,9 +27,11 @@ constexpr std::chrono::minutes key_time_max{10};
 constexpr std::string_view key_in = "/ui/?key=";
 
 struct keys {
-  std::string once = node::random_hex(16);  ///< in the URL that the shell shows
+  /// The one-time key in the URL that `muster page` prints.
+  std::string once = node::random_hex(16);
   std::chrono::steady_clock::time_point until = std::chrono::steady_clock::now() + key_time_max;
-  std::string browser = node::random_hex(16);  ///< in the cookie of the browser that used it
+  /// The session key in the cookie of the browser that has used the one-time key.
+  std::string browser = node::random_hex(16);
   std::atomic<bool> is_used = false;
 };
 
@@ -96,12 +98,14 @@ std::string answer(const std::string& status, const std::string& headers, const 
          "Content-Length: " + std::to_string(text.size()) + "\r\n\r\n" + text;
 }
 
-/// Returns the proxy's own response; empty if the request may be forwarded.
+/// Returns the response that the proxy sends itself: a refusal, or the redirect that sets the
+/// session cookie. Returns an empty string if the request may be forwarded.
 std::string refusal(const browser_request& k, keys& of) {
   if (!is_this_computer(k.host))
     return answer("403 Forbidden", "",
                   "The web UI accepts only the host names 127.0.0.1 and localhost.\n");
-  if (!k.origin.empty() && k.origin != "http://" + k.host)  // cookies ignore ports
+  // Check the origin, because browsers also send the cookie for pages on other local ports.
+  if (!k.origin.empty() && k.origin != "http://" + k.host)
     return answer("403 Forbidden", "", "Requests from other web sites are refused.\n");
   // The cookie's name includes the port, or a second proxy would overwrite the first one's cookie.
   const auto cookie = "muster-page-" + k.host.substr(k.host.rfind(':') + 1) + "=" + of.browser;
@@ -178,13 +182,13 @@ status run_local_proxy(const std::string& data_dir, std::uint16_t port,
   here.sin_port = htons(port);
   socklen_t size = sizeof here;
   auto* const place = reinterpret_cast<sockaddr*>(&here);
-  const int again = 1;  // allows a port that was just released
+  const int again = 1;  // SO_REUSEADDR allows binding a port that was just released
   (void)::setsockopt(listener.fd, SOL_SOCKET, SO_REUSEADDR, &again, sizeof again);
   if (::bind(listener.fd, place, size) != 0 || ::listen(listener.fd, SOMAXCONN) != 0 ||
       ::getsockname(listener.fd, place, &size) != 0)
     return fail(errc::unavailable, "cannot listen on 127.0.0.1, port " + std::to_string(port) +
                                        ": " + std::strerror(errno));
-  static keys all;  // threads may outlive the call
+  static keys all;  // static, because the connection threads may outlive this call
   static std::atomic<int> open{0};
   report("http://127.0.0.1:" + std::to_string(ntohs(here.sin_port)) + std::string(key_in) +
          all.once);

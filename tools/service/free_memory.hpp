@@ -3,9 +3,9 @@
 /// Controls how much freed memory tcmalloc keeps. Without tcmalloc these functions do nothing.
 namespace muster::tools {
 
-/// Limits the total size of the thread caches, which some fifty threads share.
+/// Limits the total size of tcmalloc's per-thread caches. The daemon has about fifty threads.
 void bound_free_memory();
-/// Returns the memory that was freed after a load peak to the system.
+/// Releases freed memory to the operating system, for use after a load peak.
 void release_free_memory();
 
 }  // namespace muster::tools

@@ -14,8 +14,8 @@ namespace {
 
 constexpr std::size_t line_bytes_max = 8192;
 
-/// Returns `text` from `<29> switch|program|00017|acl_log|INFO|text`. Other lines are returned
-/// whole.
+/// Returns the message of a syslog line: `text` for `<29> switch|program|00017|acl_log|INFO|text`.
+/// A line in another format loses only its priority prefix.
 std::string text_of(std::string_view line) {
   while (!line.empty() && (line.back() == '\n' || line.back() == '\0')) line.remove_suffix(1);
   if (line.starts_with('<')) line.remove_prefix(std::min(line.find('>') + 1, line.size()));
@@ -48,7 +48,7 @@ status syslog_socket::serve(bool on) {
     return fail(errc::bad_request, "the path " + path_ + " is too long for a socket");
   std::memcpy(at.sun_path, path_.data(), path_.size());
   fd_ = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  ::unlink(path_.c_str());  // left by a killed process
+  ::unlink(path_.c_str());  // a killed process may have left its socket file behind
   if (fd_ < 0 || ::bind(fd_, reinterpret_cast<const sockaddr*>(&at), sizeof at) != 0) {
     const std::string why = std::strerror(errno);
     if (fd_ >= 0) ::close(fd_);
@@ -65,7 +65,8 @@ void syslog_socket::listen(const std::stop_token& until) const {
   while (!until.stop_requested()) {
     const auto n = ::recv(fd_, line.data(), line.size(), 0);
     if (n > 0) on_message_(text_of({line.data(), static_cast<std::size_t>(n)}));
-    if (n < 0 && errno != EINTR) return;  // 0: an empty line, or the requested shutdown
+    // A result of 0 is no error: it is an empty line, or the shutdown that `serve` requested.
+    if (n < 0 && errno != EINTR) return;
   }
 }
 

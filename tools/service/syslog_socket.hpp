@@ -10,6 +10,7 @@ namespace muster::tools {
 /// A socket that receives syslog lines, as virtual switches write them (`core.syslog_socket`).
 class syslog_socket {
 public:
+  /// Creates the object. The socket at `path` is opened only by `serve`.
   /// @param on_message receives the text of each line, without the syslog prefix
   syslog_socket(std::string path, std::function<void(const std::string&)> on_message)
       : path_(std::move(path)), on_message_(std::move(on_message)) {}

@@ -6,8 +6,8 @@
 
 namespace muster::tools {
 
-/// Returns what the operator should do about the problems in an overview, most urgent first. It
-/// covers the problems whose own text names no remedy.
+/// Returns what the operator should do about the problems in a cluster overview, most urgent first.
+/// Covers only the problems whose own message names no remedy.
 std::vector<std::string> next_steps(const json_object& overview);
 
 }  // namespace muster::tools

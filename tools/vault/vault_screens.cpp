@@ -71,7 +71,8 @@ std::string backups_screen(const std::vector<json_object>& all, const std::strin
     objects.push_back(b);
     return objects;
   };
-  std::set<std::string> origins;  // so that backups under earlier names are listed, too
+  // Match backups by the object's stable id (origin), to include those under earlier names.
+  std::set<std::string> origins;
   for (const auto& b : all)
     for (const auto& one : objects_of(b))
       for (const char* field : {"name", "current_name"})
@@ -108,7 +109,8 @@ result<std::string> api_time_of(const std::string& text) {
     at.tm_min = at.tm_sec = 59;
     at.tm_isdst = -1;
     const char* rest = ::strptime(text.c_str(), form, &at);
-    const auto day = at.tm_mday;  // mktime turns February 30th into a day of March
+    // mktime would turn February 30 into a day of March, so check that the day is unchanged.
+    const auto day = at.tm_mday;
     if (const auto seconds = rest && *rest == '\0' ? std::mktime(&at) : -1;
         seconds > 0 && at.tm_mday == day)
       return node::rfc3339(static_cast<std::uint64_t>(seconds) * 1000 + 999);

@@ -8,12 +8,13 @@ namespace muster::tools {
 std::string vault_sentence(const json_object& vault);
 std::string vault_screen(const json_object& vault);
 std::string vaults_screen(const std::vector<json_object>& all);
-/// Formats a list of backups.
-/// @param only INSTANCE or PROJECT/INSTANCE; empty: all
+/// Formats a list of backups as a table.
+/// @param only the INSTANCE or PROJECT/INSTANCE whose backups are listed; empty for all backups
 std::string backups_screen(const std::vector<json_object>& all, const std::string& only);
 
-/// Converts a user's time to the API's format. Accepts a day, minute or second as these screens
-/// show it (meaning its end), RFC 3339, or a duration before now ("3d").
+/// Converts a time that a user has entered to the API's format. Accepts RFC 3339, a duration before
+/// now ("3d"), or a local day, minute or second ("2026-03-01 14:30"), which stands for the end of
+/// that period.
 /// @errors errc::bad_request
 result<std::string> api_time_of(const std::string& text);
 

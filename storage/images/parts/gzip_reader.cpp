@@ -7,7 +7,8 @@ namespace muster::storage {
 gzip_reader::gzip_reader(source from)
     : from_(std::move(from)), stream_(std::make_unique<z_stream>()) {
   constexpr int with_gzip_header = 16;
-  ::inflateInit2(stream_.get(), MAX_WBITS + with_gzip_header);  // if it fails, so does `inflate`
+  // The result is ignored: if the initialization fails, `inflate` reports an error later.
+  ::inflateInit2(stream_.get(), MAX_WBITS + with_gzip_header);
 }
 
 gzip_reader::~gzip_reader() { ::inflateEnd(stream_.get()); }
@@ -24,7 +25,8 @@ result<std::string_view> gzip_reader::next() {
       z.avail_in = static_cast<uInt>(part->size());
     }
     if (is_between_members_) {
-      // Like gzip, this ignores padding after the last member.
+      // Like the gzip program, ignore padding after the last member (compressed stream) of the
+      // file.
       if (z.avail_in == 0 || static_cast<char>(*z.next_in) != magic.front()) break;
       ::inflateReset(&z);
     }

@@ -88,7 +88,9 @@ status daemon::serve_guests() {
   constexpr mode_t for_all = 0666;
   return ::chmod((directory + "/sock").c_str(), for_all) == 0
              ? ok()
-             : status(fail(errc::unavailable, "Only root may connect to " + directory));
+             : status(fail(errc::unavailable,
+                           "Failed to make the guest API socket in " + directory +
+                               " accessible to instances: " + std::strerror(errno)));
 }
 
 void daemon::settle_syslog() {

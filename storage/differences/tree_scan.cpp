@@ -81,8 +81,8 @@ public:
   result<bool> run(listed_file& listed) {
     const descriptor root(::open(tree_.directory.c_str(), only_its_place | O_DIRECTORY));
     struct stat about{};
-    if (::fstat(root.fd, &about) != 0)
-      return fail(errc::changed, tree_.directory + " does not exist");
+    if (root.fd < 0 || ::fstat(root.fd, &about) != 0)
+      return fail(errc::changed, "cannot open " + tree_.directory + ": " + std::strerror(errno));
     way_.push_back({step::tree, tree_.name});
     const auto done = scan_folder(root.fd, about, listed);
     return done ? result<bool>(has_read_) : done.error();

@@ -55,7 +55,9 @@ public:
           with_.data_dir, "GET",
           path_of(name, "/output") + "&after=" + std::to_string(read.last_number), "");
       const auto answer = text ? json_object::parse(*text, text->size()) : text.error();
-      if (!answer && read.last_number != 0) return answer.error();
+      // Only a refusal says that the instance has no such log; a connection may fail for a moment.
+      if (!answer && (read.last_number != 0 || answer.error().code != errc::refused))
+        return answer.error();
       // Only application containers have structured logs; other instances have a console log.
       if (!answer) return print_console(name, read);
       const auto page = answer->object("metadata");

@@ -248,7 +248,8 @@ status repository::restore(const std::string& id, instances::helper_wish into,
   const auto to = value_in(of_.config, "to");
   const bool may_lock = !to.starts_with('/') || ::access(to.c_str(), W_OK) == 0;
   auto done = may_lock ? run(words, into) : fail(errc::busy, "");
-  if (!done && (done.error().code == errc::busy || done.error().detail.starts_with("no room"))) {
+  if (!done &&
+      (done.error().code == errc::busy || done.error().detail.starts_with("no space is left"))) {
     words.emplace_back("--no-lock");
     done = run(std::move(words), std::move(into));
   }

@@ -197,7 +197,8 @@ status rename_volume_backup(const std::string& directory, const std::string& nam
     if (std::any_of(all.begin(), all.end(), [&](const volume_backup& f) { return f.name == next; }))
       return name_taken(next);
     if (::rename((directory + "/" + name).c_str(), path.c_str()) != 0)
-      return backup_creation_failure(path);
+      return fail(errc::refused,
+                  "Failed to rename the backup to " + path + ": " + std::strerror(errno));
   }
   return storage::sync_directory(directory);
 }

@@ -177,12 +177,12 @@ std::optional<health_check> health_check_of(const string_map& config) {
   }
   if (text == value_in(config, "image.oci.healthcheck")) {
     constexpr std::uint64_t default_of_docker_s = 30;
-    c.every_s = c.patience_s = default_of_docker_s;
+    c.interval_s = c.timeout_s = default_of_docker_s;
     c.start_s = 0;
   }
   constexpr std::uint64_t most = 86'400;
-  for (const auto& [key, number] : {std::pair{"interval", &c.every_s},
-                                    {"timeout", &c.patience_s},
+  for (const auto& [key, number] : {std::pair{"interval", &c.interval_s},
+                                    {"timeout", &c.timeout_s},
                                     {"retries", &c.retries},
                                     {"start", &c.start_s}})
     if (const auto n = units::number(value_in(config, std::string("oci.healthcheck.") + key), most))

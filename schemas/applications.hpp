@@ -55,8 +55,8 @@ struct health_check {
   unsigned port = 0;
   std::string path{};
   std::vector<std::string> command{};
-  std::uint64_t every_s = 10;
-  std::uint64_t patience_s = 5;
+  std::uint64_t interval_s = 10;
+  std::uint64_t timeout_s = 5;
   std::uint64_t retries = 3;
   std::uint64_t start_s = 60;  ///< grace period for failures before the first success
   bool operator==(const health_check&) const = default;

@@ -55,7 +55,7 @@ struct config_key {
         in_restricted_projects(access),
         about(description),
         by_default(default_value),
-        is_of_member(per_member) {}
+        is_member_specific(per_member) {}
 
   std::string_view name;
   value_kind takes;
@@ -64,7 +64,7 @@ struct config_key {
   tenant_access in_restricted_projects;
   std::string_view about;
   std::string_view by_default;
-  bool is_of_member;  ///< each cluster member has its own value of the key
+  bool is_member_specific;  ///< each cluster member has its own value of the key
 };
 
 /// Returns the first entry of the key table `all` that matches `key`, or null.

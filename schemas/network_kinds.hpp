@@ -13,7 +13,7 @@ struct network_kind {
   std::string_view nictype;  ///< the NIC type of a container on this network
   /// The network uses a host interface, which each member sets in `parent`.
   bool has_parent = false;
-  bool has_names = false;  ///< the network provides DHCP and DNS to its containers
+  bool has_dhcp_and_dns = false;  ///< the network provides DHCP and DNS to its containers
   /// The network spans all members, and its addresses are assigned through the Raft log.
   bool is_cluster_wide = false;
 };

@@ -57,12 +57,12 @@ replica_policy replica_policy_of(const state_view& s, const instance& i) {
     return value.empty() && in ? value_in(std::get<project>(*in).config, key) : value;
   };
   replica_policy w;
-  w.count = units::number(wanted("cluster.replicas"), replicas_most).value_or(0);
+  w.count = units::number(wanted("cluster.replicas"), replicas_max).value_or(0);
   w.interval_ms = replica_interval_ms(wanted("cluster.replicas.interval")).value_or(w.interval_ms);
   w.oldest_ms = units::span_ms(wanted("cluster.replicas.oldest")).value_or(0);
   if (w.oldest_ms == 0) w.oldest_ms = 2 * interval_ms_most;
   w.healing = wanted("cluster.healing");
-  if (w.count != 0) w.barred_by = device_sync_obstacle(s, i, all.devices);
+  if (w.count != 0) w.obstacle = device_sync_obstacle(s, i, all.devices);
   return w;
 }
 

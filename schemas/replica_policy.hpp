@@ -11,7 +11,7 @@ struct replica_policy {
   std::uint64_t interval_ms = 10'000;
   std::uint64_t oldest_ms = 0;  ///< automatic failover does not use replicas older than this
   std::string healing{};        ///< the value of `cluster.healing`: "recreate", "replica" or empty
-  std::string barred_by{};      ///< why the instance cannot have replicas; empty if it can
+  std::string obstacle{};       ///< why the instance cannot have replicas; empty if it can
 };
 replica_policy replica_policy_of(const state_view& s, const instance& i);
 
@@ -23,7 +23,7 @@ std::string pool_sync_obstacle(const state_view& s, const std::string& pool);
 /// whatever the pool's driver, so that pool never qualifies.
 bool has_subvolume_syncs(const state_view& s, const std::string& pool);
 
-constexpr std::uint64_t replicas_most = 5;
+constexpr std::uint64_t replicas_max = 5;
 /// Parses `cluster.replicas.interval`: "10s", "10", "5M". Returns nothing if it is malformed or out
 /// of range.
 std::optional<std::uint64_t> replica_interval_ms(std::string_view text);

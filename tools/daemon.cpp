@@ -198,7 +198,7 @@ void daemon::spawn_keeper() {
   k.readable = [this] { return node_->wait_readable(); };
   k.told_pool = [driver = driver_](const std::string& pool, const status& in_place,
                                    bool is_mounted) {
-    driver->note_pool(pool, in_place, is_mounted);
+    driver->set_pool_status(pool, in_place, is_mounted);
   };
   k.write = [this](command_body body) {
     return node_->write(std::move(body), {}, "keeper", node::clock::now() + limits::write_deadline);

@@ -27,12 +27,13 @@ void daemon::make_listeners() {
 }
 
 void daemon::listen_at_own_addresses(const string_map& own_config) {
-  if (auto received = addresses_->serve_metrics(value_in(own_config, "core.metrics_address"));
-      !received)
-    log_error("Failed to serve metrics: " + received.error().detail);
-  if (auto received = addresses_->serve_transfers(value_in(own_config, "cluster.transfer_address"));
-      !received)
-    log_error("Failed to listen at cluster.transfer_address: " + received.error().detail);
+  if (auto listening = addresses_->serve_metrics(value_in(own_config, "core.metrics_address"));
+      !listening)
+    log_error("Failed to serve metrics: " + listening.error().detail);
+  if (auto listening =
+          addresses_->serve_transfers(value_in(own_config, "cluster.transfer_address"));
+      !listening)
+    log_error("Failed to listen at cluster.transfer_address: " + listening.error().detail);
 }
 
 void daemon::follow_address() {
@@ -48,8 +49,8 @@ void daemon::follow_address() {
 status daemon::move_to(const std::string& address) {
   if (is_stopping_) return fail(errc::unavailable, "This server is shutting down");
   if (address != node_->address()) return addresses_->set({address, address});
-  const auto received = http::listeners_of(addresses_->now());
-  if (std::find(received.begin(), received.end(), address) == received.end()) return ok();
+  const auto listening = http::listeners_of(addresses_->now());
+  if (std::find(listening.begin(), listening.end(), address) == listening.end()) return ok();
   front_->stop_listening(address);
   const auto port = front_->listen_tls(address, node_->contexts());
   return port ? ok() : status(port.error());
@@ -84,7 +85,7 @@ status daemon::serve_guests() {
     return no;
   };
   guests_ = std::make_unique<http::front>(std::move(f));
-  if (auto received = guests_->listen_unix(directory + "/sock"); !received) return received;
+  if (auto listening = guests_->listen_unix(directory + "/sock"); !listening) return listening;
   constexpr mode_t for_all = 0666;
   return ::chmod((directory + "/sock").c_str(), for_all) == 0
              ? ok()

@@ -178,7 +178,8 @@ void watcher::note_clocks(const std::vector<clock_verdict>& verdicts, bool are_m
                         v.id,
                         {},
                         "its clock is " + time_apart(v.skew_ms) +
-                            (are_most ? " of most members' clocks: correct the time on this member"
+                            (are_most ? " of most members' clocks: correct the time on that "
+                                        "member, for example with timedatectl set-ntp true"
                                       : " of the leader's clock: correct whichever clock is wrong"),
                         severity::low});
     else

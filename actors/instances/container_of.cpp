@@ -63,7 +63,8 @@ nic nic_on(const state_view& state, const string_map& device, member_id self, pr
 /// The same at each start: the lower half comes from the instance and the device.
 std::string address_for(const std::string& seed) {
   const auto hash = sha256_hex(seed);
-  return made_up_addresses + hash.substr(0, 2) + ":" + hash.substr(2, 2) + ":" + hash.substr(4, 2);
+  return generated_mac_prefix + hash.substr(0, 2) + ":" + hash.substr(2, 2) + ":" +
+         hash.substr(4, 2);
 }
 
 /// Other end of an interface for which nobody has chosen one.
@@ -329,7 +330,7 @@ std::vector<reservation> reservations_of(const state_view& state, const device_m
     if (n.type != "veth" && !is_wire) continue;
     const auto named = is_wire ? value_in(devices.at(n.device), "network") : n.link;
     const auto on = find_network(state, row.head.project, named);
-    if (!on || !kind_of_network(on->type).has_names) continue;
+    if (!on || !kind_of_network(on->type).has_dhcp_and_dns) continue;
     const auto name = state::dns_name_on(state, *on, row);
     const auto mode = value_in(on->config, "dns.mode");
     auto address = value_in(devices.at(n.device), "ipv4.address");
@@ -387,13 +388,13 @@ void make_machine(const state_view& state, const instance& row, const device_map
 void keep_running_addresses(container& c, device_map& devices) {
   const auto has = vms::running_hardware(c);
   if (!has) return;
-  for (const auto& [name, one] : has->parts) {
+  for (const auto& [name, one] : has->devices) {
     const auto device = devices.find(name);
     if (one.kind() != "nic" || device == devices.end() || value_in(device->second, "type") != "nic")
       continue;
     auto next = value_in(device->second, "hwaddr");
     if (next.empty()) next = address_for(c.uuid + "/" + name);
-    const auto running = value_in(one.fixed, "hwaddr");
+    const auto running = value_in(one.attributes, "hwaddr");
     if (next == running) continue;
     device->second["hwaddr"] = running;
     if (text_rules::lower(next) != text_rules::lower(running))

@@ -77,7 +77,7 @@ public:
   [[nodiscard]] virtual std::pair<std::string, std::string> program() const = 0;
 
   /// Recreates the symbolic link to the instance's pool, which a power failure may have removed.
-  virtual void find_again(const container& c) const = 0;
+  virtual void restore_pool_link(const container& c) const = 0;
   /// Creates the files of a new container, and unpacks the image if necessary. Idempotent.
   /// @errors errc::refused: the directory contains the files of another instance
   virtual status create(const container& c) = 0;
@@ -94,12 +94,12 @@ public:
   virtual status limit(const container& c) = 0;
   /// Applies the devices of `c` to the running instance.
   /// @errors errc::refused names the devices that wait for the next start
-  virtual status fit(const container& c) = 0;
+  virtual status apply_devices(const container& c) = 0;
   /// Returns true if the running instance already has the devices of `c`, or if it is not running.
-  [[nodiscard]] virtual bool fits(const container& c) const = 0;
+  [[nodiscard]] virtual bool has_devices(const container& c) const = 0;
   /// Cleans up after an instance that stopped by itself: removes its mounts and cgroups, and ends
   /// an init process that has lost its monitor.
-  virtual status tidy(const container& c) = 0;
+  virtual status clean_up(const container& c) = 0;
   /// Creates an image from the instance.
   /// @errors errc::refused: the instance is running
   virtual status publish(const container& c, const publish_request& what) = 0;
@@ -108,23 +108,23 @@ public:
   /// `make_like`.
   /// @errors errc::unavailable: not enough free space
   /// @param into another directory in which to create `to`
-  virtual status keep(const container& c, const std::string& to, const std::string& from = {},
-                      const std::string& into = {}) = 0;
+  virtual status copy_files(const container& c, const std::string& to, const std::string& from = {},
+                            const std::string& into = {}) = 0;
   /// Makes the unpacked image of the local instance `from` available where `c` needs it.
-  virtual status bring_unpacked(const container& c, object_id from) = 0;
+  virtual status provide_unpacked_image(const container& c, object_id from) = 0;
   /// Creates the directory `c.tree` with a fresh root file system. The volumes that the image of an
   /// application container declares are copied from `before`.
-  virtual status renew(const container& c, const container& before) = 0;
+  virtual status create_fresh_root(const container& c, const container& before) = 0;
   /// Copies a stopped container and its snapshots to another pool. `next` describes the same
   /// container in that pool. `create` activates the copies once the instance's record names the new
   /// pool.
-  virtual status gather(const container& now, const container& next,
-                        const std::vector<std::string>& snapshots) = 0;
+  virtual status copy_to_pool(const container& now, const container& next,
+                              const std::vector<std::string>& snapshots) = 0;
   /// Unpacks the root file systems of a backup file into the instance's directory.
   virtual status unpack_backup(const container& c, const backup_request& what) = 0;
-  /// `hand_out` sends directories of the instance to another server. `receive` receives such
+  /// `send_to_server` sends directories of the instance to another server. `receive` receives such
   /// directories from another server.
-  virtual status hand_out(const container& c, const backup_request& what) = 0;
+  virtual status send_to_server(const container& c, const backup_request& what) = 0;
   virtual status receive(const container& c, const backup_request& what) = 0;
   /// Moves subdirectories of the instance's directory to the trash.
   virtual status drop(const container& c, const std::vector<std::string>& trees) = 0;
@@ -132,7 +132,7 @@ public:
   virtual status back_up(const container& c, const backup_request& what) = 0;
   /// Sends directories of a stopped instance to the same driver on another member.
   /// @param trees each directory with its name on the receiver
-  /// @param take receives the stream in chunks
+  /// @param receive_transfer receives the stream in chunks
   virtual status send(const container& c,
                       const std::vector<std::pair<std::string, std::string>>& trees,
                       const std::function<status(std::string_view)>& take) = 0;
@@ -141,20 +141,20 @@ public:
   /// Receives the stream of `send` for a container whose record does not name this member as owner
   /// yet. A later `create` activates the files.
   /// @param carried the value of `instance::carried` in the container's record
-  virtual status take(const container& c, layout how, std::uint64_t carried,
-                      const part_source& give) = 0;
+  virtual status receive_transfer(const container& c, layout how, std::uint64_t carried,
+                                  const part_source& give) = 0;
   /// Receives the stream of `send` and stores it next to the files of a local container, whose
   /// files an `orders::remake` then replaces.
   /// @param own_tree name of the first directory in the stream
-  virtual status take_beside(const container& c, layout how, const std::string& own_tree,
-                             const part_source& give) = 0;
+  virtual status receive_replacement(const container& c, layout how, const std::string& own_tree,
+                                     const part_source& give) = 0;
   /// Sends an unpacked image to a member that can no longer get the image file.
   virtual status send_image(const container& c,
                             const std::function<status(std::string_view)>& take) = 0;
-  virtual status take_image(const container& c, const part_source& give) = 0;
+  virtual status receive_image(const container& c, const part_source& give) = 0;
   /// Moves an instance's outdated files to the trash, after another member has taken the instance
   /// over.
-  virtual status leave(const container& c) = 0;
+  virtual status discard_outdated_files(const container& c) = 0;
   /// Moves the files of a stopped instance to the trash.
   virtual status remove(const container& c) = 0;
   virtual void sweep_trash() = 0;
@@ -166,7 +166,7 @@ public:
   /// Opens an SFTP connection whose root is a host directory. Symbolic links cannot leave it.
   virtual result<int> files_below(const std::string& directory) = 0;
   /// Blocks new changes to the container's files while the returned object exists.
-  virtual std::shared_ptr<void> shut_files(object_id id) = 0;
+  virtual std::shared_ptr<void> block_file_access(object_id id) = 0;
 
   /// A callback that replaces this member's damaged image file with another member's copy. It
   /// blocks the calling thread, and is set before the driver is used.
@@ -180,7 +180,7 @@ public:
   virtual void kill(object_id id) const = 0;
   /// Kills the instance's processes and waits until they have exited.
   /// @errors errc::refused
-  [[nodiscard]] virtual status end_now(object_id id) const = 0;
+  [[nodiscard]] virtual status kill_and_wait(object_id id) const = 0;
 
   [[nodiscard]] virtual std::map<object_id, found> observe() = 0;
   [[nodiscard]] virtual std::optional<usage> use_of(object_id id) const = 0;
@@ -195,17 +195,18 @@ public:
                                const std::function<bool()>& is_free) = 0;
   /// Records the status of a pool, as reported by the pool reconciler. Nothing is created in an
   /// unavailable pool, whose path would be the bare mount point.
-  virtual void note_pool(const std::string& pool, const status& in_place, bool is_mounted) = 0;
+  virtual void set_pool_status(const std::string& pool, const status& in_place,
+                               bool is_mounted) = 0;
 
   /// Checks that the pool is available.
   /// @errors errc::unavailable
   virtual status check_pool(const std::string& pool) = 0;
 
   /// Assigns the least used CPUs to running instances that are limited to a number of CPUs.
-  virtual void spread_over_cpus(const std::map<object_id, string_map>& configs) = 0;
+  virtual void rebalance_cpus(const std::map<object_id, string_map>& configs) = 0;
   /// Returns a value that changes when LXCFS restarts. After a restart, LXCFS has to be mounted in
   /// running instances again.
-  [[nodiscard]] virtual std::string shown_since() const = 0;
+  [[nodiscard]] virtual std::string lxcfs_generation() const = 0;
 };
 
 /// Creates the driver that runs all instance types.

@@ -85,7 +85,7 @@ void start_worker(self_pointer self, const order_ptr& what) {
 std::set<object_id> needed_by(const order& o) {
   std::set<object_id> all{o.key.id};
   const auto* remade = std::get_if<orders::remake>(&o.what);
-  if (remade && remade->wish->how == remake_request::files::of_another)
+  if (remade && remade->wish->how == remake_request::files::from_instance)
     all.insert(remade->wish->from.head.id);
   const auto* made = std::get_if<orders::create>(&o.what);
   if (made && made->source) all.insert(made->source->head.id);
@@ -216,7 +216,7 @@ void report_ended(self_pointer self, const instance& row) {
   const auto me = with.acting();
   const auto config = me ? expand(*me->view, row).config : string_map{};
   auto& known = self->state.known[row.head.id];
-  if (me && is_application(row.config) ? pause_application(with, *me, row, known, now_ms(with))
+  if (me && is_application(row.config) ? schedule_restart(with, *me, row, known, now_ms(with))
                                        : units::is_true(value_in(config, "boot.autorestart")) &&
                                              may_restart(known, now_ms(with))) {
     if (known.rests_until_ms <= now_ms(with))
@@ -270,7 +270,7 @@ void limit(self_pointer self, const instance& row) {
     with.log("instance " + row.name + ": " + held.error().detail);
   const auto c = container_of(*me->view, row, with.data_dir);
   note_size(self, *me, pool_of(with.data_dir, c.id), check_disk_size(c));
-  if (with.driver->fits(c)) return;
+  if (with.driver->has_devices(c)) return;
   if (self->state.queues.size() < fits_at_once_max)
     take_order(self, own_order(orders::apply_devices{}, key_of(row)));
   else
@@ -410,7 +410,7 @@ void tend(self_pointer self, const acting_member& me, const situation& seen) {
   show_names(state.with->acting, state.with->data_dir);
   const auto settled = storage::settled_now(state.with->data_dir);
   const auto configs = configs_of_running(me, seen);
-  state.with->driver->spread_over_cpus(configs);
+  state.with->driver->rebalance_cpus(configs);
   for (const auto& [id, config] : configs)
     note(*state.with, me, "Soft limit of memory does not hold", key_of(seen.rows.at(id)),
          check_soft_limit(state.with->data_dir, id, config));
@@ -522,7 +522,8 @@ void look(self_pointer self) {
   now.rows = rows_of(*me, now.seen);
   now.changed = changes_of(*me, now.rows);
   for (const auto& [id, queue] : state.queues) now.busy.insert(id);
-  if (auto run = state.with->driver->shown_since(); std::exchange(state.shown_since, run) != run)
+  if (auto run = state.with->driver->lxcfs_generation();
+      std::exchange(state.shown_since, run) != run)
     for (auto& [id, m] : state.known) m.limited = {};  // they may show files of one that has ended
   for (const auto id : state.nodes.poll_changes(*me, now.rows)) state.known[id].limited = {};
   for (const auto& [id, row] : now.rows)  // a guest may release a device at any time

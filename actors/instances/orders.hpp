@@ -13,17 +13,17 @@ namespace muster::instances {
 struct remake_request {
   enum class files : unsigned char {
     of_image,
-    of_another,
-    that_came,
+    from_instance,
+    received,
     in_another_pool,
     of_another_server,
-    that_lie_ready
+    staged
   };
   remake_object what;
   files how = files::of_image;
-  instance from{};  ///< for `of_another`: the source instance, which may be running
+  instance from{};  ///< for `from_instance`: the source instance, which may be running
   std::vector<std::pair<std::string, std::string>> trees{};  ///< source and destination directories
-  /// The source of the files for `of_another_server` and `that_lie_ready`.
+  /// The source of the files for `of_another_server` and `staged`.
   std::shared_ptr<const backup_request> theirs = nullptr;
 };
 

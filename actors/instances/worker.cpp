@@ -123,12 +123,12 @@ public:
   status operator()(const orders::apply_devices&) {
     hold_volumes();
     if (auto has = take_addresses(); !has) return has;
-    auto done = driver().fit(box_);
+    auto done = driver().apply_devices(box_);
     if (done || !what_.is_own) return done;
     with_.log("instance " + row_.name + ": " + done.error().detail);
     return ok();
   }
-  status operator()(const orders::clean_up&) { return driver().tidy(box_); }
+  status operator()(const orders::clean_up&) { return driver().clean_up(box_); }
   status operator()(const orders::publish& how) {
     if (how.image->snapshot.empty() && driver().pid_of(row_.head.id) != 0)
       return fail(errc::bad_request, "Cannot export a running instance as an image");
@@ -160,7 +160,7 @@ public:
     if (const auto me = with_.acting();
         me && ::access((folder + lost_name).c_str(), F_OK) == 0 && !read_last_record(folder))
       note_record(*me->view, row_, folder, noted);
-    return driver().leave(box_);
+    return driver().discard_outdated_files(box_);
   }
   status operator()(const orders::remake& how) { return remake(subject_, *how.wish); }
   status operator()(const orders::remove&) {
@@ -201,7 +201,7 @@ public:
         return needs_promotion(row_);
     }
     box_ = container_of(*view, row_, with_.data_dir);
-    driver().find_again(box_);
+    driver().restore_pool_link(box_);
     images_ = home_of(*view, row_.head.project, "images");
     if (is_of_another(box_) && is_removal) return ok();
     if (is_of_another(box_) && !orders::is_one_of<orders::create, orders::start>(what_.what))
@@ -264,7 +264,7 @@ private:
   /// A copy has what its source has of it.
   status bring_image(const orders::create& how) {
     if (box_.is_machine && (row_.carried != 0 || !row_.tree.empty())) return ok();  // it has all
-    if (how.source) return driver().bring_unpacked(box_, how.source->head.id);
+    if (how.source) return driver().provide_unpacked_image(box_, how.source->head.id);
     const auto unpacked = unpacked_directory(with_.data_dir, box_.pool, box_.image);
     const bool needs_no_file = row_.carried != 0 && ::access(unpacked.c_str(), F_OK) == 0;
     if (row_.image_fingerprint.empty() || needs_no_file) return ok();

@@ -38,8 +38,8 @@ topology large_topology(const raft::configuration& in_log, const raft::configura
   return made;
 }
 
-topology widened(topology narrow, member_id self, const std::vector<member_id>& all,
-                 std::uint64_t turn) {
+topology with_extra_hubs(topology narrow, member_id self, const std::vector<member_id>& all,
+                         std::uint64_t turn) {
   auto others = all;
   std::erase_if(others, [&](member_id id) { return id == self || narrow.is_hub(id); });
   for (std::size_t i = 0; i < std::min(asked_in_a_turn, others.size()); ++i)

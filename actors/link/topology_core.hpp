@@ -34,7 +34,7 @@ topology large_topology(const raft::configuration& in_log, const raft::configura
 /// Returns the topology with a few more members as hubs, for a member that reaches none of its
 /// known hubs, whose list may be outdated. Each value of `turn` selects different members. Members
 /// start at different offsets to spread the load.
-topology widened(topology narrow, member_id self, const std::vector<member_id>& all,
-                 std::uint64_t turn);
+topology with_extra_hubs(topology narrow, member_id self, const std::vector<member_id>& all,
+                         std::uint64_t turn);
 
 }  // namespace muster::link

@@ -60,7 +60,7 @@ public:
 
   network_model build(const std::set<std::string>& offline_backends,
                       const std::set<std::string>& still_plugged) && {
-    if (!kind_of_network(model_.row.type).has_names) return std::move(model_);
+    if (!kind_of_network(model_.row.type).has_dhcp_and_dns) return std::move(model_);
     model_.hosts = state::member_hosts(s_);
     model_.applied = s_.applied();
     if (model_.config.is_encrypted) model_.encrypted_networks = s_.all<network>();

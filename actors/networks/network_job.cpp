@@ -232,7 +232,7 @@ private:
     working_version_ = outcome.built ? row.across.version : 0;
     if (is_repair && outcome.built) report_repair(me, row, outcome.missing, may_write);
     warning_set found{
-        {{rules_missing, key_}, outcome.in_force ? "" : outcome.in_force.error().detail},
+        {{rules_missing, key_}, outcome.rules_status ? "" : outcome.rules_status.error().detail},
         {{traffic_dropped, key_}, outcome.blocked_by_firewall}};
     for (const auto& problem : model_ ? model_->problems : std::vector<std::string>{}) {
       auto& message = found[{invalid_stored_value, key_}];
@@ -246,7 +246,7 @@ private:
     const bool is_reported = warnings_.report(access(), me, may_write, is_own, found) &&
                              report_status(me, row, outcome, may_write);
     return {.has_run = true,
-            .has_failed = !outcome.built || !outcome.in_force,
+            .has_failed = !outcome.built || !outcome.rules_status,
             .is_reported = is_reported,
             .has_new_links = outcome.built && !outcome.missing.empty(),
             .router = router_,

@@ -40,7 +40,8 @@ void topology_reconciler::plan() {
   const auto since = without_hub_since_.value_or(now);
   without_hub_since_ = has_hub ? std::nullopt : std::optional(since);
   if (const auto turn = (now - since) / others_asked_every; !has_hub && turn > 0)
-    next = link::widened(std::move(next), self_, applied_.others, static_cast<std::uint64_t>(turn));
+    next = link::with_extra_hubs(std::move(next), self_, applied_.others,
+                                 static_cast<std::uint64_t>(turn));
   links_.set_mesh(next);
 }
 

@@ -17,8 +17,7 @@ constexpr std::uint64_t entries_worth_a_flush = 500;
 
 }  // namespace
 
-caf::behavior flusher(caf::event_based_actor* self,
-                      const std::shared_ptr<state_holder>& replica_member,
+caf::behavior flusher(caf::event_based_actor* self, const std::shared_ptr<state_holder>& state,
                       const std::string& data_dir, const raft::stop_member& stop) {
   ::pthread_setname_np(::pthread_self(), "flusher");
   raft::stop_on_exception(self, "flusher", stop);
@@ -26,11 +25,11 @@ caf::behavior flusher(caf::event_based_actor* self,
     log_index seen;
     log_index flushed;
   };
-  const auto begun = replica_member->get()->meta().index;
+  const auto begun = state->get()->meta().index;
   const auto last = std::make_shared<places>(places{begun, begun});
   self->delayed_send(self, calm_time, flush_if_idle{});
   return {[=](const flush_for& m) {
-            auto flushed = replica_member->get()->flush();
+            auto flushed = state->get()->flush();
             if (!flushed) return stop(flushed.error());
             last->flushed = flushed->index;
             caf::anon_send(m.whom, raft::state_flushed{*std::move(flushed)});
@@ -39,12 +38,11 @@ caf::behavior flusher(caf::event_based_actor* self,
           // members may need.
           [=](flush_if_idle) {
             self->delayed_send(self, calm_time, flush_if_idle{});
-            const auto now = replica_member->get()->meta().index;
+            const auto now = state->get()->meta().index;
             if (now > std::exchange(last->seen, now) + calm_entries_max ||
                 now < last->flushed + entries_worth_a_flush || !storage::check_room(data_dir, 0))
               return;
-            if (auto flushed = replica_member->get()->flush(); !flushed)
-              return stop(flushed.error());
+            if (auto flushed = state->get()->flush(); !flushed) return stop(flushed.error());
             last->flushed = now;
           }};
 }

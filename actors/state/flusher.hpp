@@ -15,8 +15,7 @@ struct flush_if_idle {};
 /// The actor that flushes the cluster state to disk while entries continue to be applied. It
 /// flushes on request, and when the write rate is low and many writes are unflushed, since those
 /// take memory. Runs on a thread of its own.
-caf::behavior flusher(caf::event_based_actor* self,
-                      const std::shared_ptr<state_holder>& replica_member,
+caf::behavior flusher(caf::event_based_actor* self, const std::shared_ptr<state_holder>& state,
                       const std::string& data_dir, const raft::stop_member& stop);
 
 }  // namespace muster::state

@@ -89,7 +89,7 @@ status copy_whole(const fs::path& from, const fs::path& to) {
 /// leads there, what has its own name there is a copy as well.
 status copy_to_volume(const std::string& data_dir, const fs::path& at, const fs::path& next,
                       const std::string& wanted) {
-  const auto number = storage::number_of(data_dir);
+  const auto number = storage::data_directory_id(data_dir);
   if (!number) return number.error();
   const auto to = fs::path(data_dir) / wanted;
   const auto begun = to.parent_path() / ("." + to.filename().string() + "." + *number);

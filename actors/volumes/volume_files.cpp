@@ -343,7 +343,7 @@ std::vector<place> left_over(const state_view& s, const std::string& data_dir) {
     const auto who = instances::load_container_identity(one.directory());
     const bool is_own = who ? who->cluster == cluster_uuid : is_cut_short(one, who.error());
     if (is_own &&
-        storage::is_created_here(data_dir, one.directory(), who ? who->birth : was->birth))
+        storage::is_created_here(data_dir, one.directory(), who ? who->birth : was->creation_token))
       all.push_back(one);
   });
   return all;

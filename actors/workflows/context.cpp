@@ -16,7 +16,7 @@ namespace muster::workflows {
 context::context(services with)
     : with_(std::move(with)),
       received_([this] { return with_.server.online(); }),
-      meetings_(std::make_unique<pending_connections_map>()),
+      pending_connections_(std::make_unique<pending_connections_map>()),
       replicas_(std::make_unique<replica_tracker>()) {}
 
 context::~context() = default;

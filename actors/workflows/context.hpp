@@ -30,7 +30,7 @@ struct services {
   std::function<result<member_id>(const state_view&, const placement_request&)> choose_by_script;
   /// Blocks until this member's networks match the cluster state or have warnings. Returns false on
   /// timeout.
-  std::function<bool(const networks::reconcile_scope&)> follow_networks;
+  std::function<bool(const networks::reconcile_scope&)> reconcile_networks;
 };
 
 /// The environment of workflows: functions that carry out the request of a client or of the leader,
@@ -77,7 +77,7 @@ public:
   void update_name_links(const std::string& project, const std::string& url) const;
 
   /// Returns the migration operations that other servers may connect to.
-  [[nodiscard]] pending_connections_map& open_migrations() const { return *meetings_; }
+  [[nodiscard]] pending_connections_map& open_migrations() const { return *pending_connections_; }
 
   /// Returns the status of the replicas for which this member is the owner or a replica member.
   [[nodiscard]] replica_tracker& replicas() const { return *replicas_; }
@@ -105,7 +105,7 @@ public:
   [[nodiscard]] std::vector<std::string> wait_for_networks(
       const networks::reconcile_scope& scope = {}) const;
   [[nodiscard]] bool reconcile_local_networks(const networks::reconcile_scope& scope = {}) const {
-    return with_.follow_networks(scope);
+    return with_.reconcile_networks(scope);
   }
   /// Waits until no role change is in progress and every online member shows the new roles.
   void wait_for_stable_roles() const;
@@ -127,7 +127,7 @@ private:
 
   const services with_;
   mutable liveness_watch received_;
-  std::unique_ptr<pending_connections_map> meetings_;
+  std::unique_ptr<pending_connections_map> pending_connections_;
   std::unique_ptr<replica_tracker> replicas_;
 };
 

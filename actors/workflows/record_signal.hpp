@@ -12,7 +12,7 @@ public:
   void notify() {
     {
       const std::lock_guard guard(lock_);
-      ++rung_;
+      ++notifications_;
     }
     changed_.notify_all();
   }
@@ -22,18 +22,19 @@ public:
   bool wait_until(clock::time_point deadline, F holds) {
     for (;;) {
       std::unique_lock guard(lock_);
-      const auto seen = rung_;
+      const auto seen = notifications_;
       guard.unlock();
       if (holds()) return true;
       guard.lock();
-      if (!changed_.wait_until(guard, deadline, [&] { return rung_ != seen; })) return false;
+      if (!changed_.wait_until(guard, deadline, [&] { return notifications_ != seen; }))
+        return false;
     }
   }
 
 private:
   std::mutex lock_;
   std::condition_variable changed_;
-  std::uint64_t rung_ = 0;
+  std::uint64_t notifications_ = 0;
 };
 
 }  // namespace muster::workflows

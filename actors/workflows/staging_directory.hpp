@@ -16,7 +16,7 @@ public:
   staging_directory(const staging_directory&) = delete;
   staging_directory& operator=(const staging_directory&) = delete;
   ~staging_directory();
-  [[nodiscard]] const std::string& folder() const { return directory_; }
+  [[nodiscard]] const std::string& path() const { return directory_; }
 
 private:
   std::string data_dir_;

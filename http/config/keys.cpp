@@ -42,7 +42,7 @@ failure bad_value(const std::string& key, const std::string& value) {
         errc::bad_request,
         "Invalid value for \"" + key + "\": \"" + value.substr(0, 100) +
             "\" (use a number from 0 to the limit of " +
-            std::to_string(key == "cluster.replicas" ? replicas_most : application_replicas_max) +
+            std::to_string(key == "cluster.replicas" ? replicas_max : application_replicas_max) +
             ")");
   if (key == "cluster.replicas.interval" || key == "cluster.replicas.oldest")
     return fail(errc::bad_request,
@@ -104,7 +104,7 @@ std::string rows_of_page(const key_table& of) {
     if (!k.by_default.empty()) text += "`" + std::string(k.by_default) + "`";
     text += " | " + std::string(k.about) + " | ";
     text += effect_names[static_cast<std::size_t>(k.does)];
-    text += k.is_of_member ? ", per member |\n" : " |\n";
+    text += k.is_member_specific ? ", per member |\n" : " |\n";
   }
   return text;
 }

@@ -59,7 +59,7 @@ const std::vector<key_table>& spread_keys() {
       for (const auto* d : drivers_of(*n)) {
         const std::string of = n == &pool_noun ? "storage-" : "network-";
         key_table keys{of + std::string(d->name), "common", d->keys};
-        for (auto& k : keys.keys) k.is_of_member = is_member_key(n->where, k.name);
+        for (auto& k : keys.keys) k.is_member_specific = is_member_key(n->where, k.name);
         if (n == &pool_noun)
           keys.keys.push_back({of_volumes, values::any, effect::acts, secrecy::harmless,
                                tenant_access::denied,

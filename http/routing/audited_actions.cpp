@@ -7,7 +7,7 @@ namespace muster::http {
 
 namespace {
 
-constexpr audited_action known_acts[] = {
+constexpr audited_action audited_actions[] = {
     {"GET", "/1.0/images/{fingerprint}/export", "image-retrieved", 3},
     {"POST", "/1.0/images/{fingerprint}/refresh", "image-refreshed", 3},
     {"POST", "/1.0/images/{fingerprint}/secret", "image-secret-created", 3},
@@ -41,11 +41,11 @@ constexpr audited_action known_acts[] = {
 }  // namespace
 
 const audited_action* audited_action_of(const endpoint& asked) {
-  const auto* const at =
-      std::find_if(std::begin(known_acts), std::end(known_acts), [&](const audited_action& one) {
-        return one.path == asked.path && one.method == asked.method;
-      });
-  return at == std::end(known_acts) ? nullptr : at;
+  const auto* const at = std::find_if(std::begin(audited_actions), std::end(audited_actions),
+                                      [&](const audited_action& one) {
+                                        return one.path == asked.path && one.method == asked.method;
+                                      });
+  return at == std::end(audited_actions) ? nullptr : at;
 }
 
 }  // namespace muster::http

@@ -7,7 +7,7 @@ namespace muster::http {
 
 namespace {
 
-constexpr std::size_t worth_it = 16u << 10;
+constexpr std::size_t compress_bytes_min = 16u << 10;
 constexpr int with_gzip_head = 16 + MAX_WBITS;
 constexpr int usual_memory = 8;
 
@@ -33,7 +33,7 @@ std::string gzip(const std::string& text) {
 void compress_for(const request& r, response& answer) {
   const bool is_text =
       answer.content_type.starts_with("text/") || answer.content_type == "application/json";
-  if (r.peer.is_unix || !is_text || answer.parts || answer.body.size() < worth_it ||
+  if (r.peer.is_unix || !is_text || answer.parts || answer.body.size() < compress_bytes_min ||
       answer.body.size() > std::numeric_limits<uInt>::max() ||
       answer.headers.contains("Content-Encoding") ||
       r.header("accept-encoding").find("gzip") == std::string::npos)

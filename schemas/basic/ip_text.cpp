@@ -91,8 +91,8 @@ std::string eui64(const std::string& prefix, std::string_view mac) {
     own[i] = static_cast<std::uint8_t>(
         std::strtoul(std::string(mac.substr(3 * i, 2)).c_str(), nullptr, 16));
   // The universal/local bit of a MAC address, which EUI-64 inverts.
-  constexpr std::uint8_t is_of_all = 2;
-  const std::array<std::uint8_t, 8> half{static_cast<std::uint8_t>(own[0] ^ is_of_all),
+  constexpr std::uint8_t universal_local_bit = 2;
+  const std::array<std::uint8_t, 8> half{static_cast<std::uint8_t>(own[0] ^ universal_local_bit),
                                          own[1],
                                          own[2],
                                          0xff,

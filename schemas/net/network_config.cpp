@@ -133,7 +133,7 @@ network_config parse_network_config(const string_map& config) {
 
 std::vector<prefix> host_routes_of(const network& row) {
   const auto kind = kind_of_network(row.type);
-  if (!kind.has_names || row.across.is_pending) return {};
+  if (!kind.has_dhcp_and_dns || row.across.is_pending) return {};
   const auto config = parse_network_config(row.config);
   std::vector<prefix> routed;
   for (const auto* one : {&config.ipv4, &config.ipv6}) {

@@ -21,6 +21,6 @@ inline record_head head_of_copy(const object& of) {
   return head;
 }
 /// The prefix of the MAC addresses that the server generates.
-constexpr const char* made_up_addresses = "10:66:6a:";
+constexpr const char* generated_mac_prefix = "10:66:6a:";
 
 }  // namespace muster

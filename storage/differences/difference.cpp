@@ -15,16 +15,16 @@ namespace {
 
 using namespace std::chrono_literals;
 using std::chrono::steady_clock;
-constexpr auto sign_of_life_every = 5s;
-constexpr auto held_time_max = 3s;
-constexpr std::uint64_t held_bytes_max = 2ULL << 30;
+constexpr auto keepalive_interval = 5s;
+constexpr auto pause_time_max = 3s;
+constexpr std::uint64_t pause_bytes_max = 2ULL << 30;
 /// Changes below both of these limits are not worth another scan before the instance is paused.
 constexpr std::uint64_t little_bytes = 32U << 20;
 constexpr std::uint64_t few_files = 500;
 constexpr int passes_max = 4;
-constexpr std::uint64_t shared_bytes_min = 256U << 10;
+constexpr std::uint64_t clone_bytes_min = 256U << 10;
 /// The most files that are cloned during a pause. Each clone holds a file descriptor.
-constexpr std::size_t shared_files_max = 400;
+constexpr std::size_t cloned_files_max = 400;
 
 int open_scratch(const std::string& directory) {
   return ::open(directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
@@ -61,14 +61,15 @@ public:
       : scratch_(std::move(scratch)), kept_(open_scratch(scratch_)), steps_(sink_of(kept_.fd)) {}
 
   status find(const std::vector<scan_root>& trees, tree_list& list, bool shares) {
-    const auto end = steady_clock::now() + held_time_max;
+    const auto end = steady_clock::now() + pause_time_max;
     scan_options how{&steps_, list.seed};
-    how.is_hurried = true;
+    how.skips_writeback = true;
     how.keep_going = [&]() -> status {
       if (!steps_.is_good()) return fail(errc::unavailable, "cannot write to " + scratch_);
       return steady_clock::now() < end ? ok() : too_busy("its changes were not read within 3 s");
     };
-    if (shares) how.put_off = [this](int fd, listed_file& listed) { return share(fd, listed); };
+    if (shares)
+      how.defer_blocks = [this](int fd, listed_file& listed) { return share(fd, listed); };
     if (const auto read = scan_all(trees, list, how); !read) return read.error();
     steps_.flush();
     return how.keep_going();
@@ -76,8 +77,8 @@ public:
 
   status write_steps(const scan_options& how) {
     for (const auto& one : shared_) {
-      if (auto reported = write_up_to(one.at, *how.to); !reported) return reported;
-      if (auto reported = scan_blocks(one.copy.fd, *one.listed, how); !reported) return reported;
+      if (auto written = write_up_to(one.at, *how.to); !written) return written;
+      if (auto written = scan_blocks(one.copy.fd, *one.listed, how); !written) return written;
     }
     return write_up_to(kept_bytes(), *how.to);
   }
@@ -96,7 +97,7 @@ private:
   }
 
   bool share(int fd, listed_file& listed) {
-    if (listed.facts.size < shared_bytes_min || shared_.size() == shared_files_max) return false;
+    if (listed.facts.size < clone_bytes_min || shared_.size() == cloned_files_max) return false;
     auto& one = shared_.emplace_back(open_scratch(scratch_));
     if (::ioctl(one.copy.fd, FICLONE, fd) != 0) {
       shared_.pop_back();
@@ -109,9 +110,9 @@ private:
 
   status write_up_to(std::uint64_t end, frame_writer& to) {
     constexpr std::uint64_t piece_bytes = 256U << 10;
-    for (std::string piece; reported_ < end; reported_ += piece.size()) {
-      piece.resize(std::min(piece_bytes, end - reported_));
-      if (read_at(kept_.fd, reported_, piece.data(), piece.size()) != piece.size())
+    for (std::string piece; written_bytes_ < end; written_bytes_ += piece.size()) {
+      piece.resize(std::min(piece_bytes, end - written_bytes_));
+      if (read_at(kept_.fd, written_bytes_, piece.data(), piece.size()) != piece.size())
         return fail(errc::refused, "cannot read the temporary data in " + scratch_);
       to.append_encoded(piece);
     }
@@ -122,16 +123,16 @@ private:
   const descriptor kept_;
   frame_writer steps_;
   std::deque<shared_file> shared_;
-  std::uint64_t reported_ = 0;
+  std::uint64_t written_bytes_ = 0;
 };
 
 /// Repeats the scan while each pass greatly reduces the unread changes. Returns an estimate of the
 /// changes that remain.
-result<unread> catch_up(const std::vector<scan_root>& trees, tree_list& list,
-                        const scan_options& how) {
-  std::optional<unread> before;
+result<unread_estimate> catch_up(const std::vector<scan_root>& trees, tree_list& list,
+                                 const scan_options& how) {
+  std::optional<unread_estimate> before;
   for (int pass = 1;; ++pass) {
-    unread left;
+    unread_estimate left;
     for (const auto& tree : trees) count_unread(tree, list.trees[tree.name], left);
     const bool is_little = left.bytes < little_bytes && left.files < few_files;
     const bool stays = before && left.bytes > before->bytes / 2 && left.files > before->files / 2;
@@ -147,7 +148,7 @@ status finish_while_paused(const std::vector<scan_root>& trees, tree_list& list,
   if (!left) return left.error();
   if (left->files == 0) return ok();  // nothing had changed when the last scan ended
   const bool shares = shares_blocks(pause.scratch);
-  if (!shares && left->bytes > held_bytes_max)
+  if (!shares && left->bytes > pause_bytes_max)
     return too_busy("files of more than 2 GiB keep changing");
   buffered_pass last(pause.scratch);
   const auto found = pause.hold([&] { return last.find(trees, list, shares); });
@@ -162,12 +163,12 @@ result<bool> write_difference(const std::vector<scan_root>& trees, tree_list& li
     return std::none_of(trees.begin(), trees.end(),
                         [&](const scan_root& one) { return one.name == listed.first; });
   });
-  auto next_sign = steady_clock::now() + sign_of_life_every;
+  auto next_sign = steady_clock::now() + keepalive_interval;
   const scan_options how{
       &to, list.seed, [&]() -> status {
         if (const auto now = steady_clock::now(); now > next_sign) {
           write_step(to, step::nothing).flush();
-          next_sign = now + sign_of_life_every;
+          next_sign = now + keepalive_interval;
         }
         return to.is_good() ? ok()
                             : fail(errc::unavailable,
@@ -184,7 +185,7 @@ result<bool> write_difference(const std::vector<scan_root>& trees, tree_list& li
 result<tree_list> list_trees(const std::vector<scan_root>& trees) {
   auto list = new_list();
   scan_options how{nullptr, list.seed};
-  how.is_hurried = true;
+  how.skips_writeback = true;
   const auto read = scan_all(trees, list, how);
   return read ? result<tree_list>(std::move(list)) : read.error();
 }

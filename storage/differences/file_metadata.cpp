@@ -99,7 +99,7 @@ file_metadata read_metadata(frame_reader& from) {
   return facts;
 }
 
-std::optional<std::vector<std::string>> names_in_folder(int directory) {
+std::optional<std::vector<std::string>> names_in_directory(int directory) {
   std::vector<std::string> all;
   DIR* const open = ::opendir(path_of_descriptor(directory).c_str());
   if (!open) return std::nullopt;

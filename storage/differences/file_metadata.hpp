@@ -32,6 +32,6 @@ file_metadata read_metadata(frame_reader& from);
 /// Returns a path by which the descriptor's file can be reopened.
 std::string path_of_descriptor(int fd);
 /// Returns the sorted names in a directory.
-std::optional<std::vector<std::string>> names_in_folder(int directory);
+std::optional<std::vector<std::string>> names_in_directory(int directory);
 
 }  // namespace muster::storage

@@ -30,7 +30,7 @@ public:
     constexpr std::uint64_t bytes_a_step = 512;
     while (steps_.has_more()) {
       const auto what = static_cast<step>(steps_.number());
-      if (what == step::tree && way_.empty()) {
+      if (what == step::tree && open_path_.empty()) {
         if (auto begun = begin_tree(); !begun) return begun;
       } else if (what != step::nothing && !apply_step(what)) {
         return failed();
@@ -41,7 +41,7 @@ public:
       if (auto may = how_.keep_going(); !may) return may;
     }
     errno = EBADMSG;
-    return steps_.is_good() && way_.empty() ? ok() : failed();
+    return steps_.is_good() && open_path_.empty() ? ok() : failed();
   }
 
 private:
@@ -59,18 +59,18 @@ private:
                 "cannot write the file " + name_ + ": " + std::strerror(why));
   }
 
-  [[nodiscard]] int current_directory() const { return way_.back().fd; }
+  [[nodiscard]] int current_directory() const { return open_path_.back().fd; }
 
   status begin_tree() {
     const auto directory = how_.directory_for(std::string(steps_.text()));
     if (!directory) return directory.error();
     name_ = *directory;
     if (::mkdir(name_.c_str(), S_IRWXU) != 0 && errno != EEXIST) return failed();
-    return way_.emplace_back(::open(name_.c_str(), as_directory)).fd >= 0 ? ok() : failed();
+    return open_path_.emplace_back(::open(name_.c_str(), as_directory)).fd >= 0 ? ok() : failed();
   }
 
   bool apply_step(step what) {
-    if (way_.empty() || way_.size() > directory_depth_max + 1) return reject_invalid();
+    if (open_path_.empty() || open_path_.size() > directory_depth_max + 1) return reject_invalid();
     if (what == step::bytes) return gather_bytes();
     if (!write_gathered()) return false;
     if (what == step::zeros) return write_zeros();
@@ -79,7 +79,7 @@ private:
     if (!is_single_component(name_)) return reject_invalid();
     switch (what) {
       case step::directory:
-        return enter_folder();
+        return enter_directory();
       case step::file:
         return enter_file(false);
       case step::new_file:
@@ -102,13 +102,14 @@ private:
     return errno == ENOENT ? std::optional(about) : std::nullopt;
   }
 
-  bool enter_folder() {
+  bool enter_directory() {
     const auto there = stat_current();
     if (!there ||
         (!S_ISDIR(there->st_mode) && (!remove_below(current_directory(), name_) ||
                                       ::mkdirat(current_directory(), name_.c_str(), S_IRWXU) != 0)))
       return false;
-    return way_.emplace_back(::openat(current_directory(), name_.c_str(), as_directory)).fd >= 0;
+    return open_path_.emplace_back(::openat(current_directory(), name_.c_str(), as_directory)).fd >=
+           0;
   }
 
   bool enter_file(bool is_new) {
@@ -117,10 +118,11 @@ private:
     if (!there || !steps_.is_good()) return false;
     const bool is_it = S_ISREG(there->st_mode) && there->st_nlink == 1;
     errno = ESTALE;  // reported below if something else has modified the directory tree
-    if (!is_new && !is_it && !how_.is_again) return false;
+    if (!is_new && !is_it && !how_.is_repeated) return false;
     if ((is_new || !is_it) && !remove_below(current_directory(), name_)) return false;
-    way_.emplace_back(::openat(current_directory(), name_.c_str(),
-                               O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, S_IRUSR | S_IWUSR));
+    open_path_.emplace_back(::openat(current_directory(), name_.c_str(),
+                                     O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC,
+                                     S_IRUSR | S_IWUSR));
     return current_directory() >= 0 && ::ftruncate(current_directory(), size) == 0;
   }
 
@@ -160,7 +162,7 @@ private:
   bool leave() {
     const auto facts = read_metadata(steps_);
     if (!steps_.is_good() || !apply_metadata(current_directory(), facts)) return false;
-    way_.pop_back();
+    open_path_.pop_back();
     return true;
   }
 
@@ -191,15 +193,15 @@ private:
   /// removed the link's target. That is no error, because another step then creates this name.
   bool make_hard_link() {
     if (!remove_below(current_directory(), name_)) return false;
-    return link_from(way_.front().fd, steps_.text()) ||
-           (how_.is_again &&
+    return link_from(open_path_.front().fd, steps_.text()) ||
+           (how_.is_repeated &&
             (errno == ENOENT || errno == ENOTDIR || errno == ELOOP || errno == EPERM));
   }
 
   frame_reader& steps_;
   const replay_options& how_;
   /// The open directories from the root of the tree down to the current directory or file.
-  std::deque<descriptor> way_;
+  std::deque<descriptor> open_path_;
   std::string name_;  ///< the file name in the most recent step
   std::string gathered_;
   std::uint64_t gathered_at_ = 0;
@@ -212,7 +214,7 @@ bool remove_below(int directory, const std::string& name) {
   if (::unlinkat(directory, name.c_str(), 0) == 0 || errno == ENOENT) return true;
   if (errno != EISDIR) return false;
   const descriptor it(::openat(directory, name.c_str(), as_directory));
-  const auto names = it.fd < 0 ? std::nullopt : names_in_folder(it.fd);
+  const auto names = it.fd < 0 ? std::nullopt : names_in_directory(it.fd);
   if (!names) return false;
   for (const auto& one : *names)
     if (!remove_below(it.fd, one)) return false;

@@ -11,7 +11,7 @@ struct replay_options {
   /// Called every few megabytes. A failure aborts the replay.
   std::function<status()> keep_going;
   /// Whether an earlier replay of the same steps may already have applied some of them.
-  bool is_again = false;
+  bool is_repeated = false;
 };
 
 /// Applies a stream of file changes (steps) to directory trees. Follows no symbolic links, and does

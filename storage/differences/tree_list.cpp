@@ -60,9 +60,9 @@ bool read_listed(frame_reader& from, listed_files& all, bool with_stamps, std::s
 
 }  // namespace
 
-std::string new_mark() { return std::to_string(random_number()); }
+std::string new_list_id() { return std::to_string(random_number()); }
 
-tree_list new_list() { return {new_mark(), "", random_number(), {}}; }
+tree_list new_list() { return {new_list_id(), "", random_number(), {}}; }
 
 bool write_list(const byte_sink& to, const tree_list& list, list_audience whom) {
   frame_writer out(to);
@@ -88,7 +88,7 @@ result<tree_list> load_list(const std::string& path) {
   return fail(errc::corrupt, "the list of files in " + path + " is damaged");
 }
 
-std::string mark_of_list(const std::string& path) {
+std::string id_of_list(const std::string& path) {
   const descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   frame_reader in(file.fd);
   return in.text() == list_format ? std::string(in.text()) : std::string{};

@@ -47,7 +47,7 @@ struct tree_list {
 
 /// Returns an empty list with a new random id (`mark`) and digest seed.
 tree_list new_list();
-std::string new_mark();
+std::string new_list_id();
 
 enum class list_audience : unsigned char { this_server, another };
 bool write_list(const byte_sink& to, const tree_list& list, list_audience whom);
@@ -56,6 +56,6 @@ bool write_list(const byte_sink& to, const tree_list& list, list_audience whom);
 /// @errors errc::not_found, errc::corrupt
 result<tree_list> load_list(const std::string& path);
 /// Returns the id (`mark`) of the list stored at `path`, or an empty string if there is no list.
-std::string mark_of_list(const std::string& path);
+std::string id_of_list(const std::string& path);
 
 }  // namespace muster::storage

@@ -14,7 +14,7 @@ namespace muster::storage {
 
 namespace {
 
-constexpr int only_its_place = O_PATH | O_NOFOLLOW | O_CLOEXEC;
+constexpr int path_only_flags = O_PATH | O_NOFOLLOW | O_CLOEXEC;
 
 std::int64_t nanoseconds_of(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv_nsec; }
 
@@ -49,7 +49,7 @@ bool has_hard_links(const struct stat& about) {
 /// Returns the names in a directory. Takes them from `listed` if the directory has not changed.
 std::optional<std::vector<std::string>> current_names(int directory, const struct stat& about,
                                                       const listed_file& listed) {
-  if (listed.stamp != stamp_of(about)) return names_in_folder(directory);
+  if (listed.stamp != stamp_of(about)) return names_in_directory(directory);
   std::vector<std::string> all;
   all.reserve(listed.within.size());
   for (const auto& [name, one] : listed.within) all.push_back(name);
@@ -79,12 +79,12 @@ public:
   tree_scan(const scan_root& tree, const scan_options& how) : tree_(tree), how_(how) {}
 
   result<bool> run(listed_file& listed) {
-    const descriptor root(::open(tree_.directory.c_str(), only_its_place | O_DIRECTORY));
+    const descriptor root(::open(tree_.directory.c_str(), path_only_flags | O_DIRECTORY));
     struct stat about{};
     if (root.fd < 0 || ::fstat(root.fd, &about) != 0)
       return fail(errc::changed, "cannot open " + tree_.directory + ": " + std::strerror(errno));
-    way_.push_back({step::tree, tree_.name});
-    const auto done = scan_folder(root.fd, about, listed);
+    open_path_.push_back({step::tree, tree_.name});
+    const auto done = scan_directory(root.fd, about, listed);
     return done ? result<bool>(has_read_) : done.error();
   }
 
@@ -103,8 +103,8 @@ private:
   };
 
   frame_writer* writer() {
-    if (!how_.to || way_.back().is_reported) return how_.to;
-    for (auto& one : way_) {
+    if (!how_.to || open_path_.back().is_reported) return how_.to;
+    for (auto& one : open_path_) {
       if (std::exchange(one.is_reported, true)) continue;
       write_step(*how_.to, one.as).text(one.name);
       if (one.size) how_.to->number(*one.size);
@@ -113,13 +113,14 @@ private:
   }
 
   void leave(const listed_file& listed) {
-    if (way_.back().is_reported) write_metadata(write_step(*how_.to, step::done), listed.facts);
-    way_.pop_back();
+    if (open_path_.back().is_reported)
+      write_metadata(write_step(*how_.to, step::done), listed.facts);
+    open_path_.pop_back();
   }
 
   [[nodiscard]] std::string path_of(const std::string& name) const {
     std::string path;
-    for (std::size_t n = 1; n < way_.size(); ++n) path += way_[n].name + "/";
+    for (std::size_t n = 1; n < open_path_.size(); ++n) path += open_path_[n].name + "/";
     return path + name;
   }
 
@@ -134,9 +135,10 @@ private:
     has_read_ = true;
   }
 
-  status scan_folder(int fd, const struct stat& about, listed_file& listed) {
-    if (way_.size() > directory_depth_max)
-      return fail(errc::refused, "directories below /" + way_[1].name + " are nested more than " +
+  status scan_directory(int fd, const struct stat& about, listed_file& listed) {
+    if (open_path_.size() > directory_depth_max)
+      return fail(errc::refused, "directories below /" + open_path_[1].name +
+                                     " are nested more than " +
                                      std::to_string(directory_depth_max) + " levels deep");
     const auto stamp = stable_stamp(about);
     const auto names = current_names(fd, about, listed);
@@ -165,7 +167,7 @@ private:
     if (::fstatat(above, name.c_str(), &about, AT_SYMLINK_NOFOLLOW) == 0 &&
         listed.stamp == stamp_of(about) && !S_ISDIR(about.st_mode) && !has_hard_links(about))
       return ok();
-    const descriptor it(::openat(above, name.c_str(), only_its_place));
+    const descriptor it(::openat(above, name.c_str(), path_only_flags));
     if (it.fd < 0 && errno == ENOENT) {
       forget(directory, name);
       return ok();
@@ -176,8 +178,8 @@ private:
       listed = {};
     if (S_ISREG(about.st_mode)) return scan_file(it.fd, about, name, listed, true);
     if (!S_ISDIR(about.st_mode)) return scan_other(it.fd, about, name, listed);
-    way_.push_back({step::directory, name});
-    return scan_folder(it.fd, about, listed);
+    open_path_.push_back({step::directory, name});
+    return scan_directory(it.fd, about, listed);
   }
 
   status scan_other(int fd, const struct stat& about, const std::string& name,
@@ -195,25 +197,25 @@ private:
   /// no timestamp, so all pages are written back after the timestamp is taken and before the file
   /// is read.
   status scan_file(int place, const struct stat& about, const std::string& name,
-                   listed_file& listed, bool tells) {
+                   listed_file& listed, bool emits_steps) {
     constexpr unsigned write_back =
         SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
     has_read_ = true;
     listed.stamp = stable_stamp(about);
-    const int flags = O_RDONLY | O_NOATIME | O_CLOEXEC | (how_.is_hurried ? O_NONBLOCK : 0);
+    const int flags = O_RDONLY | O_NOATIME | O_CLOEXEC | (how_.skips_writeback ? O_NONBLOCK : 0);
     const descriptor file(::open(path_of_descriptor(place).c_str(), flags));
     const auto facts = file.fd < 0 ? std::nullopt : metadata_of(file.fd, about);
     if (!facts) return unreadable(name);
-    if (how_.is_hurried || listed.stamp.inode == 0 || !times_show_all(file.fd) ||
+    if (how_.skips_writeback || listed.stamp.inode == 0 || !times_show_all(file.fd) ||
         ::sync_file_range(file.fd, 0, 0, write_back) != 0)
       listed.stamp = {};
-    way_.push_back({listed.facts.mode == 0 ? step::new_file : step::file, name, facts->size});
-    const bool may_wait = tells && how_.put_off;
-    if ((std::exchange(listed.facts, *facts) != *facts && tells) || may_wait) writer();
-    auto done = may_wait && how_.put_off(file.fd, listed)
+    open_path_.push_back({listed.facts.mode == 0 ? step::new_file : step::file, name, facts->size});
+    const bool may_wait = emits_steps && how_.defer_blocks;
+    if ((std::exchange(listed.facts, *facts) != *facts && emits_steps) || may_wait) writer();
+    auto done = may_wait && how_.defer_blocks(file.fd, listed)
                     ? ok()
                     : write_changed_blocks(file.fd, listed, how_,
-                                           [&] { return tells ? writer() : nullptr; });
+                                           [&] { return emits_steps ? writer() : nullptr; });
     leave(listed);
     return done;
   }
@@ -252,7 +254,7 @@ private:
 
   const scan_root& tree_;
   const scan_options& how_;
-  std::vector<opened> way_;
+  std::vector<opened> open_path_;
   std::map<std::pair<dev_t, ino_t>, first_name> linked_;
   bool has_read_ = false;
 };
@@ -260,7 +262,7 @@ private:
 /// Adds the files at and below `name` that a scan would have to read to `all`. A file that cannot
 /// be inspected counts as changed, and the scan reports the error later.
 void count_below(int above, const std::string& name, const listed_file& listed, std::size_t depth,
-                 unread& all) {
+                 unread_estimate& all) {
   constexpr std::uint64_t sector = 512;
   static const listed_file unknown;
   struct stat about{};
@@ -270,7 +272,7 @@ void count_below(int above, const std::string& name, const listed_file& listed, 
     all.bytes += static_cast<std::uint64_t>(about.st_blocks) * sector;
   }
   if (!S_ISDIR(about.st_mode) || depth > directory_depth_max) return;
-  const descriptor directory(::openat(above, name.c_str(), only_its_place | O_DIRECTORY));
+  const descriptor directory(::openat(above, name.c_str(), path_only_flags | O_DIRECTORY));
   for (const auto& one :
        current_names(directory.fd, about, listed).value_or(std::vector<std::string>{})) {
     const auto at = listed.within.find(one);
@@ -292,7 +294,7 @@ status scan_blocks(int fd, listed_file& listed, const scan_options& how) {
   return write_changed_blocks(fd, listed, how, [&] { return how.to; });
 }
 
-void count_unread(const scan_root& tree, const listed_file& listed, unread& all) {
+void count_unread(const scan_root& tree, const listed_file& listed, unread_estimate& all) {
   if (!listed.is_final) count_below(AT_FDCWD, tree.directory, listed, 0, all);
 }
 

@@ -18,24 +18,24 @@ struct scan_options {
   std::function<status()> keep_going = [] { return ok(); };
   /// Whether the scan must be quick. Dirty pages are then not written back first, and the next scan
   /// reads the same files again.
-  bool is_hurried = false;
+  bool skips_writeback = false;
   /// Called for each file that must be read. Returning true defers the comparison of its blocks;
   /// the caller later inserts the changed blocks at this position of the stream.
-  std::function<bool(int fd, listed_file&)> put_off{};
+  std::function<bool(int fd, listed_file&)> defer_blocks{};
 };
 
 /// Scans a directory tree, writes its changes to `how.to`, and updates `listed`. Returns whether
 /// anything had to be read.
 /// @errors errc::refused; the list is then invalid
 result<bool> scan_tree(const scan_root& tree, listed_file& listed, const scan_options& how);
-/// Scans the blocks of a file that `put_off` has deferred.
+/// Scans the blocks of a file that `defer_blocks` has deferred.
 status scan_blocks(int fd, listed_file& listed, const scan_options& how);
 
 /// An estimate of what a scan would read now, based on names and timestamps.
-struct unread {
+struct unread_estimate {
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;
 };
-void count_unread(const scan_root& tree, const listed_file& listed, unread& all);
+void count_unread(const scan_root& tree, const listed_file& listed, unread_estimate& all);
 
 }  // namespace muster::storage

@@ -33,7 +33,7 @@ std::string first_line(const std::string& text) { return text.substr(0, text.fin
 
 }  // namespace
 
-result<std::string> number_of(const std::string& data_dir) {
+result<std::string> data_directory_id(const std::string& data_dir) {
   if (const auto known = read_file(data_dir + number_file, 4096); known && !known->empty())
     return first_line(*known);
   const auto fresh = read_file("/proc/sys/kernel/random/uuid");

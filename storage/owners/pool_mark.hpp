@@ -24,7 +24,7 @@ struct pool_mark {
 
 /// Returns the id of a data directory, from DIR/number. The id is generated once, and is kept when
 /// the server joins another cluster.
-result<std::string> number_of(const std::string& data_dir);
+result<std::string> data_directory_id(const std::string& data_dir);
 
 std::optional<pool_mark> load_pool_mark(const std::string& directory);
 bool is_released(const std::string& directory);

@@ -15,13 +15,13 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr const char* note = "/set-back";
-constexpr const char* beginnings = "/begun/";
-constexpr const char* old_are_noted = "/begun/old-ones-are-noted";
+constexpr const char* lineage_file = "/set-back";
+constexpr const char* provenance_directory = "/begun/";
+constexpr const char* legacy_done_file = "/begun/old-ones-are-noted";
 /// The suffix that a directory has while it is filled, before it is moved into place.
-constexpr const char* gathered = ".coming";
-constexpr std::size_t beginning_bytes_max = 1u << 20;
-constexpr std::string_view life_label = "Life ";
+constexpr const char* incoming_suffix = ".coming";
+constexpr std::size_t provenance_bytes_max = 1u << 20;
+constexpr std::string_view lineage_label = "Life ";
 
 std::int64_t ns_of(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv_nsec; }
 
@@ -30,13 +30,14 @@ std::int64_t ns_of(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv_n
 bool predates_lineage_by_ctime(const std::string& data_dir, const std::string& path) {
   struct stat since{};
   struct stat about{};
-  return ::stat((data_dir + note).c_str(), &since) == 0 && ::lstat(path.c_str(), &about) == 0 &&
-         ns_of(about.st_ctim) <= ns_of(since.st_mtim);
+  return ::stat((data_dir + lineage_file).c_str(), &since) == 0 &&
+         ::lstat(path.c_str(), &about) == 0 && ns_of(about.st_ctim) <= ns_of(since.st_mtim);
 }
 
 std::string provenance_path(const std::string& data_dir, const std::string& directory) {
   const auto name = fs::path(directory).filename();
-  return data_dir + beginnings + (name.extension() == gathered ? name.stem() : name).string();
+  return data_dir + provenance_directory +
+         (name.extension() == incoming_suffix ? name.stem() : name).string();
 }
 
 std::string new_token() {
@@ -47,29 +48,29 @@ std::string new_token() {
 }  // namespace
 
 status begin_new_lineage(const std::string& data_dir) {
-  const auto life = read_file("/proc/sys/kernel/random/uuid");
-  if (!life) return life.error();
-  return write_file_durably(data_dir + note,
-                            std::string(life_label) + *life +
+  const auto lineage_id = read_file("/proc/sys/kernel/random/uuid");
+  if (!lineage_id) return lineage_id.error();
+  return write_file_durably(data_dir + lineage_file,
+                            std::string(lineage_label) + *lineage_id +
                                 "While this file exists, older directories without a record are "
                                 "kept, so that `incus admin recover` can recover them.\n");
 }
 
 std::string lineage_id_of(const std::string& data_dir) {
-  const auto text = read_file(data_dir + note, 4096);
-  if (!text || !text->starts_with(life_label)) return {};
-  return text->substr(life_label.size(), text->find('\n') - life_label.size());
+  const auto text = read_file(data_dir + lineage_file, 4096);
+  if (!text || !text->starts_with(lineage_label)) return {};
+  return text->substr(lineage_label.size(), text->find('\n') - lineage_label.size());
 }
 
 std::optional<provenance> load_provenance(const std::string& data_dir,
                                           const std::string& directory) {
-  const auto text = read_file(provenance_path(data_dir, directory), beginning_bytes_max);
+  const auto text = read_file(provenance_path(data_dir, directory), provenance_bytes_max);
   // A power failure may have left the file empty.
   if (!text || text->empty()) return std::nullopt;
   static const std::map<std::string, std::string provenance::*> texts{
-      {"life", &provenance::life},
-      {"birth", &provenance::birth},
-      {"arrival", &provenance::arrival},
+      {"life", &provenance::lineage_id},
+      {"birth", &provenance::creation_token},
+      {"arrival", &provenance::arrival_token},
       {"moved to", &provenance::moved_to}};
   provenance was;
   std::istringstream lines(*text);
@@ -85,12 +86,12 @@ std::optional<provenance> load_provenance(const std::string& data_dir,
 
 status store_provenance(const std::string& data_dir, const std::string& directory,
                         const provenance& what) {
-  auto text = "life: " + what.life + "\nbirth: " + what.birth + "\n";
-  if (!what.arrival.empty()) text += "arrival: " + what.arrival + "\n";
+  auto text = "life: " + what.lineage_id + "\nbirth: " + what.creation_token + "\n";
+  if (!what.arrival_token.empty()) text += "arrival: " + what.arrival_token + "\n";
   for (const auto& name : what.spared) text += "spared: " + name + "\n";
   if (!what.moved_to.empty()) text += "moved to: " + what.moved_to + "\n";
   std::error_code failed;
-  fs::create_directories(data_dir + beginnings, failed);
+  fs::create_directories(data_dir + provenance_directory, failed);
   return write_passing_file(provenance_path(data_dir, directory), text);
 }
 
@@ -104,8 +105,9 @@ std::string record_creation(const std::string& data_dir, const std::string& dire
 bool is_created_here(const std::string& data_dir, const std::string& directory,
                      const std::string& creation_token) {
   const auto was = load_provenance(data_dir, directory);
-  const auto life = lineage_id_of(data_dir);
-  return was && was->birth == creation_token && (life.empty() || was->life == life);
+  const auto lineage_id = lineage_id_of(data_dir);
+  return was && was->creation_token == creation_token &&
+         (lineage_id.empty() || was->lineage_id == lineage_id);
 }
 
 void remove_provenance(const std::string& data_dir, const std::string& directory) {
@@ -116,21 +118,21 @@ void remove_provenance(const std::string& data_dir, const std::string& directory
 void record_legacy_provenance(const std::string& data_dir,
                               const std::vector<std::string>& directories) {
   std::error_code failed;
-  if (fs::exists(data_dir + old_are_noted, failed)) return;
+  if (fs::exists(data_dir + legacy_done_file, failed)) return;
   for (const auto& directory : directories)
     if (lineage_id_of(data_dir).empty() && !load_provenance(data_dir, directory) &&
         !predates_lineage_by_ctime(data_dir, directory + "/identity"))
       (void)store_provenance(data_dir, directory, {}).ok();
-  fs::create_directories(data_dir + beginnings, failed);
+  fs::create_directories(data_dir + provenance_directory, failed);
   // If this write fails, the next call repeats the work.
-  (void)write_file_durably(data_dir + old_are_noted, "").ok();
+  (void)write_file_durably(data_dir + legacy_done_file, "").ok();
 }
 
 status record_arrival(const std::string& data_dir, const std::string& directory) {
   auto was = load_provenance(data_dir, directory);
   if (!was)
     return fail(errc::not_found, directory + " has no record of being created on this server");
-  was->arrival = new_token();
+  was->arrival_token = new_token();
   return store_provenance(data_dir, directory, *was);
 }
 

@@ -23,11 +23,11 @@ std::string lineage_id_of(const std::string& data_dir);
 /// is discarded. It is stored outside the directory, because a restored copy would have the same
 /// content.
 struct provenance {
-  std::string life;
+  std::string lineage_id;
   /// A random token from the directory's creation, which is also stored in the directory.
-  std::string birth;
+  std::string creation_token;
   /// A random token that is set while the directory's sender is about to write its record.
-  std::string arrival{};
+  std::string arrival_token{};
   /// Entries of the directory that are kept although they have no record.
   std::vector<std::string> spared{};
   /// After a move, the UUID of the copy on the other member. The local files are kept until that

@@ -23,21 +23,21 @@ std::uint64_t settled_clock::read(std::uint64_t wall_ms, std::uint64_t steady_ms
   steady_ms_ = steady_ms;
   const auto expected = at_ms_ + went;
   if (at_ms_ == 0 || wall_ms <= expected + slack_ms) {
-    doubted_at_ = 0;
-    if (went_on_from_ms_ == 0 || wall_ms + slack_ms < expected) went_on_from_ms_ = wall_ms;
+    jump_seen_at_ = 0;
+    if (stable_since_ms_ == 0 || wall_ms + slack_ms < expected) stable_since_ms_ = wall_ms;
     return at_ms_ = wall_ms;
   }
   const auto ahead = wall_ms - steady_ms;
   const auto apart = ahead > ahead_ms_ ? ahead - ahead_ms_ : ahead_ms_ - ahead;
-  if (doubted_at_ == 0 || apart > slack_ms) {
-    doubted_at_ = steady_ms;
+  if (jump_seen_at_ == 0 || apart > slack_ms) {
+    jump_seen_at_ = steady_ms;
     ahead_ms_ = ahead;
   }
-  if (steady_ms - doubted_at_ < doubt_ms) return at_ms_ = expected;
-  doubted_at_ = 0;
+  if (steady_ms - jump_seen_at_ < confirmation_ms) return at_ms_ = expected;
+  jump_seen_at_ = 0;
   // At the first reading, the gap is the server's downtime and not a jump of the clock.
-  if (went_on_from_ms_ != 0) jumps_.push_back({went_on_from_ms_, expected, wall_ms - expected});
-  went_on_from_ms_ = wall_ms;
+  if (stable_since_ms_ != 0) jumps_.push_back({stable_since_ms_, expected, wall_ms - expected});
+  stable_since_ms_ = wall_ms;
   return at_ms_ = wall_ms;
 }
 

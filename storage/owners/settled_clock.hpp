@@ -34,7 +34,7 @@ public:
   /// Forward jumps of the wall clock up to this size are accepted at once.
   static constexpr std::uint64_t slack_ms = 600'000;
   /// A larger forward jump is accepted once the new time has been stable for this long.
-  static constexpr std::uint64_t doubt_ms = 600'000;
+  static constexpr std::uint64_t confirmation_ms = 600'000;
   /// Creates the clock.
   /// @param known_ms the approximate time at which the server last ran; 0 if unknown
   explicit settled_clock(std::uint64_t known_ms) : at_ms_(known_ms) {}
@@ -48,9 +48,9 @@ private:
   /// The wall time minus the steady time, when the unconfirmed jump was first seen.
   std::uint64_t ahead_ms_ = 0;
   /// The steady time at which the unconfirmed jump was first seen; 0 if the wall clock is trusted.
-  std::uint64_t doubted_at_ = 0;
+  std::uint64_t jump_seen_at_ = 0;
   /// The wall time since which the clock has not jumped.
-  std::uint64_t went_on_from_ms_ = 0;
+  std::uint64_t stable_since_ms_ = 0;
   std::vector<clock_jump> jumps_;
 };
 

@@ -46,7 +46,7 @@ std::optional<subvolume_facts> inspect_subvolume(const std::string& directory) {
   subvolume_facts facts{text_of_uuid(info.uuid), text_of_uuid(info.parent_uuid),
                         text_of_uuid(info.received_uuid), info.ctransid};
   if (facts.origin.empty()) facts.origin = facts.uuid;
-  facts.is_kept = (info.flags & BTRFS_ROOT_SUBVOL_RDONLY) != 0;
+  facts.is_readonly = (info.flags & BTRFS_ROOT_SUBVOL_RDONLY) != 0;
   return facts;
 }
 
@@ -104,7 +104,7 @@ void drop_readonly_snapshots_in(const std::string& directory) {
   std::vector<std::string> all;
   std::error_code failed;
   for (const auto& entry : std::filesystem::directory_iterator(directory, failed))
-    if (const auto facts = inspect_subvolume(entry.path()); facts && facts->is_kept)
+    if (const auto facts = inspect_subvolume(entry.path()); facts && facts->is_readonly)
       all.push_back(entry.path());
   // Failures are ignored, because a later call retries the deletion.
   for (const auto& one : all) (void)drop_subvolume(one).ok();

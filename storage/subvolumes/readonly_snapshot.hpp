@@ -16,7 +16,7 @@ struct subvolume_facts {
   /// The UUID of the original snapshot, which its copies on all members share.
   std::string origin;
   std::uint64_t changed = 0;  ///< the btrfs transaction id of the last change to the subvolume
-  bool is_kept = false;       ///< the subvolume is read-only
+  bool is_readonly = false;   ///< the subvolume is read-only
 };
 /// Returns the properties of a subvolume, or nothing if the directory is not one.
 std::optional<subvolume_facts> inspect_subvolume(const std::string& directory);

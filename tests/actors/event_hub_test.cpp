@@ -8,7 +8,7 @@ using namespace muster::events;
 namespace {
 
 /// An event sink that stores the events it receives, and asks for more while `takes` is true.
-struct kept : sink {
+struct recording_sink : sink {
   std::string all;
   std::string last_word;
   bool takes = true;
@@ -20,7 +20,7 @@ struct kept : sink {
   void end(std::string_view why) override { last_word = why; }
 };
 
-listener_wish wish_of(kind what, bool resumes = false) {
+listener_wish subscription_for(kind what, bool resumes = false) {
   listener_wish w;
   w.kinds = {what};
   w.all_projects = true;
@@ -28,13 +28,13 @@ listener_wish wish_of(kind what, bool resumes = false) {
   return w;
 }
 
-struct heard_hub {
+struct hub_fixture {
   stepped actors;
   world w = cluster_of_one(levels::of_this_build);
   std::shared_ptr<audience> who = std::make_shared<audience>();
   hub_access hubs;
 
-  heard_hub() {
+  hub_fixture() {
     hub_settings with;
     with.view = [this] { return std::make_shared<const storage::map_view>(w.state); };
     with.render = [](const event& e, const state_view&) { return "{\"" + e.action + "\":1}"; };
@@ -42,10 +42,11 @@ struct heard_hub {
     with.stop = [](const failure& why) { BOOST_FAIL(why.detail); };
     hubs = {{actors.spawn(event_hub, with, who)}, who};
   }
-  ~heard_hub() { actors.end(hubs.hubs[0]); }
+  ~hub_fixture() { actors.end(hubs.hubs[0]); }
 
-  std::shared_ptr<kept> come(std::uint64_t id, listener_wish request, std::uint64_t after) {
-    auto to = std::make_shared<kept>();
+  std::shared_ptr<recording_sink> come(std::uint64_t id, listener_wish request,
+                                       std::uint64_t after) {
+    auto to = std::make_shared<recording_sink>();
     hubs.come({id, to, std::move(request), after});
     actors.run();
     return to;
@@ -64,10 +65,10 @@ struct heard_hub {
 BOOST_AUTO_TEST_SUITE(event_hub_actor)
 
 BOOST_AUTO_TEST_CASE(listener_gets_only_its_event_types_until_it_unsubscribes) {
-  heard_hub h;
+  hub_fixture h;
   h.make("p0");
-  const auto all = h.come(1, wish_of(kind::lifecycle), h.last());
-  const auto log = h.come(2, wish_of(kind::logging), h.last());
+  const auto all = h.come(1, subscription_for(kind::lifecycle), h.last());
+  const auto log = h.come(2, subscription_for(kind::logging), h.last());
   h.make("p1");
   h.hubs.tell_all(said{{kind::logging, "", 0}, "{\"line\":1}"});
   h.actors.run();
@@ -81,20 +82,20 @@ BOOST_AUTO_TEST_CASE(listener_gets_only_its_event_types_until_it_unsubscribes) {
 }
 
 BOOST_AUTO_TEST_CASE(reconnecting_listener_misses_no_event) {
-  heard_hub h;
+  hub_fixture h;
   h.make("p0");
   const auto seen = h.last();
   h.make("p1");
   h.make("p2");
-  const auto back = h.come(1, wish_of(kind::lifecycle, true), seen);
+  const auto back = h.come(1, subscription_for(kind::lifecycle, true), seen);
   BOOST_TEST(back->all.find("\"number\":" + std::to_string(seen + 1)) != std::string::npos);
   BOOST_TEST(back->all.find("\"number\":" + std::to_string(seen + 2)) != std::string::npos);
   BOOST_TEST(back->all.find("\"number\":" + std::to_string(seen) + "}") == std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(listener_that_accepts_no_more_events_is_removed) {
-  heard_hub h;
-  const auto one = h.come(1, wish_of(kind::lifecycle), h.last());
+  hub_fixture h;
+  const auto one = h.come(1, subscription_for(kind::lifecycle), h.last());
   one->takes = false;
   h.make("p1");
   BOOST_TEST(h.who->all() == 0U);

@@ -16,7 +16,7 @@ public:
   [[nodiscard]] std::pair<std::string, std::string> program() const override {
     return {"fake", "1"};
   }
-  void find_again(const container&) const override {}
+  void restore_pool_link(const container&) const override {}
   status create(const container& c) override { return note("create", c.id); }
   status start(const container& c) override { return begin(c); }
   status stop(const container& c, bool force, int) override { return end(c.id, force); }
@@ -25,21 +25,22 @@ public:
     return note(on ? "freeze" : "unfreeze", c.id);
   }
   status limit(const container&) override { return ok(); }
-  status fit(const container&) override { return ok(); }
-  [[nodiscard]] bool fits(const container&) const override { return true; }
-  status tidy(const container&) override { return ok(); }
+  status apply_devices(const container&) override { return ok(); }
+  [[nodiscard]] bool has_devices(const container&) const override { return true; }
+  status clean_up(const container&) override { return ok(); }
   status publish(const container&, const publish_request&) override { return ok(); }
-  status keep(const container& c, const std::string&, const std::string&,
-              const std::string&) override {
+  status copy_files(const container& c, const std::string&, const std::string&,
+                    const std::string&) override {
     return note("keep", c.id);
   }
-  status bring_unpacked(const container&, object_id) override { return ok(); }
-  status renew(const container&, const container&) override { return ok(); }
-  status gather(const container&, const container&, const std::vector<std::string>&) override {
+  status provide_unpacked_image(const container&, object_id) override { return ok(); }
+  status create_fresh_root(const container&, const container&) override { return ok(); }
+  status copy_to_pool(const container&, const container&,
+                      const std::vector<std::string>&) override {
     return ok();
   }
   status unpack_backup(const container&, const backup_request&) override { return ok(); }
-  status hand_out(const container&, const backup_request&) override { return ok(); }
+  status send_to_server(const container&, const backup_request&) override { return ok(); }
   status receive(const container&, const backup_request&) override { return ok(); }
   status drop(const container&, const std::vector<std::string>&) override { return ok(); }
   status back_up(const container&, const backup_request&) override { return ok(); }
@@ -48,15 +49,18 @@ public:
     return ok();
   }
   result<layout> layout_for(const container&) override { return layout::copy; }
-  status take(const container&, layout, std::uint64_t, const part_source&) override { return ok(); }
-  status take_beside(const container&, layout, const std::string&, const part_source&) override {
+  status receive_transfer(const container&, layout, std::uint64_t, const part_source&) override {
+    return ok();
+  }
+  status receive_replacement(const container&, layout, const std::string&,
+                             const part_source&) override {
     return ok();
   }
   status send_image(const container&, const std::function<status(std::string_view)>&) override {
     return ok();
   }
-  status take_image(const container&, const part_source&) override { return ok(); }
-  status leave(const container& c) override { return note("leave", c.id); }
+  status receive_image(const container&, const part_source&) override { return ok(); }
+  status discard_outdated_files(const container& c) override { return note("leave", c.id); }
   status remove(const container& c) override {
     running.erase(c.id);
     return note("remove", c.id);
@@ -66,12 +70,12 @@ public:
   result<int> files_below(const std::string&) override {
     return fail(errc::refused, "there are none");
   }
-  std::shared_ptr<void> shut_files(object_id) override { return {}; }
+  std::shared_ptr<void> block_file_access(object_id) override { return {}; }
   result<pid_t> exec(const container&, const exec_spec&, const child_io&) const override {
     return fail(errc::refused, "there is nothing to run");
   }
   void kill(object_id id) const override { killed.insert(id); }
-  [[nodiscard]] status end_now(object_id) const override { return ok(); }
+  [[nodiscard]] status kill_and_wait(object_id) const override { return ok(); }
   [[nodiscard]] std::map<object_id, found> observe() override { return running; }
   [[nodiscard]] std::optional<usage> use_of(object_id) const override { return {}; }
   [[nodiscard]] pid_t pid_of(object_id id) const override {
@@ -79,10 +83,10 @@ public:
   }
   [[nodiscard]] std::vector<std::string> unpacked() const override { return {}; }
   void remove_unpacked(const std::string&, bool, const std::function<bool()>&) override {}
-  void note_pool(const std::string&, const status&, bool) override {}
+  void set_pool_status(const std::string&, const status&, bool) override {}
   status check_pool(const std::string&) override { return ok(); }
-  void spread_over_cpus(const std::map<object_id, string_map>&) override {}
-  [[nodiscard]] std::string shown_since() const override { return {}; }
+  void rebalance_cpus(const std::map<object_id, string_map>&) override {}
+  [[nodiscard]] std::string lxcfs_generation() const override { return {}; }
 
 private:
   status note(const char* what, object_id id) {

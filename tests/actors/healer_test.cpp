@@ -39,7 +39,7 @@ struct healed_cluster {
       begun.push_back(id);
       end = std::move(then);
     };
-    with.take_back = [this] { ++taken_back; };
+    with.return_instances = [this] { ++taken_back; };
     with.stop = [](const failure& why) { BOOST_FAIL(why.detail); };
     with.now = [this] { return actors.now(); };
     hear({{2}, {3}});

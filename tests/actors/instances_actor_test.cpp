@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 namespace {
 
 /// The instances actor of a member, with a driver that only records calls.
-struct kept_instances {
+struct instances_fixture {
   stepped actors;
   world w = cluster_of_one(levels::of_this_build);
   std::string data_dir;
@@ -21,7 +21,7 @@ struct kept_instances {
   std::uint64_t forced_ends = 0;            ///< how often fencing has killed the member's instances
   instances_handle keeper;
 
-  kept_instances() {
+  instances_fixture() {
     char place[] = "/tmp/muster-test-XXXXXX";
     BOOST_REQUIRE(::mkdtemp(place));
     data_dir = place;
@@ -47,12 +47,12 @@ struct kept_instances {
     with.now = [this] { return actors.now(); };
     keeper = actors.spawn(instances_actor, with);
   }
-  ~kept_instances() {
+  ~instances_fixture() {
     actors.end(keeper);
     std::filesystem::remove_all(data_dir);
   }
-  kept_instances(const kept_instances&) = delete;
-  kept_instances& operator=(const kept_instances&) = delete;
+  instances_fixture(const instances_fixture&) = delete;
+  instances_fixture& operator=(const instances_fixture&) = delete;
 
   instance make(const std::string& name, power wanted) {
     auto i = an_instance(w, name);
@@ -90,14 +90,14 @@ struct kept_instances {
   }
 };
 
-void kill_and_expect_restart(kept_instances& k, const instance& i) {
+void kill_and_expect_restart(instances_fixture& k, const instance& i) {
   BOOST_REQUIRE(k.driver->running.erase(i.head.id) == 1U);
   k.pass(3s);
   BOOST_TEST(k.count("start " + std::to_string(i.head.id.value)) == 2U);
   BOOST_CHECK(k.now(i).wanted == power::running);
 }
 
-bool is_there(std::future<status>& answer) {
+bool is_ready(std::future<status>& answer) {
   return answer.wait_for(0s) == std::future_status::ready;
 }
 
@@ -106,7 +106,7 @@ bool is_there(std::future<status>& answer) {
 BOOST_AUTO_TEST_SUITE(instances_actor_itself)
 
 BOOST_AUTO_TEST_CASE(instance_that_should_run_is_started_exactly_once) {
-  kept_instances k;
+  instances_fixture k;
   const auto i = k.make("a", power::running);
   const auto start = "start " + std::to_string(i.head.id.value);
   k.pass(2s);
@@ -117,7 +117,7 @@ BOOST_AUTO_TEST_CASE(instance_that_should_run_is_started_exactly_once) {
 }
 
 BOOST_AUTO_TEST_CASE(instance_that_is_fenced_during_its_start_is_restarted) {
-  kept_instances k;
+  instances_fixture k;
   const auto i = k.make("a", power::running);
   for (int n = 0; n < 2; ++n) k.actors.pass(1s);  // the start begins but does not finish yet
   ++k.forced_ends;
@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(instance_that_is_fenced_during_its_start_is_restarted) {
 }
 
 BOOST_AUTO_TEST_CASE(running_instance_that_dies_after_fencing_was_noticed_is_restarted) {
-  kept_instances k;
+  instances_fixture k;
   const auto i = k.make("a", power::running);
   k.pass(3s);
   ++k.forced_ends;
@@ -136,7 +136,7 @@ BOOST_AUTO_TEST_CASE(running_instance_that_dies_after_fencing_was_noticed_is_res
 }
 
 BOOST_AUTO_TEST_CASE(failed_start_is_retried_with_back_off) {
-  kept_instances k;
+  instances_fixture k;
   k.driver->start_ends = fail(errc::refused, "its image is damaged");
   const auto i = k.make("a", power::running);
   const auto start = "start " + std::to_string(i.head.id.value);
@@ -151,7 +151,7 @@ BOOST_AUTO_TEST_CASE(failed_start_is_retried_with_back_off) {
 
 /// The commands for one instance run sequentially, and do not block commands for other instances.
 BOOST_AUTO_TEST_CASE(commands_for_one_instance_run_one_at_a_time) {
-  kept_instances k;
+  instances_fixture k;
   const auto a = k.make("a", power::stopped);
   const auto b = k.make("b", power::stopped);
   k.pass(1s);
@@ -159,7 +159,7 @@ BOOST_AUTO_TEST_CASE(commands_for_one_instance_run_one_at_a_time) {
   auto freeze = k.ask(a, orders::freeze{});
   auto other = k.ask(b, orders::start{});
   BOOST_TEST(k.work.size() == 2U);
-  BOOST_TEST(!is_there(start));
+  BOOST_TEST(!is_ready(start));
   k.finish();
   BOOST_TEST(start.get().ok());
   BOOST_TEST(freeze.get().ok());
@@ -169,7 +169,7 @@ BOOST_AUTO_TEST_CASE(commands_for_one_instance_run_one_at_a_time) {
 
 /// A forced stop does not wait for the clean stop that it overrides.
 BOOST_AUTO_TEST_CASE(forced_stop_kills_the_instance_while_a_clean_stop_is_pending) {
-  kept_instances k;
+  instances_fixture k;
   const auto i = k.make("a", power::running);
   k.pass(2s);
   auto patient = k.ask(i, orders::stop{false, 600});
@@ -182,7 +182,7 @@ BOOST_AUTO_TEST_CASE(forced_stop_kills_the_instance_while_a_clean_stop_is_pendin
 }
 
 BOOST_AUTO_TEST_CASE(missing_instance_cannot_be_started) {
-  kept_instances k;
+  instances_fixture k;
   auto i = k.make("a", power::stopped);
   i.head.id = {9999};
   auto answer = k.ask(i, orders::start{});

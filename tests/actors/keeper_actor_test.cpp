@@ -22,14 +22,14 @@ using std::chrono::seconds;
 
 namespace {
 
-struct by_hand : caf::actor_system_config {
-  by_hand() { set("scheduler.policy", caf::atom("testing")); }
+struct manual_scheduler_config : caf::actor_system_config {
+  manual_scheduler_config() { set("scheduler.policy", caf::atom("testing")); }
 };
 
 /// A standalone server whose reconciler runs when the test advances the time. Its writes are
 /// applied as the Raft log would apply them.
-struct kept_server {
-  fake pools;
+struct reconciler_fixture {
+  fake_pool_state pools;
   storage::map_view state;
   bool is_member = true;
   bool takes_writes = true;
@@ -37,7 +37,7 @@ struct kept_server {
   /// The reported error of each pool; empty if usable.
   std::map<std::string, std::string> reported;
 
-  kept_server() {
+  reconciler_fixture() {
     std::filesystem::create_directories(directory_);
     bootstrap b;
     b.uuid = "u";
@@ -47,12 +47,12 @@ struct kept_server {
     BOOST_REQUIRE(apply(b).done);
     start();
   }
-  ~kept_server() {
+  ~reconciler_fixture() {
     stop();
     std::filesystem::remove_all(directory_);
   }
-  kept_server(const kept_server&) = delete;
-  kept_server& operator=(const kept_server&) = delete;
+  reconciler_fixture(const reconciler_fixture&) = delete;
+  reconciler_fixture& operator=(const reconciler_fixture&) = delete;
 
   void start() {
     keeper_settings with;
@@ -124,7 +124,7 @@ private:
   const std::string directory_ =
       std::filesystem::temp_directory_path() / ("keeper_actor_test." + std::to_string(::getpid()));
   std::uint64_t index_ = 0;
-  by_hand config_;
+  manual_scheduler_config config_;
   caf::actor_system system_{config_};
   caf::scheduler::test_coordinator& time_ =
       dynamic_cast<caf::scheduler::test_coordinator&>(system_.scheduler());
@@ -147,7 +147,7 @@ using texts = std::vector<std::string>;
 BOOST_AUTO_TEST_SUITE(keeper_at_work)
 
 BOOST_AUTO_TEST_CASE(new_pool_is_created_once_and_its_status_is_reported) {
-  kept_server s;
+  reconciler_fixture s;
   s.pools.chosen = {{"source", "/there"}};
   s.want(a_pool());
   s.pass(seconds(30));
@@ -166,7 +166,7 @@ BOOST_AUTO_TEST_CASE(new_pool_is_created_once_and_its_status_is_reported) {
 }
 
 BOOST_AUTO_TEST_CASE(no_pool_is_created_before_the_server_is_a_member) {
-  kept_server s;
+  reconciler_fixture s;
   s.is_member = false;
   s.want(a_pool());
   s.pass(seconds(10));
@@ -179,9 +179,9 @@ BOOST_AUTO_TEST_CASE(no_pool_is_created_before_the_server_is_a_member) {
 }
 
 BOOST_AUTO_TEST_CASE(failed_pool_is_reported_and_retried_at_every_third_poll) {
-  kept_server s;
+  reconciler_fixture s;
   s.run();
-  s.pools.cannot = "no disk";
+  s.pools.error_text = "no disk";
   s.want(a_pool());
   s.look();
   BOOST_TEST(s.pools.made.size() == 1U);
@@ -191,7 +191,7 @@ BOOST_AUTO_TEST_CASE(failed_pool_is_reported_and_retried_at_every_third_poll) {
   BOOST_TEST(s.reported.at("p") == "no disk");
   s.pass(seconds(8));
   BOOST_TEST(s.pools.made.size() == 1U);
-  s.pools.cannot = "";
+  s.pools.error_text = "";
   s.pass(seconds(1));
   BOOST_TEST(s.pools.made.size() == 2U);
   BOOST_CHECK(s.part_of<storage_pool>("p").state == part_state::created);
@@ -199,7 +199,7 @@ BOOST_AUTO_TEST_CASE(failed_pool_is_reported_and_retried_at_every_third_poll) {
 }
 
 BOOST_AUTO_TEST_CASE(pool_change_is_applied_at_once_with_the_previous_configuration) {
-  kept_server s;
+  reconciler_fixture s;
   s.want(a_pool());
   s.pass(seconds(1));
   auto next = s.row<storage_pool>("p");
@@ -212,7 +212,7 @@ BOOST_AUTO_TEST_CASE(pool_change_is_applied_at_once_with_the_previous_configurat
 }
 
 BOOST_AUTO_TEST_CASE(pool_status_is_reported_again_after_a_failed_write) {
-  kept_server s;
+  reconciler_fixture s;
   s.takes_writes = false;
   s.want(a_pool());
   s.pass(seconds(1));
@@ -224,10 +224,10 @@ BOOST_AUTO_TEST_CASE(pool_status_is_reported_again_after_a_failed_write) {
 }
 
 BOOST_AUTO_TEST_CASE(deleted_pool_is_removed_and_a_failed_removal_is_reported) {
-  kept_server s;
+  reconciler_fixture s;
   s.want(a_pool());
   s.pass(seconds(1));
-  s.pools.cannot = "it is busy";
+  s.pools.error_text = "it is busy";
   BOOST_REQUIRE(s.apply(erase_object{key_of(s.row<storage_pool>("p")), {}}).done);
   s.look();
   BOOST_TEST(s.pools.removed == texts{"p"}, boost::test_tools::per_element());
@@ -235,14 +235,14 @@ BOOST_AUTO_TEST_CASE(deleted_pool_is_removed_and_a_failed_removal_is_reported) {
   BOOST_TEST(s.state.all<leftover>()[0].reason == "it is busy");
   s.look();
   BOOST_TEST(s.pools.removed.size() == 1U);
-  s.pools.cannot = "";
+  s.pools.error_text = "";
   s.pass(seconds(9));
   BOOST_TEST(s.pools.removed.size() == 2U);
   BOOST_TEST(s.state.all<leftover>().empty());
 }
 
 BOOST_AUTO_TEST_CASE(all_pools_are_reconciled_after_a_restart) {
-  kept_server s;
+  reconciler_fixture s;
   s.want(a_pool());
   s.pass(seconds(1));
   s.stop();
@@ -254,7 +254,7 @@ BOOST_AUTO_TEST_CASE(all_pools_are_reconciled_after_a_restart) {
 }
 
 BOOST_AUTO_TEST_CASE(pool_with_an_unknown_driver_fails_with_an_error_that_names_the_driver) {
-  kept_server s;
+  reconciler_fixture s;
   s.want(a_pool("newer"));
   s.pass(seconds(1));
   BOOST_TEST(s.part_of<storage_pool>("p").reason ==

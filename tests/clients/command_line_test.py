@@ -7,7 +7,7 @@ import unittest
 
 from development.command_reference import help_pages, reference
 from incus_test import Incus
-from loopback import BIN, ROOT, Cluster, upload_image, wait_for
+from loopback import BIN, ROOT, Cluster, free_port, upload_image, wait_for
 
 MUSTER = f"{BIN}/muster"
 
@@ -83,6 +83,19 @@ class Status(unittest.TestCase):
         self.assertEqual(screen_with("next     Remove the cause of the failed start").count("Missing source path"), 1)
         cluster[2].kill()
         self.assertRegex(screen_with("n3: cannot be reached"), "(?s)next     On n3, check .*muster doctor.*next     Remove the cause")
+
+
+class StatusAdvice(unittest.TestCase):
+    def test_status_names_the_changed_address_when_all_members_have_moved(self) -> None:
+        with Cluster(3) as c:
+            c.wait_voters(3)
+            self.assertRegex(c[0].muster("status").stdout, r"\nversion  \S+, level \d+\n")
+            for m in c.members:
+                m.kill()
+            old, c[0].port = c[0].address, free_port()
+            c[0].start()
+            wait_for(lambda: f"n1: it listens on {c[0].address}, but the cluster knows it as {old}" in c[0].muster("status").stdout, 60, 0.3)
+            self.assertIn(f"musterd cluster --data-dir {c[0].dir} edit", c[0].muster("status").stdout)
 
 
 if __name__ == "__main__":

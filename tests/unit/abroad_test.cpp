@@ -37,8 +37,8 @@ BOOST_AUTO_TEST_CASE(the_offer_of_an_incus_is_read) {
 
 BOOST_AUTO_TEST_CASE(what_went_wrong_there_is_told) {
   const status bad = fail(errc::refused, "no room");
-  BOOST_TEST(wire::decode_end(wire::encode(ok())).ok());
-  BOOST_TEST(wire::decode_end(wire::encode(bad)).error().detail == "the other server: no room");
+  BOOST_TEST(wire::decode_result(wire::encode(ok())).ok());
+  BOOST_TEST(wire::decode_result(wire::encode(bad)).error().detail == "the other server: no room");
   BOOST_TEST(wire::decode_offer(wire::encode(bad)).error().detail == "the other server: no room");
 }
 

@@ -16,8 +16,9 @@ namespace {
 using words = std::vector<std::string>;
 
 std::size_t serving(const std::vector<application_replica>& all) {
-  return static_cast<std::size_t>(std::count_if(
-      all.begin(), all.end(), [](const application_replica& r) { return r.serves && !r.is_away; }));
+  return static_cast<std::size_t>(
+      std::count_if(all.begin(), all.end(),
+                    [](const application_replica& r) { return r.serves && !r.is_member_offline; }));
 }
 
 /// Applies rollout steps to the replicas in `all` until no step is left.
@@ -75,7 +76,7 @@ BOOST_AUTO_TEST_CASE(rollout_never_retires_a_needed_replica) {
       for (auto& r : all) r.is_current = false;
     }
     renew(wanted, all, true);
-    std::erase_if(all, [](const application_replica& r) { return r.is_away; });
+    std::erase_if(all, [](const application_replica& r) { return r.is_member_offline; });
     BOOST_REQUIRE_EQUAL(all.size(), wanted);
     BOOST_REQUIRE(
         std::all_of(all.begin(), all.end(), [](auto& r) { return r.is_current && r.serves; }));
@@ -118,7 +119,8 @@ BOOST_AUTO_TEST_CASE(failed_rollout_adds_missing_replicas_from_the_last_good_ver
 
 BOOST_AUTO_TEST_CASE(stop_first_rollout_never_exceeds_the_replica_count_and_rolls_back_on_failure) {
   for (const bool is_good : {true, false}) {
-    rollout_policy policy{.stops_first = true, .is_tied = true, .has_last_good = true};
+    rollout_policy policy{
+        .stops_first = true, .holds_exclusive_resources = true, .has_last_good = true};
     std::vector<application_replica> all;
     for (std::uint64_t n = 1; n <= 3; ++n)
       all.push_back({.id = {n}, .on = {n}, .serves = true, .is_last_good = true});
@@ -143,11 +145,11 @@ BOOST_AUTO_TEST_CASE(stop_first_rollout_never_exceeds_the_replica_count_and_roll
 }
 
 BOOST_AUTO_TEST_CASE(replica_with_data_is_not_replaced_while_it_is_offline_or_stopped) {
-  const rollout_policy tied{.stops_first = true, .is_tied = true};
-  application_replica only{.id = {1}, .on = {1}, .is_current = true, .is_away = true};
+  const rollout_policy tied{.stops_first = true, .holds_exclusive_resources = true};
+  application_replica only{.id = {1}, .on = {1}, .is_current = true, .is_member_offline = true};
   BOOST_CHECK(next_rollout_step(1, {only}, tied) == rollout_step{});
   BOOST_TEST(next_rollout_step(1, {only}).adds);
-  only.is_away = false;
+  only.is_member_offline = false;
   only.is_displaced = true;
   BOOST_CHECK(next_rollout_step(1, {only}, tied) == rollout_step{});
   BOOST_TEST(next_rollout_step(1, {only}).adds);

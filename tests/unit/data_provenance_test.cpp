@@ -142,10 +142,10 @@ BOOST_AUTO_TEST_CASE(pool_is_owned_only_by_the_data_directory_that_marked_it) {
   const auto one = at.make("one");
   const auto other = at.make("other");
   const auto pool = at.make("one/storage-pools/p");
-  const auto number = storage::number_of(one);
+  const auto number = storage::data_directory_id(one);
   BOOST_REQUIRE(number.ok());
-  BOOST_TEST(*storage::number_of(one) == *number);
-  BOOST_TEST(*storage::number_of(other) != *number);
+  BOOST_TEST(*storage::data_directory_id(one) == *number);
+  BOOST_TEST(*storage::data_directory_id(other) != *number);
   BOOST_TEST(storage::own_pools(one).empty());
   const storage::pool_mark mark{*number, one, "c", "n1"};
   BOOST_REQUIRE(storage::store_pool_mark(pool, mark).ok());

@@ -25,7 +25,7 @@ namespace fs = std::filesystem;
 
 /// Returns a text that describes everything that must be equal in two directory trees. Does not use
 /// the code under test.
-std::string picture_of(const fs::path& root) {
+std::string describe_tree(const fs::path& root) {
   std::set<fs::path> all{root};
   for (const auto& one : fs::recursive_directory_iterator(root)) all.insert(one.path());
   std::map<ino_t, std::string> first;
@@ -98,10 +98,10 @@ struct two_trees {
   }
 
   /// Syncs `from` to `to`, checks that both directories are equal, and returns the stream's size.
-  std::size_t bring() {
+  std::size_t sync_and_compare() {
     const auto bytes = difference();
     BOOST_REQUIRE(replay(bytes).ok());
-    BOOST_REQUIRE_EQUAL(picture_of(from), picture_of(to));
+    BOOST_REQUIRE_EQUAL(describe_tree(from), describe_tree(to));
     return bytes.size();
   }
 
@@ -179,7 +179,7 @@ BOOST_FIXTURE_TEST_CASE(random_changes_reach_the_replica_even_if_replayed_twice,
     for (const bool is_again : {false, true}) {
       const auto done = replay(bytes, is_again);
       BOOST_REQUIRE_MESSAGE(done.ok(), sync << ": " << (done ? "" : done.error().detail));
-      BOOST_REQUIRE_EQUAL(picture_of(from), picture_of(to));
+      BOOST_REQUIRE_EQUAL(describe_tree(from), describe_tree(to));
     }
   }
   BOOST_TEST(pauses > 0);
@@ -188,12 +188,12 @@ BOOST_FIXTURE_TEST_CASE(random_changes_reach_the_replica_even_if_replayed_twice,
 BOOST_FIXTURE_TEST_CASE(sync_preserves_hard_links_between_symlinks_and_between_fifos, two_trees) {
   fs::create_symlink("nowhere", from / "link");
   BOOST_REQUIRE(::mkfifo((from / "fifo").c_str(), 0600) == 0);
-  bring();
+  sync_and_compare();
   for (const std::string name : {"link", "fifo"})
     fs::create_hard_link(from / name, from / (name + "2"));
-  bring();
+  sync_and_compare();
   ::chmod((from / "fifo2").c_str(), 0640);
-  bring();
+  sync_and_compare();
   BOOST_TEST(fs::hard_link_count(to / "fifo") == 2U);
 }
 
@@ -201,14 +201,14 @@ BOOST_FIXTURE_TEST_CASE(only_blocks_that_differ_are_sent, two_trees) {
   write_at(from / "large", 0, std::string(8U << 20, 'x'));
   write_at(from / "large", 32 << 20, "behind a hole");
   let_a_tick_pass();
-  BOOST_TEST(bring() < (8U << 20) * 101 / 100);
-  BOOST_TEST(bring() == 16U);  // only the end marker is sent
+  BOOST_TEST(sync_and_compare() < (8U << 20) * 101 / 100);
+  BOOST_TEST(sync_and_compare() == 16U);  // only the end marker is sent
   struct statfs disk{};
   ::statfs(above.c_str(), &disk);
   const std::set<long> believed{EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC};
   BOOST_TEST(pauses == (believed.contains(disk.f_type) ? 0 : 2));
   for (off_t n = 0; n < 100; ++n) write_at(from / "large", n << 16, std::string(4096, 'y'));
-  BOOST_TEST(bring() < 101U * 4096);
+  BOOST_TEST(sync_and_compare() < 101U * 4096);
 }
 
 BOOST_FIXTURE_TEST_CASE(changes_without_a_new_timestamp_are_detected, two_trees) {
@@ -218,13 +218,13 @@ BOOST_FIXTURE_TEST_CASE(changes_without_a_new_timestamp_are_detected, two_trees)
   for (const char letter : {'a', 'b', 'c'}) {
     *mapped = letter;
     let_a_tick_pass();
-    bring();
+    sync_and_compare();
   }
   ::munmap(mapped, 5);
   const auto before = fs::last_write_time(from / "file");
   write_at(from / "file", 0, "other");
   fs::last_write_time(from / "file", before);
-  bring();
+  sync_and_compare();
 }
 
 BOOST_AUTO_TEST_CASE(changes_to_mapped_files_on_tmpfs_are_detected) {
@@ -235,7 +235,7 @@ BOOST_AUTO_TEST_CASE(changes_to_mapped_files_on_tmpfs_are_detected) {
   for (const char letter : {'a', 'b'}) {
     *mapped = letter;
     let_a_tick_pass();
-    trees.bring();
+    trees.sync_and_compare();
   }
   ::munmap(mapped, 5);
 }
@@ -246,8 +246,8 @@ BOOST_FIXTURE_TEST_CASE(replay_does_not_follow_a_symlink_out_of_its_directory, t
     fs::create_directory(directory);
     for (const char* name : {"x", "y"}) write_at(directory / name, 0, "mine");
   }
-  bring();
-  const auto outside = picture_of(above / "outside");
+  sync_and_compare();
+  const auto outside = describe_tree(above / "outside");
   fs::remove(from / "d/x");
   write_at(from / "d/y", 0, "else");
   const auto bytes = difference();
@@ -260,7 +260,7 @@ BOOST_FIXTURE_TEST_CASE(replay_does_not_follow_a_symlink_out_of_its_directory, t
     BOOST_TEST(write_step(write_step(out, step::tree).text("tree"), step::gone).text(name).end());
     BOOST_TEST(!replay(forged).ok());
   }
-  BOOST_TEST(picture_of(above / "outside") == outside);
+  BOOST_TEST(describe_tree(above / "outside") == outside);
 }
 
 BOOST_FIXTURE_TEST_CASE(damaged_or_truncated_change_stream_is_refused, two_trees) {

@@ -143,7 +143,7 @@ Kinds refilled(Kinds all) {
   return all;
 }
 
-command said(command_body body) {
+command command_with(command_body body) {
   return {{{1}, {2}, 3}, {"username", "protocol", "address"}, "trace", std::move(body)};
 }
 
@@ -168,7 +168,7 @@ blob unhex(std::string_view text) {
 }
 
 /// Returns whether two Cap'n Proto messages are equal, ignoring additional fields that are not set.
-bool is_alike(const blob& a, const blob& b) {
+bool is_same_message(const blob& a, const blob& b) {
   const auto open = [](const blob& all) {
     return capnp::FlatArrayMessageReader(
         {reinterpret_cast<const capnp::word*>(all.words().data()), all.words().size()});
@@ -188,7 +188,7 @@ BOOST_AUTO_TEST_CASE(every_record_field_survives_encoding_and_decoding) {
     BOOST_CHECK_MESSAGE(back.ok() && *back == row, "record " << row.index());
   }
   for (auto& body : all_filled<command_body>()) {
-    const auto c = said(body);
+    const auto c = command_with(body);
     const auto back = codec::decode_command(codec::encode(c));
     BOOST_CHECK_MESSAGE(back.ok() && *back == c, "command " << body.index());
   }
@@ -204,9 +204,9 @@ BOOST_AUTO_TEST_CASE(every_message_survives_encoding_and_decoding) {
   const codec::join_request asked{
       "name", "address", "x86_64", "secret", {{table::network, "n", "k", "v"}}};
   BOOST_CHECK(*codec::decode_join_request(codec::encode(asked).bytes()) == asked);
-  const codec::join_accepted reported{
+  const codec::join_accepted accepted{
       {1}, "cluster", 2, 3, "certificate", "key", {{{4}, "name", "address", "print"}, {}}};
-  BOOST_CHECK(*codec::decode_join_accepted(codec::encode(reported).bytes()) == reported);
+  BOOST_CHECK(*codec::decode_join_accepted(codec::encode(accepted).bytes()) == accepted);
 }
 
 /// Each line of golden/fields.txt holds the kind of an object, its digests at the first and third
@@ -222,7 +222,7 @@ BOOST_AUTO_TEST_CASE(stored_data_is_decoded_and_encoded_to_the_same_bytes) {
       out << "row " << digest_of(row, levels::first) << " " << digest_of(row, levels::third) << " "
           << hex(codec::encode(row).bytes()) << "\n";
     for (auto& body : all_filled<command_body>())
-      out << "command 0 0 " << hex(codec::encode(said(body)).bytes()) << "\n";
+      out << "command 0 0 " << hex(codec::encode(command_with(body)).bytes()) << "\n";
     for (const auto& m : messages()) out << "message 0 0 " << hex(codec::encode(m).bytes()) << "\n";
   }
   std::ifstream in(MUSTER_GOLDEN_FIELDS);
@@ -240,16 +240,17 @@ BOOST_AUTO_TEST_CASE(stored_data_is_decoded_and_encoded_to_the_same_bytes) {
       BOOST_REQUIRE(row.ok());
       BOOST_TEST(digest_of(*row, levels::first) == first);
       BOOST_TEST(digest_of(*row, levels::third) == third);
-      BOOST_CHECK_MESSAGE(refilled(*row) == *row && is_alike(codec::encode(*row), bytes), count);
+      BOOST_CHECK_MESSAGE(refilled(*row) == *row && is_same_message(codec::encode(*row), bytes),
+                          count);
     } else if (kind == "message") {
       BOOST_REQUIRE(next != sent.end());
-      BOOST_CHECK_MESSAGE(is_alike(codec::encode(*next++), bytes), count);
-      BOOST_CHECK_MESSAGE(is_alike(codec::encode(*codec::decode_link_message(bytes)), bytes),
+      BOOST_CHECK_MESSAGE(is_same_message(codec::encode(*next++), bytes), count);
+      BOOST_CHECK_MESSAGE(is_same_message(codec::encode(*codec::decode_link_message(bytes)), bytes),
                           count);
     } else {
       const auto c = codec::decode_command(bytes);
       BOOST_REQUIRE(c.ok());
-      BOOST_CHECK_MESSAGE(refilled(c->body) == c->body && is_alike(codec::encode(*c), bytes),
+      BOOST_CHECK_MESSAGE(refilled(c->body) == c->body && is_same_message(codec::encode(*c), bytes),
                           count);
     }
   }

@@ -89,7 +89,7 @@ BOOST_AUTO_TEST_CASE(member_that_reaches_no_hub_dials_all_other_members_in_turn)
   const auto narrow = link::large_topology(five_members(), {}, {});
   std::set<member_id> asked;
   for (std::uint64_t turn = 1; turn <= 5; ++turn) {
-    const auto wide = link::widened(narrow, {9}, all, turn);
+    const auto wide = link::with_extra_hubs(narrow, {9}, all, turn);
     BOOST_TEST(wide.hubs.size() == narrow.hubs.size() + 3);
     asked.insert(wide.hubs.begin(), wide.hubs.end());
   }
@@ -101,12 +101,12 @@ BOOST_AUTO_TEST_CASE(released_handshake_slot_goes_to_the_next_waiter) {
   link::handshake_slots places;
   const link::handshake_slots::time now{std::chrono::seconds(1)};
   const auto mine = places.take(now);
-  std::vector<int> reported;
-  for (const int who : {1, 2}) places.wait([&reported, who] { reported.push_back(who); });
+  std::vector<int> woken;
+  for (const int who : {1, 2}) places.wait([&woken, who] { woken.push_back(who); });
   places.release(now);  // the caller held no slot
-  BOOST_TEST(reported.empty());
+  BOOST_TEST(woken.empty());
   places.release(mine.value_or(now));
-  BOOST_TEST(reported == std::vector{1});
+  BOOST_TEST(woken == std::vector{1});
 }
 
 BOOST_FIXTURE_TEST_CASE(idle_spare_gets_fewer_heartbeats_and_keeps_its_leader, five_cores) {

@@ -12,7 +12,7 @@ using namespace muster;
 
 namespace {
 
-constexpr int rounds = 5000;
+constexpr int iterations = 5000;
 
 /// Generates random network values. The seed is fixed unless the environment variable SEED is set.
 struct random_values {
@@ -66,7 +66,7 @@ struct random_values {
 BOOST_FIXTURE_TEST_SUITE(network_values, random_values)
 
 BOOST_AUTO_TEST_CASE(mutated_text_is_refused_or_satisfies_all_parser_properties) {
-  for (int sync = 0; sync < 10 * rounds; ++sync) {
+  for (int iteration = 0; iteration < 10 * iterations; ++iteration) {
     const auto text = mutated(valid_text());
     const auto violated = fuzz::violated_property(text);
     BOOST_REQUIRE_MESSAGE(violated.empty(), violated << ": \"" << text << "\"");
@@ -74,7 +74,7 @@ BOOST_AUTO_TEST_CASE(mutated_text_is_refused_or_satisfies_all_parser_properties)
 }
 
 BOOST_AUTO_TEST_CASE(formatted_addresses_prefixes_and_ranges_parse_to_the_same_value) {
-  for (int sync = 0; sync < rounds; ++sync) {
+  for (int iteration = 0; iteration < iterations; ++iteration) {
     const auto one = address();
     const auto subnet = prefix();
     const auto span = range();
@@ -85,7 +85,7 @@ BOOST_AUTO_TEST_CASE(formatted_addresses_prefixes_and_ranges_parse_to_the_same_v
 }
 
 BOOST_AUTO_TEST_CASE(ipv4_arithmetic_equals_that_of_integers) {
-  for (int sync = 0; sync < rounds; ++sync) {
+  for (int iteration = 0; iteration < iterations; ++iteration) {
     const auto number = static_cast<std::uint32_t>(engine());
     const auto distance = static_cast<std::int32_t>(engine());
     const auto length = below(33);
@@ -102,7 +102,7 @@ BOOST_AUTO_TEST_CASE(ipv4_arithmetic_equals_that_of_integers) {
 BOOST_AUTO_TEST_CASE(merged_ranges_cover_the_same_values_and_do_not_touch) {
   constexpr unsigned size = 64;
   const auto base = *net::address::parse("fd42::ffe0");
-  for (int sync = 0; sync < rounds / 10; ++sync) {
+  for (int iteration = 0; iteration < iterations / 10; ++iteration) {
     std::bitset<size> covered;
     std::vector<net::range> ranges;
     std::vector<net::port_range> ports;

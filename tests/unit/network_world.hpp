@@ -49,10 +49,10 @@ struct net_world : world {
     i.devices["eth0"] = std::move(nic);
     return i;
   }
-  std::string address_of(object_id replica_member) {
-    must(lease_addresses{{table::instance, common, replica_member}});
+  std::string address_of(object_id instance_id) {
+    must(lease_addresses{{table::instance, common, instance_id}});
     for (const auto& l : state.all<network_lease>())
-      if (l.holder == replica_member) return l.name;
+      if (l.holder == instance_id) return l.name;
     return {};
   }
 };

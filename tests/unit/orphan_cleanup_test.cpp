@@ -17,14 +17,14 @@ namespace fs = std::filesystem;
 namespace {
 
 /// An instance whose files were created on this member.
-struct kept_folder {
+struct instance_directory_fixture {
   const std::string data_dir =
       fs::temp_directory_path() / ("upkeep_test." + std::to_string(::getpid()));
   world w = cluster_of_one();
   instance row = an_instance(w, "c1");
   std::string directory;
 
-  kept_folder() {
+  instance_directory_fixture() {
     row.uuid = "i";
     row.head.id = w.apply(create_object{row}).id;
     row = *w.state.row<instance>(row.head.project, row.head.id);
@@ -35,7 +35,7 @@ struct kept_folder {
                                   storage::record_creation(data_dir, directory)})
                       .ok());
   }
-  ~kept_folder() { fs::remove_all(data_dir); }
+  ~instance_directory_fixture() { fs::remove_all(data_dir); }
 
   void hold(const std::string& tree) const { fs::create_directories(directory + "/" + tree); }
   /// Returns the instance's subdirectories that the cleanup would delete a minute from now.
@@ -52,7 +52,7 @@ using names = std::vector<std::string>;
 BOOST_AUTO_TEST_SUITE(upkeep)
 
 BOOST_AUTO_TEST_CASE(cleanup_spares_only_directories_that_existed_before_a_cluster_restore) {
-  const kept_folder k;
+  const instance_directory_fixture k;
   k.hold("tree-1");
   BOOST_CHECK(k.left() == names{"tree-1"});
   BOOST_REQUIRE(storage::begin_new_lineage(k.data_dir).ok());
@@ -62,7 +62,7 @@ BOOST_AUTO_TEST_CASE(cleanup_spares_only_directories_that_existed_before_a_clust
 }
 
 BOOST_AUTO_TEST_CASE(directory_that_returns_from_the_trash_is_not_cleaned_up) {
-  const kept_folder k;
+  const instance_directory_fixture k;
   k.hold("snapshots/s");
   BOOST_CHECK(k.left() == names{"snapshots/s"});
   BOOST_REQUIRE(instances::move_tree_to_trash(k.data_dir, k.row.head.id, "snapshots/s").ok());
@@ -71,7 +71,7 @@ BOOST_AUTO_TEST_CASE(directory_that_returns_from_the_trash_is_not_cleaned_up) {
 }
 
 BOOST_AUTO_TEST_CASE(directory_whose_deletion_was_interrupted_is_removed_with_the_trash) {
-  const kept_folder k;
+  const instance_directory_fixture k;
   const auto trash = k.data_dir + "/trash";
   k.hold("upper/file");
   const auto child = ::fork();
@@ -92,14 +92,14 @@ BOOST_AUTO_TEST_CASE(directory_whose_deletion_was_interrupted_is_removed_with_th
 namespace {
 
 /// A storage pool that this server owns, in which tests create volumes.
-struct pool_of_volumes : kept_folder {
+struct pool_of_volumes : instance_directory_fixture {
   pool_of_volumes() {
     storage_pool p;
     p.name = "p";
     p.driver = "dir";
     BOOST_REQUIRE(w.apply(create_object{p}).done);
     fs::create_directories(data_dir + "/storage-pools/p/custom");
-    const auto number = storage::number_of(data_dir);
+    const auto number = storage::data_directory_id(data_dir);
     BOOST_REQUIRE(number.ok());
     BOOST_REQUIRE(
         storage::store_pool_mark(data_dir + "/storage-pools/p", {*number, data_dir, "u", "n1"})
@@ -151,7 +151,7 @@ BOOST_AUTO_TEST_CASE(taking_ownership_of_a_received_volume_clears_its_arrival_to
   BOOST_REQUIRE(volumes::make(k.at("v"), "u").ok());
   BOOST_REQUIRE(volumes::keep_waiting({k.at("v")}).ok());
   const auto arrival = [&] {
-    return storage::load_provenance(k.data_dir, k.at("v").directory())->arrival;
+    return storage::load_provenance(k.data_dir, k.at("v").directory())->arrival_token;
   };
   BOOST_TEST(!arrival().empty());
   volumes::own(k.at("v"));

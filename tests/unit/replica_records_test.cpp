@@ -137,17 +137,17 @@ BOOST_AUTO_TEST_CASE(replica_keys_of_an_instance_override_those_of_its_project) 
   BOOST_REQUIRE(w.apply(replace_object{in, {}}).done);
   auto i = w.row();
   i.devices["root"] = {{"type", "disk"}, {"path", "/"}, {"pool", "fast"}};
-  auto request = replica_policy_of(w.state, i);
-  BOOST_TEST(request.count == 2U);
-  BOOST_TEST(request.healing == "replica");
-  BOOST_TEST(request.interval_ms == 10'000U);
-  BOOST_TEST(request.barred_by == "");
+  auto policy = replica_policy_of(w.state, i);
+  BOOST_TEST(policy.count == 2U);
+  BOOST_TEST(policy.healing == "replica");
+  BOOST_TEST(policy.interval_ms == 10'000U);
+  BOOST_TEST(policy.obstacle == "");
   i.config = {{"cluster.replicas", "1"}, {"cluster.replicas.interval", "5s"}};
   i.devices["logs"] = {{"type", "disk"}, {"path", "/l"}, {"source", "/var/log"}};
-  request = replica_policy_of(w.state, i);
-  BOOST_TEST(request.count == 1U);
-  BOOST_TEST(request.interval_ms == 5000U);
-  BOOST_TEST(request.barred_by == "its device \"logs\" uses a host path");
+  policy = replica_policy_of(w.state, i);
+  BOOST_TEST(policy.count == 1U);
+  BOOST_TEST(policy.interval_ms == 5000U);
+  BOOST_TEST(policy.obstacle == "its device \"logs\" uses a host path");
   for (const char* wrong : {"4s", "4", "2d", "x", "", "-5"})
     BOOST_TEST(!replica_interval_ms(wrong));
 }

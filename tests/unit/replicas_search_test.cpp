@@ -34,10 +34,10 @@ struct replica_rules {
 
 /// An instance's files at one point in time: how much had been written, and in which history. Only
 /// the test knows these numbers, not the simulated servers.
-struct moment {
+struct file_version {
   int written = 0;
   int history = 0;
-  bool operator==(const moment&) const = default;
+  bool operator==(const file_version&) const = default;
 };
 
 /// A simulated server. Everything except `incoming` survives a power cut.
@@ -46,14 +46,14 @@ struct server {
   bool is_linked = true;
   bool is_leased = true;
   bool runs = false;
-  std::optional<int> live;        ///< how many writes the instance's files on this server contain
-  std::uint64_t generation = 0;   ///< the instance generation that `live` belongs to
-  std::optional<moment> arrived;  ///< the replica that a failover has prepared for a start
-  std::map<std::string, moment> parts;
+  std::optional<int> live;       ///< how many writes the instance's files on this server contain
+  std::uint64_t generation = 0;  ///< the instance generation that `live` belongs to
+  std::optional<file_version> arrived;  ///< the replica that a failover has prepared for a start
+  std::map<std::string, file_version> parts;
   std::optional<sync_manifest> sync;
-  std::vector<std::pair<sync_manifest, moment>> incoming;
+  std::vector<std::pair<sync_manifest, file_version>> incoming;
   std::map<member_id, known_parts> reported;
-  [[nodiscard]] bool is_heard() const { return is_up && is_linked; }
+  [[nodiscard]] bool is_reachable() const { return is_up && is_linked; }
 };
 
 struct record {
@@ -68,7 +68,7 @@ template <class T>
 bool is_in(const std::vector<T>& all, const T& one) {
   return std::find(all.begin(), all.end(), one) != all.end();
 }
-void promise(bool holds, const char* what) {
+void require_invariant(bool holds, const char* what) {
   if (!holds) throw std::logic_error(what);
 }
 
@@ -113,7 +113,7 @@ private:
   /// Lets the member read the log and reconcile its state.
   void look(member_id m) {
     auto& s = all_[m];
-    if (!s.is_heard()) return;
+    if (!s.is_reachable()) return;
     s.is_leased = true;
     if (row_.owner == m) {
       if (s.generation != row_.of.generation) {
@@ -126,7 +126,8 @@ private:
     }
     s.runs = false;
     s.live.reset();  // a former owner sets its outdated files aside
-    const former_replica_member here{wanted_ != 0, all_[row_.owner].is_heard(), row_.seeded.size()};
+    const former_replica_member here{wanted_ != 0, all_[row_.owner].is_reachable(),
+                                     row_.seeded.size()};
     if (!is_in(row_.replica_members, m) && !s.parts.empty() && by_.may_drop(here)) {
       s.parts.clear();
       s.sync.reset();
@@ -134,7 +135,7 @@ private:
   }
 
   /// Returns the names of the server's complete replica snapshots, as `complete_parts` does.
-  [[nodiscard]] static std::vector<std::string> whole_of(const server& s) {
+  [[nodiscard]] static std::vector<std::string> complete_part_names(const server& s) {
     std::vector<std::string> names;
     names.reserve(s.parts.size());
     for (const auto& [name, what] : s.parts) names.push_back(name);
@@ -144,15 +145,17 @@ private:
   void send(member_id to) {
     auto& from = all_[row_.owner];
     auto& replica_member = all_[to];
-    if (!is_in(row_.replica_members, to) || !from.runs || !from.is_heard() ||
-        !replica_member.is_heard() || replica_member.live || from.generation != row_.of.generation)
+    if (!is_in(row_.replica_members, to) || !from.runs || !from.is_reachable() ||
+        !replica_member.is_reachable() || replica_member.live ||
+        from.generation != row_.of.generation)
       return;
     const bool has_common =
         std::any_of(replica_member.parts.begin(), replica_member.parts.end(), [&](auto& part) {
           const auto here = from.parts.find(part.first);
           return here != from.parts.end() && here->second == part.second;
         });
-    promise(has_common || row_.lost != to, "who comes back gets everything, not what has changed");
+    require_invariant(has_common || row_.lost != to,
+                      "who comes back gets everything, not what has changed");
     if (row_.lost == to) row_.lost = {};
     sync_manifest note{"c",       "u",
                        row_.of,   static_cast<std::uint64_t>(now_ + ahead_[row_.owner]),
@@ -160,20 +163,21 @@ private:
     for (const auto& [name, what] : from.parts)
       if (const auto n = number_of_part(name); n->generation == row_.of.generation)
         note.number = std::max(note.number, n->number + 1);
-    const moment files{*from.live, truth_};
-    from.parts[own_part(note)] = files;
-    auto maybe = whole_of(replica_member);
-    maybe.push_back(own_part(note));
+    const file_version files{*from.live, truth_};
+    from.parts[instance_part(note)] = files;
+    auto maybe = complete_part_names(replica_member);
+    maybe.push_back(instance_part(note));
     from.reported[to] = maybe;
     replica_member.incoming = {{note, files}};  // a new transfer aborts the previous one
     const bool is_answered = below(10) >= 3 && arrive(to) && below(10) >= 2;
     if (is_answered) {
-      from.reported[to] = std::vector{own_part(note)};
+      from.reported[to] = std::vector{instance_part(note)};
       if (!is_in(row_.seeded, to)) row_.seeded.push_back(to);
     }
     std::map<member_id, known_parts> reported;
     for (const auto id : row_.replica_members) reported[id] = from.reported[id];
-    for (const auto& name : by_.spare(whole_of(from), {}, reported)) from.parts.erase(name);
+    for (const auto& name : by_.spare(complete_part_names(from), {}, reported))
+      from.parts.erase(name);
   }
 
   /// Completes the transfer that is in flight to the member, if it is allowed to complete.
@@ -184,7 +188,7 @@ private:
     s.incoming.clear();
     if (!may_follow(s.sync, note)) return false;
     const bool is_torn = !by_.counts_when_synced && below(5) == 0;
-    s.parts = {{own_part(note), is_torn ? moment{0, files.history} : files}};
+    s.parts = {{instance_part(note), is_torn ? file_version{0, files.history} : files}};
     s.sync = note;
     return true;
   }
@@ -192,27 +196,27 @@ private:
 
   void heal(member_id) {
     const auto& owner = all_[row_.owner];
-    const auto received = std::count_if(all_.begin(), all_.end(),
-                                        [](const auto& one) { return one.second.is_heard(); });
-    if (owner.is_heard() || received < 3 || row_.seeded.empty() ||
+    const auto reachable_count = std::count_if(
+        all_.begin(), all_.end(), [](const auto& one) { return one.second.is_reachable(); });
+    if (owner.is_reachable() || reachable_count < 3 || row_.seeded.empty() ||
         (by_.waits_for_lease && owner.is_leased))
       return;
     std::vector<reported_replica> answers;
     int best = 0;
     for (const auto id : row_.replica_members) {
       const auto& s = all_[id];
-      const auto part = s.sync ? s.parts.find(own_part(*s.sync)) : s.parts.end();
-      if (!s.is_heard() || part == s.parts.end()) continue;
+      const auto part = s.sync ? s.parts.find(instance_part(*s.sync)) : s.parts.end();
+      if (!s.is_reachable() || part == s.parts.end()) continue;
       answers.push_back({id, s.sync->of, s.sync->number});
       if (part->second.history == truth_) best = std::max(best, part->second.written);
     }
     const auto chosen = by_.newest(answers, row_.of);
     if (!chosen) return;
     auto& next = all_[chosen->on];
-    const auto files = next.parts.at(own_part(*next.sync));
-    promise(files.written > 0, "what is started is not whole");
-    promise(files.history == truth_, "what is started is of other files");
-    promise(files.written >= best, "a newer one has answered");
+    const auto files = next.parts.at(instance_part(*next.sync));
+    require_invariant(files.written > 0, "what is started is not whole");
+    require_invariant(files.history == truth_, "what is started is of other files");
+    require_invariant(files.written >= best, "a newer one has answered");
     next.arrived = files;
     row_.lost = row_.owner;
     row_.replica_members.insert(row_.replica_members.begin(), row_.owner);
@@ -227,7 +231,8 @@ private:
   /// Simulates a user who restores a snapshot.
   void restore(member_id) {
     auto& owner = all_[row_.owner];
-    if (below(8) != 0 || !owner.runs || !owner.is_heard() || owner.generation != row_.of.generation)
+    if (below(8) != 0 || !owner.runs || !owner.is_reachable() ||
+        owner.generation != row_.of.generation)
       return;
     owner.live = std::max(1, *owner.live / 2);
     row_.of.tree = "tree-" + std::to_string(now_);
@@ -240,9 +245,10 @@ private:
     std::vector<replica_candidate> others;
     replica_members.reserve(row_.replica_members.size());
     for (const auto id : row_.replica_members)
-      replica_members.push_back({id, all_[id].is_heard(), id == row_.lost, is_in(row_.seeded, id)});
+      replica_members.push_back(
+          {id, all_[id].is_reachable(), id == row_.lost, is_in(row_.seeded, id)});
     for (const auto& [id, s] : all_)
-      if (s.is_heard() && id != row_.owner) others.push_back({id});
+      if (s.is_reachable() && id != row_.owner) others.push_back({id});
     std::shuffle(others.begin(), others.end(), random_);
     wanted_ = static_cast<std::size_t>(below(20) == 0 ? 0 : 1 + below(2));
     row_.replica_members = choose_replica_members(wanted_, replica_members, others);
@@ -262,7 +268,7 @@ private:
   /// Expires the lease of an unreachable member and stops its instance, as fencing does, regardless
   /// of what else the member is doing.
   void end_lease(member_id m) {
-    if (!all_[m].is_heard()) all_[m].is_leased = all_[m].runs = false;
+    if (!all_[m].is_reachable()) all_[m].is_leased = all_[m].runs = false;
   }
 
   [[nodiscard]] bool has_copy() const {
@@ -271,13 +277,14 @@ private:
     });
   }
   void check() {
-    promise(std::count_if(all_.begin(), all_.end(),
-                          [](const auto& one) { return one.second.runs; }) <= 1,
-            "it runs twice");
-    const bool may_have_none = wanted_ == 0 && all_[row_.owner].is_heard();
+    require_invariant(std::count_if(all_.begin(), all_.end(),
+                                    [](const auto& one) { return one.second.runs; }) <= 1,
+                      "it runs twice");
+    const bool may_have_none = wanted_ == 0 && all_[row_.owner].is_reachable();
     has_had_copy_ = has_copy() || (has_had_copy_ && !may_have_none);
-    promise(!has_had_copy_ || has_copy(), "the last copy beside the owner's has gone");
-    for (const auto& [id, s] : all_) promise(s.parts.size() <= parts_most, "kept moments pile up");
+    require_invariant(!has_had_copy_ || has_copy(), "the last copy beside the owner's has gone");
+    for (const auto& [id, s] : all_)
+      require_invariant(s.parts.size() <= parts_most, "kept moments pile up");
   }
 
   static constexpr std::size_t parts_most = 12;

@@ -7,7 +7,7 @@ using namespace muster::instances;
 
 namespace {
 
-sync_manifest note_of(std::uint64_t generation, std::uint64_t number) {
+sync_manifest manifest_of(std::uint64_t generation, std::uint64_t number) {
   sync_manifest n{"c1", "u1", {generation, "tree-5"}, number, "overlay", "tree-5", {"a-1", "b-2"}};
   n.volumes = {{12, "v-1", {"d-4", "e-5"}}, {13, "v-2"}};
   n.received_ms = 7;
@@ -22,7 +22,7 @@ using names = std::vector<std::string>;
 BOOST_AUTO_TEST_SUITE(replicas)
 
 BOOST_AUTO_TEST_CASE(sync_manifest_round_trips_and_invalid_text_is_refused) {
-  const auto note = note_of(3, 40);
+  const auto note = manifest_of(3, 40);
   const auto text = text_of(note);
   BOOST_REQUIRE(parse_sync_manifest(text).ok());
   BOOST_CHECK(*parse_sync_manifest(text) == note);
@@ -36,10 +36,10 @@ BOOST_AUTO_TEST_CASE(sync_manifest_round_trips_and_invalid_text_is_refused) {
 }
 
 BOOST_AUTO_TEST_CASE(snapshot_name_encodes_the_generation_and_number_of_its_sync) {
-  BOOST_CHECK(parts_of(note_of(3, 40)) ==
+  BOOST_CHECK(parts_of(manifest_of(3, 40)) ==
               (names{"snapshot-a-1", "snapshot-b-2", "round-3-40", "snapshot-d-4", "snapshot-e-5",
                      "volume-12-3-40", "volume-13-3-40"}));
-  BOOST_CHECK(snapshots_in(note_of(3, 40)) == (names{"a-1", "b-2", "d-4", "e-5"}));
+  BOOST_CHECK(snapshots_in(manifest_of(3, 40)) == (names{"a-1", "b-2", "d-4", "e-5"}));
   BOOST_CHECK(number_of_part("round-3-40") == (sync_number{3, 40}));
   BOOST_CHECK(number_of_part("volume-12-3-40", 12) == (sync_number{3, 40}));
   BOOST_TEST(!number_of_part("volume-12-3-40"));
@@ -49,11 +49,11 @@ BOOST_AUTO_TEST_CASE(snapshot_name_encodes_the_generation_and_number_of_its_sync
 }
 
 BOOST_AUTO_TEST_CASE(only_a_later_sync_may_replace_the_stored_sync) {
-  BOOST_TEST(may_follow({}, note_of(1, 1)));
-  BOOST_TEST(may_follow(note_of(3, 40), note_of(3, 41)));
-  BOOST_TEST(may_follow(note_of(3, 40), note_of(4, 1)));
-  BOOST_TEST(!may_follow(note_of(3, 40), note_of(3, 40)));
-  BOOST_TEST(!may_follow(note_of(3, 40), note_of(2, 90)));
+  BOOST_TEST(may_follow({}, manifest_of(1, 1)));
+  BOOST_TEST(may_follow(manifest_of(3, 40), manifest_of(3, 41)));
+  BOOST_TEST(may_follow(manifest_of(3, 40), manifest_of(4, 1)));
+  BOOST_TEST(!may_follow(manifest_of(3, 40), manifest_of(3, 40)));
+  BOOST_TEST(!may_follow(manifest_of(3, 40), manifest_of(2, 90)));
 }
 
 BOOST_AUTO_TEST_CASE(owner_keeps_the_snapshots_that_its_replica_members_have) {

@@ -163,7 +163,8 @@ BOOST_AUTO_TEST_CASE(missing_precondition_makes_failover_impossible_and_is_given
        [](auto& w) { w.known.online.erase(third_member); }},
       {"it has no replicas: cluster.replicas is not set",
        [](auto& w) { w.row.config.erase("cluster.replicas"); }},
-      {"no member has been found for a replica", [](auto& w) { w.row.holders.clear(); }},
+      {"no member has been assigned to store a replica yet",
+       [](auto& w) { w.row.holders.clear(); }},
       {"n1 has not confirmed that it fences the instance",
        [](auto& w) { w.row.config.erase(fence::guarded_key); }},
       {"n1 holds no lease: it was shut down on purpose, or is starting",
@@ -193,7 +194,7 @@ BOOST_AUTO_TEST_CASE(replica_from_before_the_previous_owner_is_used_only_on_requ
   row.generation = 2;
   row.config[fence::guarded_key] = "2";
   BOOST_CHECK(judged().target == second_member &&
-              judged().replicas[0].data == failover::lineage::previous);
+              judged().replicas[0].data == failover::replica_freshness::previous);
   row.generation = 3;
   row.config[fence::guarded_key] = "3";
   BOOST_TEST(!judged().is_possible());

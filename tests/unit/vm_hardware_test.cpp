@@ -91,11 +91,11 @@ BOOST_AUTO_TEST_CASE(first_nic_gets_a_fixed_pci_slot_and_boot_priorities_set_the
   c.drives["cd"] = {{"source", "/x.iso"}};
   c.boot_priorities["cd"] = "10";
   auto all = plan_hardware(c, with_kvm, true).value();
-  BOOST_TEST(all.parts["eth0"].slot == 5U);
-  BOOST_TEST(all.parts["root"].slot == 0U);
+  BOOST_TEST(all.devices["eth0"].slot == 5U);
+  BOOST_TEST(all.devices["root"].slot == 0U);
   for (const auto& [name, boot] :
        {std::pair{"cd", 1U}, {"root", 2U}, {"a", 3U}, {"eth0", 0U}, {agent_part, 0U}})
-    BOOST_TEST(all.parts[name].boot == boot, name);
+    BOOST_TEST(all.devices[name].boot == boot, name);
   BOOST_TEST(matches_configuration(all, c, 0));
   c.drives["root"]["size"] = "11GiB";
   BOOST_TEST(!matches_configuration(all, c, 0));
@@ -115,17 +115,17 @@ BOOST_AUTO_TEST_CASE(guest_visible_device_changes_wait_for_a_restart_and_others_
   c.nics[0].filter = "a rule";
   BOOST_TEST(!matches_configuration(running, c, 0));
   auto applied = running;
-  applied.parts["eth0"] =
-      with_live_attributes(running.parts.at("eth0"), vm_devices_of(c).at("eth0"));
+  applied.devices["eth0"] =
+      with_live_attributes(running.devices.at("eth0"), vm_devices_of(c).at("eth0"));
   BOOST_TEST(matches_configuration(applied, c, 0));
-  BOOST_TEST(value_in(applied.parts["eth0"].fixed, "mtu").empty());
+  BOOST_TEST(value_in(applied.devices["eth0"].attributes, "mtu").empty());
 }
 
 BOOST_AUTO_TEST_CASE(a_vm_started_by_an_earlier_release_has_no_pending_changes) {
   auto c = a_machine();
   c.boot_priorities["root"] = "3";
   auto running = plan_hardware(c, with_kvm, true).value();
-  for (auto& [name, one] : running.parts) one.fixed.erase("priority");
+  for (auto& [name, one] : running.devices) one.attributes.erase("priority");
   BOOST_TEST(matches_configuration(running, c, 0));
   BOOST_TEST(pending_changes(running, c, 0).empty());
 }

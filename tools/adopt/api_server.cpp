@@ -63,7 +63,7 @@ result<std::vector<json_object>> api_server::list(const std::string& target) con
 status api_server::await(const result<json_object>& answer) const {
   if (!answer || answer->text("type") != "async") return answer ? ok() : status(answer.error());
   const auto operation = "/1.0/operations/" + answer->object("metadata").text("id");
-  progress_printer progress;
+  tools::progress_printer progress;
   for (const auto end = from_now(24h); tls::clock::now() < end;) {
     const auto now = show(operation + "/wait?timeout=20");
     // Incus answers a wait that has timed out with an error.

@@ -100,7 +100,7 @@ result<std::string> read_bytes(archive* from, std::size_t size) {
   return all;
 }
 
-result<std::string> early_file(const std::string& file, const std::string& name) {
+result<std::string> read_leading_entry(const std::string& file, const std::string& name) {
   constexpr int entries_max = 100;
   const auto in = open_archive(file, true);
   archive_entry* entry = nullptr;
@@ -116,8 +116,9 @@ status import_tarball(const adopt_context& with, const std::string& file, const 
                       const renaming& name_of) {
   const auto from = open_archive(file, true);
   if (!from) return from.error();
-  return with.here.upload("/1.0/instances" + in_project(with.project),
-                          [&](int to) { return write_backup(from->get(), to, index, name_of); });
+  return with.local_server.upload("/1.0/instances" + in_project(with.project), [&](int to) {
+    return write_backup(from->get(), to, index, name_of);
+  });
 }
 
 status import_export_file(const adopt_context& with, const std::string& file,
@@ -158,8 +159,8 @@ status adopt_export(const adopt_context& with) {
   for (const auto& p :
        index->object("config").objects("profiles").value_or(std::vector<json_object>{})) {
     const auto from = read_import_plan(p, "");
-    if (with.here.show("/1.0/profiles/" + text_rules::percent_encode(from.name) +
-                       in_project(with.project)))
+    if (with.local_server.show("/1.0/profiles/" + text_rules::percent_encode(from.name) +
+                               in_project(with.project)))
       continue;
     std::erase(one.profiles, from.name);
     const auto all = shown.map("expanded_config").value_or(from.config);
@@ -170,7 +171,7 @@ status adopt_export(const adopt_context& with) {
   if (const auto read = survey_tarball(with.what, one.left_out); !read) return read.error();
   print(one);
   for (const auto& then : snapshots_in(*index)) print("    snapshot " + then.text("name"), {});
-  if (auto may = check_import(with, one); !may || !with.does_it) return may;
+  if (auto may = check_import(with, one); !may || !with.is_confirmed) return may;
   return import_export_file(with, with.what, *index, one);
 }
 

@@ -18,7 +18,7 @@ result<std::string> read_bytes(archive* from, std::size_t size);
 /// Returns the content of the small file `name`, which must be among the first entries of a
 /// tarball.
 /// @errors errc::not_found
-result<std::string> early_file(const std::string& file, const std::string& name);
+result<std::string> read_leading_entry(const std::string& file, const std::string& name);
 
 /// A function that maps the name of a tarball entry to its name in the uploaded backup. An empty
 /// result omits the entry.

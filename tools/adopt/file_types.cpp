@@ -69,8 +69,8 @@ status check_not_an_archive(const std::string& file, const std::string& head) {
 }
 
 result<adopter> adopter_for_file(const std::string& file) {
-  if (early_file(file, "backup/index.yaml")) return adopt_export;
-  if (early_file(file, "etc/vzdump/pct.conf")) return adopt_proxmox_container;
+  if (read_leading_entry(file, "backup/index.yaml")) return adopt_export;
+  if (read_leading_entry(file, "etc/vzdump/pct.conf")) return adopt_proxmox_container;
   if (is_ova(file)) return adopt_ova;
   const auto head = first_bytes(file, head_bytes);
   if (!head) return head.error();

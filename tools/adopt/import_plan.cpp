@@ -30,7 +30,7 @@ std::string device_line(const std::string& name, const string_map& device) {
 }
 
 bool exists_locally(const adopt_context& with, const std::string& what, const std::string& name) {
-  return with.here
+  return with.local_server
       .show("/1.0/" + what + "/" + text_rules::percent_encode(name) + in_project(with.project))
       .ok();
 }
@@ -118,7 +118,7 @@ void drop_unsupported_keys(const std::string& of, const std::string& kind, strin
 std::string pool_for(const adopt_context& with, const std::string& name) {
   if (!with.pool.empty()) return with.pool;
   if (!name.empty() && exists_locally(with, "storage-pools", name)) return name;
-  if (const auto usual = with.here.show("/1.0/profiles/default"))
+  if (const auto usual = with.local_server.show("/1.0/profiles/default"))
     for (const auto& [called, device] : usual->devices("devices").value_or(device_map{}))
       if (value_in(device, "path") == "/") return value_in(device, "pool");
   return "default";
@@ -176,8 +176,8 @@ void prepare_standalone(const adopt_context& with, import_plan& one) {
     return !why.empty();
   });
   for (const auto& profile : one.profiles)
-    if (const auto shown = with.here.show("/1.0/profiles/" + text_rules::percent_encode(profile) +
-                                          in_project(with.project)))
+    if (const auto shown = with.local_server.show(
+            "/1.0/profiles/" + text_rules::percent_encode(profile) + in_project(with.project)))
       for (const auto& [name, device] : shown->devices("devices").value_or(device_map{}))
         if (!one.devices.contains(name) && value_in(device, "path") != "/")
           one.gained.push_back(device_line(name, device) + ", from the profile " + profile);
@@ -222,7 +222,7 @@ status check_import(const adopt_context& with, const import_plan& one) {
   if (exists_locally(with, "instances", one.name))
     return fail(errc::conflict,
                 "an instance named " + one.name + " already exists: choose another --name");
-  const auto server = with.here.show("/1.0");
+  const auto server = with.local_server.show("/1.0");
   if (!server) return server.error();
   const auto about = server->object("environment");
   const auto known = about.list("architectures").value_or(std::vector<std::string>{});
@@ -234,8 +234,8 @@ status check_import(const adopt_context& with, const import_plan& one) {
     target += "&target=" + text_rules::percent_encode(about.text("server_name"));
   json_writer w;
   write_fields(w.begin_object(), one);
-  const auto may = with.here.request("POST", target,
-                                     w.key("source").raw(R"({"type":"none"})").end_object().take());
+  const auto may = with.local_server.request(
+      "POST", target, w.key("source").raw(R"({"type":"none"})").end_object().take());
   if (may) return ok();
   return fail(may.error().code, "Cannot adopt " + one.name + ": " + may.error().detail);
 }

@@ -12,8 +12,8 @@ constexpr const char* origin_key = "user.adopted.from";
 
 struct adopt_context {
   std::string what;
-  api_server here;
-  bool does_it = false;
+  api_server local_server;
+  bool is_confirmed = false;
   std::string name{};
   std::string project{};
   std::string pool{};
@@ -22,7 +22,7 @@ struct adopt_context {
   std::string bus{};
   string_map config{};
   std::string work_dir{};
-  api_server there{};  ///< the credentials for a source server; its address is added later
+  api_server source_server{};  ///< the credentials for a source server; its address is added later
 };
 
 /// An instance, snapshot or profile as it would be imported.

@@ -28,7 +28,7 @@ bool has_run(const json_object& here) {
 }
 
 result<std::string> renamed_copy_of(const adopt_context& with, const std::string& origin) {
-  const auto all = with.here.list("/1.0/instances" + in_project(with.project));
+  const auto all = with.local_server.list("/1.0/instances" + in_project(with.project));
   if (!all) return all.error();
   for (const auto& i : *all)
     if (has_origin(i, origin)) return i.text("name");
@@ -37,11 +37,12 @@ result<std::string> renamed_copy_of(const adopt_context& with, const std::string
 
 result<std::string> started_user_of(const adopt_context& with, const std::string& pool,
                                     const std::string& volume) {
-  const auto all = with.here.list("/1.0/instances?all-projects=true");
+  const auto all = with.local_server.list("/1.0/instances?all-projects=true");
   if (!all) return all.error();
   const auto sees_it = [&](const std::string& project) {
     if (project == with.project || with.project != "default") return project == with.project;
-    const auto shown = with.here.show("/1.0/projects/" + text_rules::percent_encode(project));
+    const auto shown =
+        with.local_server.show("/1.0/projects/" + text_rules::percent_encode(project));
     return !shown || !units::is_true(value_in(shown->map("config").value_or(string_map{}),
                                               "features.storage.volumes"));
   };

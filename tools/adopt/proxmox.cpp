@@ -129,7 +129,7 @@ void add_interface(const adopt_context& with, import_plan& to, const std::string
         !set.empty() && (set != "1" || ours != std::string("mtu")))
       nic[ours] = set;
   const auto bridge = extract_key(options, "bridge");
-  const auto there = with.here.show("/1.0/networks/" + text_rules::percent_encode(bridge));
+  const auto there = with.local_server.show("/1.0/networks/" + text_rules::percent_encode(bridge));
   if (there && there->text("type") == "bridge" && !there->flag("managed"))
     nic.insert({{"nictype", "bridged"}, {"parent", bridge}});
   else
@@ -205,12 +205,12 @@ std::uint64_t convert_count(string_map& config, const char* key) {
 }  // namespace
 
 status adopt_proxmox_container(const adopt_context& with) {
-  const auto text = early_file(with.what, "etc/vzdump/pct.conf");
+  const auto text = read_leading_entry(with.what, "etc/vzdump/pct.conf");
   if (!text) return text.error();
   import_plan one{"", "container"};
   auto config = read_guest_config(*text, one);
   one.name = extract_key(config, "hostname", "ct");
-  if (const auto rules = early_file(with.what, "etc/vzdump/pct.fw"))
+  if (const auto rules = read_leading_entry(with.what, "etc/vzdump/pct.fw"))
     list_firewall_loss(*rules, one);
   if (const auto cores = extract_key(config, "cores"); !cores.empty())
     one.config["limits.cpu"] = cores;
@@ -225,7 +225,7 @@ status adopt_proxmox_container(const adopt_context& with) {
   convert_common_settings(with, config, one);
   prepare_standalone(with, one);
   print(one);
-  if (auto may = check_import(with, one); !may || !with.does_it) return may;
+  if (auto may = check_import(with, one); !may || !with.is_confirmed) return may;
   return import_tarball(with, with.what, index_of(one), [](const std::string& name) {
     return (name + "/").starts_with("etc/vzdump/") ? "" : "backup/container/rootfs/" + name;
   });
@@ -257,7 +257,7 @@ status adopt_proxmox_vm(const adopt_context& with) {
   for (const auto number : order) drives.push_back(convert_drive(disks.disks[number], config, one));
   config.erase("scsihw");
   convert_common_settings(with, config, one);
-  if (auto may = plan_vm(with, one, drives); !may || !with.does_it) return may;
+  if (auto may = plan_vm(with, one, drives); !may || !with.is_confirmed) return may;
   std::deque<storage::descriptor> held;
   std::vector<int> files;
   for (const auto number : order) {

@@ -20,7 +20,7 @@ namespace {
 using text_rules::percent_encode;
 
 /// A placeholder for the local name of a volume that is not imported.
-constexpr const char* stays_there = "/";
+constexpr const char* not_imported = "/";
 
 string_map config_of(const json_object& shown) {
   return shown.map("config").value_or(string_map{});
@@ -31,8 +31,8 @@ public:
   explicit adoption(adopt_context with) : with_(std::move(with)) {}
 
   status run() {
-    const auto theirs = with_.there.show("/1.0");
-    const auto ours = with_.here.show("/1.0");
+    const auto theirs = with_.source_server.show("/1.0");
+    const auto ours = with_.local_server.show("/1.0");
     if (!theirs || !ours) return theirs ? ours.error() : theirs.error();
     if (theirs->text("auth") != "trusted")
       return fail(errc::forbidden,
@@ -64,7 +64,7 @@ private:
   }
 
   std::vector<json_object> listed(const std::string& target) {
-    auto all = with_.there.list(target);
+    auto all = with_.source_server.list(target);
     if (!all && all.error().code != errc::not_found) record_result(all.error());
     return all ? *std::move(all) : std::vector<json_object>{};
   }
@@ -78,8 +78,8 @@ private:
   /// Returns whether the object exists in this cluster, and prints a line if so. In a preview of a
   /// new project the result is false, because the API might show the default project's objects.
   [[nodiscard]] bool exists_locally(const std::string& collection, const std::string& name) const {
-    if (is_new_ && !with_.does_it) return false;
-    const bool is = with_.here.show(path(collection + "/" + percent_encode(name))).ok();
+    if (is_new_ && !with_.is_confirmed) return false;
+    const bool is = with_.local_server.show(path(collection + "/" + percent_encode(name))).ok();
     if (is) print("    it is here already, and stays as it is", {});
     return is;
   }
@@ -112,7 +112,7 @@ private:
     print("project " + with_.project, left_out);
     const auto target = "/1.0/projects/" + percent_encode(with_.project);
     constexpr const char* unfinished = "user.adoption.unfinished";
-    const auto ours = with_.here.show(target);
+    const auto ours = with_.local_server.show(target);
     is_new_ = !ours || config_of(*ours).contains(unfinished);
     for (const auto& [key, value] : is_new_ ? string_map{} : config)
       if (value_in(config_of(*ours), key) != value && !key.starts_with("features."))
@@ -123,9 +123,9 @@ private:
     for (const std::string what :
          {"images", "networks", "networks.zones", "profiles", "storage.buckets", "storage.volumes"})
       features["features." + what] = own(what.c_str()) ? "true" : "false";
-    if (!ours && with_.does_it)
-      if (auto made =
-              with_.here.request_and_wait("POST", "/1.0/projects", body_of(shown, features));
+    if (!ours && with_.is_confirmed)
+      if (auto made = with_.local_server.request_and_wait("POST", "/1.0/projects",
+                                                          body_of(shown, features));
           !made)
         return record_result(made);
     if (own("networks"))
@@ -142,8 +142,8 @@ private:
     for (const auto& one : listed(path("instances"))) adopt_instance(one);
     config.insert(features.begin(), features.end());
     config.erase(unfinished);
-    if (is_new_ && with_.does_it)
-      record_result(with_.here.request_and_wait("PUT", target, body_of(shown, config)));
+    if (is_new_ && with_.is_confirmed)
+      record_result(with_.local_server.request_and_wait("PUT", target, body_of(shown, config)));
   }
 
   void adopt_network(const json_object& shown) {
@@ -157,18 +157,19 @@ private:
       if (config.erase(key) != 0)
         left_out.push_back(std::string(key) + ": the object that it refers to is not imported");
     for (const std::string what : {"forwards", "load-balancers"})
-      if (const auto all =
-              with_.there.list(path("networks/" + percent_encode(shown.text("name")) + "/" + what));
+      if (const auto all = with_.source_server.list(
+              path("networks/" + percent_encode(shown.text("name")) + "/" + what));
           all && !all->empty())
         left_out.push_back(what + ": " + std::to_string(all->size()));
-    if (const auto ours = with_.here.show(path("networks/" + percent_encode(shown.text("name")))))
+    if (const auto ours =
+            with_.local_server.show(path("networks/" + percent_encode(shown.text("name")))))
       for (const auto& [key, value] : config)
         if (value_in(config_of(*ours), key) != value)
           left_out.push_back(key + "=" + value +
                              ": its instances join the network of that name here");
     print("network " + shown.text("name") + " of type " + type, left_out);
-    if (exists_locally("networks", shown.text("name")) || !with_.does_it) return;
-    record_result(with_.here.request_and_wait(
+    if (exists_locally("networks", shown.text("name")) || !with_.is_confirmed) return;
+    record_result(with_.local_server.request_and_wait(
         "POST", path("networks"),
         body_of(shown, config, "\"type\":" + json_writer().value(type).take())));
   }
@@ -177,7 +178,7 @@ private:
   /// it, and waits for both sides.
   status request_push(const std::string& to, const std::string& body, const std::string& from,
                       const std::string& name) const {
-    const auto waits = with_.here.request("POST", to, body);
+    const auto waits = with_.local_server.request("POST", to, body);
     if (!waits) return waits.error();
     const auto operation = "/1.0/operations/" + waits->object("metadata").text("id");
     json_writer w;
@@ -191,14 +192,15 @@ private:
         .field("operation", "https://" + address_ + operation)
         .field("certificate", certificate_);
     w.field("secrets", waits->object("metadata").map("metadata").value_or(string_map{}));
-    const auto sends = with_.there.request("POST", from, w.end_object().end_object().take());
+    const auto sends =
+        with_.source_server.request("POST", from, w.end_object().end_object().take());
     if (!sends) {
       // Cancel the local operation, which would otherwise wait until it times out.
-      (void)with_.here.request("DELETE", operation).ok();
+      (void)with_.local_server.request("DELETE", operation).ok();
       return sends.error();
     }
-    const auto taken = with_.here.await(waits);
-    const auto sent = with_.there.await(sends);
+    const auto taken = with_.local_server.await(waits);
+    const auto sent = with_.source_server.await(sends);
     return taken || sent ? taken
                          : fail(errc::refused, taken.error().detail +
                                                    "; the other server: " + sent.error().detail);
@@ -211,9 +213,10 @@ private:
                                  const std::string& origin, std::optional<json_object>& existing) {
     std::string free;
     for (const auto& candidate : {name, name + "-adopted"}) {
-      const auto ours = is_new_ && !with_.does_it
-                            ? fail(errc::not_found, "")
-                            : with_.here.show(path(collection + "/" + percent_encode(candidate)));
+      const auto ours =
+          is_new_ && !with_.is_confirmed
+              ? fail(errc::not_found, "")
+              : with_.local_server.show(path(collection + "/" + percent_encode(candidate)));
       if (!ours && ours.error().code != errc::not_found) return ours.error();
       if (ours && has_origin(*ours, origin)) existing = *ours;
       if (existing) return candidate;
@@ -232,7 +235,7 @@ private:
     const auto place = is_cluster_ ? shown.text("location") : "";
     auto& becomes = volume_names_[with_.project + "/" + pool + "/" + name][place];
     if (const auto content = shown.text("content_type", "filesystem"); content != "filesystem") {
-      becomes = stays_there;
+      becomes = not_imported;
       return print("volume " + name, {"all of it: volumes of type " + content +
                                       " cannot be transferred from a server"});
     }
@@ -255,7 +258,7 @@ private:
     if (*called != name) print("    becomes " + *called + ": an unrelated volume has its name", {});
     if (!user->empty()) user->insert(0, "the instance ");
     if (user->empty() && existing && !is_unused(*existing)) *user = "an instance with this volume";
-    if (existing) print_repetition(*user);
+    if (existing) print_already_imported(*user);
     json_writer w;
     w.begin_object().field("name", *called).field("description", shown.text("description"));
     w.field("config", config).field("type", "custom");
@@ -263,7 +266,7 @@ private:
     const auto from =
         path("storage-pools/" + percent_encode(pool) + "/volumes/custom/" + percent_encode(name));
     const auto done =
-        !with_.does_it || !user->empty()
+        !with_.is_confirmed || !user->empty()
             ? ok()
             : request_push(path(here), w.end_object().take(),
                            is_cluster_ ? from + "&target=" + percent_encode(place) : from, name);
@@ -279,14 +282,14 @@ private:
   /// Prints that an object was imported before, and whether it is updated.
   /// @param started names the local instance whose start prevents the update; empty if there is
   /// none
-  static void print_repetition(const std::string& started) {
+  static void print_already_imported(const std::string& started) {
     print("    it is here already" +
               (started.empty() ? ", and gets the changes made since"
                                : ", and gets no changes: " + started + " has been started here"),
           {});
   }
 
-  /// Returns the local name of the volume that a disk device uses: `stays_there` if the volume is
+  /// Returns the local name of the volume that a disk device uses: `not_imported` if the volume is
   /// not imported, or an empty string if its import failed. Returns nothing if the project has no
   /// such volume on the source.
   /// @param place the source's cluster member that has the instance
@@ -311,9 +314,9 @@ private:
       if (value_in(device, "pool").empty() || source.empty()) continue;
       // A profile may name a volume that only the projects of its instances have.
       const auto becomes = local_volume_name(volume_home_, device, place)
-                               .value_or(one.type.empty() ? volume : stays_there);
+                               .value_or(one.type.empty() ? volume : not_imported);
       if (becomes.empty()) return fail(errc::refused, "its volume " + volume + " was not adopted");
-      if (becomes != stays_there) {
+      if (becomes != not_imported) {
         one.devices[name]["source"] = becomes + source.substr(volume.size());
         continue;
       }
@@ -345,8 +348,8 @@ private:
     const auto followed = map_volume_devices(one, "");
     drop_unsupported(with_, one);
     const bool is_first = is_new_ && one.name == "default";
-    for (int n = 1; !is_first && !(is_new_ && !with_.does_it); ++n) {
-      const auto there = with_.here.show(path("profiles/" + percent_encode(one.name)));
+    for (int n = 1; !is_first && !(is_new_ && !with_.is_confirmed); ++n) {
+      const auto there = with_.local_server.show(path("profiles/" + percent_encode(one.name)));
       if (!there || (config_of(*there) == one.config &&
                      there->devices("devices").value_or(device_map{}) == one.devices))
         break;
@@ -358,20 +361,20 @@ private:
       return record_result(followed);
     }
     renamed_[home_ + " " + theirs] = one.name;
-    if ((!is_first && exists_locally("profiles", one.name)) || !with_.does_it) return;
+    if ((!is_first && exists_locally("profiles", one.name)) || !with_.is_confirmed) return;
     json_writer w;
     write_fields(w.begin_object(), one);
-    record_result(with_.here.request_and_wait(is_first ? "PUT" : "POST",
-                                              path(is_first ? "profiles/default" : "profiles"),
-                                              w.end_object().take()));
+    record_result(with_.local_server.request_and_wait(
+        is_first ? "PUT" : "POST", path(is_first ? "profiles/default" : "profiles"),
+        w.end_object().take()));
   }
 
   /// Deletes the local copy of an instance that an earlier run has made.
   status delete_copy(const std::string& name) const {
     const auto target = path("instances/" + percent_encode(name));
-    const auto unprotected = with_.here.request_and_wait(
+    const auto unprotected = with_.local_server.request_and_wait(
         "PATCH", target, R"({"config":{"security.protection.delete":"false"}})");
-    return unprotected ? with_.here.request_and_wait("DELETE", target) : unprotected;
+    return unprotected ? with_.local_server.request_and_wait("DELETE", target) : unprotected;
   }
 
   /// Imports an instance through a backup, as `incus export` does. An earlier copy is replaced only
@@ -382,17 +385,20 @@ private:
     const auto scratch = scratch_file(with_);
     if (!scratch) return scratch.error();
     const storage::descriptor file(*scratch);
-    auto done = with_.there.request_and_wait("POST", path(backups), R"({"name":")" + name + "\"}");
+    auto done =
+        with_.source_server.request_and_wait("POST", path(backups), R"({"name":")" + name + "\"}");
     if (!done) return done;
-    done = with_.there.download(path(backups + "/" + name + "/export"), file.fd);
-    if (const auto gone = with_.there.request_and_wait("DELETE", path(backups + "/" + name)); !gone)
+    done = with_.source_server.download(path(backups + "/" + name + "/export"), file.fd);
+    if (const auto gone =
+            with_.source_server.request_and_wait("DELETE", path(backups + "/" + name));
+        !gone)
       print("    its backup " + name + " is left there: " + gone.error().detail, {});
     const auto place = "/proc/self/fd/" + std::to_string(file.fd);
     const auto text = done ? storage::read_backup_index(place) : done.error();
     const auto index = text ? json_object::parse(*text, text->size()) : text.error();
     if (!index) return index.error();
     if (replaces) {
-      const auto ours = with_.here.show(path("instances/" + percent_encode(one.name)));
+      const auto ours = with_.local_server.show(path("instances/" + percent_encode(one.name)));
       if (ours && (has_run(*ours) || !is_unused(*ours)))
         return fail(errc::refused, "it was started here meanwhile, and stays as it is");
       if (auto gone = delete_copy(one.name); !gone) return gone;
@@ -428,8 +434,8 @@ private:
 
   status transfer_instance(import_plan one) {
     const auto target = path("instances/" + percent_encode(one.name));
-    const auto ours =
-        is_new_ && !with_.does_it ? fail(errc::not_found, "") : with_.here.show(target);
+    const auto ours = is_new_ && !with_.is_confirmed ? fail(errc::not_found, "")
+                                                     : with_.local_server.show(target);
     if (!ours && ours.error().code != errc::not_found) return ours.error();
     if (ours && !has_origin(*ours, one.config[origin_key]))
       return fail(errc::conflict, "an unrelated instance has the name " + one.name +
@@ -437,9 +443,9 @@ private:
     const bool has_new_settings =
         ours && value_in(config_of(*ours), settings_key) != one.config[settings_key];
     const bool is_used = ours && (has_run(*ours) || !is_unused(*ours));
-    if (ours) print_repetition(is_used ? "it" : "");
+    if (ours) print_already_imported(is_used ? "it" : "");
     if (is_used) return ok();
-    const auto renamed = ours || (is_new_ && !with_.does_it)
+    const auto renamed = ours || (is_new_ && !with_.is_confirmed)
                              ? std::string{}
                              : renamed_copy_of(with_, one.config[origin_key]);
     if (!renamed) return renamed.error();
@@ -448,7 +454,7 @@ private:
       return ok();
     }
     if (has_new_settings) print("    its settings have changed there, and replace those here", {});
-    if (!with_.does_it) return ours ? ok() : check_preview(one);
+    if (!with_.is_confirmed) return ours ? ok() : check_preview(one);
     if (ours && !has_new_settings) {  // keep local edits if the source's settings are unchanged
       one = read_import_plan(*ours, one.type);
       std::erase_if(one.config,
@@ -461,20 +467,22 @@ private:
     const auto body = w.end_object().take();
     auto done = request_push(path("instances") + own_target(), body, target, one.name);
     if (!done || !has_new_settings) return done;
-    const auto refreshed = with_.here.show(target);
+    const auto refreshed = with_.local_server.show(target);
     if (!refreshed) return refreshed.error();
     for (const auto& [key, value] : config_of(*refreshed))
       if (key.starts_with("volatile.")) one.config[key] = value;
     json_writer settings;
     write_fields(settings.begin_object(), one);
-    return with_.here.request_and_wait("PUT", target, settings.end_object().take());
+    return with_.local_server.request_and_wait("PUT", target, settings.end_object().take());
   }
 
   /// Checks in a preview whether the instance could be imported. Skips everything that depends on
   /// objects that have not been imported yet.
   [[nodiscard]] status check_preview(import_plan one) const {
     if (is_new_) return ok();
-    const auto exists = [&](const std::string& what) { return with_.here.show(path(what)).ok(); };
+    const auto exists = [&](const std::string& what) {
+      return with_.local_server.show(path(what)).ok();
+    };
     const bool has_all = std::ranges::all_of(
         one.profiles, [&](const auto& name) { return exists("profiles/" + percent_encode(name)); });
     std::erase_if(one.devices, [](const auto& device) {
@@ -486,7 +494,7 @@ private:
   /// Returns the query parameter that places an instance on the local member, which has the
   /// imported volumes.
   [[nodiscard]] std::string own_target() const {
-    const auto ours = with_.here.show("/1.0");
+    const auto ours = with_.local_server.show("/1.0");
     if (!ours || !ours->object("environment").flag("server_clustered")) return {};
     return "&target=" + percent_encode(ours->object("environment").text("server_name"));
   }
@@ -516,10 +524,10 @@ status adopt_server(const adopt_context& with) {
     return fail(errc::bad_request, "--name is for one instance, not for a server");
   auto all = with;
   if (with.what.starts_with(scheme))
-    all.there.address = tls::canonical_address(
+    all.source_server.address = tls::canonical_address(
         with.what.substr(scheme.size(), with.what.find('/', scheme.size()) - scheme.size()));
   else
-    all.there.socket =
+    all.source_server.socket =
         std::filesystem::is_directory(with.what) ? with.what + "/unix.socket" : with.what;
   return adoption(std::move(all)).run();
 }

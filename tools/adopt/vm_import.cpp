@@ -22,7 +22,7 @@ std::string volume_path(const adopt_context& with, const string_map& device) {
 
 status upload_disk(const adopt_context& with, const std::string& target, const std::string& index,
                    const char* name, int disk) {
-  return with.here.upload(target + in_project(with.project), [&](int to) {
+  return with.local_server.upload(target + in_project(with.project), [&](int to) {
     auto out = storage::image_writer::begin(to, "lz4");
     auto written = out ? out->add_file("backup/index.yaml", index) : out.error();
     if (written) written = out->add_disk(name, disk);
@@ -86,7 +86,7 @@ status plan_vm(const adopt_context& with, import_plan& one, const std::vector<vm
     device = {{"type", "disk"}, {"pool", pool}, {"source", one.name + "-" + disks[n].device}};
     if (const auto bus = with.bus.empty() ? disks[n].bus : with.bus; !bus.empty())
       device["io.bus"] = bus;
-    if (with.here.show(volume_path(with, device)))
+    if (with.local_server.show(volume_path(with, device)))
       free = fail(errc::conflict, "Pool " + pool + " has a volume " + device["source"] +
                                       " already: delete it, or choose another --name");
   }
@@ -107,7 +107,8 @@ status import_vm(const adopt_context& with, const import_plan& one,
         upload_disk(with, "/1.0/instances", index_of(one), "backup/virtual-machine.img", files[0]);
   if (done || done.error().code == errc::unknown_outcome) return done;
   for (const auto& device : made)
-    if (const auto gone = with.here.request_and_wait("DELETE", volume_path(with, device)); !gone)
+    if (const auto gone = with.local_server.request_and_wait("DELETE", volume_path(with, device));
+        !gone)
       print("volume " + value_in(device, "source") + " stays: " + gone.error().detail, {});
   return done;
 }
@@ -128,7 +129,7 @@ status adopt_vm(const adopt_context& with, import_plan one, const std::vector<di
     print("    " + (n == 0 ? "root" : disks[n].device) +
               (files[n].path.empty() ? " is a new, empty disk" : " comes from " + files[n].name),
           {});
-  if (!may || !with.does_it) return may;
+  if (!may || !with.is_confirmed) return may;
   std::deque<storage::descriptor> held;
   std::vector<int> raw;
   for (const auto& file : files) {

@@ -29,11 +29,11 @@ std::uint64_t big_endian(std::string_view bytes, std::size_t at, std::size_t siz
 /// Verifies the MD5 checksum at offset `at`, which was computed with the checksum field set to
 /// zero.
 bool has_valid_checksum(std::string bytes, std::size_t at) {
-  const auto reported = bytes.substr(at, sum_bytes);
+  const auto stored_checksum = bytes.substr(at, sum_bytes);
   bytes.replace(at, sum_bytes, sum_bytes, '\0');
   unsigned char made[EVP_MAX_MD_SIZE];
   return EVP_Digest(bytes.data(), bytes.size(), made, nullptr, EVP_md5(), nullptr) == 1 &&
-         std::memcmp(made, reported.data(), sum_bytes) == 0;
+         std::memcmp(made, stored_checksum.data(), sum_bytes) == 0;
 }
 
 /// Returns the blob at an offset. Its length is the only little-endian number in this format.

@@ -13,7 +13,7 @@ namespace muster::tools {
 namespace {
 
 struct adopt_options {
-  adopt::adopt_context requests{};
+  adopt::adopt_context context{};
   std::string data_dir;
   std::vector<std::string> config;
   std::string certificate;
@@ -34,8 +34,8 @@ result<adopt::adopter> source_of(const std::string& what) {
 }
 
 status run_adopt(const adopt_options& given) {
-  auto with = given.requests;
-  with.here.socket = given.data_dir + "/unix.socket";
+  auto with = given.context;
+  with.local_server.socket = given.data_dir + "/unix.socket";
   for (const auto& one : given.config) {
     if (one.find('=') == std::string::npos)
       return fail(errc::bad_request, "-c takes KEY=VALUE, not " + one);
@@ -47,21 +47,22 @@ status run_adopt(const adopt_options& given) {
     if (!certificate || !key)
       return fail(errc::bad_request,
                   "name a certificate that the server trusts: --certificate FILE --key FILE");
-    with.there.client = {*certificate, *key};
+    with.source_server.client = {*certificate, *key};
   }
   const auto source = source_of(with.what);
   if (!source) return source.error();
-  if (auto there = with.here.show("/1.0/projects/" + text_rules::percent_encode(with.project));
+  if (auto there =
+          with.local_server.show("/1.0/projects/" + text_rules::percent_encode(with.project));
       !there)
     return there.error();
   if (auto valid = adopt::check_options(with); !valid) return valid;
-  if (with.does_it && *source != adopt::adopt_server && *source != adopt::adopt_disk)
+  if (with.is_confirmed && *source != adopt::adopt_server && *source != adopt::adopt_disk)
     if (auto whole = adopt::check_gzip_checksum(with.what); !whole) return whole;
   (void)std::signal(SIGPIPE, SIG_IGN);
   auto done = (*source)(with);
   if (done)
-    std::cout << (with.does_it ? "The import is complete. The new instances are stopped\n"
-                               : "nothing was changed: --yes adopts it\n");
+    std::cout << (with.is_confirmed ? "The import is complete. The new instances are stopped\n"
+                                    : "nothing was changed: --yes adopts it\n");
   return done;
 }
 
@@ -69,7 +70,7 @@ status run_adopt(const adopt_options& given) {
 
 void add_adopt(CLI::App& app, ended& how) {
   const auto with = std::make_shared<adopt_options>();
-  auto& w = with->requests;
+  auto& w = with->context;
   w.project = "default";
   w.work_dir = "/var/tmp";
   auto* to = app.add_subcommand(
@@ -77,7 +78,7 @@ void add_adopt(CLI::App& app, ended& how) {
   to->add_option("WHAT", w.what,
                  "A file, or the socket, data directory or https:// address of a server")
       ->required();
-  to->add_flag("--yes", w.does_it, "Import now. Without this flag, only show a preview");
+  to->add_flag("--yes", w.is_confirmed, "Import now. Without this flag, only show a preview");
   to->add_option("--name", w.name, "Name the new instance");
   to->add_option("--project", w.project, "Import a file into this project")->capture_default_str();
   to->add_option("--storage", w.pool, "Put all disks into this pool");
@@ -93,7 +94,7 @@ void add_adopt(CLI::App& app, ended& how) {
   to->add_option("--certificate", with->certificate,
                  "Authenticate to an https:// server with this client certificate");
   to->add_option("--key", with->key, "Private key of that certificate");
-  to->add_option("--fingerprint", w.there.fingerprint,
+  to->add_option("--fingerprint", w.source_server.fingerprint,
                  "Expect this fingerprint of the server's certificate");
   add_data_dir(to, with->data_dir);
   to->callback([with, &how] { how = end_of(run_adopt(*with)); });

@@ -10,9 +10,10 @@ __attribute__((weak)) int MallocExtension_SetNumericProperty(const char* name, s
 namespace muster::tools {
 
 void bound_free_memory() {
-  constexpr std::size_t at_hand_max = 4U << 20U;
+  constexpr std::size_t thread_cache_bytes_max = 4U << 20U;
   if (MallocExtension_SetNumericProperty != nullptr)
-    MallocExtension_SetNumericProperty("tcmalloc.max_total_thread_cache_bytes", at_hand_max);
+    MallocExtension_SetNumericProperty("tcmalloc.max_total_thread_cache_bytes",
+                                       thread_cache_bytes_max);
 }
 
 void release_free_memory() {

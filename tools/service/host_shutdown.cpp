@@ -41,7 +41,7 @@ std::string end_together(instances::instance_driver& driver,
             patience == 0 || value_in(c.config, "boot.host_shutdown_action") == "force-stop";
         if (!is_forced && driver.stop(c, false, patience)) continue;
         if (driver.stop(c, true, 0) || driver.pid_of(c.id) == 0) continue;
-        const auto ended = driver.end_now(c.id);
+        const auto ended = driver.kill_and_wait(c.id);
         const std::lock_guard guard(lock);
         if (!ended) left += (left.empty() ? "" : "; ") + c.host_name + ": " + ended.error().detail;
       }

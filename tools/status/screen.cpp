@@ -20,10 +20,7 @@ std::string quorum_sentence(const json_object& q, const std::string& state) {
   const auto voters = q.number("voters");
   const auto text = std::to_string(q.number("needed")) + " of " + std::to_string(voters) +
                     " voters needed, " + std::to_string(q.number("reachable")) + " reachable: ";
-  if (state == "no quorum")
-    return text +
-           "writes are refused. Start the missing members; if they are lost permanently, stop "
-           "musterd on this member and run: muster recover";
+  if (state == "no quorum") return text + "writes are refused";
   if (voters <= 1) return text + "none may fail, every write is durable on one server only";
   const auto may_fail = q.number("may_fail");
   return text + (may_fail == 0 ? "no more" : std::to_string(may_fail) + " more") + " may fail";
@@ -34,7 +31,8 @@ std::string disk_of(const json_object& m) {
   const auto total = disk.number("total");
   if (total <= 0) return "-";
   return std::to_string(100 - disk.number("free") * 100 / total) + "% of " +
-         std::to_string(total >> 30) + "GiB";
+         (total >> 30 == 0 ? std::to_string(total >> 20) + "MiB"
+                           : std::to_string(total >> 30) + "GiB");
 }
 
 /// Without a quorum nobody is online, and some can be reached.
@@ -142,6 +140,19 @@ std::string failover_line(const json_object& seen) {
                         " protected instances can fail over: muster replica list\n";
 }
 
+/// Returns the line with the build and the level. During an upgrade, it lists the other members.
+std::string version_line(const json_object& seen) {
+  if (!seen.has("level")) return "";
+  std::string others;
+  for (const auto& m : list(seen, "members"))
+    if (m.flag("reachable") && m.has("load") && m.text("version") != seen.text("version"))
+      others += (others.empty() ? "; another build runs on " : ", ") + m.text("name");
+  return "version  " +
+         one_line(seen.text("version") + ", level " + std::to_string(seen.number("level")) +
+                  others) +
+         "\n";
+}
+
 }  // namespace
 
 std::string one_line(std::string text) {
@@ -188,13 +199,13 @@ std::string screen_of(const json_object& seen) {
     text += "         " + one_line(why) + "\n";
   for (const auto& step : next_steps(seen)) text += "next     " + one_line(step) + "\n";
   for (const auto& what : seen.list("mended").value_or(std::vector<std::string>{}))
-    text += "repaired " + one_line(what) + "\n";
+    text += "repaired " + one_line(what) + ". No action is needed unless this recurs\n";
   if (!seen.has("quorum")) return text;
   const auto leader = one_line(seen.text("leader"));
   text += "quorum   " + quorum_sentence(seen.object("quorum"), state) + "\n";
   text += "leader   " + (leader.empty() ? "none" : leader) + ", term " +
           std::to_string(seen.number("term")) + ", entry " + std::to_string(seen.number("commit")) +
-          "\n" + replicas_line(seen) + failover_line(seen);
+          "\n" + version_line(seen) + replicas_line(seen) + failover_line(seen);
   for (const auto& v : list(seen, "vaults")) text += "vault    " + vault_sentence(v) + "\n";
   text += "\n";
   std::vector<row> rows{
@@ -202,7 +213,7 @@ std::string screen_of(const json_object& seen) {
   std::string roles;
   for (const auto& m : list(seen, "members")) {
     rows.push_back(row_of(m));
-    if (const auto why = m.text("role_reason"); !why.empty())
+    if (const auto why = m.text("role_reason"); !why.empty() && state != "no quorum")
       roles += "  " +
                one_line(m.text("name") + ": " + m.text("role") + " since " +
                         m.text("role_since").substr(0, 19) + ", " + why) +

@@ -24,7 +24,7 @@ status probe_port(pid_t init, const health_check& how, in_addr address) {
   if (::setns(network.fd, CLONE_NEWNET) != 0)
     return fail(errc::refused, "the container is not running");
   const storage::descriptor to(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const timeval timeout{static_cast<time_t>(how.patience_s), 0};
+  const timeval timeout{static_cast<time_t>(how.timeout_s), 0};
   for (const int way : {SO_SNDTIMEO, SO_RCVTIMEO})
     ::setsockopt(to.fd, SOL_SOCKET, way, &timeout, sizeof timeout);
   const sockaddr_in at{AF_INET, htons(static_cast<std::uint16_t>(how.port)), address, {}};
@@ -59,7 +59,7 @@ status probe_by_command(const instance_driver& driver, const container& c,
   if (!helper) return helper.error();
   const auto running = mark_of(*helper);
   const bool is_late =
-      running && !wait_until_ended(*running, static_cast<int>(how.patience_s * 1000));
+      running && !wait_until_ended(*running, static_cast<int>(how.timeout_s * 1000));
   if (is_late) {
     constexpr int for_helper_ms = 2000;
     // The helper process forwards the value of SIGRTMIN as a signal to the health check command.
@@ -70,7 +70,7 @@ status probe_by_command(const instance_driver& driver, const container& c,
   if (code == 0) return ok();
   return fail(
       errc::refused,
-      is_late ? "the health check command timed out after " + std::to_string(how.patience_s) + " s"
+      is_late ? "the health check command timed out after " + std::to_string(how.timeout_s) + " s"
               : "the health check command exited with code " + std::to_string(code));
 }
 
@@ -86,7 +86,7 @@ status probe_tcp(pid_t init, const std::string& address, unsigned port) {
   in_addr parsed{};
   if (::inet_pton(AF_INET, address.c_str(), &parsed) != 1)
     return fail(errc::bad_request, address + " is not an IPv4 address");
-  return probe_port(init, {.by = health_check::method::tcp, .port = port, .patience_s = 1}, parsed);
+  return probe_port(init, {.by = health_check::method::tcp, .port = port, .timeout_s = 1}, parsed);
 }
 
 }  // namespace muster::instances

@@ -31,8 +31,8 @@ bool should_restart(const instance& row, const string_map& config, bool has_fail
       .value_or(row.config.contains(replica_of_key) || (has_failed && !row.ephemeral));
 }
 
-bool pause_application(const instances_settings& with, const acting_member& me, const instance& row,
-                       memory& known, std::uint64_t now_ms) {
+bool schedule_restart(const instances_settings& with, const acting_member& me, const instance& row,
+                      memory& known, std::uint64_t now_ms) {
   const auto failure = exit_failure_from_log(container_directory(with.data_dir, row.head.id));
   if (!should_restart(row, expand(*me.view, row).config, !failure.empty())) return false;
   const auto pause_s = note_pause(known, now_ms) / 1000;

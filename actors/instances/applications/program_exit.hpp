@@ -12,7 +12,7 @@ inline constexpr const char* application_ends = "Application container ends by i
 bool should_restart(const instance& row, const string_map& config, bool has_failed);
 /// Schedules the restart of a container whose program has exited: stores the restart time in
 /// `known`, logs it and raises a warning. Returns false if the container is not to be restarted.
-bool pause_application(const instances_settings& with, const acting_member& me, const instance& row,
-                       memory& known, std::uint64_t now_ms);
+bool schedule_restart(const instances_settings& with, const acting_member& me, const instance& row,
+                      memory& known, std::uint64_t now_ms);
 
 }  // namespace muster::instances

@@ -182,7 +182,7 @@ void spread_over_cpus(const std::string& data_dir, const std::map<object_id, str
     auto& now = at->second;
     count(server, now, -1);
     const auto next = choose_cpus(config, server, now);
-    if (next != now && hold_to(data_dir, id, {cpuset_limit(next, server)})) now = next;
+    if (next != now && apply_cgroup_limits(data_dir, id, {cpuset_limit(next, server)})) now = next;
     count(server, now, 1);
   }
 }
@@ -234,7 +234,8 @@ bool container_cgroups::is_frozen() const {
   return state.starts_with("FR") || text("cgroup.freeze").starts_with("1");
 }
 
-status hold_to(const std::string& data_dir, object_id id, const std::vector<group_limit>& limits) {
+status apply_cgroup_limits(const std::string& data_dir, object_id id,
+                           const std::vector<group_limit>& limits) {
   std::string refused;
   for (const auto& place : cgroup_paths_of(cgroup_tree(data_dir, id)))
     for (const auto& limit : limits)

@@ -33,7 +33,8 @@ private:
 /// Applies limits to a running container, and skips those that the kernel does not support.
 /// @errors errc::refused names the limits that the kernel rejects now, e.g. less memory than is in
 /// use
-status hold_to(const std::string& data_dir, object_id id, const std::vector<group_limit>& limits);
+status apply_cgroup_limits(const std::string& data_dir, object_id id,
+                           const std::vector<group_limit>& limits);
 /// Removes the cgroups of a stopped container, including those created inside it.
 void remove_cgroups(const std::string& data_dir, object_id id);
 /// Returns the CPU time in a `cpu.stat` of cgroup v2, or 0 if it has no `usage_usec`, as in v1.

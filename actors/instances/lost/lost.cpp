@@ -136,7 +136,7 @@ void set_apart(instance& i) {
   for (auto& [name, device] : i.devices)
     for (const char* key : {"hwaddr", "ipv4.address", "ipv6.address"}) device.erase(key);
   std::erase_if(i.config, [](const auto& item) {
-    return state::volatile_scope_of(item.first) == state::volatile_scope::of_itself;
+    return state::volatile_scope_of(item.first) == state::volatile_scope::instance_only;
   });
 }
 

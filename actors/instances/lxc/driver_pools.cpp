@@ -97,7 +97,7 @@ status lxc_driver::unpack_into(const std::string& unfinished, const container& c
 }
 
 /// The image may have been deleted since: what is unpacked will do.
-status lxc_driver::bring_unpacked(const container& c, object_id from) {
+status lxc_driver::provide_unpacked_image(const container& c, object_id from) {
   if (auto in_place = check_pool(c.pool); !in_place) return in_place;
   const auto there = unpacked_directory(data_dir_, pool_of(data_dir_, from), c.image);
   if (::access(there.c_str(), F_OK) != 0) return unpack(c.pool, c);
@@ -107,7 +107,7 @@ status lxc_driver::bring_unpacked(const container& c, object_id from) {
   });
 }
 
-void lxc_driver::note_pool(const std::string& pool, const status& in_place, bool is_mounted) {
+void lxc_driver::set_pool_status(const std::string& pool, const status& in_place, bool is_mounted) {
   if (in_place) {
     const auto place = data_dir_ + "/storage-pools/" + pool;
     std::error_code ignored;

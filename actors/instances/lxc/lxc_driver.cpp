@@ -82,7 +82,7 @@ status lxc_driver::send_image(const container& c,
   return ended ? outcome_of(*ended) : ended.error();
 }
 
-status lxc_driver::take_image(const container& c, const part_source& give) {
+status lxc_driver::receive_image(const container& c, const part_source& give) {
   if (auto there = check_pool(c.pool); !there) return there;
   return make_unpacked(c.pool, c.image, [&](const std::string& into) {
     auto ended = run_box_from({"take-folder", into}, silence_max, {}, give);
@@ -90,7 +90,7 @@ status lxc_driver::take_image(const container& c, const part_source& give) {
   });
 }
 
-void lxc_driver::find_again(const container& c) const {
+void lxc_driver::restore_pool_link(const container& c) const {
   const auto directory = container_directory(data_dir_, c.id);
   struct stat there{};
   if (c.pool.empty() || c.pool == "default" || ::stat(directory.c_str(), &there) == 0) return;
@@ -251,7 +251,7 @@ void lxc_driver::kill(object_id id) const {
   thaw(data_dir_, id);
 }
 
-status lxc_driver::end_now(object_id id) const {
+status lxc_driver::kill_and_wait(object_id id) const {
   constexpr int end_time_max_ms = 10'000;
   constexpr int tries_max = 3;  // it may have started itself anew meanwhile
   for (int n = 0; n < tries_max; ++n) {
@@ -282,17 +282,17 @@ status lxc_driver::limit(const container& c) {
   (void)hold_to_disk_size(c).ok();
   if (pid_of(c.id) == 0) return ok();
   reserve(c);
-  return hold_to(data_dir_, c.id, all_limits(c));
+  return apply_cgroup_limits(data_dir_, c.id, all_limits(c));
 }
 
-status lxc_driver::fit(const container& c) { return run("fit", c, {}, start_time_max); }
+status lxc_driver::apply_devices(const container& c) { return run("fit", c, {}, start_time_max); }
 
-bool lxc_driver::fits(const container& c) const {
+bool lxc_driver::has_devices(const container& c) const {
   const auto init = pid_of(c.id);
-  return init == 0 || (has_devices(c, init) && has_lxcfs(init));
+  return init == 0 || (instances::has_devices(c, init) && has_lxcfs(init));
 }
 
-status lxc_driver::tidy(const container& c) { return run("tidy", c, {}, quick_time_max); }
+status lxc_driver::clean_up(const container& c) { return run("tidy", c, {}, quick_time_max); }
 
 status lxc_driver::publish(const container& c, const publish_request& what) {
   const auto pool = pool_of(data_dir_, c.id);
@@ -311,13 +311,13 @@ status lxc_driver::publish(const container& c, const publish_request& what) {
   return run_long("publish", w, what.take);
 }
 
-status lxc_driver::keep(const container& c, const std::string& to, const std::string& from,
-                        const std::string& into) {
+status lxc_driver::copy_files(const container& c, const std::string& to, const std::string& from,
+                              const std::string& into) {
   if (auto there = check_pool(pool_of(data_dir_, c.id)); !there) return there;
   return run_long("keep", {c, {{"from", from}, {"to", to}, {"into", into}}, {}, {}}, {});
 }
 
-status lxc_driver::renew(const container& c, const container& before) {
+status lxc_driver::create_fresh_root(const container& c, const container& before) {
   const auto pool = pool_of(data_dir_, c.id);
   if (auto there = check_pool(pool); !there) return there;
   if (const auto who = load_container_identity(container_directory(data_dir_, c.id));
@@ -335,8 +335,8 @@ status lxc_driver::renew(const container& c, const container& before) {
   return run_long("renew", w, {});
 }
 
-status lxc_driver::gather(const container& now, const container& next,
-                          const std::vector<std::string>& snapshots) {
+status lxc_driver::copy_to_pool(const container& now, const container& next,
+                                const std::vector<std::string>& snapshots) {
   if (auto there = check_pool(next.pool); !there) return there;
   auto who = load_container_identity(container_directory(data_dir_, now.id));
   if (!who) return who.error();
@@ -345,10 +345,10 @@ status lxc_driver::gather(const container& now, const container& next,
   const auto can = layout_on(next, next.pool, *place);
   if (!can) return can.error();
   if (*can != who->how) return different_layouts();
-  if (auto brought = bring_unpacked(next, now.id); !brought) return brought;
-  if (auto kept = keep(now, tree_name(now, who->how), {}, *place); !kept) return kept;
+  if (auto brought = provide_unpacked_image(next, now.id); !brought) return brought;
+  if (auto kept = copy_files(now, tree_name(now, who->how), {}, *place); !kept) return kept;
   for (const auto& tree : snapshots)
-    if (auto kept = keep(now, tree, tree, *place); !kept) return kept;
+    if (auto kept = copy_files(now, tree, tree, *place); !kept) return kept;
   who->generation = next.generation;
   who->birth = storage::record_creation(data_dir_, *place);
   return store_container_identity(*place, *who);
@@ -361,7 +361,7 @@ status lxc_driver::unpack_backup(const container& c, const backup_request& what)
   return run_long("unpack-backup", w, {});
 }
 
-status lxc_driver::hand_out(const container& c, const backup_request& what) {
+status lxc_driver::send_to_server(const container& c, const backup_request& what) {
   const auto pool = pool_of(data_dir_, c.id);
   if (auto there = check_pool(pool); !there) return there;
   const auto who = load_container_identity(container_directory(data_dir_, c.id));
@@ -439,8 +439,8 @@ result<layout> lxc_driver::layout_for(const container& c) {
   return layout_on(c, pool_of(data_dir_, c.id), container_directory(data_dir_, c.id));
 }
 
-status lxc_driver::take(const container& c, layout how, std::uint64_t carried,
-                        const part_source& give) {
+status lxc_driver::receive_transfer(const container& c, layout how, std::uint64_t carried,
+                                    const part_source& give) {
   const auto directory = container_directory(data_dir_, c.id);
   if (const auto linked = layout_for(c); !linked)
     return linked.error();  // the pool may have older files
@@ -451,14 +451,14 @@ status lxc_driver::take(const container& c, layout how, std::uint64_t carried,
         directory +
             " contains instance files that no other member has taken over: move them elsewhere");
   if (who)
-    if (auto left = leave(c); !left) return left;
+    if (auto left = discard_outdated_files(c); !left) return left;
   auto can = layout_for(c);
   if (!can) return can.error();
   return *can == how ? take_parcel(c, how, give) : status(different_layouts());
 }
 
-status lxc_driver::take_beside(const container& c, layout how, const std::string& own_tree,
-                               const part_source& give) {
+status lxc_driver::receive_replacement(const container& c, layout how, const std::string& own_tree,
+                                       const part_source& give) {
   if (auto there = check_pool(pool_of(data_dir_, c.id)); !there) return there;
   const auto who = load_container_identity(container_directory(data_dir_, c.id));
   if (!who) return who.error();
@@ -474,7 +474,7 @@ status lxc_driver::take_parcel(const container& c, layout how, const part_source
   return ended ? outcome_of(*ended) : ended.error();
 }
 
-status lxc_driver::leave(const container& c) {
+status lxc_driver::discard_outdated_files(const container& c) {
   release(c);
   return run("leave", c, {}, quick_time_max);
 }
@@ -506,7 +506,7 @@ result<pid_t> lxc_driver::exec(const container& c, const exec_spec& what,
   return spawn_box(arguments_of(what.is_console ? "console" : "exec", c), io, encode(w));
 }
 
-std::shared_ptr<void> lxc_driver::shut_files(object_id id) {
+std::shared_ptr<void> lxc_driver::block_file_access(object_id id) {
   const auto turn = [this, id] {
     const std::lock_guard guard(lock_);
     ++shut_[id];
@@ -559,10 +559,10 @@ std::pair<std::string, std::string> lxc_driver::program() const {
   return {"lxc", ::lxc_get_version()};
 }
 
-void lxc_driver::spread_over_cpus(const std::map<object_id, string_map>& configs) {
+void lxc_driver::rebalance_cpus(const std::map<object_id, string_map>& configs) {
   instances::spread_over_cpus(data_dir_, configs);
 }
 
-std::string lxc_driver::shown_since() const { return lxcfs_run(); }
+std::string lxc_driver::lxcfs_generation() const { return lxcfs_run(); }
 
 }  // namespace muster::instances

@@ -13,47 +13,47 @@ public:
 
   [[nodiscard]] std::pair<std::string, std::string> program() const override;
 
-  void find_again(const container& c) const override;
+  void restore_pool_link(const container& c) const override;
   status create(const container& c) override;
   status start(const container& c) override;
   status stop(const container& c, bool force, int timeout_s) override;
   status freeze(const container& c, bool on) override;
   status limit(const container& c) override;
-  status fit(const container& c) override;
-  [[nodiscard]] bool fits(const container& c) const override;
-  status tidy(const container& c) override;
+  status apply_devices(const container& c) override;
+  [[nodiscard]] bool has_devices(const container& c) const override;
+  status clean_up(const container& c) override;
   status publish(const container& c, const publish_request& what) override;
-  status keep(const container& c, const std::string& to, const std::string& from,
-              const std::string& into) override;
-  status bring_unpacked(const container& c, object_id from) override;
-  status renew(const container& c, const container& before) override;
-  status gather(const container& now, const container& next,
-                const std::vector<std::string>& snapshots) override;
+  status copy_files(const container& c, const std::string& to, const std::string& from,
+                    const std::string& into) override;
+  status provide_unpacked_image(const container& c, object_id from) override;
+  status create_fresh_root(const container& c, const container& before) override;
+  status copy_to_pool(const container& now, const container& next,
+                      const std::vector<std::string>& snapshots) override;
   status unpack_backup(const container& c, const backup_request& what) override;
-  status hand_out(const container& c, const backup_request& what) override;
+  status send_to_server(const container& c, const backup_request& what) override;
   status receive(const container& c, const backup_request& what) override;
   status drop(const container& c, const std::vector<std::string>& trees) override;
   status back_up(const container& c, const backup_request& what) override;
   status send(const container& c, const std::vector<std::pair<std::string, std::string>>& trees,
               const std::function<status(std::string_view)>& take) override;
   result<layout> layout_for(const container& c) override;
-  status take(const container& c, layout how, std::uint64_t carried,
-              const part_source& give) override;
-  status take_beside(const container& c, layout how, const std::string& own_tree,
-                     const part_source& give) override;
+  status receive_transfer(const container& c, layout how, std::uint64_t carried,
+                          const part_source& give) override;
+  status receive_replacement(const container& c, layout how, const std::string& own_tree,
+                             const part_source& give) override;
   status send_image(const container& c,
                     const std::function<status(std::string_view)>& take) override;
-  status take_image(const container& c, const part_source& give) override;
-  status leave(const container& c) override;
+  status receive_image(const container& c, const part_source& give) override;
+  status discard_outdated_files(const container& c) override;
   status remove(const container& c) override;
   void sweep_trash() override;
   result<int> files(const container& c) override;
   result<int> files_below(const std::string& folder) override;
-  std::shared_ptr<void> shut_files(object_id id) override;
+  std::shared_ptr<void> block_file_access(object_id id) override;
   result<pid_t> exec(const container& c, const exec_spec& what, const child_io& io) const override;
 
   void kill(object_id id) const override;
-  [[nodiscard]] status end_now(object_id id) const override;
+  [[nodiscard]] status kill_and_wait(object_id id) const override;
 
   [[nodiscard]] std::map<object_id, found> observe() override { return watch_.observe(); }
   [[nodiscard]] std::optional<usage> use_of(object_id id) const override {
@@ -63,12 +63,12 @@ public:
   [[nodiscard]] std::vector<std::string> unpacked() const override;
   void remove_unpacked(const std::string& image, bool for_good,
                        const std::function<bool()>& is_free) override;
-  void note_pool(const std::string& pool, const status& in_place, bool is_mounted) override;
+  void set_pool_status(const std::string& pool, const status& in_place, bool is_mounted) override;
 
   status check_pool(const std::string& pool) override;
 
-  void spread_over_cpus(const std::map<object_id, string_map>& configs) override;
-  [[nodiscard]] std::string shown_since() const override;
+  void rebalance_cpus(const std::map<object_id, string_map>& configs) override;
+  [[nodiscard]] std::string lxcfs_generation() const override;
 
 protected:
   /// It has a directory that is its own, with what has come for it.

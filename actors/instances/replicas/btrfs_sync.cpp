@@ -180,7 +180,8 @@ void drop_unfinished(const std::string& store) {
 status commit_sync(const std::string& store, const sync_manifest& note,
                    const storage::write_error_watch& disk) {
   for (const auto& name : parts_of(note))
-    if (const auto part = storage::inspect_subvolume(store + "/" + name); !part || !part->is_kept)
+    if (const auto part = storage::inspect_subvolume(store + "/" + name);
+        !part || !part->is_readonly)
       return fail(errc::refused,
                   "the received replica sync is incomplete: it lacks the subvolume " + name);
   if (auto synced = disk.sync(); !synced) return synced;
@@ -242,7 +243,7 @@ status begin_sync(const std::string& store, const std::string& directory, bool i
     if (const auto part = store + "/" + snapshot_part(uuid); ::access(part.c_str(), F_OK) != 0)
       snapshots.emplace_back(dir, part);
   };
-  snapshot_sources now{{directory + "/" + note->dir, store + "/" + own_part(*note)}};
+  snapshot_sources now{{directory + "/" + note->dir, store + "/" + instance_part(*note)}};
   for (const auto& uuid : note->snapshots) add_snapshot(directory + "/snapshots/" + uuid, uuid);
   for (const auto& v : note->volumes) {
     now.emplace_back(volumes + v.uuid, store + "/" + volume_part(*note, v.id));
@@ -289,7 +290,7 @@ status install_volume(const std::string& store, const std::string& part,
   const auto incoming = store + "/coming-" + who.instance;
   if (fs::exists(incoming, failed))
     if (auto gone = storage::drop_subvolume(incoming); !gone) return gone;
-  if (!storage::make_like(store + "/" + part, incoming)) return part_creation_failure(incoming);
+  if (!storage::make_like(store + "/" + part, incoming)) return creation_failure(incoming);
   return install_volume_directory(incoming, there, who, data_dir);
 }
 
@@ -330,9 +331,9 @@ status open_sync(const std::string& store, const std::string& directory,
     return storage::make_like(store + "/" + part, unfinished + "/" + to);
   };
   for (const auto& uuid : note->snapshots)
-    if (!lay(snapshot_part(uuid), "snapshots/" + uuid)) return part_creation_failure(uuid);
-  if (!lay(own_part(*note), note->dir)) return part_creation_failure(note->dir);
-  if (::rename(unfinished.c_str(), whole.c_str()) != 0) return part_creation_failure(whole);
+    if (!lay(snapshot_part(uuid), "snapshots/" + uuid)) return creation_failure(uuid);
+  if (!lay(instance_part(*note), note->dir)) return creation_failure(note->dir);
+  if (::rename(unfinished.c_str(), whole.c_str()) != 0) return creation_failure(whole);
   return storage::sync_directory(directory);
 }
 

@@ -24,12 +24,13 @@ result<sync_manifest> begin_promotion(const std::string& store) {
     if (!opened || opened->of != sync->of)
       return fail(errc::refused, "the replica in " + store +
                                      " now belongs to a different version of the instance's files");
-    if (std::rename((store + manifest_name).c_str(), (store + going_name).c_str()) != 0)
-      return part_creation_failure(store + going_name);
+    if (std::rename((store + manifest_name).c_str(), (store + promoting_manifest_name).c_str()) !=
+        0)
+      return creation_failure(store + promoting_manifest_name);
   }
   ::unlink((store + mirror_mark_name).c_str());
   if (auto synced = storage::sync_directory(store); !synced) return synced.error();
-  if (::access((store + going_name).c_str(), F_OK) != 0)
+  if (::access((store + promoting_manifest_name).c_str(), F_OK) != 0)
     return fail(errc::refused, "the replica in " + store + " is no longer complete");
   return load_sync_manifest(store, opened_name);
 }
@@ -40,14 +41,14 @@ status move_tree(const std::string& part, const std::string& to,
                  const std::function<void()>& report) {
   const auto from = storage::is_counted(part) ? part : part + "/files";
   if (std::rename(from.c_str(), to.c_str()) == 0) return ok();
-  if (errno != EXDEV) return part_creation_failure(to);
+  if (errno != EXDEV) return creation_failure(to);
   const auto unfinished = to + ".new";
   std::error_code failed;
   fs::remove_all(unfinished, failed);
   const auto files = begin_files(unfinished);
   if (!files) return files.error();
   if (auto copied = copy_tree(part + "/files", *files, report); !copied) return copied;
-  return std::rename(unfinished.c_str(), to.c_str()) == 0 ? ok() : part_creation_failure(to);
+  return std::rename(unfinished.c_str(), to.c_str()) == 0 ? ok() : creation_failure(to);
 }
 
 /// Moves the directories of the instance and its volumes out of the replica store. Skips
@@ -93,7 +94,7 @@ status open_mirror(const std::string& store, const std::string& directory,
   const auto pool = fs::path(store).parent_path().parent_path().filename().string();
   if (auto noted = storage::write_file_durably(unfinished + in_mirror_name, pool); !noted)
     return noted;
-  if (std::rename(unfinished.c_str(), whole.c_str()) != 0) return part_creation_failure(whole);
+  if (std::rename(unfinished.c_str(), whole.c_str()) != 0) return creation_failure(whole);
   return storage::sync_directory(directory);
 }
 
@@ -113,7 +114,7 @@ status promote_mirror(const std::string& directory, const std::function<void()>&
   if (auto synced = storage::sync_directory(arrived); !synced) return synced;
   std::error_code failed;
   for (const auto& name : parts_in(store)) fs::remove_all(store + "/" + name, failed);
-  for (const char* name : {going_name, opened_name}) fs::remove(store + name, failed);
+  for (const char* name : {promoting_manifest_name, opened_name}) fs::remove(store + name, failed);
   return ok();
 }
 

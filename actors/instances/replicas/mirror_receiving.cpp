@@ -30,7 +30,7 @@ result<std::string> begin_part(const std::string& store, const std::string& name
   if (!is_in_store(part)) {
     const auto counted = storage::make_counted(part);
     if (!counted) return counted.error();
-    if (!*counted && ::mkdir(part.c_str(), passage) != 0) return part_creation_failure(part);
+    if (!*counted && ::mkdir(part.c_str(), passage) != 0) return creation_failure(part);
     ::chmod(part.c_str(), passage);
   }
   return part + "/files";
@@ -100,17 +100,16 @@ status store_journal(const std::string& store, const sync_manifest& note) {
   constexpr std::uint64_t sync_each_bytes = 32U << 20;
   const storage::descriptor file(::open(store.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
   const auto path = store + journal_name;
-  if (file.fd < 0 || !storage::write_all(file.fd, text_of(note)))
-    return part_creation_failure(path);
+  if (file.fd < 0 || !storage::write_all(file.fd, text_of(note))) return creation_failure(path);
   std::uint64_t bytes = 0;
   status kept = ok();
   const auto settle = [&] {
-    return ::fsync(file.fd) == 0 ? storage::check_room(store, bytes) : part_creation_failure(path);
+    return ::fsync(file.fd) == 0 ? storage::check_room(store, bytes) : creation_failure(path);
   };
   const bool is_whole = storage::frame_reader(STDIN_FILENO).copy_to([&](std::string_view some) {
     const auto before = std::exchange(bytes, bytes + some.size());
     if (!storage::write_all(file.fd, some))
-      kept = part_creation_failure(path);
+      kept = creation_failure(path);
     else if (before / sync_each_bytes != bytes / sync_each_bytes)
       kept = settle();
     return kept.ok();
@@ -125,7 +124,7 @@ status store_journal(const std::string& store, const sync_manifest& note) {
   return ::linkat(AT_FDCWD, storage::path_of_descriptor(file.fd).c_str(), AT_FDCWD, path.c_str(),
                   AT_SYMLINK_FOLLOW) == 0
              ? ok()
-             : part_creation_failure(path);
+             : creation_failure(path);
 }
 
 /// Returns this member's former directory with that UUID, in its usual place or in the trash.
@@ -212,7 +211,7 @@ status seed_snapshots(const std::string& store, const std::string& request) {
   auto list = storage::new_list();
   list.seed = *seed;
   storage::scan_options how{nullptr, list.seed};
-  how.is_hurried = true;
+  how.skips_writeback = true;
   for (std::size_t n = 2; n + 1 < words.size(); n += 2) {
     const auto& name = words[n];
     const auto copied = copy_part(store, words[n + 1], name);
@@ -237,7 +236,8 @@ status list_mirror(const std::string& store, const std::string& directory) {
   if (!alone) return alone.error();
   if (auto finished = finish_journal(store); !finished) return finished;
   const storage::write_error_watch disk(store);
-  for (const char* name : {going_name, mirror_mark_name}) ::unlink((store + name).c_str());
+  for (const char* name : {promoting_manifest_name, mirror_mark_name})
+    ::unlink((store + name).c_str());
   if (parts_in(store).empty()) seed_mirror(store, directory);
   drop_lists(store, {});
   std::vector<storage::scan_root> trees;

@@ -42,7 +42,7 @@ status store_list(const storage::tree_list& list, const std::string& path) {
   const bool is_kept =
       storage::write_list(storage::sink_of(file.fd), list, storage::list_audience::this_server) &&
       std::rename(unfinished.c_str(), path.c_str()) == 0;
-  return is_kept ? ok() : part_creation_failure(path);
+  return is_kept ? ok() : creation_failure(path);
 }
 
 /// Removes the replica that this member held before it received the instance by another kind of
@@ -101,7 +101,7 @@ status send_changes(const std::string& store, const std::string& directory,
     // `list_mirror` reads this file to seed a replica, if this member later stops being the owner.
     (void)storage::write_passing_file(store + sent_name, list->about).ok();
   note->base = list->mark;
-  note->mark = storage::new_mark();
+  note->mark = storage::new_list_id();
   bool has_begun = false;
   storage::frame_writer steps([&](std::string_view bytes) {
     return (std::exchange(has_begun, true) || storage::write_all(STDOUT_FILENO, text_of(*note))) &&

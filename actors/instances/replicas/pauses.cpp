@@ -40,8 +40,7 @@ status while_frozen(const std::string& directory, const std::function<status()>&
   const auto run = load_run_mark(directory);
   const bool runs = run && (is_alive(run->init) || is_alive(run->monitor));
   if (!runs || container_cgroups(data_dir, id).is_frozen()) return work();
-  if (!std::ofstream(directory + paused_name))
-    return part_creation_failure(directory + paused_name);
+  if (!std::ofstream(directory + paused_name)) return creation_failure(directory + paused_name);
   const int usual = ::getpriority(PRIO_PROCESS, 0);
   ::setpriority(PRIO_PROCESS, 0, before_others);
   auto done = [&] {

@@ -15,7 +15,7 @@ namespace muster::instances {
 
 namespace {
 
-constexpr const char* whose_name = "/whose";
+constexpr const char* ownership_file_name = "/whose";
 constexpr const char* list_prefix = "/list-";
 constexpr std::size_t note_bytes_max = 1U << 20;
 
@@ -27,19 +27,19 @@ bool ownership_file_has(const std::string& whose, const std::string& key,
 
 }  // namespace
 
-std::string replicas_folder(const std::string& data_dir, const std::string& pool) {
+std::string replicas_directory(const std::string& data_dir, const std::string& pool) {
   return data_dir + "/storage-pools/" + pool + "/replicas";
 }
 
 std::string replica_store(const std::string& data_dir, const std::string& pool, object_id id) {
-  return replicas_folder(data_dir, pool) + "/" + container_name(id);
+  return replicas_directory(data_dir, pool) + "/" + container_name(id);
 }
 
 status claim_store(const std::string& data_dir, const std::string& store,
                    const std::string& cluster, const std::string& instance) {
   const auto text = "cluster: " + cluster + "\nlife: " + storage::lineage_id_of(data_dir) +
                     "\ninstance: " + instance + "\n";
-  const auto before = storage::read_file(store + whose_name);
+  const auto before = storage::read_file(store + ownership_file_name);
   if (before && *before == text) return ok();
   if (before && (!ownership_file_has(*before, "cluster", cluster) ||
                  !ownership_file_has(*before, "instance", instance)))
@@ -49,12 +49,12 @@ status claim_store(const std::string& data_dir, const std::string& store,
   std::filesystem::create_directories(store, failed);
   if (failed) return fail(errc::refused, "cannot create " + store + ": " + failed.message());
   ::chmod(std::filesystem::path(store).parent_path().c_str(), ours);
-  return storage::write_file_durably(store + whose_name, text);
+  return storage::write_file_durably(store + ownership_file_name, text);
 }
 
 bool is_own_store(const std::string& data_dir, const std::string& store,
                   const std::string& cluster) {
-  const auto text = storage::read_file(store + whose_name);
+  const auto text = storage::read_file(store + ownership_file_name);
   return text && ownership_file_has(*text, "life", storage::lineage_id_of(data_dir)) &&
          (cluster.empty() || ownership_file_has(*text, "cluster", cluster));
 }
@@ -116,7 +116,7 @@ std::map<std::string, std::string> complete_parts(const std::string& store) {
   for (const auto& name : parts_in(store)) {
     const auto facts = storage::inspect_subvolume(store + "/" + name);
     const bool was_made_here = facts && facts->origin == facts->uuid;
-    if (facts && facts->is_kept &&
+    if (facts && facts->is_readonly &&
         (was_made_here || std::find(named.begin(), named.end(), name) != named.end()))
       held[name] = facts->origin;
   }

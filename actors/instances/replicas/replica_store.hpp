@@ -16,14 +16,14 @@ constexpr const char* journal_name = "/journal";
 /// The manifest of the sync that a failover has chosen to start the instance from.
 constexpr const char* opened_name = "/opened";
 /// The name that the manifest file has while a failover moves the directories out of the replica.
-constexpr const char* going_name = "/going";
+constexpr const char* promoting_manifest_name = "/going";
 /// A marker file among an instance's received files. It names the pool whose replica store still
 /// holds the actual files.
 constexpr const char* in_mirror_name = "/mirror";
 constexpr const char* next_list = ".next";
 
 /// Returns DIR/storage-pools/POOL/replicas.
-std::string replicas_folder(const std::string& data_dir, const std::string& pool);
+std::string replicas_directory(const std::string& data_dir, const std::string& pool);
 std::string replica_store(const std::string& data_dir, const std::string& pool, object_id id);
 /// Creates the replica store and records which instance it belongs to.
 /// @errors errc::refused: the store belongs to another instance

@@ -145,7 +145,7 @@ std::optional<sync_number> sync_of_part(const std::string& name) {
 
 }  // namespace
 
-std::string own_part(const sync_manifest& note) { return prefix_of(0) + number_text(note); }
+std::string instance_part(const sync_manifest& note) { return prefix_of(0) + number_text(note); }
 
 std::string volume_part(const sync_manifest& note, std::uint64_t volume) {
   return prefix_of(volume) + number_text(note);
@@ -160,7 +160,7 @@ std::vector<part_chain> chains_of(const sync_manifest& note) {
     for (const auto& uuid : uuids) all.push_back(snapshot_part(uuid));
     return all;
   };
-  std::vector<part_chain> all{{0, snapshots(note.snapshots), own_part(note)}};
+  std::vector<part_chain> all{{0, snapshots(note.snapshots), instance_part(note)}};
   for (const auto& v : note.volumes)
     all.push_back({v.id, snapshots(v.snapshots), volume_part(note, v.id)});
   return all;

@@ -63,7 +63,7 @@ result<sync_manifest> parse_sync_manifest(std::string_view text);
 
 /// These functions return the names of a sync's btrfs subvolumes (parts), which are the same on all
 /// members.
-std::string own_part(const sync_manifest& note);
+std::string instance_part(const sync_manifest& note);
 std::string snapshot_part(const std::string& uuid);
 std::string volume_part(const sync_manifest& note, std::uint64_t volume);
 std::vector<std::string> parts_of(const sync_manifest& note);

@@ -31,7 +31,7 @@ std::string data_dir_above(const std::string& directory) {
   return fs::path(directory).parent_path().parent_path().string();
 }
 
-failure part_creation_failure(const std::string& what) {
+failure creation_failure(const std::string& what) {
   return fail(errc::refused, "cannot create " + what + ": " + std::strerror(errno));
 }
 
@@ -74,7 +74,7 @@ status copy_into_subvolume(const std::string& plain, const std::string& tree) {
   if (!files) return files.error();
   struct stat root{};
   if (::stat(plain.c_str(), &root) != 0 || ::chown(tree.c_str(), root.st_uid, root.st_gid) != 0)
-    return part_creation_failure(tree);
+    return creation_failure(tree);
   return copy_tree(plain, *files, [] {});
 }
 
@@ -134,7 +134,7 @@ status install_volume_directory(const std::string& incoming, const std::string& 
     fs::remove(incoming + of_old, failed);
   who.birth = storage::record_creation(data_dir, there);
   if (auto known = store_container_identity(incoming, who); !known) return known;
-  if (::rename(incoming.c_str(), there.c_str()) != 0) return part_creation_failure(there);
+  if (::rename(incoming.c_str(), there.c_str()) != 0) return creation_failure(there);
   return storage::sync_directory(above);
 }
 

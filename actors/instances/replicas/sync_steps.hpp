@@ -9,7 +9,7 @@ namespace muster::instances {
 /// Returns the data directory that contains an instance's directory.
 std::string data_dir_above(const std::string& directory);
 /// Returns a failure to create `what`, with the text of errno.
-failure part_creation_failure(const std::string& what);
+failure creation_failure(const std::string& what);
 
 /// Parses the sync's manifest from the message that was passed to the helper process.
 result<sync_manifest> manifest_in_message();

@@ -39,7 +39,7 @@ status force_stop_during_reads(const instances_settings& with, const order& what
     return said ? ok() : status(said.error());
   };
   if (auto wanted = say(want_instance{what.key, power::stopped, {}}); !wanted) return wanted;
-  if (auto ended = with.driver->end_now(what.key.id); !ended) return ended;
+  if (auto ended = with.driver->kill_and_wait(what.key.id); !ended) return ended;
   return say(report_instance{what.key, row->generation, instance_status::stopped, "stopped"});
 }
 

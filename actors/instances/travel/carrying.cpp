@@ -123,7 +123,7 @@ status send_copy(const subject& of, const transfer_request& parcel) {
   const bool runs = driver.pid_of(of.row.head.id) != 0;
   if (runs) {
     trees.front().first = "tree-" + std::to_string(wall_ms());
-    if (auto kept = driver.keep(of.box, trees.front().first); !kept) return kept;
+    if (auto kept = driver.copy_files(of.box, trees.front().first); !kept) return kept;
   }
   fault_point("send.before_copy");
   auto sent =
@@ -151,7 +151,8 @@ status send_away(const subject& of, const transfer_request& parcel) {
   if (parcel.owner == member_id{}) return send_copy(of, parcel);
   if (of.row.wanted != power::stopped || of.with.driver->pid_of(of.row.head.id) != 0)
     return fail(errc::bad_request, "Instance must be stopped to be moved statelessly");
-  const auto shut = of.with.driver->shut_files(of.row.head.id);  // what came later would be lost
+  const auto shut =
+      of.with.driver->block_file_access(of.row.head.id);  // what came later would be lost
   string_map volumes;
   if (parcel.bring) {
     auto brought = parcel.bring();

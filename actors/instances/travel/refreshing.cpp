@@ -32,7 +32,7 @@ status copy_base_tree(const std::string& tree, const std::string& to) {
   const auto files = begin_files(to);
   if (!files) return files.error();
   if (::access(files_in(tree).c_str(), F_OK) == 0) return copy_tree(files_in(tree), *files, [] {});
-  return ::mkdir(files->c_str(), S_IRWXU) == 0 ? ok() : part_creation_failure(*files);
+  return ::mkdir(files->c_str(), S_IRWXU) == 0 ? ok() : creation_failure(*files);
 }
 
 }  // namespace
@@ -109,7 +109,7 @@ status receive_tree_changes(const std::string& directory) {
   const auto whole = directory + "/" + arrived_name;
   std::error_code failed;
   fs::remove_all(whole, failed);
-  if (::rename(offered.c_str(), whole.c_str()) != 0) return part_creation_failure(whole);
+  if (::rename(offered.c_str(), whole.c_str()) != 0) return creation_failure(whole);
   return storage::sync_directory(directory);
 }
 

@@ -27,7 +27,7 @@ status copy_trees(const subject& of, const remake_request& wish, const state_vie
   if (!other) return other.error();
   if (own->how != other->how) return different_layouts();
   for (const auto& [from, to] : wish.trees)
-    if (auto copied = of.with.driver->keep(source, to, from, here); !copied) return copied;
+    if (auto copied = of.with.driver->copy_files(source, to, from, here); !copied) return copied;
   return ok();
 }
 
@@ -54,25 +54,26 @@ status prepare(const subject& of, const remake_request& wish, const container& n
       if (auto fetched = of.with.fetch_image(home_of(s, of.row.head.project, "images"), next.image);
           !fetched)
         return fetched;
-    return of.with.driver->renew(next, container_of(s, of.row, next.data_dir));
+    return of.with.driver->create_fresh_root(next, container_of(s, of.row, next.data_dir));
   }
-  if (wish.how == files_from::of_another) {
-    if (auto there = of.with.driver->bring_unpacked(next, wish.from.head.id); !there) return there;
+  if (wish.how == files_from::from_instance) {
+    if (auto there = of.with.driver->provide_unpacked_image(next, wish.from.head.id); !there)
+      return there;
     return copy_trees(of, wish, s);
   }
-  if (wish.how == files_from::that_came) return settle_trees(of, wish);
-  if (wish.how == files_from::that_lie_ready) {
+  if (wish.how == files_from::received) return settle_trees(of, wish);
+  if (wish.how == files_from::staged) {
     const auto begun = of.with.driver->create(next);
     return begun ? take_ready(next, wish.theirs->ready) : begun;
   }
   if (wish.how == files_from::of_another_server) {
-    if (auto there = of.with.driver->bring_unpacked(next, next.id); !there) return there;
+    if (auto there = of.with.driver->provide_unpacked_image(next, next.id); !there) return there;
     return of.with.driver->receive(next, *wish.theirs);
   }
   std::vector<std::string> snapshots;
   for (const auto& one : s.all<instance_snapshot>(project_id{of.row.head.id.value}))
     snapshots.push_back(snapshot_tree(one));
-  return of.with.driver->gather(of.box, next, snapshots);
+  return of.with.driver->copy_to_pool(of.box, next, snapshots);
 }
 
 /// Where the record does not say so, they are nobody's.
@@ -93,7 +94,7 @@ status remake(const subject& of, const remake_request& wish) {
     return fail(errc::bad_request, "Instance must be stopped");
   const auto me = of.with.acting();
   if (!me) return fail(errc::unavailable, "this server is not currently an active cluster member");
-  const auto shut = driver.shut_files(of.row.head.id);  // what came later would be lost
+  const auto shut = driver.block_file_access(of.row.head.id);  // what came later would be lost
   if (auto ended = end_file_servers(container_directory(of.with.data_dir, of.row.head.id)); !ended)
     return ended;  // so would the writes of sessions that are open
   auto next = container_of(*me->view, std::get<instance>(wish.what.value), of.with.data_dir);

@@ -102,7 +102,7 @@ status take_snapshot(const subject& of, instance_snapshot made) {
   made.was.head = {};
   if (of.box.is_machine) return vms::snapshot_disks(of, std::move(made));
   const auto tree = snapshot_tree(made);
-  if (auto copied = of.with.driver->keep(of.box, tree); !copied) {
+  if (auto copied = of.with.driver->copy_files(of.box, tree); !copied) {
     (void)of.with.driver->drop(of.box, {tree}).ok();
     return copied;
   }
@@ -119,8 +119,8 @@ status restore_snapshot(const subject& of, const instance_snapshot& from) {
     return fail(errc::not_found, "Instance snapshot not found");
   const auto tree = new_tree();
   auto& driver = *of.with.driver;
-  const auto shut = driver.shut_files(of.row.head.id);  // else the old ones would be changed
-  if (auto copied = driver.keep(of.box, tree, snapshot_tree(from)); !copied) {
+  const auto shut = driver.block_file_access(of.row.head.id);  // else the old ones would be changed
+  if (auto copied = driver.copy_files(of.box, tree, snapshot_tree(from)); !copied) {
     (void)driver.drop(of.box, {tree}).ok();
     return copied;
   }
@@ -150,10 +150,10 @@ status hand_out(const subject& of, backup_request wish) {
   auto& tree = wish.snapshots.back().first;
   const bool is_snapshot = !tree.empty();
   if (!is_snapshot) tree = of.row.tree;
-  if (is_snapshot || driver.pid_of(of.row.head.id) == 0) return driver.hand_out(of.box, wish);
+  if (is_snapshot || driver.pid_of(of.row.head.id) == 0) return driver.send_to_server(of.box, wish);
   const auto copy = tree = new_tree();
-  auto done = driver.keep(of.box, copy);
-  if (done) done = driver.hand_out(of.box, wish);
+  auto done = driver.copy_files(of.box, copy);
+  if (done) done = driver.send_to_server(of.box, wish);
   (void)driver.drop(of.box, {copy}).ok();
   return done;
 }
@@ -167,7 +167,7 @@ status back_up(const subject& of, const orders::back_up& how) {
   archive.tree = of.row.tree;
   const bool runs = driver.pid_of(of.row.head.id) != 0;
   if (runs) archive.tree = new_tree();
-  auto packed = runs ? driver.keep(of.box, archive.tree) : ok();
+  auto packed = runs ? driver.copy_files(of.box, archive.tree) : ok();
   if (packed) packed = pack_into(of, made, archive);
   if (runs) (void)driver.drop(of.box, {archive.tree}).ok();
   fault_point("backup.before_record");
@@ -203,7 +203,8 @@ status take_copy(const subject& of, const orders::create& how) {
   if (mine && theirs && mine->how != theirs->how) return different_layouts();
   for (const auto& [old, name] : folders) {
     const auto unfinished = name + ".new";
-    if (auto copied = of.with.driver->keep(source, unfinished, old, to); !copied) return copied;
+    if (auto copied = of.with.driver->copy_files(source, unfinished, old, to); !copied)
+      return copied;
     if (::rename((to + "/" + unfinished).c_str(), (to + "/" + name).c_str()) != 0)
       return fail(errc::refused, "cannot create " + name + ": " + std::strerror(errno));
     fault_point("copy.between_files");

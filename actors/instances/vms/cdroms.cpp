@@ -81,9 +81,10 @@ std::string cdrom_path(const std::string& directory, const std::string& name) {
 }
 
 status make_cdroms(const container& c, const hardware& of, const std::string& directory) {
-  auto made =
-      of.parts.contains(agent_part) ? make_agent_cdrom(c, cdrom_path(directory, agent_part)) : ok();
-  if (!made || !of.parts.contains(cloud_init_part)) return made;
+  auto made = of.devices.contains(agent_part)
+                  ? make_agent_cdrom(c, cdrom_path(directory, agent_part))
+                  : ok();
+  if (!made || !of.devices.contains(cloud_init_part)) return made;
   return make_cloud_init_cdrom(c, cdrom_path(directory, cloud_init_part));
 }
 

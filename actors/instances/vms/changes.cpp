@@ -27,8 +27,9 @@ std::vector<std::string> next_start_keys(const container& c, const std::string& 
   for (const auto& [attribute, key] : next_start_attributes) {
     // Earlier releases did not record the priority.
     const bool is_known =
-        std::string_view(attribute) != "priority" || running.fixed.contains(attribute);
-    if (is_known && value_in(running.fixed, attribute) != value_in(wanted.fixed, attribute))
+        std::string_view(attribute) != "priority" || running.attributes.contains(attribute);
+    if (is_known &&
+        value_in(running.attributes, attribute) != value_in(wanted.attributes, attribute))
       keys.emplace_back(key);
   }
   if (c.config.contains(next_hwaddr_key(name))) keys.emplace_back("hwaddr");
@@ -41,14 +42,14 @@ std::vector<std::string> outstanding_subjects(const hardware& has, const contain
                                               std::uint64_t server_bytes) {
   std::vector<std::string> all;
   auto wanted = vm_devices_of(c);
-  auto running = has.parts;
+  auto running = has.devices;
   follow_root_rename(running, wanted);
   for (const auto& [name, one] : running) {
     if (name.starts_with('/')) continue;
     const auto next = wanted.extract(name);
     const bool is_done =
         !next.empty() && one.is_connected &&
-        (one.slot == absent_slot ? one.fixed == next.mapped().fixed
+        (one.slot == absent_slot ? one.attributes == next.mapped().attributes
                                  : with_live_attributes(one, next.mapped()) == one);
     if (!is_done) all.push_back(device_subject(name));
   }
@@ -58,7 +59,7 @@ std::vector<std::string> outstanding_subjects(const hardware& has, const contain
   return all;
 }
 
-void add_board_changes(const base_hardware& running, const container& c, string_map& to) {
+void add_base_hardware_changes(const base_hardware& running, const container& c, string_map& to) {
   const auto planned = plan_hardware(c, {running.has_kvm, running.has_screen, 1, 0}, false);
   if (!planned) {
     to["start"] = "the next start will fail: " + planned.error().detail;
@@ -84,14 +85,15 @@ attribute_class class_of_attribute(std::string_view name) {
 vm_device with_live_attributes(const vm_device& running, const vm_device& wanted) {
   auto next = running;
   if (!has_same_type(running, wanted)) return next;
-  next.loose = wanted.loose;
-  for (const auto& [name, value] : wanted.fixed)
-    if (class_of_attribute(name) != attribute_class::next_start) next.fixed[name] = value;
+  next.limits = wanted.limits;
+  for (const auto& [name, value] : wanted.attributes)
+    if (class_of_attribute(name) != attribute_class::next_start) next.attributes[name] = value;
   // Routes follow a new MTU at once. A bridge port keeps the MTU that its guest uses.
-  next.fixed.erase("route_mtu");
-  const auto mtu = value_in(wanted.fixed, "mtu");
-  if (mtu != value_in(running.fixed, "mtu") && !value_in(wanted.fixed, "way").starts_with("veth "))
-    next.fixed["route_mtu"] = mtu;
+  next.attributes.erase("route_mtu");
+  const auto mtu = value_in(wanted.attributes, "mtu");
+  if (mtu != value_in(running.attributes, "mtu") &&
+      !value_in(wanted.attributes, "way").starts_with("veth "))
+    next.attributes["route_mtu"] = mtu;
   return next;
 }
 
@@ -116,19 +118,19 @@ string_map pending_changes(const hardware& has, const container& c, std::uint64_
   for (const auto& subject : outstanding_subjects(has, c, server_bytes))
     all.try_emplace(subject, "is being applied");
   const auto wanted = vm_devices_of(c);
-  auto running = has.parts;
+  auto running = has.devices;
   follow_root_rename(running, wanted);
   for (const auto& [name, one] : running)
     if (const auto next = wanted.find(name); next != wanted.end() && one.slot != absent_slot)
       for (const auto& key : next_start_keys(c, name, one, next->second))
         all[device_subject(name) + "." + key] = at_next_start;
-  add_board_changes(has.base, c, all);
+  add_base_hardware_changes(has.base, c, all);
   return all;
 }
 
 std::string live_move_obstacle(const hardware& has, const container& c) {
   const auto wanted = vm_devices_of(c);
-  for (const auto& [name, one] : has.parts) {
+  for (const auto& [name, one] : has.devices) {
     if (name.starts_with('/') || one.slot == absent_slot) continue;
     const auto device = "its device " + in_quotes(name);
     const auto next = wanted.find(name);
@@ -137,8 +139,8 @@ std::string live_move_obstacle(const hardware& has, const container& c) {
     for (const auto& key : next_start_keys(c, name, one, next->second))
       if (key == "type" || key == "source" || key == "hwaddr")
         return "a new " + key + " of " + device + " is pending until the next start";
-    if (value_in(one.fixed, "bus") == "nvme") return "QEMU cannot live-migrate NVMe disks";
-    if (one.kind() == "disk" && !one.is_read_only() && value_in(one.fixed, "volume").empty())
+    if (value_in(one.attributes, "bus") == "nvme") return "QEMU cannot live-migrate NVMe disks";
+    if (one.kind() == "disk" && !one.is_read_only() && value_in(one.attributes, "volume").empty())
       return device + " is a writable file or block device of this server";
   }
   if (has.base.processor == "host" && std::ranges::count(has.base.raw, "-cpu") == 0)

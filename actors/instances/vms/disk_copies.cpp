@@ -155,8 +155,9 @@ private:
 
 /// Returns the QEMU block node through which the guest writes to a volume; empty if there is none.
 std::string writing_node(const hardware& has, const std::string& volume) {
-  for (const auto& [name, one] : has.parts)
-    if (value_in(one.fixed, "volume") == volume && !one.is_read_only() && one.slot != absent_slot)
+  for (const auto& [name, one] : has.devices)
+    if (value_in(one.attributes, "volume") == volume && !one.is_read_only() &&
+        one.slot != absent_slot)
       return backend_id_of(name, one);
   return {};
 }

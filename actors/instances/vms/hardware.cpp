@@ -18,7 +18,7 @@ constexpr std::uint64_t ports_max = 64;
 bool is_root(const string_map& device) { return value_in(device, "path") == "/"; }
 
 bool takes_port(const vm_device& one) {
-  return one.kind() == "nic" || value_in(one.fixed, "bus") != "virtio-scsi";
+  return one.kind() == "nic" || value_in(one.attributes, "bus") != "virtio-scsi";
 }
 
 /// Splits a line into words as a shell does. Returns nothing if a quote is not closed.
@@ -51,33 +51,33 @@ vm_device make_disk_device(const container& c, const std::string& name, const st
   const bool is_cdrom =
       value_in(device, "content") == "iso" || (source.starts_with('/') && source.ends_with(".iso"));
   vm_device one;
-  one.fixed = {{"kind", is_root(device) ? "root"
-                        : is_cdrom      ? "cdrom"
-                                        : "disk"},
-               {"bus", is_cdrom ? "virtio-scsi" : set("io.bus", "virtio-scsi")},
-               {"cache", set("io.cache", "writeback")},
-               {"source", is_root(device) ? "" : value_in(device, "pool") + "/" + source}};
-  if (is_cdrom || units::is_true(value_in(device, "readonly"))) one.fixed["readonly"] = "true";
-  one.loose = {{"read", set("limits.read", value_in(device, "limits.max"))},
-               {"write", set("limits.write", value_in(device, "limits.max"))}};
-  if (is_root(device)) one.loose["size"] = std::to_string(root_bytes_of(c.drives));
+  one.attributes = {{"kind", is_root(device) ? "root"
+                             : is_cdrom      ? "cdrom"
+                                             : "disk"},
+                    {"bus", is_cdrom ? "virtio-scsi" : set("io.bus", "virtio-scsi")},
+                    {"cache", set("io.cache", "writeback")},
+                    {"source", is_root(device) ? "" : value_in(device, "pool") + "/" + source}};
+  if (is_cdrom || units::is_true(value_in(device, "readonly"))) one.attributes["readonly"] = "true";
+  one.limits = {{"read", set("limits.read", value_in(device, "limits.max"))},
+                {"write", set("limits.write", value_in(device, "limits.max"))}};
+  if (is_root(device)) one.limits["size"] = std::to_string(root_bytes_of(c.drives));
   const auto at =
       std::find_if(c.disks.begin(), c.disks.end(), [&](const disk& d) { return d.device == name; });
-  if (at != c.disks.end()) one.fixed["volume"] = at->directory;
+  if (at != c.disks.end()) one.attributes["volume"] = at->directory;
   return one;
 }
 
 vm_device make_nic_device(const nic& n) {
   vm_device one;
-  one.fixed = {{"kind", "nic"},
-               {"hwaddr", n.hwaddr},
-               {"mtu", n.mtu},
-               {"end", n.host_name},
-               {"way", n.type + " " + n.link + " " + n.vlan + " " + n.ipv4 + " " + n.ipv6 + " " +
-                           n.gate + " " + (n.type == "veth" ? "" : n.routes)}};
-  one.loose = {
+  one.attributes = {{"kind", "nic"},
+                    {"hwaddr", n.hwaddr},
+                    {"mtu", n.mtu},
+                    {"end", n.host_name},
+                    {"way", n.type + " " + n.link + " " + n.vlan + " " + n.ipv4 + " " + n.ipv6 +
+                                " " + n.gate + " " + (n.type == "veth" ? "" : n.routes)}};
+  one.limits = {
       {"ingress", n.ingress}, {"egress", n.egress}, {"filter", n.filter}, {"queue", n.queue}};
-  if (!n.bridge_mtu.empty()) one.loose["bridge_mtu"] = n.bridge_mtu;
+  if (!n.bridge_mtu.empty()) one.limits["bridge_mtu"] = n.bridge_mtu;
   return one;
 }
 
@@ -179,7 +179,7 @@ vm_device_map vm_devices_of(const container& c) {
     if (!value_in(device, "pool").empty() || value_in(device, "source").starts_with('/'))
       all[name] = make_disk_device(c, name, device);
   for (const auto& n : c.nics) all[n.device] = make_nic_device(n);
-  for (auto& [name, one] : all) one.fixed["priority"] = value_in(c.boot_priorities, name);
+  for (auto& [name, one] : all) one.attributes["priority"] = value_in(c.boot_priorities, name);
   return all;
 }
 
@@ -199,22 +199,22 @@ result<hardware> plan_hardware(const container& c, const host_facts& on, bool ha
   auto base = plan_base_hardware(c, on);
   if (!base) return base.error();
   hardware all{*std::move(base), {}};
-  auto parts = vm_devices_of(c);
-  if (has_agent) parts[agent_part] = make_builtin_cdrom();
-  if (wants_cloud_init(c)) parts[cloud_init_part] = make_builtin_cdrom();
-  assign_boot_order(c, parts);
+  auto devices = vm_devices_of(c);
+  if (has_agent) devices[agent_part] = make_builtin_cdrom();
+  if (wants_cloud_init(c)) devices[cloud_init_part] = make_builtin_cdrom();
+  assign_boot_order(c, devices);
   const auto on_ports = static_cast<std::uint64_t>(std::count_if(
-      parts.begin(), parts.end(), [](const auto& p) { return takes_port(p.second); }));
+      devices.begin(), devices.end(), [](const auto& p) { return takes_port(p.second); }));
   all.base.ports = std::min(ports_max, first_free_port - 1 + on_ports + spare_ports);
-  for (auto& [name, one] : parts) {
+  for (auto& [name, one] : devices) {
     if (!find_slot(all, one)) return fail(errc::bad_request, "the VM has too many devices");
-    all.parts[name] = one;
+    all.devices[name] = one;
   }
   return all;
 }
 
 bool is_slot_free(const hardware& there, const vm_device& one) {
-  return std::none_of(there.parts.begin(), there.parts.end(), [&](const auto& p) {
+  return std::none_of(there.devices.begin(), there.devices.end(), [&](const auto& p) {
     return takes_port(p.second) == takes_port(one) && p.second.slot == one.slot;
   });
 }

@@ -24,14 +24,14 @@ struct base_hardware {
 /// A disk or a NIC of a VM.
 struct vm_device {
   /// The attributes that define the device and where it is connected: see `class_of_attribute`.
-  string_map fixed;
-  string_map loose;          ///< the device's filters, rate limits and sizes
+  string_map attributes;
+  string_map limits;         ///< the device's filters, rate limits and sizes
   std::uint64_t slot = 0;    ///< the device's PCI Express port, or its id on the SCSI bus
   std::uint64_t boot = 0;    ///< position in the boot order, from 1; 0: not bootable
   bool is_leaving = false;   ///< the guest was asked to release the device, and may still do so
   bool is_connected = true;  ///< false if the host side of a NIC has to be set up again
-  [[nodiscard]] std::string kind() const { return value_in(fixed, "kind"); }
-  [[nodiscard]] bool is_read_only() const { return fixed.contains("readonly"); }
+  [[nodiscard]] std::string kind() const { return value_in(attributes, "kind"); }
+  [[nodiscard]] bool is_read_only() const { return attributes.contains("readonly"); }
   bool operator==(const vm_device&) const = default;
 };
 using vm_device_map = std::map<std::string, vm_device>;
@@ -40,7 +40,7 @@ struct hardware {
   base_hardware base;
   /// The disks and NICs by device name. The names of built-in devices begin with a slash, which no
   /// configured device's name does.
-  vm_device_map parts;
+  vm_device_map devices;
   /// Why the last attempt to apply a change failed, keyed by "devices.NAME" or by the limit's key.
   string_map failed{};
 };

@@ -26,8 +26,8 @@ status store_hardware(const std::string& directory, const hardware& of) {
   w.field("failed", of.failed).key("added_mib").begin_array();
   for (const auto mib : b.added_mib) w.value(std::to_string(mib));
   w.end_array().key("parts").begin_array();
-  for (const auto& [name, one] : of.parts) {
-    w.begin_object().field("name", name).field("fixed", one.fixed).field("loose", one.loose);
+  for (const auto& [name, one] : of.devices) {
+    w.begin_object().field("name", name).field("fixed", one.attributes).field("loose", one.limits);
     w.field("slot", one.slot).field("boot", one.boot).field("leaving", one.is_leaving);
     w.field("disconnected", !one.is_connected).end_object();
   }
@@ -50,12 +50,12 @@ result<hardware> load_hardware(const std::string& directory) {
   for (const auto& mib : json->list("added_mib").value_or(std::vector<std::string>{}))
     b.added_mib.push_back(units::number(mib).value_or(0));
   for (const auto& one : json->objects("parts").value_or(std::vector<json_object>{}))
-    all.parts[one.text("name")] = {one.map("fixed").value_or(string_map{}),
-                                   one.map("loose").value_or(string_map{}),
-                                   static_cast<std::uint64_t>(one.number("slot")),
-                                   static_cast<std::uint64_t>(one.number("boot")),
-                                   one.flag("leaving"),
-                                   !one.flag("disconnected")};
+    all.devices[one.text("name")] = {one.map("fixed").value_or(string_map{}),
+                                     one.map("loose").value_or(string_map{}),
+                                     static_cast<std::uint64_t>(one.number("slot")),
+                                     static_cast<std::uint64_t>(one.number("boot")),
+                                     one.flag("leaving"),
+                                     !one.flag("disconnected")};
   all.failed = json->map("failed").value_or(string_map{});
   return all;
 }

@@ -38,10 +38,10 @@ int open_host_disk(const disk& d, int flags) {
 }
 
 status apply_disk_rate_limits(qmp& to, const std::string& name, const vm_device& one) {
-  const auto read = disk_rate_of(value_in(one.loose, "read")).value_or(disk_rate{});
-  const auto write = disk_rate_of(value_in(one.loose, "write")).value_or(disk_rate{});
+  const auto read = disk_rate_of(value_in(one.limits, "read")).value_or(disk_rate{});
+  const auto write = disk_rate_of(value_in(one.limits, "write")).value_or(disk_rate{});
   const std::uint64_t none = 0;
-  const bool is_virtio = value_in(one.fixed, "bus") == "virtio-blk";
+  const bool is_virtio = value_in(one.attributes, "bus") == "virtio-blk";
   return to.execute("block_set_io_throttle", {{"id", "dev-" + backend_id_of(name, one) +
                                                          (is_virtio ? "/virtio-backend" : "")},
                                               {"bps", none},
@@ -55,7 +55,7 @@ status apply_disk_rate_limits(qmp& to, const std::string& name, const vm_device&
 /// Returns the `device_add` arguments of a disk. Guests find it as /dev/disk/by-id/…incus_NAME.
 arguments disk_device(const std::string& name, const vm_device& one) {
   constexpr std::size_t serial_max = 20;
-  const auto bus = value_in(one.fixed, "bus");
+  const auto bus = value_in(one.attributes, "bus");
   const auto known_as = "incus_" + name.substr(name.starts_with('/') ? 1 : 0);
   if (bus != "virtio-scsi")
     return {{"driver", bus == "nvme" ? "nvme" : "virtio-blk-pci"},
@@ -77,7 +77,7 @@ result<arguments> add_backing(const hotplug_context& w, const std::string& name,
   if (!opened) return opened.error();
   const storage::descriptor file(*opened);
   auto added = n ? w.to.pass_descriptor(id, file.fd)
-                 : w.to.add_file(id, file.fd, value_in(one.fixed, "cache"));
+                 : w.to.add_file(id, file.fd, value_in(one.attributes, "cache"));
   if (added && n) added = w.to.execute("netdev_add", {{"type", "tap"}, {"id", id}, {"fd", id}});
   if (!added) return added.error();
   auto all = n ? nic_device(one) : disk_device(name, one);
@@ -141,24 +141,24 @@ std::string backend_id_of(const std::string& name, const vm_device& one) {
 arguments nic_device(const vm_device& one) {
   arguments all{{"driver", "virtio-net-pci"},
                 {"bus", "port" + std::to_string(one.slot)},
-                {"mac", value_in(one.fixed, "hwaddr")}};
+                {"mac", value_in(one.attributes, "hwaddr")}};
   if (one.boot == 0) all.emplace_back("romfile", "");
-  if (const auto mtu = units::number(value_in(one.fixed, "mtu")))
+  if (const auto mtu = units::number(value_in(one.attributes, "mtu")))
     all.emplace_back("host_mtu", *mtu);
   return all;
 }
 
 nic with_running_mtu(nic n, const vm_device& running) {
-  if (n.type == "veth") n.mtu = value_in(running.fixed, "mtu");
+  if (n.type == "veth") n.mtu = value_in(running.attributes, "mtu");
   return n;
 }
 
 result<int> open_disk(const container& c, const std::string& name, const vm_device& one,
                       const std::string& own_file) {
-  const int flags = (one.fixed.contains("readonly") ? O_RDONLY : O_RDWR) | O_CLOEXEC | O_NONBLOCK |
-                    (value_in(one.fixed, "cache") == "none" ? O_DIRECT : 0);
+  const int flags = (one.attributes.contains("readonly") ? O_RDONLY : O_RDWR) | O_CLOEXEC |
+                    O_NONBLOCK | (value_in(one.attributes, "cache") == "none" ? O_DIRECT : 0);
   const auto* d = find_device(c.disks, name);
-  const auto volume = value_in(one.fixed, "volume");
+  const auto volume = value_in(one.attributes, "volume");
   if (d && volume.empty() && d->host_path.empty())
     return fail(errc::not_found, "the device's storage volume is not on this member");
   const auto path = !d ? own_file : d->host_path.empty() ? volume + "/files/disk" : d->host_path;
@@ -186,7 +186,7 @@ status plug_device(const hotplug_context& w, const std::string& name, vm_device&
     (void)drop_backing(w.to, name, one).ok();
     return added;
   }
-  const bool has_rates = !(value_in(one.loose, "read") + value_in(one.loose, "write")).empty();
+  const bool has_rates = !(value_in(one.limits, "read") + value_in(one.limits, "write")).empty();
   return has_rates ? apply_disk_rate_limits(w.to, name, one) : ok();
 }
 
@@ -259,7 +259,7 @@ status unplug_device(const hotplug_context& w, const std::string& name, vm_devic
   if (one.kind() == "root")
     return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
   // An unplug request cannot be withdrawn, and a paused guest would obey it when it resumes.
-  if (value_in(one.fixed, "bus") != "virtio-scsi" &&
+  if (value_in(one.attributes, "bus") != "virtio-scsi" &&
       is_halted(container_directory(w.c.data_dir, w.c.id)))
     return fail(errc::refused,
                 "a paused guest cannot release the device: resume the instance first");
@@ -298,7 +298,7 @@ status assemble(const hotplug_context& w, hardware& all) {
   if (auto set = set_cpus(w.to, cpus, all.base.cpus, 0s); !set) return set;
   for (std::size_t n = 0; n < all.base.added_mib.size(); ++n)
     if (auto added = add_memory(w.to, n, all.base.added_mib[n]); !added) return added;
-  for (auto& [name, one] : all.parts)
+  for (auto& [name, one] : all.devices)
     if (auto in = plug_device(w, name, one); !in) return with_device_name(name, in);
   return ok();
 }

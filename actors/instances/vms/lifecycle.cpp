@@ -38,7 +38,7 @@ constexpr const char* whole_name = "/whole";
 
 std::string directory_of(const container& c) { return container_directory(c.data_dir, c.id); }
 
-void remove_folder(const std::string& directory) {
+void remove_directory(const std::string& directory) {
   std::error_code ignored;
   std::filesystem::remove_all(directory, ignored);
 }
@@ -95,7 +95,7 @@ status boot(const container& c) {
   if (!all) return all.error();
   if (auto fits = check_root_size(c); !fits) return fits;
   if (auto grown = grow_root(tree, root_bytes_of(c.drives)); !grown) return grown;
-  remove_folder(dir);
+  remove_directory(dir);
   if (::mkdir(dir.c_str(), 0700) != 0) return errno_failure("create " + dir);
   for (const char* log : {"/console.log", "/console.log.1"}) ::unlink((directory + log).c_str());
   auto done =
@@ -156,7 +156,7 @@ status take_over(const container& c, const process_mark& qemu) {
       store_start_mark(directory, tree_name(c, layout::copy), shutdown_patience_s(c.config));
   if (done) done = store_run_mark(directory, qemu.pid);
   if (!done) return done;
-  remove_folder(dir);
+  remove_directory(dir);
   if (::rename((directory + incoming_name).c_str(), dir.c_str()) != 0)
     return errno_failure("create " + dir);
   if (auto runs = qmp(dir).execute("cont"); !runs) return runs;
@@ -173,7 +173,7 @@ status take_over(const container& c, const process_mark& qemu) {
 result<std::string> content_fingerprint(const container& c, const std::string& name,
                                         const vm_device& one) {
   auto cached = one;
-  cached.fixed.erase("cache");
+  cached.attributes.erase("cache");
   const auto opened = open_disk(c, name, cached, "");
   if (!opened)
     return fail(errc::refused, "device " + in_quotes(name) + ": " + opened.error().detail);
@@ -187,14 +187,14 @@ result<std::string> content_fingerprint(const container& c, const std::string& n
 /// attributes that the guest sees do not change.
 status localize(const container& c, const std::string& name, vm_device& one, const vm_device& here,
                 const string_map& moved) {
-  const auto mark = value_in(one.loose, "content");
-  const auto old = std::filesystem::path(value_in(one.fixed, "volume")).filename().string();
+  const auto mark = value_in(one.limits, "content");
+  const auto old = std::filesystem::path(value_in(one.attributes, "volume")).filename().string();
   one = with_live_attributes(one, here);
-  if (here.fixed.contains("volume")) one.fixed["volume"] = here.fixed.at("volume");
+  if (here.attributes.contains("volume")) one.attributes["volume"] = here.attributes.at("volume");
   if (one.slot == absent_slot) return ok();
   if (moved.contains(old)) {
-    one.fixed["volume"] = c.data_dir + "/storage-pools/" + value_in(c.drives.at(name), "pool") +
-                          "/custom/" + moved.at(old);
+    one.attributes["volume"] = c.data_dir + "/storage-pools/" +
+                               value_in(c.drives.at(name), "pool") + "/custom/" + moved.at(old);
     return ok();
   }
   if (one.kind() == "disk" && !one.is_read_only())
@@ -223,9 +223,9 @@ status try_connections(const container& c) {
 result<hardware> load_incoming_hardware(const container& c, const std::string& tree,
                                         const std::string& directory) {
   std::error_code failed;
-  std::filesystem::copy(tree + ahead_name, directory, failed);
+  std::filesystem::copy(tree + precopy_directory_name, directory, failed);
   if (failed) return fail(errc::refused, "cannot create " + directory + ": " + failed.message());
-  remove_folder(tree + ahead_name);
+  remove_directory(tree + precopy_directory_name);
   auto all = load_hardware(directory);
   if (!all) return all;
   if (const auto kvm = all->base.has_kvm ? probe_kvm(all->base, c.data_dir) : ok(); !kvm)
@@ -233,7 +233,7 @@ result<hardware> load_incoming_hardware(const container& c, const std::string& t
   const auto here = vm_devices_of(c);
   const auto moved = moved_volumes_in(directory);
   all->failed.clear();
-  for (auto& [name, one] : all->parts) {
+  for (auto& [name, one] : all->devices) {
     const auto at = here.find(name);
     if (name.starts_with('/')) continue;
     if (at == here.end())
@@ -335,7 +335,7 @@ status reconfigure_vm(const helper_wish& w) {
 
 std::vector<std::string> writable_nodes(const hardware& of) {
   std::vector<std::string> all;
-  for (const auto& [name, one] : of.parts)
+  for (const auto& [name, one] : of.devices)
     if (one.kind() == "root" ||
         (one.kind() == "disk" && !one.is_read_only() && one.slot != absent_slot))
       all.push_back(backend_id_of(name, one));
@@ -343,13 +343,13 @@ std::vector<std::string> writable_nodes(const hardware& of) {
 }
 
 status mark_read_only_disks(const container& c, hardware& all) {
-  for (auto& [name, one] : all.parts) {
+  for (auto& [name, one] : all.devices) {
     if (name.starts_with('/') || !one.is_read_only() || one.slot == absent_slot ||
         one.kind() == "root")
       continue;
     const auto mark = content_fingerprint(c, name, one);
     if (!mark) return mark.error();
-    one.loose["content"] = *mark;
+    one.limits["content"] = *mark;
   }
   return ok();
 }
@@ -417,7 +417,7 @@ status confirm_incoming(const std::string& directory) {
 void kill_incoming(const std::string& directory) {
   if (const auto one = find_incoming_vm(directory + incoming_name))
     (void)kill_process(one->qemu).ok();
-  remove_folder(directory + incoming_name);
+  remove_directory(directory + incoming_name);
 }
 
 }  // namespace muster::instances::vms

@@ -150,7 +150,7 @@ private:
     send_qmp_command("balloon", R"({"value":)" + std::to_string(mib << 20) + "}");
   }
 
-  void write_console_notice(const std::string& text) {
+  void append_console_log(const std::string& text) {
     const auto path = directory_ + "/console.log";
     if (log_ >= 0 && ::lseek(log_, 0, SEEK_END) > log_bytes_max) {
       (void)::rename(path.c_str(), (path + ".1").c_str());
@@ -164,7 +164,7 @@ private:
   /// Forwards console data. A client that does not read misses output, so the guest never blocks.
   void forward_console() {
     if (const auto shown = read_some(console_socket).value_or(""); !shown.empty()) {
-      write_console_notice(shown);
+      append_console_log(shown);
       ::send(client_, shown.data(), shown.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
     }
     if (client_ >= 0 && typed_.empty()) {

@@ -25,8 +25,8 @@ std::vector<attached_volume> lingering_volumes(const state_view& s, const instan
   if (!is_machine(i)) return found;
   const auto c = container_of(s, i, data_dir);
   const auto has = running_hardware(c).value_or(hardware{});
-  for (const auto& [name, one] : has.parts) {
-    const auto directory = value_in(one.fixed, "volume");
+  for (const auto& [name, one] : has.devices) {
+    const auto directory = value_in(one.attributes, "volume");
     if (directory.empty() || one.is_read_only() ||
         std::ranges::count(c.disks, directory, &disk::directory) != 0)
       continue;

@@ -14,13 +14,13 @@ namespace {
 
 /// Returns a `nic` with the type, the link and the host-side name of a running NIC's tap.
 nic tap_of(const std::string& name, const vm_device& one) {
-  const auto way = value_in(one.fixed, "way");
+  const auto way = value_in(one.attributes, "way");
   const auto first = way.find(' ');
   nic n;
   n.device = name;
   n.type = way.substr(0, first);
   n.link = way.substr(first + 1, way.find(' ', first + 1) - first - 1);
-  n.host_name = value_in(one.fixed, "end");
+  n.host_name = value_in(one.attributes, "end");
   return n;
 }
 
@@ -34,16 +34,16 @@ public:
 
   status run() {
     ::unlink((w_.directory + unplugged_name).c_str());
-    follow_root_rename(has_.parts, wanted_);
+    follow_root_rename(has_.devices, wanted_);
     forget_released_devices();
     update_devices(true);
     if (!has_forwards(w_.c))
       for (const auto& [name, why] : apply_forwards(w_.c)) record_device(name, why);
     update_devices(false);
-    for (const auto& [name, one] : vm_device_map(has_.parts))
+    for (const auto& [name, one] : vm_device_map(has_.devices))
       if (!name.starts_with('/') && !wanted_.contains(name)) record_device(name, remove(name));
     for (const auto& [name, one] : wanted_)
-      if (!has_.parts.contains(name)) record_device(name, add(name, one));
+      if (!has_.devices.contains(name)) record_device(name, add(name, one));
     const auto before = has_.base;
     record("limits.cpu", "", update_cpus());
     if (const auto mib = mib_of(w_.c.config, memory_total_bytes()); mib != has_.base.mib)
@@ -76,27 +76,27 @@ private:
   /// device long after the request timed out, or by itself. Such a device is plugged in again if it
   /// is still configured.
   void forget_released_devices() {
-    for (const auto& [name, one] : vm_device_map(has_.parts)) {
+    for (const auto& [name, one] : vm_device_map(has_.devices)) {
       if (name.starts_with('/')) continue;
       if (one.slot == absent_slot) {
-        has_.parts.erase(name);
+        has_.devices.erase(name);
         continue;
       }
       if (const auto there = is_plugged(w_.to, name, one); !there || *there) continue;
       const auto released = release_backing(w_, name, one);
       record_device(name, released);
-      if (released) released_.insert(has_.parts.extract(name));
+      if (released) released_.insert(has_.devices.extract(name));
     }
   }
 
   void update_devices(bool nics) {
-    for (auto& [name, one] : has_.parts) {
+    for (auto& [name, one] : has_.devices) {
       const auto wanted = wanted_.find(name);
       if (wanted == wanted_.end() || (one.kind() == "nic") != nics) continue;
       const auto next = with_live_attributes(one, wanted->second);
       if (next == one && one.is_connected) continue;
       const auto done = nics ? update_nic(name, one, next) : apply_disk_settings(w_, name, next);
-      if (done) one.loose = next.loose;
+      if (done) one.limits = next.limits;
       record_device(name, done);
     }
   }
@@ -105,11 +105,11 @@ private:
     const auto* configured = find_device(w_.c.nics, name);
     if (!configured) return ok();  // the device becomes a disk at the next start
     const auto n = with_running_mtu(*configured, one);
-    if (one.fixed == next.fixed && one.is_connected) return apply_tap_settings(w_.c, n);
+    if (one.attributes == next.attributes && one.is_connected) return apply_tap_settings(w_.c, n);
     const auto was = tap_of(name, one);
     one.is_connected = false;
     if (auto moved = move_tap(w_.c, was, n); !moved) return moved;
-    one.fixed = next.fixed;
+    one.attributes = next.attributes;
     auto done = connect_tap(w_.c, n);
     if (done) done = apply_tap_settings(w_.c, n);
     one.is_connected = done.ok();
@@ -118,8 +118,9 @@ private:
   }
 
   status remove(const std::string& name) {
-    auto gone = unplug_device(w_, name, has_.parts.at(name), release_timeout(device_subject(name)));
-    if (gone) has_.parts.erase(name);
+    auto gone =
+        unplug_device(w_, name, has_.devices.at(name), release_timeout(device_subject(name)));
+    if (gone) has_.devices.erase(name);
     return gone;
   }
 
@@ -128,18 +129,19 @@ private:
       return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
     if (auto found = find_slot(has_, one); !found) return found;
     const auto old = released_.find(name);
-    if (old != released_.end() && old->second.fixed == one.fixed && is_slot_free(has_, old->second))
+    if (old != released_.end() && old->second.attributes == one.attributes &&
+        is_slot_free(has_, old->second))
       one = old->second;  // reuse the slot, by which the guest identifies the device
-    else if (one.kind() == "nic" || !value_in(one.fixed, "priority").empty())
-      one.fixed["priority"] = "";  // the boot order changes only when the VM starts
+    else if (one.kind() == "nic" || !value_in(one.attributes, "priority").empty())
+      one.attributes["priority"] = "";  // the boot order changes only when the VM starts
     one.is_leaving = false;
-    one.loose = wanted_.at(name).loose;
+    one.limits = wanted_.at(name).limits;
     if (auto plugged = plug_device(w_, name, one); !plugged) return plugged;
-    if (one.slot == absent_slot) one.fixed = wanted_.at(name).fixed;
+    if (one.slot == absent_slot) one.attributes = wanted_.at(name).attributes;
     const auto* n = find_device(w_.c.nics, name);
     auto connected = n ? connect_tap(w_.c, *n) : ok();
     one.is_connected = connected.ok();
-    has_.parts[name] = one;
+    has_.devices[name] = one;
     return connected;
   }
 
@@ -175,7 +177,7 @@ status apply_configuration(const hotplug_context& w, hardware& has) {
 }
 
 void connect_after_move(const container& c, hardware& has) {
-  for (auto& [name, one] : has.parts) {
+  for (auto& [name, one] : has.devices) {
     const auto* n = find_device(c.nics, name);
     const auto connected = n ? connect_tap(c, with_running_mtu(*n, one)) : ok();
     one.is_connected = connected.ok();

@@ -79,10 +79,10 @@ status prepare_live_move_files(const helper_wish& w) {
   const auto files =
       has ? create_vm_tree(directory + "/" + w.option("to"), files_of(w.what)) : has.error();
   if (!files) return files.error();
-  const auto ahead = *files + ahead_name;
+  const auto ahead = *files + precopy_directory_name;
   std::error_code failed;
   if (::mkdir(ahead.c_str(), 0700) != 0) return errno_failure("create " + ahead);
-  for (const auto& [name, one] : has->parts)
+  for (const auto& [name, one] : has->devices)
     if (name.starts_with('/') && !failed)
       std::filesystem::copy_file(cdrom_path(directory + run_name, name), cdrom_path(ahead, name),
                                  failed);

@@ -55,15 +55,16 @@ status vm_driver::limit(const container& c) {
   if (!c.is_machine) return lxc_driver::limit(c);
   if (pid_of(c.id) == 0) return ok();
   reserve(c);
-  return hold_to(c.data_dir, c.id, all_limits(cgroup_limits_only(c)));
+  return apply_cgroup_limits(c.data_dir, c.id, all_limits(cgroup_limits_only(c)));
 }
 
-bool vm_driver::fits(const container& c) const {
-  return c.is_machine ? pid_of(c.id) == 0 || vms::is_configuration_applied(c) : lxc_driver::fits(c);
+bool vm_driver::has_devices(const container& c) const {
+  return c.is_machine ? pid_of(c.id) == 0 || vms::is_configuration_applied(c)
+                      : lxc_driver::has_devices(c);
 }
 
-status vm_driver::bring_unpacked(const container& c, object_id from) {
-  return c.is_machine ? check_pool(c.pool) : lxc_driver::bring_unpacked(c, from);
+status vm_driver::provide_unpacked_image(const container& c, object_id from) {
+  return c.is_machine ? check_pool(c.pool) : lxc_driver::provide_unpacked_image(c, from);
 }
 
 result<int> vm_driver::files(const container& c) {
@@ -78,12 +79,12 @@ result<int> vm_driver::files(const container& c) {
   return call_agent(c, message_type::files);
 }
 
-void vm_driver::spread_over_cpus(const std::map<object_id, string_map>& configs) {
+void vm_driver::rebalance_cpus(const std::map<object_id, string_map>& configs) {
   auto of_containers = configs;
   std::erase_if(of_containers, [&](const auto& one) {
     return has_run_here(container_directory(data_dir(), one.first));
   });
-  lxc_driver::spread_over_cpus(of_containers);
+  lxc_driver::rebalance_cpus(of_containers);
 }
 
 status check_kvm(const std::string& data_dir) {
@@ -116,15 +117,15 @@ result<container_lock> lock_volume(const std::string& directory, const std::stri
 
 bool writes_to(const container& c, const std::string& volume) {
   const auto has = running_hardware(c);
-  return has && std::ranges::any_of(has->parts, [&](const auto& one) {
-           return !one.second.is_read_only() && value_in(one.second.fixed, "volume") == volume;
+  return has && std::ranges::any_of(has->devices, [&](const auto& one) {
+           return !one.second.is_read_only() && value_in(one.second.attributes, "volume") == volume;
          });
 }
 
 bool has_open(const container& c, const std::string& volume) {
   const auto has = running_hardware(c);
-  return has && std::ranges::any_of(has->parts, [&](const auto& one) {
-           return value_in(one.second.fixed, "volume") == volume;
+  return has && std::ranges::any_of(has->devices, [&](const auto& one) {
+           return value_in(one.second.attributes, "volume") == volume;
          });
 }
 

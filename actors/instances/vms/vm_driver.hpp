@@ -16,10 +16,10 @@ public:
   status create(const container& c) override;
   status start(const container& c) override;
   status limit(const container& c) override;
-  [[nodiscard]] bool fits(const container& c) const override;
-  status bring_unpacked(const container& c, object_id from) override;
+  [[nodiscard]] bool has_devices(const container& c) const override;
+  status provide_unpacked_image(const container& c, object_id from) override;
   result<int> files(const container& c) override;
-  void spread_over_cpus(const std::map<object_id, string_map>& configs) override;
+  void rebalance_cpus(const std::map<object_id, string_map>& configs) override;
 };
 
 /// Checks that VMs on this host can use KVM. Blocks for some seconds the first time.

@@ -19,7 +19,7 @@ constexpr const char* run_name = "/machine";
 constexpr const char* incoming_name = "/arrived-machine";
 /// A directory among the files that are sent before a live move. The target turns it into
 /// `incoming_name`.
-constexpr const char* ahead_name = "/ahead";
+constexpr const char* precopy_directory_name = "/ahead";
 
 /// Marker in the run directory: QEMU mirrors the disk for the holder of the instance's lock.
 constexpr const char* mirrored_name = "/mirrored";

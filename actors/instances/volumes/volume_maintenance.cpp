@@ -63,7 +63,8 @@ orphaned_directory describe_orphan(const volumes::place& place,
   const auto last =
       behind.contains(directory) ? read_last_record(directory) : fail(errc::not_found, "");
   const auto* used = last ? std::get_if<volume>(&last->row) : nullptr;
-  const auto arrival = was && !(used && used->uuid == place.uuid) ? was->arrival : std::string{};
+  const auto arrival =
+      was && !(used && used->uuid == place.uuid) ? was->arrival_token : std::string{};
   const auto least_ms = behind.contains(directory) ? 0 : orphan_min_age_ms;
   return {directory + " " + arrival, arrival.empty() ? least_ms : arrived_least_ms};
 }

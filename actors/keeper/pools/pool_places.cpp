@@ -132,7 +132,7 @@ status claim_pool(const pool_request& w, const std::string& folder, bool is_own)
   // Earlier versions made such pools: they go on.
   if (const auto other = shares_with(w, folder); !other.empty() && !w.before && !w.was_made)
     return fail(errc::refused, folder + " is already used by the storage pool \"" + other + "\"");
-  const auto number = storage::number_of(w.data_dir);
+  const auto number = storage::data_directory_id(w.data_dir);
   if (!number) return number.error();
   const auto mark = storage::load_pool_mark(folder);
   const bool is_given = storage::is_released(folder);

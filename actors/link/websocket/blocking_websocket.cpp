@@ -70,7 +70,7 @@ result<blocking_websocket::message> blocking_websocket::receive(deadline_at dead
 /// hides the data, so the mask is zero.
 status blocking_websocket::send(ws_op op, std::string_view data, deadline_at deadline) {
   auto bytes = websocket::frame_of(op, data);
-  if (has_asked_) {
+  if (is_client_) {
     bytes[1] = static_cast<char>(bytes[1] | 0x80);
     bytes.insert(bytes.size() - data.size(), 4, '\0');
   }

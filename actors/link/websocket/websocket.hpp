@@ -97,7 +97,7 @@ public:
   /// Creates the WebSocket on an established stream.
   /// @param has_asked whether this is the client's end
   blocking_websocket(std::shared_ptr<tls::stream> on, bool has_asked)
-      : on_(std::move(on)), has_asked_(has_asked) {}
+      : on_(std::move(on)), is_client_(has_asked) {}
   struct message {
     ws_op op = ws_op::more;
     std::string data;
@@ -115,7 +115,7 @@ private:
   result<frame> next_frame(std::chrono::steady_clock::time_point deadline);
 
   std::shared_ptr<tls::stream> on_;
-  const bool has_asked_;
+  const bool is_client_;
 };
 
 }  // namespace muster

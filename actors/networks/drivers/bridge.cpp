@@ -62,12 +62,13 @@ public:
     const auto before = link.find();
     if (!before) return {before.error()};
     network_outcome outcome;
-    outcome.in_force = reconcile_rules(task);  // load the rules before the bridge carries traffic
+    outcome.rules_status =
+        reconcile_rules(task);  // load the rules before the bridge carries traffic
     outcome.built = build(task, link, *name, outcome.missing);
     if (!outcome.built && !*before && !task.previous)  // remove a new network that never worked
-      if (auto undone = remove(row); !undone) outcome.in_force = undone;
-    if (auto checked = check_other_firewalls(task.model); !checked && outcome.in_force)
-      outcome.in_force = checked;
+      if (auto undone = remove(row); !undone) outcome.rules_status = undone;
+    if (auto checked = check_other_firewalls(task.model); !checked && outcome.rules_status)
+      outcome.rules_status = checked;
     outcome.blocked_by_firewall = blocked_;
     return outcome;
   }

@@ -31,7 +31,8 @@ std::string default_hwaddr(const network_task& task) {
                                  [&](const auto& host) { return host.id == task.model.self; });
   const auto hash = sha256_hex(task.cluster + "/" + (self == hosts.end() ? "" : self->name) + "/" +
                                task.model.row.name);
-  return made_up_addresses + hash.substr(0, 2) + ":" + hash.substr(2, 2) + ":" + hash.substr(4, 2);
+  return generated_mac_prefix + hash.substr(0, 2) + ":" + hash.substr(2, 2) + ":" +
+         hash.substr(4, 2);
 }
 
 net::network_config previous_config(const network_task& task) {

@@ -31,7 +31,7 @@ struct network_task {
 struct network_outcome {
   status built = ok();  ///< the result of setting up interfaces, addresses and DHCP
   /// The result of applying firewall rules, forwards and the routes to other members.
-  status in_force = ok();
+  status rules_status = ok();
   /// Describes what had to be created, such as "the bridge was missing". For a network that was set
   /// up before, a non-empty value means that it was repaired.
   std::string missing{};

@@ -55,20 +55,20 @@ public:
       if (auto created = router.space.create(); !created) return {created};
     }
     // The firewall rules are loaded before the router forwards any packet.
-    outcome.in_force = reconcile_rules(task, router);
-    if (!outcome.in_force && !has_had_rules(router)) {
-      outcome.built = outcome.in_force;
+    outcome.rules_status = reconcile_rules(task, router);
+    if (!outcome.rules_status && !has_had_rules(router)) {
+      outcome.built = outcome.rules_status;
       return outcome;
     }
     outcome.built = reconcile_gateway(router);
     keep_first_failure(outcome.built, reconcile_uplink(router));
-    keep_first_failure(outcome.in_force, connect_members(task, router));
-    keep_first_failure(outcome.in_force, reconcile_routes(router, routes_));
-    keep_first_failure(outcome.in_force, reconcile_host_routes(router));
+    keep_first_failure(outcome.rules_status, connect_members(task, router));
+    keep_first_failure(outcome.rules_status, reconcile_routes(router, routes_));
+    keep_first_failure(outcome.rules_status, reconcile_host_routes(router));
     keep_first_failure(outcome.built, serve_dns(router, outcome.missing));
     if (!task.model.config.is_encrypted) return outcome;
     const auto keys = key_pair_of(data_dir_, task.cluster);
-    if (keys) outcome.member_config = {{public_tunnel_key, keys->shown}};
+    if (keys) outcome.member_config = {{public_tunnel_key, keys->public_key}};
     if (!keys) keep_first_failure(outcome.built, keys.error());
     return outcome;
   }

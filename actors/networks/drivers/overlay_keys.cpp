@@ -91,7 +91,7 @@ void fill_overlay_defaults(const state_view& state, string_map& config,
   choose_subnets(state, config, random);
   config.try_emplace("bridge.mtu",
                      units::is_true(value_in(config, encryption_key)) ? encrypted_mtu : usual_mtu);
-  auto hwaddr = *net::mac_address::parse(std::string(made_up_addresses) + "00:00:00");
+  auto hwaddr = *net::mac_address::parse(std::string(generated_mac_prefix) + "00:00:00");
   auto bits = random();
   for (std::size_t i = 3; i < hwaddr.bytes.size(); ++i, bits >>= 8)
     hwaddr.bytes[i] = static_cast<std::uint8_t>(bits);

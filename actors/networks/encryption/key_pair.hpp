@@ -5,10 +5,10 @@
 
 namespace muster::networks {
 
-/// A WireGuard private key (`secret`) and public key (`shown`), in Base64.
+/// A WireGuard private key (`secret`) and public key (`public_key`), in Base64.
 struct key_pair {
   std::string secret;
-  std::string shown;
+  std::string public_key;
 };
 /// Returns this server's key pair for a cluster. It is derived from the server's member key, so
 /// there is no second secret to store or lose.

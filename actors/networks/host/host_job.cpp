@@ -58,7 +58,7 @@ public:
     if (!me) return access_.is_removed() && ::geteuid() == 0 ? tear_down() : job_result{};
     auto networks = me->view->all<network>();
     std::erase_if(networks, [](const network& row) {
-      return row.across.is_pending || !kind_of_network(row.type).has_names;
+      return row.across.is_pending || !kind_of_network(row.type).has_dhcp_and_dns;
     });
     warning_set found;
     bool is_reported = true;
@@ -206,7 +206,7 @@ public:
     warning_set found;
     if (const auto served = ::geteuid() == 0 ? server_.reconcile(*me) : ok(); !served)
       found[{zones_missing, {table::member, {}, {me->self.value}}}] = served.error().detail;
-    for (const auto& [zone, why] : server_.unreadable()) found[{zones_missing, zone}] = why;
+    for (const auto& [zone, why] : server_.zone_problems()) found[{zones_missing, zone}] = why;
     const auto is_own = [](const warning& stored) { return stored.type == zones_missing; };
     return {.has_run = true,
             .is_reported = warnings_.report(access_, *me, request.may_write, is_own, found)};

@@ -9,10 +9,10 @@ namespace muster::networks {
 namespace {
 
 using namespace std::chrono_literals;
-constexpr auto sync_interval = 15s;
+constexpr auto test_interval = 15s;
 /// The delay before the first tunnel test. After a network or member is added, all members need a
 /// moment to set up their routes.
-constexpr auto first_sync_after = 5s;
+constexpr auto first_test_after = 5s;
 constexpr std::uint64_t headers = 28;  ///< IPv4 and ICMP header bytes
 
 /// Pings the address three times, and returns whether any ping was answered.
@@ -43,24 +43,24 @@ std::string tunnel_problem(const tunnel_probe& by, const state::member_host& p, 
 
 tunnel_watch::~tunnel_watch() {
   ends_ = true;
-  if (sync_.joinable()) sync_.join();
+  if (test_thread_.joinable()) test_thread_.join();
 }
 
 void tunnel_watch::start_test_if_due(const tunnel_probes& by,
                                      const std::vector<state::member_host>& members,
                                      member_id self) {
   const auto now = std::chrono::steady_clock::now();
-  if (by.empty() || last_ == decltype(last_){}) last_ = now - sync_interval + first_sync_after;
+  if (by.empty() || last_ == decltype(last_){}) last_ = now - test_interval + first_test_after;
   if (by.empty()) {  // no tunnel is needed
     const std::lock_guard guard(lock_);
     for (auto& [id, why] : found_) why.clear();
     return;
   }
-  if (is_busy_ || now - last_ < sync_interval || !instances::has_program("ping")) return;
+  if (is_busy_ || now - last_ < test_interval || !instances::has_program("ping")) return;
   last_ = now;
   is_busy_ = true;
-  if (sync_.joinable()) sync_.join();
-  sync_ = std::thread([this, by, members, self] {
+  if (test_thread_.joinable()) test_thread_.join();
+  test_thread_ = std::thread([this, by, members, self] {
     std::map<member_id, std::string> all;
     for (const auto& p : members)
       for (const auto& [is_within, probe] : by)

@@ -39,7 +39,7 @@ private:
   std::atomic<bool> is_busy_{false};
   std::atomic<bool> ends_{false};
   std::chrono::steady_clock::time_point last_{};
-  std::thread sync_;
+  std::thread test_thread_;
 };
 
 }  // namespace muster::networks

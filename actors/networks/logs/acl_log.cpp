@@ -146,7 +146,7 @@ void read_log_messages(const std::string& data_dir, project_id home, int from) {
 acl_log::~acl_log() { stop(); }
 
 void acl_log::stop() {
-  if (ends_ >= 0) ::close(std::exchange(ends_, -1));
+  if (stop_pipe_ >= 0) ::close(std::exchange(stop_pipe_, -1));
   if (reader_.joinable()) reader_.join();
 }
 
@@ -161,7 +161,7 @@ void acl_log::listen_in(const std::map<log_namespace, std::uint64_t>& places) {
       sockets->emplace_back(place.home, s);
   int ends[2];
   if (sockets->empty() || ::pipe2(ends, O_CLOEXEC) != 0) return;
-  ends_ = ends[1];
+  stop_pipe_ = ends[1];
   reader_ = std::thread([sockets, data_dir = data_dir_, until = ends[0]] {
     const storage::descriptor closed(until);
     std::vector<pollfd> all{{until, POLLIN, 0}};

@@ -31,7 +31,7 @@ private:
   std::string data_dir_;
   /// The namespaces that are being read, each with its inode.
   std::map<log_namespace, std::uint64_t> places_;
-  int ends_ = -1;  ///< write end of a pipe; closing it stops the reader thread
+  int stop_pipe_ = -1;  ///< write end of a pipe; closing it stops the reader thread
   std::thread reader_;
 };
 

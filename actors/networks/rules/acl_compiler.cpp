@@ -192,7 +192,7 @@ private:
   /// allows. As in Incus, such a rule takes precedence over the sender's default action, unless
   /// that default is configured explicitly.
   std::string jump_to_receiver_rules() {
-    if (invitations_) return *invitations_;
+    if (receiver_rules_jump_) return *receiver_rules_jump_;
     std::string lines;
     for (const auto& [acl, parsed] : model_.acls) {
       const auto jump =
@@ -206,8 +206,8 @@ private:
         if (const auto set = set_of(acl, family); !set.empty())
           lines += dialect_.to_network + nft::family_word(family) + " daddr " + set + " " + jump;
     }
-    invitations_ = lines.empty() ? lines : "jump " + add_chain("invited", lines) + "\n";
-    return *invitations_;
+    receiver_rules_jump_ = lines.empty() ? lines : "jump " + add_chain("invited", lines) + "\n";
+    return *receiver_rules_jump_;
   }
 
   std::string policy_rules(const acl_policy& policy, direction which) {
@@ -255,7 +255,7 @@ private:
   unsigned name_count_ = 0;
   std::map<std::pair<std::string, int>, std::string> set_names_;
   std::map<std::tuple<std::string, direction, acl_action, bool>, std::string> jumps_;
-  std::optional<std::string> invitations_;
+  std::optional<std::string> receiver_rules_jump_;
 };
 
 }  // namespace

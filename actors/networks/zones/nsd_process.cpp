@@ -29,7 +29,7 @@ std::string nsd_file_text(const std::string& file) {
   return text ? *text : std::string{};
 }
 
-std::optional<instances::process_mark> nsd_mark_in(const std::string& file) {
+std::optional<instances::process_mark> read_nsd_process_id(const std::string& file) {
   std::istringstream words(nsd_file_text(file));
   instances::process_mark mark;
   return words >> mark.pid >> mark.since ? std::optional(mark) : std::nullopt;
@@ -87,7 +87,7 @@ std::string nsd_process::control_socket() const {
 }
 
 void nsd_process::stop() {
-  const auto first = nsd_mark_in(mark_file());
+  const auto first = read_nsd_process_id(process_id_file());
   if (first && instances::is_alive(*first)) {
     instances::begin_kill(*first, SIGTERM);
     instances::wait_until_ended(*first, nsd_exit_timeout_ms);
@@ -95,7 +95,7 @@ void nsd_process::stop() {
   const auto left = nsd_processes_with(writable_directory() + "/log");
   for (const auto& process : left) instances::begin_kill(process, SIGKILL);
   for (const auto& process : left) instances::wait_until_ended(process, nsd_exit_timeout_ms);
-  ::unlink(mark_file().c_str());
+  ::unlink(process_id_file().c_str());
 }
 
 status nsd_process::start() {
@@ -113,7 +113,7 @@ status nsd_process::start() {
     return fail(errc::refused,
                 "The DNS server does not start; check core.dns_address: " +
                     (started ? end_of_nsd_log(own + "/log") : started.error().detail));
-  return storage::write_passing_file(mark_file(),
+  return storage::write_passing_file(process_id_file(),
                                      std::to_string(mark->pid) + " " + mark->since + "\n");
 }
 
@@ -144,7 +144,7 @@ status nsd_process::serve(const std::string& address, const std::string& zones,
   if (!server) return server.error();
   const auto config = *server + zones;
   const auto old_config = nsd_file_text(config_file());
-  const auto mark = nsd_mark_in(mark_file());
+  const auto mark = read_nsd_process_id(process_id_file());
   bool keeps_running = mark && instances::is_alive(*mark) && old_config.starts_with(*server);
   if (config != old_config) {
     if (auto valid = check_clauses(config); !valid)

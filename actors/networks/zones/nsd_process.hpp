@@ -28,7 +28,7 @@ private:
   [[nodiscard]] std::string control_socket() const;
   [[nodiscard]] std::string writable_directory() const { return directory_ + "/own"; }
   [[nodiscard]] std::string config_file() const { return directory_ + "/nsd.conf"; }
-  [[nodiscard]] std::string mark_file() const { return directory_ + "/running"; }
+  [[nodiscard]] std::string process_id_file() const { return directory_ + "/running"; }
 
   std::string directory_;
 };

@@ -80,7 +80,7 @@ std::vector<zone_host> hosts_in(const acting_member& me, const network_zone& z,
   std::vector<zone_host> all;
   const auto& s = *me.view;
   for (const auto& n : s.all<network>()) {
-    if (!kind_of_network(n.type).has_names || n.across.is_pending) continue;
+    if (!kind_of_network(n.type).has_dhcp_and_dns || n.across.is_pending) continue;
     if (!names_zone(n, "dns.zone.forward", z.name) &&
         !names_zone(n, "dns.zone.reverse.ipv4", z.name) &&
         !names_zone(n, "dns.zone.reverse.ipv6", z.name))

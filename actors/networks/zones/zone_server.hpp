@@ -21,7 +21,7 @@ public:
   /// @errors errc::bad_request, errc::refused: problems of the server, not of a single zone
   status reconcile(const acting_member& me);
   /// Returns the zones that the last `reconcile` could not serve completely, with the reasons.
-  [[nodiscard]] const std::map<row_key, std::string>& unreadable() const { return unreadable_; }
+  [[nodiscard]] const std::map<row_key, std::string>& zone_problems() const { return unreadable_; }
   /// Stops nsd, even if an earlier musterd process started it, and removes its files.
   void stop();
 

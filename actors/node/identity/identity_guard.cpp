@@ -18,7 +18,7 @@ namespace {
 
 /// Timeout for probing a member's recorded address: half of the time that the claiming server waits
 /// for its answer.
-constexpr auto replica_member_timeout = std::chrono::milliseconds(limits::dial_deadline) / 2;
+constexpr auto occupant_probe_timeout = std::chrono::milliseconds(limits::dial_deadline) / 2;
 constexpr auto exclusion_reported_every = std::chrono::seconds(10);
 constexpr auto identity_warning_renewed_every = std::chrono::seconds(60);
 constexpr auto identity_warning_retried_after = std::chrono::seconds(1);
@@ -123,7 +123,7 @@ void identity_guard::report_exclusion(const std::stop_token& stop) {
 void identity_guard::check_run(incarnation recorded) {
   {
     const std::lock_guard guard(lock_);
-    if (history_.explains(recorded)) return;
+    if (history_.contains_or_predates(recorded)) return;
   }
   exclude(outdated_disk_reason);
 }
@@ -153,11 +153,11 @@ status identity_guard::check_recorded_address(const state_view& view) {
     return ok();
   const auto recorded = recorded_address(*own);
   if (recorded == address) return ok();
-  const auto replica_member = occupant_of_address(*own, recorded);
-  if (replica_member.found == address_occupant::kind::nobody) return ok();
-  if (replica_member.found == address_occupant::kind::unknown || address != server_.address())
+  const auto occupant = occupant_of_address(*own, recorded);
+  if (occupant.found == address_occupant::kind::nobody) return ok();
+  if (occupant.found == address_occupant::kind::unknown || address != server_.address())
     return fail(errc::busy, "a server at " + recorded + " accepts connections but does not answer");
-  if (replica_member.run == run && replica_member.address == address) return ok();
+  if (occupant.run == run && occupant.address == address) return ok();
   exclude(duplicate_server_reason(recorded));
   return fail(errc::conflict, duplicate_server_reason(recorded));
 }
@@ -205,7 +205,7 @@ std::string identity_guard::recorded_address(const member& m) const {
 identity_guard::address_occupant identity_guard::occupant_of_address(const member& m,
                                                                      const std::string& at) const {
   using kind = address_occupant::kind;
-  const auto deadline = clock::now() + replica_member_timeout;
+  const auto deadline = clock::now() + occupant_probe_timeout;
   const auto stream = server_.dial_member(at, m.fingerprint, deadline);
   if (!stream) return {stream.error().code == errc::timed_out ? kind::unknown : kind::nobody};
   tls::http_request ask;
@@ -256,23 +256,22 @@ status identity_guard::check_claim(const member& m, const member_claim& claim, i
   const bool is_elsewhere =
       !claim.address.empty() && claim.address != at && claim.address != m.address;
   const bool has_other_session = linked && linked != run;
-  const auto replica_member =
+  const auto occupant =
       is_elsewhere || has_other_session ? occupant_of_address(m, at) : address_occupant{};
-  const bool is_replica_member =
-      replica_member.run == run && replica_member.address == claim.address;
-  if (replica_member.found == kind::server && !is_replica_member)
+  const bool is_occupant = occupant.run == run && occupant.address == claim.address;
+  if (occupant.found == kind::server && !is_occupant)
     return reject(m, state::identity_duplicated,
                   duplicate_server_reason(at) + ", and this one is at " + claim.address);
-  if (!claim.history.exclusion.empty() || !claim.history.explains(recorded))
+  if (!claim.history.exclusion.empty() || !claim.history.contains_or_predates(recorded))
     return is_elsewhere
                ? reject(m, state::identity_duplicated,
                         std::string(outdated_disk_reason) + ". The member is recorded at " + at +
                             ", and this server is at " + claim.address)
                : reject(m, state::log_went_back, outdated_disk_reason);
-  if (!is_replica_member && (replica_member.found == kind::unknown || has_other_session))
+  if (!is_occupant && (occupant.found == kind::unknown || has_other_session))
     return fail(errc::busy, "Cluster member " + in_quotes(m.name) + " may still be running at " +
                                 at + "; try again");
-  if (is_elsewhere && replica_member.found == kind::nobody) correct_address(m, claim.address);
+  if (is_elsewhere && occupant.found == kind::nobody) correct_address(m, claim.address);
   return ok();
 }
 

@@ -18,7 +18,7 @@ constexpr std::string_view exclusion_field = "excluded: ";
 
 }  // namespace
 
-bool run_history::explains(incarnation recorded) const {
+bool run_history::contains_or_predates(incarnation recorded) const {
   return runs.empty() || recorded < runs.front() ||
          std::find(runs.begin(), runs.end(), recorded) != runs.end();
 }

@@ -18,7 +18,7 @@ struct run_history {
 
   /// Returns whether the run `recorded` began from this disk, or is older than all runs that are
   /// kept.
-  [[nodiscard]] bool explains(incarnation recorded) const;
+  [[nodiscard]] bool contains_or_predates(incarnation recorded) const;
 };
 
 /// Reads the history of the identity `who`, which was loaded from the same directory.

@@ -149,7 +149,8 @@ outcome handle(transaction& tx, const requestor& who, const create_object& b) {
     cancel_older(tx, *t);
     if (t->kind == token_kind::join) emit_token(tx, who);
   }
-  if (auto numbered = number_row(tx, nullptr, row); !numbered) return refuse(numbered.error());
+  if (auto numbered = assign_id_and_numbers(tx, nullptr, row); !numbered)
+    return refuse(numbered.error());
   if (auto* i = std::get_if<instance>(&row)) {  // a copy has what its source had
     i->holders.clear();
     i->seeded.clear();
@@ -181,7 +182,8 @@ outcome handle(transaction& tx, const requestor& who, const replace_object& b) {
     if (auto may = rules.may_replace(tx, *old, next); !may) return refuse(may.error());
   head_of(next) = head_of(*old);
   if (auto may = check_brought(tx, who, old.get(), next); !may) return refuse(may.error());
-  if (auto numbered = number_row(tx, old.get(), next); !numbered) return refuse(numbered.error());
+  if (auto numbered = assign_id_and_numbers(tx, old.get(), next); !numbered)
+    return refuse(numbered.error());
   settle_spread(tx, old.get(), next);
   if (auto* i = std::get_if<instance>(&next)) {
     resolve_origin(tx, &std::get<instance>(*old), *i);

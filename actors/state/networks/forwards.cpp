@@ -79,7 +79,7 @@ result<listener_check> check_listener(const state_view& s, project_id home, proj
   if (!n) return fail(errc::not_found, "Network not found");
   const auto kind = kind_of_network(n->type);
   const bool is_forward = std::string_view(noun) == "forward";
-  if (!kind.has_names || (!is_forward && !kind.is_cluster_wide))
+  if (!kind.has_dhcp_and_dns || (!is_forward && !kind.is_cluster_wide))
     return forward_failure("Network driver " + in_quotes(n->type) + " does not support " + noun +
                            "s");
   const auto listen = ip_text::parse_one(address);

@@ -50,7 +50,7 @@ void update_isolation_warning(transaction& tx, const network& row) {
 
 void mark_networks_without_isolation(transaction& tx) {
   for (auto row : tx.all<network>()) {
-    if (!kind_of_network(row.type).has_names) continue;
+    if (!kind_of_network(row.type).has_dhcp_and_dns) continue;
     row.predates_isolation = true;
     tx.put(row);
     update_isolation_warning(tx, row);

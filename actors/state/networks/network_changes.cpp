@@ -106,7 +106,7 @@ status check_network_deletion(const state_view& s, const requestor& who, const o
   return is_published(row) && checks_hosts(s) ? check_publisher(s, who, row) : ok();
 }
 
-status number_row(transaction& tx, const object* old, object& next) {
+status assign_id_and_numbers(transaction& tx, const object* old, object& next) {
   auto& id = head_of(next).id;
   if (!old) id = tx.next_object();
   if (tx.level() < levels::sixth) return ok();

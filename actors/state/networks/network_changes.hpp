@@ -20,7 +20,7 @@ status check_network_change(const state_view& s, const requestor& who, const obj
 status check_network_deletion(const state_view& s, const requestor& who, const object& row);
 /// Assigns an id to a new record, and an uplink or inner address number to a new or changed record
 /// that needs one.
-status number_row(transaction& tx, const object* old, object& next);
+status assign_id_and_numbers(transaction& tx, const object* old, object& next);
 /// Updates isolation warnings and address leases after a record was written.
 /// @param old the previous record; null if it is not known
 void after_network_change(transaction& tx, const object* old, const object& next);

@@ -37,7 +37,7 @@ status check_own_network(const state_view& s, const project& p, const network& n
 std::vector<ip_text::span> external_ranges(const network& n) {
   std::vector<ip_text::span> all;
   const auto kind = kind_of_network(n.type);
-  if (!kind.has_names || value_in(n.config, "network") == "none") return all;
+  if (!kind.has_dhcp_and_dns || value_in(n.config, "network") == "none") return all;
   for (const auto& [key, nat] :
        {std::pair{"ipv4.address", "ipv4.nat"}, {"ipv6.address", "ipv6.nat"}})
     if (const auto range = ip_text::parse(value_in(n.config, key));

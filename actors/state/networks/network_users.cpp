@@ -46,7 +46,7 @@ constexpr const char* vlan_without_acls =
 
 status check_nic_policy(const state_view& s, const instance& of, const string_map& nic,
                         const std::optional<network>& on) {
-  const bool is_managed = on && is_nic_on(*on, nic) && kind_of_network(on->type).has_names;
+  const bool is_managed = on && is_nic_on(*on, nic) && kind_of_network(on->type).has_dhcp_and_dns;
   if (is_managed && !value_in(nic, "vlan").empty() &&
       (has_own_policy(nic) || !value_in(on->config, "security.acls").empty()))
     return invalid_nic(vlan_without_acls);

@@ -118,7 +118,7 @@ status check_addresses(const state_view& s, const instance_change& i, const std:
 /// Returns whether the network resolves the names of its instances.
 bool resolves_instance_names(const state_view& s, project_id of, const std::string& link) {
   const auto n = find_network(s, of, link);
-  if (!n || !kind_of_network(n->type).has_names || value_in(n->config, "dns.mode") == "none")
+  if (!n || !kind_of_network(n->type).has_dhcp_and_dns || value_in(n->config, "dns.mode") == "none")
     return false;
   return std::any_of(n->config.begin(), n->config.end(), [](const auto& item) {
     return (item.first == "ipv4.address" || item.first == "ipv6.address") &&

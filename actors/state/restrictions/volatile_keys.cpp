@@ -10,23 +10,23 @@ namespace {
 constexpr std::string_view volatile_keys = "volatile.";
 
 /// The scope of each known volatile key. A name that ends in a dot is a prefix.
-constexpr std::pair<std::string_view, volatile_scope> noted[]{
-    {"image.", volatile_scope::of_files},
-    {"volume.", volatile_scope::of_files},
-    {"base_image", volatile_scope::of_files},
-    {"application.", volatile_scope::of_itself},
-    {"health", volatile_scope::of_itself},
-    {"cluster.group", volatile_scope::of_itself},
-    {"evacuate.", volatile_scope::of_itself},
-    {"healing.", volatile_scope::of_itself},
-    {"ipv4.held", volatile_scope::of_itself},
-    {"ipv4.lent", volatile_scope::of_itself},
-    {"last_state.power", volatile_scope::of_itself},
-    {"placement", volatile_scope::of_itself},
-    {"rebalance.", volatile_scope::of_itself},
-    {"snapshot.frozen", volatile_scope::of_itself},
-    {"uuid", volatile_scope::of_itself},
-    {"uuid.generation", volatile_scope::of_itself},
+constexpr std::pair<std::string_view, volatile_scope> known_volatile_keys[]{
+    {"image.", volatile_scope::follows_files},
+    {"volume.", volatile_scope::follows_files},
+    {"base_image", volatile_scope::follows_files},
+    {"application.", volatile_scope::instance_only},
+    {"health", volatile_scope::instance_only},
+    {"cluster.group", volatile_scope::instance_only},
+    {"evacuate.", volatile_scope::instance_only},
+    {"healing.", volatile_scope::instance_only},
+    {"ipv4.held", volatile_scope::instance_only},
+    {"ipv4.lent", volatile_scope::instance_only},
+    {"last_state.power", volatile_scope::instance_only},
+    {"placement", volatile_scope::instance_only},
+    {"rebalance.", volatile_scope::instance_only},
+    {"snapshot.frozen", volatile_scope::instance_only},
+    {"uuid", volatile_scope::instance_only},
+    {"uuid.generation", volatile_scope::instance_only},
     {"apply_quota", volatile_scope::none},
     {"apply_template", volatile_scope::none},
     {"cloud-init.instance-id", volatile_scope::none},
@@ -61,7 +61,7 @@ device_map with_root_of(const device_map& now, device_map then) {
 volatile_scope volatile_scope_of(std::string_view key) {
   if (!key.starts_with(volatile_keys)) return volatile_scope::none;
   key.remove_prefix(volatile_keys.size());
-  for (const auto& [name, what] : noted)
+  for (const auto& [name, what] : known_volatile_keys)
     if (name.ends_with('.') ? key.starts_with(name) : key == name) return what;
   const bool is_of_device =
       key.find(".last_state.") != key.npos ||
@@ -79,10 +79,10 @@ bool is_portable_key(std::string_view key) {
 instance restored(instance now, const instance& then) {
   auto config = then.config;
   std::erase_if(config, [](const auto& item) {
-    return volatile_scope_of(item.first) == volatile_scope::of_itself;
+    return volatile_scope_of(item.first) == volatile_scope::instance_only;
   });
   for (const auto& [key, value] : now.config)
-    if (volatile_scope_of(key) == volatile_scope::of_itself) config[key] = value;
+    if (volatile_scope_of(key) == volatile_scope::instance_only) config[key] = value;
   now.architecture = then.architecture;
   now.description = then.description;
   now.image_fingerprint = then.image_fingerprint;

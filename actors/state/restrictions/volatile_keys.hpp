@@ -5,10 +5,10 @@
 namespace muster::state {
 
 enum class volatile_scope : unsigned char {
-  none,       ///< the key is not volatile, or users may write it, as in Incus
-  of_files,   ///< the key follows the files to copies, snapshots and restores
-  of_itself,  ///< the key describes only this instance in its current state
-  unknown,    ///< the server writes no key of this name
+  none,           ///< the key is not volatile, or users may write it, as in Incus
+  follows_files,  ///< the key follows the files to copies, snapshots and restores
+  instance_only,  ///< the key describes only this instance in its current state
+  unknown,        ///< the server writes no key of this name
 };
 volatile_scope volatile_scope_of(std::string_view key);
 /// Fingerprint of the image that an instance was created from, if the image was another server's.
@@ -16,8 +16,8 @@ constexpr const char* base_image_key = "volatile.base_image";
 /// Returns whether a key keeps its meaning on another server. All non-volatile keys do.
 bool is_portable_key(std::string_view key);
 
-/// Returns the instance `now` restored to the snapshot `then`. It keeps its `of_itself` keys and
-/// its pool.
+/// Returns the instance `now` restored to the snapshot `then`. It keeps its `instance_only` keys
+/// and its pool.
 instance restored(instance now, const instance& then);
 
 }  // namespace muster::state

@@ -67,7 +67,7 @@ private:
       if (const auto settings = settings_of(p)) {
         seen.insert(p.head.id);
         profiles_.emplace_back(std::move(p), *settings);
-      } else if (!open_warning(*s, application_lacks, key_of(p)).empty()) {
+      } else if (!open_warning(*s, application_degraded_warning, key_of(p)).empty()) {
         // The former application's instances stay, and are not reconciled any more.
         rollout(ctx).report(p, "");
         read_at_ = {};  // makes the next call check that the warning is resolved

@@ -70,7 +70,9 @@ exclusive_resources exclusive_resources_of(const state_view& s, const profile& a
 rollout_policy policy_for(const application_settings& settings, const exclusive_resources& uses) {
   const bool stops_first = settings.strategy == rollout_strategy::stop_first || uses.has_any() ||
                            (settings.strategy == rollout_strategy::automatic && !uses.port.empty());
-  return {.stops_first = stops_first, .is_tied = uses.has_any(), .rolls_back = settings.rolls_back};
+  return {.stops_first = stops_first,
+          .holds_exclusive_resources = uses.has_any(),
+          .rolls_back = settings.rolls_back};
 }
 
 }  // namespace muster::workflows

@@ -68,7 +68,7 @@ auto begin_probe(Probe probe) {
 /// count only once in each interval, and not before the start period has ended.
 std::string record_health(checked_run& run, const health_check& how, const status& result) {
   const auto now = clock::now();
-  const std::chrono::seconds interval(how.every_s);
+  const std::chrono::seconds interval(how.interval_s);
   const bool is_starting = run.health == "starting";
   run.due = now + (is_starting && !result ? run.eager_interval() : interval);
   if (result) {

@@ -146,7 +146,7 @@ status await_replacement(const context& ctx, const instance& replica) {
     if (!application || !settings)
       return fail(errc::refused, "the instance is no longer a replica of an application");
     const auto revisions = revisions_of(*s, *application);
-    const auto problem = open_warning(*s, application_lacks, key_of(*application));
+    const auto problem = open_warning(*s, application_degraded_warning, key_of(*application));
     // After a failed rollout, successors are created from the last good revision.
     const bool is_about_rollout = !revisions.empty() && !revisions.back().failure.empty() &&
                                   problem.find(revisions.back().failure) != std::string::npos;

@@ -66,7 +66,7 @@ std::string port_lost_by(const instance& successor, const std::vector<instance>&
 bool is_update_step(const rollout_step& step, std::size_t wanted,
                     const std::vector<application_replica>& all) {
   const auto present = static_cast<std::size_t>(std::ranges::count_if(all, [](const auto& r) {
-    return !r.is_away && !r.is_broken && !r.leaves && !r.is_displaced;
+    return !r.is_member_offline && !r.is_broken && !r.is_retiring && !r.is_displaced;
   }));
   if (step.adds) return present >= wanted && !step.adds_last_good;
   return present == wanted && std::ranges::any_of(all, [&](const application_replica& r) {
@@ -161,14 +161,16 @@ struct rollout::observation {
 };
 
 void rollout::report(const profile& p, const std::string& text) {
-  if (open_warning(*ctx_.server().local_view(), application_lacks, key_of(p)) == text) return;
+  if (open_warning(*ctx_.server().local_view(), application_degraded_warning, key_of(p)) == text)
+    return;
   const auto by = internal_caller("application");
   // A failed write is ignored, because the next reconciliation finds the same difference and
   // retries.
   (void)(text.empty()
-             ? ctx_.submit(by, settle_warning{application_lacks, {}, key_of(p)})
+             ? ctx_.submit(by, settle_warning{application_degraded_warning, {}, key_of(p)})
              : ctx_.submit(by,
-                           raise_warning{application_lacks, {}, key_of(p), text, severity::high}))
+                           raise_warning{
+                               application_degraded_warning, {}, key_of(p), text, severity::high}))
       .ok();
 }
 
@@ -202,7 +204,7 @@ std::optional<application_revision> rollout::target_revision(const state_view& s
   if (!described && settings.replicas == 0) return application_revision{};
   if (!described) {
     report(p, problem);
-    lacks_image_ = !open_warning(s, application_lacks, key_of(p)).empty();
+    lacks_image_ = !open_warning(s, application_degraded_warning, key_of(p)).empty();
     return std::nullopt;
   }
   if (s.only<cluster>().value_or(cluster{}).level < levels::sixth) return *described;
@@ -231,12 +233,12 @@ void rollout::observe_replicas(observation& seen) {
     const bool is_evacuated = is_on_evacuated_member(seen.s, i);
     r.is_current = has_version(i, seen.target);
     r.is_last_good = !r.is_current && seen.last_good && has_version(i, *seen.last_good);
-    r.is_away = is_on_offline_member(seen.s, i) ||
-                (seen.policy.is_tied && seen.settings.replicas != 0 &&
-                 (is_evacuated || has_lost_its_data(seen.s, seen.application, i)));
+    r.is_member_offline = is_on_offline_member(seen.s, i) ||
+                          (seen.policy.holds_exclusive_resources && seen.settings.replicas != 0 &&
+                           (is_evacuated || has_lost_its_data(seen.s, seen.application, i)));
     r.is_displaced = is_evacuated || was_stopped(seen.s, i);
-    r.is_broken = i.status == instance_status::error && !r.is_away;
-    r.leaves = i.config.contains(replica_leaves_key);
+    r.is_broken = i.status == instance_status::error && !r.is_member_offline;
+    r.is_retiring = i.config.contains(replica_leaves_key);
     if (is_serving(seen.s, i)) {
       // A new leader assumes that the replica has been serving since its record last changed.
       const std::chrono::milliseconds unchanged(wall_ms() -
@@ -249,7 +251,7 @@ void rollout::observe_replicas(observation& seen) {
       r.serves = !r.is_current || (now - since > needed && port_lost_by(i, seen.serving).empty());
       if (now - since <= needed) continue;
     }
-    if (r.serves || r.is_away || r.is_displaced) continue;
+    if (r.serves || r.is_member_offline || r.is_displaced) continue;
     awaited[r.id] = awaited_since_.try_emplace(r.id, now).first->second;
     const auto exits = find_open_warning(seen.s, instances::application_ends, key_of(i));
     r.is_overdue = now - awaited[r.id] > seen.settings.timeout ||
@@ -268,7 +270,7 @@ std::string rollout::stall_reason(const observation& seen) const {
   for (std::size_t n = 0; n < seen.rows.size(); ++n) {
     const auto& r = seen.replicas[n];
     const auto& i = seen.rows[n];
-    if (!r.is_current || !r.is_overdue || r.leaves) continue;
+    if (!r.is_current || !r.is_overdue || r.is_retiring) continue;
     auto why =
         has_never_run(i) && !step_failure_.empty() ? step_failure_ : why_not_serving(seen.s, i);
     if (why.empty()) why = "port " + port_lost_by(i, seen.serving) + " does not answer";
@@ -331,8 +333,8 @@ rollout::step_work rollout::work_for(const observation& seen, const rollout_step
         return may ? retire_replica(ctx, by, i, drain) : may;
       };
     }
-    if (!step.retires && (r.is_current || r.is_last_good) && !r.is_away && !r.is_displaced &&
-        has_never_run(i))
+    if (!step.retires && (r.is_current || r.is_last_good) && !r.is_member_offline &&
+        !r.is_displaced && has_never_run(i))
       return [&ctx, i](const caller& by) { return request_replica_reconcile(ctx, by, i); };
   }
   return {};
@@ -384,8 +386,10 @@ void rollout::reconcile(const profile& p, const application_settings& settings) 
   auto work = work_for(seen, step);
   if (!work) step_failure_.clear();
   const auto failed = seen.policy.has_failed ? failure_text(p, seen.target) : "";
-  const auto stranded = seen.policy.is_tied ? stranded_replica(*s, p, seen.rows) : "";
-  const auto shared = seen.policy.is_tied ? second_writer(*s, p, seen.target, seen.rows) : "";
+  const auto stranded =
+      seen.policy.holds_exclusive_resources ? stranded_replica(*s, p, seen.rows) : "";
+  const auto shared =
+      seen.policy.holds_exclusive_resources ? second_writer(*s, p, seen.target, seen.rows) : "";
   for (const auto& text : {step_failure_, failed, stall, stranded, shared})
     if (problem.empty() && settings.replicas != 0) problem = text;
   report(p, problem.empty() ? step_failure_ : problem);

@@ -6,7 +6,8 @@
 
 namespace muster::workflows {
 
-inline constexpr const char* application_lacks = "Application is not as its profile says";
+inline constexpr const char* application_degraded_warning =
+    "Application is not as its profile says";
 
 /// Returns why a replica does not serve, or an empty text if it serves.
 std::string why_not_serving(const state_view& s, const instance& replica);

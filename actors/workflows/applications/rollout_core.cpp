@@ -21,7 +21,7 @@ struct replica_counts {
 
   explicit replica_counts(const replica_list& all) {
     for (const auto& r : all) {
-      if (r.is_broken || r.leaves || r.is_displaced) continue;
+      if (r.is_broken || r.is_retiring || r.is_displaced) continue;
       ++whole;
       ++by_member[r.on];
       serving += r.serves ? 1 : 0;
@@ -45,7 +45,7 @@ std::optional<object_id> least_needed(const replica_list& all, const replica_cou
   };
   const application_replica* least = nullptr;
   for (const auto& r : all)
-    if (!r.is_away && may_go(r) && (!least || need(r) < need(*least))) least = &r;
+    if (!r.is_member_offline && may_go(r) && (!least || need(r) < need(*least))) least = &r;
   return least ? std::optional(least->id) : std::nullopt;
 }
 
@@ -101,10 +101,11 @@ rollout_step stop_first(std::size_t wanted, const replica_list& all, const rollo
 rollout_step next_rollout_step(std::size_t wanted, std::vector<application_replica> all,
                                const rollout_policy& policy) {
   for (auto& r : all) {
-    if (r.leaves && !r.is_away) return {.retires = r.id};
-    if (policy.is_tied) r.is_displaced = false;
+    if (r.is_retiring && !r.is_member_offline) return {.retires = r.id};
+    if (policy.holds_exclusive_resources) r.is_displaced = false;
   }
-  if (!policy.is_tied) std::erase_if(all, [](const application_replica& r) { return r.is_away; });
+  if (!policy.holds_exclusive_resources)
+    std::erase_if(all, [](const application_replica& r) { return r.is_member_offline; });
   return policy.stops_first ? stop_first(wanted, all, policy) : start_first(wanted, all, policy);
 }
 

@@ -12,9 +12,10 @@ struct application_replica {
   member_id on;
   bool is_current = false;  ///< the replica has the wanted version
   bool serves = false;
-  bool is_away = false;    ///< the replica's member is offline, so the replica is left alone
+  bool is_member_offline =
+      false;               ///< the replica's member is offline, so the replica is left alone
   bool is_broken = false;  ///< the replica's files are lost
-  bool leaves = false;
+  bool is_retiring = false;
   bool is_overdue = false;  ///< the replica did not serve in time, and is not waited for any longer
   /// The replica's member is evacuated, or a user has stopped the replica.
   bool is_displaced = false;
@@ -25,7 +26,7 @@ struct rollout_policy {
   bool stops_first = false;  ///< a replica is deleted before its successor is created
   /// Whether a replica holds data or an address that its successor needs. Such a replica is not
   /// replaced while it is away or displaced.
-  bool is_tied = false;
+  bool holds_exclusive_resources = false;
   bool has_last_good = false;  ///< replicas of the last good version can be created
   bool has_failed = false;     ///< the rollout of the wanted version has failed
   bool rolls_back = true;      ///< a failed stop-first rollout returns to the last good version

@@ -105,7 +105,7 @@ status commit_promotion(const context& ctx, const caller& by, const state_view& 
 /// Checks that the cluster's level supports this promotion. Members of an older release apply only
 /// the promotion of a running instance from a current replica.
 status check_level_allows(const state_view& s, const instance& i, const replica_status& from) {
-  const bool is_plain = i.wanted != power::stopped && from.data != lineage::outdated &&
+  const bool is_plain = i.wanted != power::stopped && from.data != replica_freshness::outdated &&
                         from.volumes.size() == volumes_of(s, i).size();
   if (is_plain || s.only<cluster>().value_or(cluster{}).level >= levels::sixth) return ok();
   return fail(errc::unavailable,

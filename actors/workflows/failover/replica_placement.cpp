@@ -35,7 +35,7 @@ public:
     // needed.
     if (!online_.contains(i.owner)) return;
     const auto request = replica_policy_of(state_, i);
-    const auto wanted = request.barred_by.empty() ? request.count : 0;
+    const auto wanted = request.obstacle.empty() ? request.count : 0;
     const auto next = keep_reachable(i, wanted, choose(i, wanted));
     if (next == i.holders) return;
     const auto done = ctx_.submit(workflows::internal_caller("replicas"),

@@ -20,11 +20,12 @@ std::string name_of_member(const state_view& s, member_id id) {
   return s.row<member>({}, {id.value}).value_or(member{}).name;
 }
 
-lineage lineage_of(const instance& i, const replica_contents& held) {
-  if (held.tree != i.tree) return lineage::outdated;
-  if (held.generation == i.generation) return lineage::current;
+replica_freshness freshness_of(const instance& i, const replica_contents& held) {
+  if (held.tree != i.tree) return replica_freshness::outdated;
+  if (held.generation == i.generation) return replica_freshness::current;
   const bool is_carried = i.carried != 0 && i.carried <= held.generation;
-  return is_carried && held.generation + 1 == i.generation ? lineage::previous : lineage::outdated;
+  return is_carried && held.generation + 1 == i.generation ? replica_freshness::previous
+                                                           : replica_freshness::outdated;
 }
 
 /// Matches the instance's volumes with those in the replica, and records any mismatch in `replica`.
@@ -41,7 +42,7 @@ void match_volumes(const state_view& s, const instance& i, replica_status& repli
       continue;
     }
     replica.volumes[v.row.uuid] = held->first;
-    if (held->first != v.row.uuid && replica.data == lineage::current)
+    if (held->first != v.row.uuid && replica.data == replica_freshness::current)
       replica.objection = "the replica has the volume " + name + " from before its restore";
     if (replica.on != i.owner && has_volume_with_same_name(s, v.row, replica.on))
       replica.unusable = "it has another volume named " + name;
@@ -55,12 +56,12 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
     if (const auto held = host->second.replicas.find(i.head.id);
         held != host->second.replicas.end()) {
       replica.contents = held->second;
-      replica.data = lineage_of(i, replica.contents);
+      replica.data = freshness_of(i, replica.contents);
     }
   const auto& held = replica.contents;
   replica.loss_ms = held.age_ms - std::min(held.age_ms, assumed.silent_ms);
-  if (replica.data != lineage::none) match_volumes(s, i, replica);
-  if (replica.data == lineage::outdated)
+  if (replica.data != replica_freshness::none) match_volumes(s, i, replica);
+  if (replica.data == replica_freshness::outdated)
     replica.objection = "the replica is from before a restore, a rebuild or several moves";
   else if (replica.loss_ms > replica_policy_of(s, i).oldest_ms)
     replica.objection = "the replica is older than cluster.replicas.oldest";
@@ -68,7 +69,7 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
   if (!held.image.empty() && !i.image_fingerprint.empty() && held.image != i.image_fingerprint)
     replica.unusable = "the replica is based on another image";
   const auto obstacle = start_obstacle(s, i, on, known);
-  if (replica.data == lineage::none)
+  if (replica.data == replica_freshness::none)
     replica.unusable = obstacle.empty() ? "its first sync has not completed" : obstacle;
   // If the member can at least own the instance, an operator can promote the replica to rescue its
   // data, and then repair the configuration.
@@ -152,7 +153,7 @@ void choose_replica(const state_view& s, const instance& i, const outage& assume
   if (!v.replicas.empty()) {
     const auto& best = v.replicas.front();
     const bool is_wanted =
-        request.count != 0 && request.barred_by.empty();  // if false, the replica will be dropped
+        request.count != 0 && request.obstacle.empty();  // if false, the replica will be dropped
     if (best.unusable.empty() && (assumed.is_requested || (best.objection.empty() && is_wanted))) {
       v.target = best.on;
       v.loss_ms = best.loss_ms;
@@ -161,10 +162,10 @@ void choose_replica(const state_view& s, const instance& i, const outage& assume
   }
   if (request.count == 0 && (v.replicas.empty() || !assumed.is_requested))
     v.reason = "it has no replicas: cluster.replicas is not set";
-  else if (!request.barred_by.empty())
-    v.reason = "it cannot have replicas: " + request.barred_by;
+  else if (!request.obstacle.empty())
+    v.reason = "it cannot have replicas: " + request.obstacle;
   else if (v.replicas.empty())
-    v.reason = "no member has been found for a replica";
+    v.reason = "no member has been assigned to store a replica yet";
   else
     for (const auto& r : v.replicas)
       v.reason += (v.reason.empty() ? "" : "; ") + name_of_member(s, r.on) + ": " + r.problem();

@@ -19,7 +19,7 @@ struct outage {
 };
 
 /// How a replica's data relates to the instance's current files.
-enum class lineage : unsigned char {
+enum class replica_freshness : unsigned char {
   none,      ///< no sync has completed
   current,   ///< the data is from the current owner
   previous,  ///< the data is from the previous owner
@@ -28,7 +28,7 @@ enum class lineage : unsigned char {
 
 struct replica_status {
   member_id on;
-  lineage data = lineage::none;
+  replica_freshness data = replica_freshness::none;
   replica_contents contents{};
   std::uint64_t loss_ms = 0;
   /// Maps the current uuid of each volume that the replica holds to the volume's uuid in the

@@ -21,22 +21,20 @@ constexpr auto dropped_within = std::chrono::seconds(5);
 /// Counts an image's copies. A deleted image needs none.
 copies count_copies(const context& ctx, const std::string& fingerprint) {
   const auto view = ctx.server().local_view();
-  const auto replica_members = images::holders_of(*view, fingerprint);
-  return replica_members ? count_copies(ctx, *view, *replica_members) : copies{};
+  const auto locations = images::holders_of(*view, fingerprint);
+  return locations ? count_copies(ctx, *view, *locations) : copies{};
 }
 
 }  // namespace
 
-copies count_copies(const context& ctx, const state_view& s,
-                    const std::set<member_id>& replica_members) {
+copies count_copies(const context& ctx, const state_view& s, const std::set<member_id>& locations) {
   const auto online = ctx.online();
   const auto members = s.all<member>();
   const auto is_online = [&](member_id id) { return online.contains(id); };
   const auto up = static_cast<std::size_t>(std::count_if(
       members.begin(), members.end(), [&](const member& m) { return is_online(m.id()); }));
   return {std::min(images::copies_wanted(images::replicas_wanted(s), members.size()), up),
-          static_cast<std::size_t>(
-              std::count_if(replica_members.begin(), replica_members.end(), is_online))};
+          static_cast<std::size_t>(std::count_if(locations.begin(), locations.end(), is_online))};
 }
 
 std::string incoming_transfers_json(const context& ctx) {
@@ -83,12 +81,12 @@ void await_copies(const context& ctx, const std::string& fingerprint,
   for (;;) {
     ctx.change_signal().wait_until(clock::now() + copy_poll_interval, [&] {
       const auto now = count_copies(ctx, fingerprint);
-      return now.here >= now.wanted;
+      return now.present >= now.wanted;
     });
     const auto now = count_copies(ctx, fingerprint);
-    if (now.here >= now.wanted) return show({});
-    string_map shown{{"copies", std::to_string(now.here) + " of " + std::to_string(now.wanted)}};
-    note("", now.here);
+    if (now.present >= now.wanted) return show({});
+    string_map shown{{"copies", std::to_string(now.present) + " of " + std::to_string(now.wanted)}};
+    note("", now.present);
     const auto incoming = all_transfer_progress(ctx, *ctx.server().local_view());
     const auto of_this = incoming.find(fingerprint);
     for (const auto& [name, percent] : of_this == incoming.end() ? percents{} : of_this->second) {
@@ -105,7 +103,7 @@ std::size_t missing_copies(const context& ctx, const state_view& s) {
   std::size_t missing = 0;
   for (const auto& [fingerprint, at] : images::holders_by_image(s)) {
     const auto count = count_copies(ctx, s, at);
-    missing += count.wanted - std::min(count.wanted, count.here);
+    missing += count.wanted - std::min(count.wanted, count.present);
   }
   return missing;
 }

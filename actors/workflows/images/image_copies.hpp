@@ -6,11 +6,10 @@ namespace muster::workflows {
 
 struct copies {
   std::size_t wanted = 0;
-  std::size_t here = 0;
+  std::size_t present = 0;
 };
 /// Counts an image's copies on online members.
-copies count_copies(const context& ctx, const state_view& s,
-                    const std::set<member_id>& replica_members);
+copies count_copies(const context& ctx, const state_view& s, const std::set<member_id>& locations);
 /// Returns how many copies of all images are missing on online members.
 std::size_t missing_copies(const context& ctx, const state_view& s);
 

@@ -121,7 +121,7 @@ status apply_instance_devices(const context& ctx, const caller& by, const row_ke
   const auto state = ctx.server().local_view();
   const auto i = state->row<instance>(key.project, key.id);
   const bool fits =
-      !i || ctx.driver().fits(instances::container_of(*state, *i, ctx.server().data_dir()));
+      !i || ctx.driver().has_devices(instances::container_of(*state, *i, ctx.server().data_dir()));
   return fits ? ok() : ctx.order(by, key, orders::apply_devices{});
 }
 

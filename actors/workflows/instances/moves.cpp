@@ -134,8 +134,8 @@ status receive_files(const context& ctx, const instance& i, instances::layout ho
   const auto now = ctx.server().local_view();
   const auto box = instances::container_of(*now, arriving(ctx, i), ctx.server().data_dir());
   fault_point("arrival.before_files");
-  auto taken =
-      is_image ? ctx.driver().take_image(box, read) : ctx.driver().take(box, how, i.carried, read);
+  auto taken = is_image ? ctx.driver().receive_image(box, read)
+                        : ctx.driver().receive_transfer(box, how, i.carried, read);
   fault_point("arrival.after_files");
   return taken;
 }
@@ -203,7 +203,7 @@ status ensure_image_on_target(const context& ctx, const caller& by, const instan
   return sent ? post->write({}) : sent;
 }
 
-status send_trees(const context& ctx, const caller& by, const outgoing_transfer& d) {
+status send_instance_directories(const context& ctx, const caller& by, const outgoing_transfer& d) {
   const auto now = ctx.server().local_view();
   const auto box = instances::container_of(*now, d.of, ctx.server().data_dir());
   const auto who =
@@ -260,7 +260,8 @@ status move_stopped_instance(const context& ctx, const caller& by, const instanc
     // Fall back to a tarball, which can carry files that a sync refuses, such as very deep
     // directories.
     if (!by_sync || (!sent && sent.error().code == errc::refused && !moves_volumes(ctx, *now, to)))
-      sent = send_trees(ctx, by, {*now, *now, to, arrival_path(*now), "", true, to.id()});
+      sent = send_instance_directories(ctx, by,
+                                       {*now, *now, to, arrival_path(*now), "", true, to.id()});
     if (!sent && sent.error().code == errc::changed && attempt < attempts_max) continue;
     if (!sent) return sent;
     if (auto settled = complete_arrival_on(ctx, by, *now, to, start); !settled) return settled;

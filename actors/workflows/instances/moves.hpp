@@ -85,7 +85,7 @@ struct outgoing_transfer {
 };
 /// Sends the instance's files. Blocks the calling thread.
 /// @errors errc::unavailable, errc::unknown_outcome
-status send_trees(const context& ctx, const caller& by, const outgoing_transfer& d);
+status send_instance_directories(const context& ctx, const caller& by, const outgoing_transfer& d);
 
 // --- on the target member
 

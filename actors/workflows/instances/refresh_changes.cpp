@@ -38,17 +38,18 @@ result<own_files> find_own_files(const context& ctx, const instance& i) {
 status send_refresh(const context& ctx, const caller& by, const outgoing_transfer& files) {
   const auto own = find_own_files(ctx, files.of);
   if (!own || ::access((own->directory + "/" + own->tree).c_str(), F_OK) != 0)
-    return send_trees(ctx, by, files);
+    return send_instance_directories(ctx, by, files);
   const auto list = fetch_from_member(ctx, by, files.to, "GET", files.path);
   const storage::descriptor kept(::memfd_create("list", MFD_CLOEXEC));
   if (list && storage::write_all(kept.fd, *list)) {
     auto changes = files;
     changes.list = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(kept.fd);
     changes.path += "&changes=1";
-    if (auto sent = send_trees(ctx, by, changes); sent || sent.error().code != errc::refused)
+    if (auto sent = send_instance_directories(ctx, by, changes);
+        sent || sent.error().code != errc::refused)
       return sent;
   }
-  return send_trees(ctx, by, files);
+  return send_instance_directories(ctx, by, files);
 }
 
 result<std::string> list_for_refresh(const context& ctx, const instance& i, const instance& from,

@@ -143,7 +143,8 @@ remake refreshed(const state_view& s, const instance& i, const instance& from, b
   string_map properties;
   for (const auto& [key, value] : from.config)
     if (key.starts_with("image.")) properties[key] = value;
-  remake request{{key_of(i), i.head.modified, {}, with_snapshots}, remake::files::of_another, from};
+  remake request{
+      {key_of(i), i.head.modified, {}, with_snapshots}, remake::files::from_instance, from};
   auto next = with_image(i, from.image_fingerprint, from.architecture, properties);
   if (!own_tree.empty()) next.tree = own_tree;
   request.what.value = next;
@@ -198,7 +199,7 @@ result<remake> requested_refresh(const context& ctx, const refresh_notice& about
   if (!about.tree.starts_with("tree-") || about.tree.find('/') != std::string::npos)
     return fail(errc::bad_request, "the refresh request names no valid directory");
   auto request = refreshed(*now, about.of, *from, about.with_snapshots, about.tree);
-  request.how = remake::files::that_came;
+  request.how = remake::files::received;
   return request;
 }
 
@@ -235,7 +236,7 @@ status receive_refresh(const context& ctx, const refresh_notice& about, instance
   if (about.is_difference) return receive_refresh_changes(ctx, about.of, how, read);
   const auto& i = std::get<instance>(request->what.value);
   const auto box = instances::container_of(*ctx.server().local_view(), i, ctx.server().data_dir());
-  return ctx.driver().take_beside(box, how, about.tree, read);
+  return ctx.driver().receive_replacement(box, how, about.tree, read);
 }
 
 status end_refresh(const context& ctx, const caller& by, const refresh_notice& about) {

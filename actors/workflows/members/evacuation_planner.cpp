@@ -37,7 +37,7 @@ std::string local_device(const state_view& s, const instance& i) {
   const auto devices = expand(s, i).devices;
   const auto request = replica_policy_of(s, i);
   const bool takes_volumes =
-      (request.count != 0 && request.barred_by.empty()) || has_movable_data(s, i);
+      (request.count != 0 && request.obstacle.empty()) || has_movable_data(s, i);
   for (const auto& [name, device] : devices) {
     const auto type = value_in(device, "type");
     const auto source = value_in(device, "source");

@@ -90,7 +90,7 @@ void find_lost_members(healer_pointer self, const std::shared_ptr<const healer_s
   auto& state = self->state;
   const auto now = with->listen();
   // Not during a failover, or both would decide about the same member.
-  if (now.is_healing && !state.in_progress) with->take_back();
+  if (now.is_healing && !state.in_progress) with->return_instances();
   const auto at = with->now();
   for (const auto id :
        state.watch.lost(to_ms(at), now.is_healing, now.received, now.threshold_ms)) {
@@ -143,7 +143,7 @@ healer_settings make_healer_settings(const context& ctx, raft::stop_member stop)
         },
         then);
   };
-  with.take_back = [&ctx] { return_instances_to_lost_member(ctx); };
+  with.return_instances = [&ctx] { return_instances_to_lost_member(ctx); };
   with.stop = std::move(stop);
   return with;
 }

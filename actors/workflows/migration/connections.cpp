@@ -12,8 +12,8 @@ namespace muster::workflows {
 
 namespace {
 
-constexpr auto meet_time_max = std::chrono::seconds(30);
-constexpr const char* line_names[]{"control", "fs"};
+constexpr auto connect_timeout = std::chrono::seconds(30);
+constexpr const char* websocket_names[]{"control", "fs"};
 
 migration_connections connections_from(std::map<std::string, std::shared_ptr<tls::stream>> streams,
                                        bool has_asked) {
@@ -27,7 +27,7 @@ result<remote_operation> parse_remote_operation(const json_object& from, bool is
   remote_operation to{from.text("operation"), from.text("certificate"),
                       from.map("secrets").value_or(string_map{}), is_near};
   if (auto good = from.good(); !good) return good.error();
-  for (const char* name : line_names)
+  for (const char* name : websocket_names)
     if (!to.secrets.contains(name))
       return fail(errc::bad_request, std::string("the secret of the other server's connection \"") +
                                          name + "\" is missing");
@@ -38,15 +38,15 @@ result<migration_connections> open_connections(const remote_operation& to) {
   auto at = server_at(to.operation, to.certificate, to.is_near);
   if (!at) return at.error();
   std::map<std::string, std::shared_ptr<tls::stream>> streams;
-  for (const char* name : line_names) {
+  for (const char* name : websocket_names) {
     auto stream = connect_to_server(*at);
     if (!stream) return stream.error();
     tls::http_request ask;
     ask.host = at->host_port;
     ask.target = at->path + "/websocket?secret=" + text_rules::percent_encode(to.secrets.at(name));
     ask.headers = {{"Sec-WebSocket-Key", websocket_key()}, {"Sec-WebSocket-Version", "13"}};
-    auto up =
-        tls::upgrade(**stream, ask, "websocket", std::chrono::steady_clock::now() + meet_time_max);
+    auto up = tls::upgrade(**stream, ask, "websocket",
+                           std::chrono::steady_clock::now() + connect_timeout);
     if (!up)
       return fail(errc::unavailable,
                   "the server " + at->host_port + " did not accept the WebSocket connection");
@@ -56,7 +56,7 @@ result<migration_connections> open_connections(const remote_operation& to) {
 }
 
 pending_connections::pending_connections() {
-  for (const char* name : line_names) secrets_[name] = node::random_hex(32);
+  for (const char* name : websocket_names) secrets_[name] = node::random_hex(32);
   unclaimed_ = secrets_;
 }
 
@@ -80,24 +80,25 @@ result<std::string> pending_connections::claim(const std::string& secret) {
 void pending_connections::add_connection(const std::string& name,
                                          std::shared_ptr<tls::stream> stream) {
   const std::lock_guard guard(lock_);
-  if (is_off_) return stream->shutdown();
-  there_[name] = std::move(stream);
+  if (is_cancelled_) return stream->shutdown();
+  connected_[name] = std::move(stream);
   changed_.notify_all();
 }
 
 result<migration_connections> pending_connections::wait() {
   std::unique_lock guard(lock_);
-  const bool is_done = changed_.wait_for(
-      guard, meet_time_max, [&] { return is_off_ || there_.size() == secrets_.size(); });
-  if (is_off_) return fail(errc::refused, "the migration was cancelled");
+  const bool is_done = changed_.wait_for(guard, connect_timeout, [&] {
+    return is_cancelled_ || connected_.size() == secrets_.size();
+  });
+  if (is_cancelled_) return fail(errc::refused, "the migration was cancelled");
   if (!is_done) return fail(errc::timed_out, "timed out waiting for the other server to connect");
-  return connections_from(there_, false);
+  return connections_from(connected_, false);
 }
 
 void pending_connections::cancel() {
   const std::lock_guard guard(lock_);
-  is_off_ = true;
-  for (const auto& [name, stream] : there_) stream->shutdown();
+  is_cancelled_ = true;
+  for (const auto& [name, stream] : connected_) stream->shutdown();
   changed_.notify_all();
 }
 

@@ -50,8 +50,8 @@ private:
   std::mutex lock_;
   std::condition_variable changed_;
   string_map unclaimed_;
-  std::map<std::string, std::shared_ptr<tls::stream>> there_;
-  bool is_off_ = false;
+  std::map<std::string, std::shared_ptr<tls::stream>> connected_;
+  bool is_cancelled_ = false;
 };
 class pending_connections_map : public by_operation<pending_connections> {};
 

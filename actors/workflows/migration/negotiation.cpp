@@ -42,7 +42,8 @@ status receive_over(const migration_connections& by, bool with_snapshots,
   if (by.control->send(ws_op::binary, wire::encode(done), deadline)) {
     const auto last = by.control->receive(deadline);
     // If both sides failed, prefer the source's error, which is more informative.
-    if (auto theirs = last ? wire::decode_end(last->data) : ok(); !done && !theirs) done = theirs;
+    if (auto theirs = last ? wire::decode_result(last->data) : ok(); !done && !theirs)
+      done = theirs;
   }
   by.control->close();
   by.files->close();
@@ -73,7 +74,7 @@ status send_over(const migration_connections& by, const wire::offer& what,
   const auto timeout =
       given ? clock::duration(limits::order_time_max) : limits::exec_connect_deadline;
   const auto last = by.control->receive(clock::now() + timeout);
-  const auto received = last ? wire::decode_end(last->data) : status(last.error());
+  const auto received = last ? wire::decode_result(last->data) : status(last.error());
   by.control->close();
   by.files->close();
   return given || (last && !received) ? received : given;

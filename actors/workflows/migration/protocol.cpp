@@ -127,10 +127,10 @@ std::string snapshot_text(const instance_snapshot& s) {
 
 /// Converts a date from Incus to milliseconds. Incus sends seconds, but nanoseconds for volumes. An
 /// unset date is before 1970, arrives as a huge number, and is converted to 0.
-std::uint64_t milliseconds_of(std::uint64_t reported) {
+std::uint64_t milliseconds_of(std::uint64_t timestamp) {
   constexpr std::uint64_t year_9999 = 253'402'300'799;
-  if (reported >> 63 != 0) return 0;
-  return reported > year_9999 ? reported / 1'000'000 : reported * 1000;
+  if (timestamp >> 63 != 0) return 0;
+  return timestamp > year_9999 ? timestamp / 1'000'000 : timestamp * 1000;
 }
 
 bool read_snapshot(std::string_view message, std::vector<instance_snapshot>& all) {
@@ -174,14 +174,14 @@ bool read_features(std::string_view message, offer& o) {
 }
 
 /// The value in the header's process migration (CRIU) field which says that the instance runs.
-constexpr unsigned runs_on = 2;
+constexpr unsigned running_instance_marker = 2;
 
 }  // namespace
 
 std::string encode(const offer& what) {
   message_writer to;
   to.add(1, 0);  // transfer type 0: the files are sent by rsync
-  if (what.runs) to.add(2, runs_on);
+  if (what.runs) to.add(2, running_instance_marker);
   for (const auto& s : what.snapshots) to.add(4, s.name);
   for (const auto& s : what.snapshots) to.add(5, snapshot_text(s));
   message_writer features;
@@ -196,14 +196,14 @@ result<offer> decode_offer(std::string_view message) {
   bool is_good = true;
   bool is_offer = false;
   const bool is_whole = each_field(message, [&](const field& f) {
-    if (f.id == 2) o.runs = f.number == runs_on;
+    if (f.id == 2) o.runs = f.number == running_instance_marker;
     if (f.id == 3) is_good = read_ids(f.bytes, o.first_id) && is_good;
     if (f.id == 5) is_good = read_snapshot(f.bytes, o.snapshots) && is_good;
     if (f.id == 8) is_offer = read_features(f.bytes, o);
   });
   if (is_whole && is_good && is_offer) return o;
   // The other server may have sent an error instead of the offer.
-  auto end = decode_end(message);
+  auto end = decode_result(message);
   return end ? fail(errc::bad_request, "the other server's migration header is invalid")
              : end.error();
 }
@@ -212,7 +212,7 @@ std::string encode(const status& how) {
   return message_writer().add(1, how ? 1 : 0).add(2, how ? "" : how.error().detail).text();
 }
 
-status decode_end(std::string_view message) {
+status decode_result(std::string_view message) {
   bool is_good = false;
   std::string why;
   const bool is_whole = each_field(message, [&](const field& f) {

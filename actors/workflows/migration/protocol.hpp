@@ -25,9 +25,9 @@ std::string encode(const offer& what);
 /// @errors errc::bad_request: the message is malformed, or the source reports an error
 result<offer> decode_offer(std::string_view message);
 
-/// Encodes the final result of a migration. `decode_end` decodes that message, and returns
+/// Encodes the final result of a migration. `decode_result` decodes that message, and returns
 /// errc::refused with the other side's error text if the migration failed.
 std::string encode(const status& how);
-status decode_end(std::string_view message);
+status decode_result(std::string_view message);
 
 }  // namespace muster::workflows::wire

@@ -34,12 +34,12 @@ volume_snapshot arriving(const volume& v, const instance_snapshot& from) {
   return s;
 }
 
-constexpr std::string_view owners_note = "volatile.idmap.";
+constexpr std::string_view idmap_key_prefix = "volatile.idmap.";
 
 /// Returns the host id of root on the volume, as last recorded by a source server that shifts file
 /// owners on disk. Returns an empty string if the owners are not shifted.
 std::string shift_of(const volume& v) {
-  const auto note = value_in(v.config, std::string(owners_note) + "last");
+  const auto note = value_in(v.config, std::string(idmap_key_prefix) + "last");
   const auto all = json_object::parse("{\"ids\":" + (note.empty() ? "[]" : note) + "}");
   if (!all) return {};
   for (const auto& range : all->objects("ids").value_or(std::vector<json_object>{}))
@@ -51,12 +51,15 @@ status receive_volume_files(const context& ctx, const caller& by, volume v,
                             const std::vector<volume_snapshot>& kept, const transfer_channel& way) {
   auto options = way.options;
   if (const auto first = shift_of(v); !first.empty()) options["first"] = first;
-  std::erase_if(v.config, [](const auto& item) { return item.first.starts_with(owners_note); });
-  return make_filled(ctx, by, v, kept, [&](volumes::places to, const std::string& cluster) {
-    // The source sends the snapshots first, and the volume itself last.
-    std::rotate(to.begin(), to.begin() + 1, to.end());
-    return volumes::receive(to, cluster, options, way.talk);
-  });
+  std::erase_if(v.config,
+                [](const auto& item) { return item.first.starts_with(idmap_key_prefix); });
+  return create_volume_from_files(ctx, by, v, kept,
+                                  [&](volumes::places to, const std::string& cluster) {
+                                    // The source sends the snapshots first, and the volume itself
+                                    // last.
+                                    std::rotate(to.begin(), to.begin() + 1, to.end());
+                                    return volumes::receive(to, cluster, options, way.talk);
+                                  });
 }
 
 /// Sends a volume's files to the other server. A snapshot (`is_at_rest`) cannot change, so it is

@@ -19,7 +19,7 @@ namespace {
 bool is_about(const state_view& s, const warning& w, const row_key& changed) {
   const bool is_of_rules = w.type == networks::rules_missing;
   const bool is_of_zones = w.type == networks::zones_missing;
-  const bool is_of_replica_member = w.about.id.value == changed.project.value;
+  const bool is_about_parent = w.about.id.value == changed.project.value;
   // A warning about a member concerns the host's firewall table, which serves all overlay networks.
   if (is_of_rules && w.about.where == table::member)
     return changed.where == table::network || changed.where == table::network_forward ||
@@ -27,11 +27,11 @@ bool is_about(const state_view& s, const warning& w, const row_key& changed) {
   switch (changed.where) {
     case table::network_forward:
     case table::load_balancer:
-      return (is_of_rules || w.type == networks::listeners_missing) && is_of_replica_member;
+      return (is_of_rules || w.type == networks::listeners_missing) && is_about_parent;
     case table::network_zone:
       return is_of_zones && (w.about.where == table::member || w.about == changed);
     case table::zone_record:
-      return is_of_zones && (w.about.where == table::member || is_of_replica_member);
+      return is_of_zones && (w.about.where == table::member || is_about_parent);
     case table::network_acl:
     case table::address_set: {
       const auto on = is_of_rules ? s.row<network>(w.about.project, w.about.id) : std::nullopt;

@@ -10,8 +10,8 @@ namespace {
 constexpr auto answer_within = std::chrono::seconds(1);
 /// The longest wait for the members' roles to become stable. Roles change one at a time, and each
 /// change needs a catch-up and two Raft configuration changes.
-constexpr auto rest_deadline = std::chrono::seconds(15);
-constexpr std::size_t askers_max = 32;
+constexpr auto stable_roles_timeout = std::chrono::seconds(15);
+constexpr std::size_t parallel_requests_max = 32;
 constexpr const char* networks_current = "/internal/networks/current";
 
 }  // namespace
@@ -36,7 +36,7 @@ std::vector<std::optional<std::string>> context::ask_each(
     auto answer = way->ask(request, {deadline, limits::answer_bytes_max, {}});
     if (answer && answer->status == 200) said[i] = std::move(answer->body);
   };
-  run_in_parallel(all.size(), askers_max, [&] { return ask; });
+  run_in_parallel(all.size(), parallel_requests_max, [&] { return ask; });
   return said;
 }
 
@@ -138,7 +138,7 @@ void context::wait_for_stable_roles() const {
   const auto index = server().local_view()->applied();
   if (!ask_leader(
           "/internal/roles-rest?index=" + std::to_string(index.value),
-          [&] { return wait_for_roles(index); }, clock::now() + rest_deadline))
+          [&] { return wait_for_roles(index); }, clock::now() + stable_roles_timeout))
     return;
   // Catch up, so that this member shows the new roles too.
   (void)server().wait_readable().ok();

@@ -6,7 +6,7 @@ namespace muster::workflows {
 
 namespace {
 
-constexpr auto heard_every = std::chrono::seconds(1);
+constexpr auto liveness_poll_interval = std::chrono::seconds(1);
 /// After this many consecutive polls that find a member offline, its requests are aborted.
 constexpr int silent_polls_max = 10;
 
@@ -18,7 +18,7 @@ liveness_watch::liveness_watch(std::function<std::set<member_id>()> online)
         std::condition_variable_any ended;
         std::unique_lock guard(pause);
         while (!stop.stop_requested()) {
-          ended.wait_for(guard, stop, heard_every, [] { return false; });
+          ended.wait_for(guard, stop, liveness_poll_interval, [] { return false; });
           check_members();
         }
       }) {}

@@ -18,7 +18,7 @@ constexpr auto part_time_max = std::chrono::minutes(2);
 constexpr auto pause = std::chrono::milliseconds(200);
 /// The amount of sent data that is kept for resuming. It exceeds what the socket buffers of a
 /// connection can hold.
-constexpr std::size_t kept_bytes = 32u << 20;
+constexpr std::size_t resend_buffer_bytes = 32u << 20;
 
 }  // namespace
 
@@ -38,9 +38,9 @@ status resumable_upload::connect(const std::string& more) {
   auto body = tls::upload::begin(**way, std::move(ask), part_time_max);
   if (!body) return body.error();
   body_ = *std::move(body);
-  way_ = *std::move(way);
-  there_ = std::make_unique<liveness_guard>(ctx_.transfer_activity(), to_.id(),
-                                            [on = way_] { on->shutdown(); });
+  connection_ = *std::move(way);
+  liveness_ = std::make_unique<liveness_guard>(ctx_.transfer_activity(), to_.id(),
+                                               [on = connection_] { on->shutdown(); });
   return ok();
 }
 
@@ -63,16 +63,16 @@ result<std::uint64_t> resumable_upload::query_received_bytes() const {
 status resumable_upload::resend_buffered() {
   const auto received = query_received_bytes();
   if (!received) return received.error();
-  const auto missing = given_ - std::min(*received, given_);
-  if (missing > kept_.size())
+  const auto missing = sent_bytes_ - std::min(*received, sent_bytes_);
+  if (missing > resend_buffer_.size())
     return fail(errc::not_found,
                 "cannot resume the transfer: the missing data is no longer buffered");
   if (auto there = connect("&from=" + std::to_string(*received)); !there) return there;
   // Send small chunks, so that an early response of the receiver is noticed between them.
   constexpr std::size_t part_bytes = 1U << 16;
   // If the receiver responds early, stop without an error: `write` reads that response.
-  for (auto at = kept_.size() - missing; at < kept_.size(); at += part_bytes)
-    if (auto given = body_->give(std::string_view(kept_).substr(at, part_bytes)); !given)
+  for (auto at = resend_buffer_.size() - missing; at < resend_buffer_.size(); at += part_bytes)
+    if (auto given = body_->give(std::string_view(resend_buffer_).substr(at, part_bytes)); !given)
       return body_->is_answered() ? ok() : given;
   return ok();
 }
@@ -106,9 +106,10 @@ status resumable_upload::write(std::string_view part) {
   pace_.wait_for(part.size());
   if (!body_)
     if (auto there = connect({}); !there) return there;
-  given_ += part.size();
-  if (kept_.size() > 2 * kept_bytes) kept_.erase(0, kept_.size() - kept_bytes);
-  kept_ += part;
+  sent_bytes_ += part.size();
+  if (resend_buffer_.size() > 2 * resend_buffer_bytes)
+    resend_buffer_.erase(0, resend_buffer_.size() - resend_buffer_bytes);
+  resend_buffer_ += part;
   if (!part.empty() && body_->give(part)) return ok();
   for (;;) {
     // Read the response: a receiver that has stopped reading has sent the reason.

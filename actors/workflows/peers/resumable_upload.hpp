@@ -43,12 +43,12 @@ private:
   const member to_;
   const std::string id_;
   tls::http_request ask_;
-  std::shared_ptr<tls::stream> way_;
+  std::shared_ptr<tls::stream> connection_;
   std::optional<tls::upload> body_;
   /// Aborts the upload if the receiving member goes offline.
-  std::unique_ptr<liveness_guard> there_;
-  std::uint64_t given_ = 0;
-  std::string kept_;             ///< the most recently sent data, kept for resuming
+  std::unique_ptr<liveness_guard> liveness_;
+  std::uint64_t sent_bytes_ = 0;
+  std::string resend_buffer_;    ///< the most recently sent data, kept for resuming
   std::uint64_t rate_ = 0;       ///< rate limit in bytes per second; 0: unlimited
   clock::time_point next_at_{};  ///< earliest time at which the next chunk may be sent
   transfer_pace pace_;

@@ -176,13 +176,13 @@ status filter_by_volumes(const context& ctx, const state_view& s, instance& what
     const auto suitable = std::ranges::find_if(**all, [&](const member& m) {
       return std::ranges::count(restrictions.unsuitable, m.id()) == 0;
     });
-    const auto& replica_member = suitable == (*all)->end() ? (*all)->front() : *suitable;
-    if (auto runs = scheduler::check_architecture(what, replica_member); !runs)
+    const auto& volume_owner = suitable == (*all)->end() ? (*all)->front() : *suitable;
+    if (auto runs = scheduler::check_architecture(what, volume_owner); !runs)
       return fail(errc::bad_request,
                   "The instance must run on the member that has its storage volumes. " +
                       runs.error().detail);
     return fail(errc::bad_request, "The storage volumes of the instance are on \"" +
-                                       replica_member.name +
+                                       volume_owner.name +
                                        "\", which cannot take the instance now");
   }
   const bool is_scheduled = std::ranges::any_of(able, [](const member& m) {
@@ -304,7 +304,7 @@ result<member> choose_member(const context& ctx, const caller& by, const state_v
   if (auto may = target.empty() ? ok() : check_may_target(s, by, what.head.project); !may)
     return may.error();
   scheduler::placement_wish asked{what.head.project, what.name, restrictions};
-  asked.only_look = request.only_look;
+  asked.only_look = request.is_dry_run;
   if (!target.empty() && !is_group) {
     auto named = named_member(s, target, restrictions.allowed_groups, what);
     note(choice_key, target + ": asked for by name");

@@ -14,7 +14,7 @@ struct prior_choice {
 struct placement_options {
   std::string target{};        ///< a member, or "@GROUP"; empty: any
   std::string reason = "new";  ///< why the instance is placed: "new", "relocation" or "evacuation"
-  bool only_look = false;      ///< dry run: nothing will be created
+  bool is_dry_run = false;     ///< dry run: nothing will be created
   std::string source = "{}";   ///< the instance's source as JSON, passed to the placement scriptlet
   bool start = false;  ///< whether the instance is to be started, passed to the placement scriptlet
   /// The decision of another member that selected `target`, if there was one.

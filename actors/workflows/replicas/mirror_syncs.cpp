@@ -27,7 +27,7 @@ status ensure_mirror_list(const context& ctx, const caller& by, const replicatio
     return fail(errc::unavailable,
                 "\"" + to.who.name + "\" runs an older version: upgrade that member");
   const auto is_true = [&](const std::string& path) {
-    return !to.has.mark->empty() && storage::mark_of_list(path) == *to.has.mark;
+    return !to.has.mark->empty() && storage::id_of_list(path) == *to.has.mark;
   };
   const auto next = list + instances::next_list;
   if (is_true(next) ? std::rename(next.c_str(), list.c_str()) == 0 : is_true(list)) return ok();
@@ -75,11 +75,11 @@ status seed_new_snapshots(const context& ctx, const caller& by, const replicatio
   if (pairs.empty()) return ok();
   const auto answer = fetch_from_member(
       ctx, by, to.who, "POST",
-      path_of_replica(r) + "&list=1&seed=" + storage::mark_of_list(list) + "," + seed + pairs);
+      path_of_replica(r) + "&list=1&seed=" + storage::id_of_list(list) + "," + seed + pairs);
   if (!answer) return answer.error();
   const auto path = list + ".added";
   if (auto written = storage::write_passing_file(path, *answer); !written) return written;
-  return instances::ended_well(instances::run_box({"extend-list", list, path}, keep_time_max));
+  return instances::ended_well(instances::run_box({"extend-list", list, path}, snapshot_timeout));
 }
 
 /// Returns the disk space that a complete plain-directory replica (mirror) needs. In a mirror,
@@ -114,10 +114,10 @@ result<sent_sync> send_to_mirror(const context& ctx, const caller& by, const rep
   const auto held = to.has.whole ? to.has.whole->number : 0;
   auto note = r.next;
   note.number = std::max(note.number, held + 1);
-  note.is_ahead = r.purpose == move_sync_phase::going_ahead && !to.has.whole &&
+  note.is_ahead = r.purpose == move_sync_phase::presync && !to.has.whole &&
                   std::count(r.row.holders.begin(), r.row.holders.end(), to.who.id()) == 0;
   sync_source source{{"send-changes", r.store, r.directory, list,
-                      r.purpose == move_sync_phase::the_rest ? "at-rest" : "in-use"},
+                      r.purpose == move_sync_phase::final_sync ? "at-rest" : "in-use"},
                      text_of(note)};
   if (!to.has.whole && r.purpose == move_sync_phase::replicas) {
     const auto size = size_of_mirror(r);

@@ -32,7 +32,7 @@ constexpr std::chrono::minutes full_copy_pause{10};
 void record_volumes(const state_view& s, replication_source& r) {
   for (const auto& v : volumes_of(s, r.row)) {
     if (const auto why = volume_move_obstacle(v, r.pool); !why.empty()) {
-      r.tied = why;
+      r.volume_obstacle = why;
       continue;
     }
     r.next.volumes.push_back({v.row.head.id.value, v.row.uuid});
@@ -68,8 +68,8 @@ result<replication_source> inspect_files(const context& ctx, const acting_member
   record_volumes(*me.view, r);
   if (::access((r.directory + "/" + r.next.dir).c_str(), F_OK) != 0)
     return fail(errc::not_found, "the instance has no files of its own before its first start");
-  r.way = has_subvolume_syncs(*me.view, r.pool) ? &subvolume_syncs : &mirror_syncs;
-  if (r.way == &subvolume_syncs && !storage::inspect_subvolume(r.directory + "/" + r.next.dir))
+  r.strategy = has_subvolume_syncs(*me.view, r.pool) ? &subvolume_syncs : &mirror_syncs;
+  if (r.strategy == &subvolume_syncs && !storage::inspect_subvolume(r.directory + "/" + r.next.dir))
     return fail(errc::refused,
                 "the instance's files are not in a btrfs subvolume of their own: move the instance "
                 "to another pool, and back");
@@ -141,7 +141,7 @@ private:
   /// Returns whether a full copy may be tried, and if so, postpones the next attempt. A full copy
   /// that keeps failing must not occupy the network at every sync interval.
   [[nodiscard]] bool claim_full_copy() const {
-    bool may = r_.is_requested || r_.purpose == move_sync_phase::the_rest;
+    bool may = r_.is_requested || r_.purpose == move_sync_phase::final_sync;
     update([&](replica_progress& now) {
       may = may || clock::now() >= now.next_full_copy;
       if (may) now.next_full_copy = clock::now() + full_copy_pause;
@@ -168,9 +168,9 @@ private:
   result<sent_sync> attempt(sync_target& target) {
     std::unique_lock store(r_.shared->lock, std::min(r_.deadline, clock::now() + store_wait_max));
     if (!store) return fail(errc::timed_out, "Timed out waiting for another sync's snapshot");
-    if (auto begun = r_.way->begin(ctx_, r_, target); !begun) return begun.error();
+    if (auto begun = r_.strategy->begin(ctx_, r_, target); !begun) return begun.error();
     store.unlock();
-    return r_.way->send(ctx_, by_, r_, target);
+    return r_.strategy->send(ctx_, by_, r_, target);
   }
 
   void record_success(const sent_sync& sent, clock::duration took) {
@@ -239,7 +239,7 @@ void prune_store(const context& ctx, const row_key& of) {
     return is_stale;
   });
   for (const auto id : wanted) all.try_emplace(id);
-  r->way->tidy(ctx, *r, all);
+  r->strategy->prune(ctx, *r, all);
 }
 
 /// Inspects an instance for a sync to its replica members.
@@ -249,7 +249,7 @@ result<replication_source> inspect_for_replicas(const context& ctx, const row_ke
   if (row && (row->status == instance_status::creating || row->status == instance_status::error))
     return fail(errc::not_found, "the instance is still being created, or its creation has failed");
   auto r = inspect_instance(ctx, of);
-  return r && !r->tied.empty() ? fail(errc::refused, r->tied) : r;
+  return r && !r->volume_obstacle.empty() ? fail(errc::refused, r->volume_obstacle) : r;
 }
 
 status run_requested_sync(const context& ctx, const row_key& of, const member& to,
@@ -355,9 +355,9 @@ result<sync_result> sync_for_move(const context& ctx, const caller& by, const ro
     // Skip the volume: on the target, the instance uses the existing volume of the same name.
     if (has_volume_with_same_name(*s, v.row, to.id()))
       std::erase_if(r->next.volumes, [&](const auto& one) { return one.uuid == v.row.uuid; });
-  if (purpose == move_sync_phase::the_rest)
+  if (purpose == move_sync_phase::final_sync)
     if (auto ended = instances::ended_well(
-            instances::run_box({"end-sessions", r->directory}, keep_time_max));
+            instances::run_box({"end-sessions", r->directory}, snapshot_timeout));
         !ended)
       return ended.error();
   sync_run sync(ctx, by, *std::move(r), to);

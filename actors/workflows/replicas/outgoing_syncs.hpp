@@ -26,8 +26,8 @@ std::chrono::milliseconds effective_interval(const context& ctx, const state_vie
 
 enum class move_sync_phase : unsigned char {
   replicas,
-  going_ahead,  ///< an early sync, made while the instance that is about to move still runs
-  the_rest,     ///< the final sync of a move, made after the instance has stopped
+  presync,     ///< an early sync, made while the instance that is about to move still runs
+  final_sync,  ///< the final sync of a move, made after the instance has stopped
 };
 struct sync_result {
   std::uint64_t number = 0;

@@ -39,9 +39,9 @@ void start_due_syncs(replicas_pointer self, const replica_settings_pointer& with
 
 void maintain_if_due(replicas_pointer self, const replica_settings_pointer& with) {
   auto& state = self->state;
-  if (state.is_tending || with->now() < state.next_tending) return;
-  state.next_tending = with->now() + maintenance_interval;
-  state.is_tending = true;
+  if (state.is_maintaining || with->now() < state.next_maintenance) return;
+  state.next_maintenance = with->now() + maintenance_interval;
+  state.is_maintaining = true;
   start_in_background(self, with, [with, boss = replicas_handle(self)] {
     with->maintain();
     caf::anon_send(boss, maintenance_ended{});
@@ -89,7 +89,7 @@ replicas_handle::behavior_type replica_reconciler(replicas_pointer self, replica
             self->state.schedule.ended(m.of, m.to);
             start_due_syncs(self, all);
           },
-          [=](maintenance_ended) { self->state.is_tending = false; }};
+          [=](maintenance_ended) { self->state.is_maintaining = false; }};
 }
 
 replica_settings make_replica_settings(const context& ctx, raft::stop_member stop) {

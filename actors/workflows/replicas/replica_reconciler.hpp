@@ -34,8 +34,8 @@ using replicas_handle = caf::typed_actor<caf::reacts_to<check_replicas>, caf::re
 
 struct replicas_state {
   sync_schedule schedule;
-  std::chrono::steady_clock::time_point next_tending;
-  bool is_tending = false;
+  std::chrono::steady_clock::time_point next_maintenance;
+  bool is_maintaining = false;
   static inline const char* name = "replicas";
 };
 

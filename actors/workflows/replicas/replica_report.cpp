@@ -26,20 +26,20 @@ std::string why_no_replica_member(const state_view& s, const instance& i) {
 
 }  // namespace
 
-std::vector<shown_replica> local_replica_report(const context& ctx) {
-  std::vector<shown_replica> all;
+std::vector<replica_report_entry> local_replica_report(const context& ctx) {
+  std::vector<replica_report_entry> all;
   const auto s = ctx.server().local_view();
   for (const auto& i : s->referring<instance>(by_id(table::member, ctx.server().self()))) {
-    const auto request = replica_policy_of(*s, i);
-    if ((request.count == 0 && i.holders.empty()) || awaits_promotion(i)) continue;
-    shown_replica one{
+    const auto policy = replica_policy_of(*s, i);
+    if ((policy.count == 0 && i.holders.empty()) || awaits_promotion(i)) continue;
+    replica_report_entry one{
         key_of(i), i.name, project_name(*s, i.head.project),
         "",        {},     static_cast<std::uint64_t>(effective_interval(ctx, *s, i).count())};
     const auto standings = ctx.replicas().find(i.head.id);
     const auto why_not = ctx.replicas().sync_obstacle(i.head.id);
     for (const auto id : i.holders) {
       auto shown = one;
-      shown.holder = s->row<member>({}, {id.value}).value_or(member{}).name;
+      shown.replica_member = s->row<member>({}, {id.value}).value_or(member{}).name;
       shown.why = why_not;
       if (const auto at = standings.find(id); at != standings.end()) {
         // Report an age only if the record lists the replica as complete (seeded). Any other
@@ -53,8 +53,8 @@ std::vector<shown_replica> local_replica_report(const context& ctx) {
       }
       all.push_back(std::move(shown));
     }
-    if (i.holders.size() >= request.count) continue;
-    one.why = request.barred_by.empty() ? why_no_replica_member(*s, i) : request.barred_by;
+    if (i.holders.size() >= policy.count) continue;
+    one.why = policy.obstacle.empty() ? why_no_replica_member(*s, i) : policy.obstacle;
     all.push_back(std::move(one));
   }
   return all;

@@ -4,11 +4,11 @@
 namespace muster::workflows {
 
 /// The status, as shown to users, of an existing or planned replica of a local instance.
-struct shown_replica {
+struct replica_report_entry {
   row_key of;
   std::string name;  ///< the instance's name
   std::string project;
-  std::string holder;  ///< name of the replica member; empty if no member is assigned
+  std::string replica_member;  ///< name of the replica member; empty if no member is assigned
   /// Age of the replica's data; absent if there is no complete replica.
   std::optional<std::uint64_t> age_ms{};
   std::uint64_t interval_ms = 0;
@@ -23,6 +23,6 @@ struct shown_replica {
     return age_ms ? *age_ms > intervals_most * interval_ms + slack_ms : !why.empty();
   }
 };
-std::vector<shown_replica> local_replica_report(const context& ctx);
+std::vector<replica_report_entry> local_replica_report(const context& ctx);
 
 }  // namespace muster::workflows

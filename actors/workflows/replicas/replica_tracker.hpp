@@ -72,7 +72,7 @@ public:
   }
   /// Returns the mutex that is held during a sync of the instance `of` to the member `to`.
   std::shared_ptr<std::timed_mutex> sync_mutex_of(object_id of, member_id to) {
-    return shared_in(turns_, std::pair(of, to));
+    return shared_in(sync_mutexes_, std::pair(of, to));
   }
   /// Announces that a move of the instance to the member `to` is waiting for a sync.
   /// `has_waiting_move` returns true as long as the caller holds the returned token.
@@ -130,7 +130,7 @@ public:
   clock::time_point flush_pool(const std::string& pool, clock::time_point not_before,
                                const std::function<void()>& sync) {
     std::unique_lock guard(lock_);
-    auto& [turn, at] = settled_[pool];
+    auto& [turn, at] = pool_flushes_[pool];
     guard.unlock();
     const std::lock_guard one_at_a_time(turn);
     if (at != clock::time_point{} && at >= not_before) return at;
@@ -144,7 +144,7 @@ public:
   bool may_drop_qgroups(const std::string& pool) {
     constexpr std::chrono::minutes between{5};
     const std::lock_guard guard(lock_);
-    auto& at = forgot_[pool];
+    auto& at = qgroups_dropped_at_[pool];
     const bool is_due = at == clock::time_point{} || clock::now() - at > between;
     if (is_due) at = clock::now();
     return is_due;
@@ -163,12 +163,12 @@ private:
   }
 
   mutable std::mutex lock_;
-  std::map<std::string, std::pair<std::mutex, clock::time_point>> settled_;
-  std::map<std::string, clock::time_point> forgot_;
+  std::map<std::string, std::pair<std::mutex, clock::time_point>> pool_flushes_;
+  std::map<std::string, clock::time_point> qgroups_dropped_at_;
   std::map<object_id, std::weak_ptr<void>> moves_;
   std::map<object_id, progress_by_member> own_;
   std::map<object_id, std::string> failed_;
-  std::map<std::pair<object_id, member_id>, std::weak_ptr<std::timed_mutex>> turns_;
+  std::map<std::pair<object_id, member_id>, std::weak_ptr<std::timed_mutex>> sync_mutexes_;
   std::map<std::pair<object_id, member_id>, std::weak_ptr<bool>> waiting_moves_;
   std::map<object_id, std::weak_ptr<shared_store>> stores_;
   std::map<object_id, std::pair<std::uint64_t, clock::time_point>> held_;

@@ -95,7 +95,7 @@ void unpack_base_image(const context& ctx, const state_view& s, const instance& 
   box.pool = pool;
   const auto place = instances::unpacked_directory(box.data_dir, pool, box.image);
   if (::access(place.c_str(), F_OK) == 0 || !ensure_local_image(ctx, i)) return;
-  if (auto there = ctx.driver().bring_unpacked(box, i.head.id); !there)
+  if (auto there = ctx.driver().provide_unpacked_image(box, i.head.id); !there)
     ctx.log("warning", "Failed to unpack the base image for the replica of instance " + i.name +
                            ": " + there.error().detail);
 }
@@ -120,7 +120,7 @@ std::string describe_replica(const context& ctx, object_id id, std::uint64_t sti
   const auto sync = store ? instances::load_sync_manifest(store->dir, instances::manifest_name)
                           : result<instances::sync_manifest>(fail(errc::not_found, ""));
   const auto parts = store ? instances::complete_parts(store->dir) : string_map{};
-  if (sync && (!sync->mark.empty() || parts.contains(own_part(*sync)))) {
+  if (sync && (!sync->mark.empty() || parts.contains(instance_part(*sync)))) {
     if (still == sync->number) confirm_replica(ctx, id, store->dir, *sync, ago);
     const auto now = wall_ms();
     std::uint64_t age_ms = now - std::min(now, confirmed_at_ms(store->dir, *sync));
@@ -230,7 +230,7 @@ status open_replica(const context& ctx, const instance& i, std::uint64_t sync) {
       return fail(errc::refused,
                   directory + " contains files that belong to no instance: move them away");
     if (auto noted = instances::note_if_lost(data_dir, i); !noted) return noted;
-    if (auto left = ctx.driver().leave(box); !left) return left;
+    if (auto left = ctx.driver().discard_outdated_files(box); !left) return left;
   }
   const auto how = ctx.driver().layout_for(box);
   if (!how) return how.error();
@@ -310,7 +310,7 @@ void maintain_replicas(const context& ctx) {
   const auto& data_dir = ctx.server().data_dir();
   for (const auto& pool : storage::own_pools(data_dir)) {
     std::error_code none;
-    const auto above = instances::replicas_folder(data_dir, pool);
+    const auto above = instances::replicas_directory(data_dir, pool);
     drop_stale_qgroups(ctx, pool, above);
     for (const auto& entry : std::filesystem::directory_iterator(above, none)) {
       const auto id = instances::container_of_name(entry.path().filename().string());

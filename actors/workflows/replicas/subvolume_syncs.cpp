@@ -34,7 +34,7 @@ bool has_changed(const replication_source& r, const instances::sync_manifest& la
     const auto now = storage::inspect_subvolume(live);
     return !now || !is_unchanged(r.store + "/" + part, *now);
   };
-  return differs(own_part(last), r.directory + "/" + last.dir) ||
+  return differs(instance_part(last), r.directory + "/" + last.dir) ||
          std::any_of(last.volumes.begin(), last.volumes.end(), [&](const auto& v) {
            return differs(volume_part(last, v.id),
                           instances::volumes_directory_of(r.store) + "/" + v.uuid);
@@ -94,7 +94,7 @@ status capture_state(const context& ctx, replication_source& r, const described_
   r.as_of = clock::now();
   if (auto kept = instances::ended_well(
           instances::run_box({"begin-round", r.store, r.directory, pauses ? "running" : "still"},
-                             has_new ? convert_time_max : keep_time_max, text_of(r.next)));
+                             has_new ? convert_time_max : snapshot_timeout, text_of(r.next)));
       !kept) {
     instances::resume_after_interrupted_sync(r.directory);
     return kept;
@@ -126,7 +126,7 @@ status begin_subvolumes(const context& ctx, replication_source& r, const sync_ta
   if (r.purpose != move_sync_phase::replicas || !reuse_last_capture(ctx, r))
     if (auto captured = capture_state(ctx, r, to.has); !captured) return captured;
   ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_progress& progress) {
-    progress.parts.emplace(1, own_part(r.next));
+    progress.parts.emplace(1, instance_part(r.next));
     progress.in_use = parts_of(r.next);
     for (const auto& [name, origin] : to.has.parts) {
       // If the sync gets no answer, the member has either the new snapshot or one of these.
@@ -191,7 +191,7 @@ result<sent_sync> send_subvolumes(const context& ctx, const caller& by, const re
     sent.bytes = *bytes;
   }
   ctx.replicas().update(r.row.head.id, to.who.id(), [&](replica_progress& progress) {
-    progress.parts.emplace(1, own_part(r.next));
+    progress.parts.emplace(1, instance_part(r.next));
   });
   return sent;
 }
@@ -218,7 +218,7 @@ void drop_unneeded_parts(const context& ctx, const replication_source& r,
   if (spare.empty()) return;
   std::vector<std::string> words{"drop-parts", r.store};
   words.insert(words.end(), spare.begin(), spare.end());
-  if (auto gone = instances::ended_well(instances::run_box(words, keep_time_max)); !gone)
+  if (auto gone = instances::ended_well(instances::run_box(words, snapshot_timeout)); !gone)
     ctx.log("warning", "Failed to clean up the sync snapshots of instance " + r.row.name + ": " +
                            gone.error().detail);
 }

@@ -88,7 +88,7 @@ void presync_to_target(const context& ctx, const caller& by, const instance& i, 
   if (!can_sync(ctx, i)) return;
   auto before = clock::duration::max();
   for (int n = 0; n < presyncs_max; ++n) {
-    const auto made = sync_for_move(ctx, by, key_of(i), to, move_sync_phase::going_ahead);
+    const auto made = sync_for_move(ctx, by, key_of(i), to, move_sync_phase::presync);
     if (!made)
       return ctx.log("warning", i.name + " could not be synced before its move to " + to.name +
                                     ": " + made.error().detail);
@@ -122,7 +122,7 @@ status send_final_sync(const context& ctx, const caller& by, const instance& i, 
   if (auto may = check_volumes_movable(ctx, i, to); !may) return may;
   instances::transfer_request transfer{i, "", true, to.id(), {}, is_there};
   transfer.bring = [&ctx, by, key = key_of(i), to, go]() -> result<string_map> {
-    const auto last = sync_for_move(ctx, by, key, to, move_sync_phase::the_rest);
+    const auto last = sync_for_move(ctx, by, key, to, move_sync_phase::final_sync);
     if (!last) return last.error();
     const auto path = "/internal/replicas/" + std::to_string(key.id.value) +
                       "?home=" + std::to_string(key.project.value) +

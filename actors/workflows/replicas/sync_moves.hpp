@@ -23,7 +23,7 @@ bool moves_volumes(const context& ctx, const instance& i, const member& to);
 bool moves_by_sync(const context& ctx, const instance& i, const member& to);
 /// Sends the remaining changes of a stopped instance, and makes `to` its owner. Blocks the calling
 /// thread.
-/// @errors see `send_trees`
+/// @errors see `send_instance_directories`
 status send_final_sync(const context& ctx, const caller& by, const instance& i, const member& to,
                        const std::function<status()>& is_there);
 

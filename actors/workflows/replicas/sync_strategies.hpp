@@ -7,7 +7,7 @@
 /// The owner's sync strategies, one for each kind of pool. All functions block the calling thread.
 namespace muster::workflows {
 
-inline constexpr std::chrono::seconds keep_time_max{60};
+inline constexpr std::chrono::seconds snapshot_timeout{60};
 struct sync_strategy;
 
 /// Describes the files of a local instance, and the sync that is about to send them.
@@ -16,11 +16,11 @@ struct replication_source {
   std::string pool;
   std::string directory;
   std::string store;
-  const sync_strategy* way = nullptr;
+  const sync_strategy* strategy = nullptr;
   move_sync_phase purpose = move_sync_phase::replicas;
   instances::sync_manifest next;
   /// Why one of the instance's volumes cannot be replicated or moved; empty if all can.
-  std::string tied;
+  std::string volume_obstacle;
   clock::time_point as_of;  ///< the sync includes all writes up to this time
   /// Whether an operator requested the sync, in which case `as_of` must not be moved back.
   bool is_requested = false;
@@ -43,15 +43,15 @@ struct sent_sync {
 };
 
 struct sync_strategy {
-  /// Captures the files to send, and keeps `tidy` from deleting them. Called with `r.shared`
+  /// Captures the files to send, and keeps `prune` from deleting them. Called with `r.shared`
   /// locked.
   status (*begin)(const context& ctx, replication_source& r, const sync_target& to);
   result<sent_sync> (*send)(const context& ctx, const caller& by, const replication_source& r,
                             sync_target& to);
   /// Deletes the snapshots or file lists that no replica member needs. Called with `r.shared`
   /// locked.
-  void (*tidy)(const context& ctx, const replication_source& r,
-               const replica_tracker::progress_by_member& all);
+  void (*prune)(const context& ctx, const replication_source& r,
+                const replica_tracker::progress_by_member& all);
 };
 extern const sync_strategy subvolume_syncs;
 extern const sync_strategy mirror_syncs;

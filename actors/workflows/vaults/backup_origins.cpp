@@ -68,17 +68,17 @@ std::string describe_candidates(const found_backups& all) {
   std::string text;
   for (std::size_t n = 0; n < std::min(all.size(), shown_max); ++n)
     text += (n == 0 ? "--id " : ", --id ") + all[n].backup.id.substr(0, short_id_bytes) + " (" +
-            all[n].shown + " on " + all[n].backup.owner + ", " + minute_of(all[n].backup.time_ms) +
-            ")";
+            all[n].shown + " on " + all[n].backup.owner + ", " +
+            format_minute(all[n].backup.time_ms) + ")";
   return text + (all.size() > shown_max ? ", and more" : "");
 }
 
 /// Returns one backup for each instance or volume (origin) that has or had the name `shown`: its
 /// newest backup up to `at_ms`. If the object has lost the name, backups made under that name are
 /// preferred.
-found_backups candidates_for(const found_backups& objects, const found_backups& replica_members,
+found_backups candidates_for(const found_backups& objects, const found_backups& current_objects,
                              const std::string& shown, std::uint64_t at_ms) {
-  auto origins = replica_members;
+  auto origins = current_objects;
   const auto is_among = [](const found_backups& all, const found_backup& one) {
     return std::any_of(all.begin(), all.end(),
                        [&](auto& other) { return has_same_origin(one, other); });
@@ -87,11 +87,11 @@ found_backups candidates_for(const found_backups& objects, const found_backups& 
     if (one.shown == shown && !is_among(origins, one)) origins.push_back(one);
   found_backups candidates;
   for (const auto& origin : origins) {
-    const bool is_replica_member = origin.backup.id.empty();
+    const bool has_name_now = origin.backup.id.empty();
     const found_backup* best = nullptr;
     for (const auto& one : objects)
       if (one.backup.time_ms <= at_ms && has_same_origin(origin, one) &&
-          (!best || (!is_replica_member && best->shown != shown && one.shown == shown)))
+          (!best || (!has_name_now && best->shown != shown && one.shown == shown)))
         best = &one;
     if (best && !is_among(candidates, *best)) candidates.push_back(*best);
   }
@@ -129,7 +129,7 @@ result<found_backup> resolve_id(const std::vector<saved_backup>& all, const back
 /// Chooses among the backups of different instances or volumes (origins) that have had the same
 /// name.
 /// @errors errc::bad_request if the choice is ambiguous
-result<found_backup> choose_origin(found_backups candidates, const found_backups& replica_members,
+result<found_backup> choose_origin(found_backups candidates, const found_backups& current_objects,
                                    const std::string& shown, const std::string& member_name) {
   const auto is_there = [&](const found_backup& one) { return one.backup.owner == member_name; };
   const bool is_volume = below_project(shown).find('/') != std::string::npos;
@@ -137,13 +137,12 @@ result<found_backup> choose_origin(found_backups candidates, const found_backups
     std::erase_if(candidates, [&](const found_backup& one) { return !is_there(one); });
   // Objects that currently have the name come first in `candidates`.
   auto chosen = candidates.front();
-  const bool is_replica_member =
-      std::any_of(replica_members.begin(), replica_members.end(),
-                  [&](auto& one) { return has_same_origin(one, chosen); });
+  const bool has_name_now = std::any_of(current_objects.begin(), current_objects.end(),
+                                        [&](auto& one) { return has_same_origin(one, chosen); });
   const bool is_on_one_member = std::all_of(candidates.begin(), candidates.end(), [&](auto& one) {
     return one.backup.owner == chosen.backup.owner;
   });
-  if (candidates.size() > 1 && (!is_replica_member || (is_volume && !is_on_one_member)))
+  if (candidates.size() > 1 && (!has_name_now || (is_volume && !is_on_one_member)))
     return fail(errc::bad_request, "The name " + shown + " belongs to backups of different " +
                                        (is_volume ? "volumes" : "instances") +
                                        ". Choose one with " + describe_candidates(candidates));
@@ -151,7 +150,7 @@ result<found_backup> choose_origin(found_backups candidates, const found_backups
   if (!candidates.empty())
     chosen.remark = "Other instances or volumes have had the name " + shown +
                     " before: " + describe_candidates(candidates);
-  else if (!is_replica_member && !replica_members.empty())
+  else if (!has_name_now && !current_objects.empty())
     chosen.remark = "This backup is not of the current object named " + shown +
                     ", but of another object that had the same name";
   chosen.shown = shown;
@@ -160,7 +159,7 @@ result<found_backup> choose_origin(found_backups candidates, const found_backups
 
 }  // namespace
 
-std::string minute_of(std::uint64_t ms) { return node::rfc3339(ms).substr(0, 16) + "Z"; }
+std::string format_minute(std::uint64_t ms) { return node::rfc3339(ms).substr(0, 16) + "Z"; }
 
 result<std::vector<saved_backup>> of_one_cluster(std::vector<saved_backup> all,
                                                  const std::string& own, const std::string& asked) {
@@ -195,13 +194,14 @@ result<found_backup> resolve_backup(const state_view& s, const std::vector<saved
   }
   const auto shown = in + "/" + query.name;
   const auto objects = objects_in(*own);
-  const auto replica_members = objects_with_name(s, home, shown);
-  auto candidates = candidates_for(objects, replica_members, shown, query.at_ms);
+  const auto current_objects = objects_with_name(s, home, shown);
+  auto candidates = candidates_for(objects, current_objects, shown, query.at_ms);
   if (!candidates.empty())
-    return choose_origin(std::move(candidates), replica_members, shown, query.member);
-  if (!candidates_for(objects, replica_members, shown, UINT64_MAX).empty())
+    return choose_origin(std::move(candidates), current_objects, shown, query.member);
+  if (!candidates_for(objects, current_objects, shown, UINT64_MAX).empty())
     return fail(errc::not_found, "The vault has no backup of " + shown + " from " +
-                                     minute_of(query.at_ms) + " or earlier: see muster vault list");
+                                     format_minute(query.at_ms) +
+                                     " or earlier: see muster vault list");
   for (const auto& one : objects_in(all)) {
     if (query.name.size() >= short_id_bytes && one.backup.id.starts_with(query.name))
       return resolve_id(all, {query.project, {}, query.name, {}, {}, query.at_ms});

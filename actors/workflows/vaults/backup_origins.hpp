@@ -30,7 +30,7 @@ struct found_backup {
 };
 
 /// Formats a time for messages about backups: RFC 3339 in UTC, without seconds.
-std::string minute_of(std::uint64_t ms);
+std::string format_minute(std::uint64_t ms);
 /// Filters the backups down to one cluster: the cluster whose uuid starts with `asked`, or by
 /// default this cluster (`own`). If this cluster has saved no instance or volume, the default is
 /// the only other cluster in the repository.

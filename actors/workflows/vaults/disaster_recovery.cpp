@@ -54,7 +54,7 @@ status preview_recovery(const vault_job& job, const std::string& file, const std
   const auto preview = node::preview_restore(scratch, file, request.member_name, request.keys);
   if (!preview) return preview.error();
   job.add_output("This server would become " + request.member_name + " of cluster " +
-                 records.cluster + ", with the records of " + minute_of(records.time_ms));
+                 records.cluster + ", with the records of " + format_minute(records.time_ms));
   print_member_keys(job, preview->keys);
   for (const auto& object : preview->objects) {
     const auto b = std::find_if(all.begin(), all.end(), [&](const saved_backup& one) {
@@ -62,7 +62,8 @@ status preview_recovery(const vault_job& job, const std::string& file, const std
              one.time_ms <= request.at_ms;
     });
     if (b != all.end())
-      job.add_output(object.second + " would be restored (as of " + minute_of(b->time_ms) + ")");
+      job.add_output(object.second + " would be restored (as of " + format_minute(b->time_ms) +
+                     ")");
     else if (!is_of_volume(object.first))
       job.add_output(object.second + " is not in this vault");
   }
@@ -192,7 +193,7 @@ status restore_records(const context& ctx, const vault_job& job, const vault& gi
   const auto b = all ? records_to_restore(*all, given, request) : all.error();
   const auto place = b ? staging_directory::begin(ctx.server().data_dir()) : b.error();
   if (!place) return place.error();
-  const auto& directory = (*place)->folder();
+  const auto& directory = (*place)->path();
   const auto file = directory + "/records/" + records_file_name;
   if (auto done = repo.restore(b->id, {{}, {{"written", directory}}, {}, {}}, {}); !done)
     return done;
@@ -201,7 +202,7 @@ status restore_records(const context& ctx, const vault_job& job, const vault& gi
   if (auto done = ctx.server().go_on_from(file, request.member_name, request.keys); !done)
     return done;
   fault_point("vault.after_records");
-  job.add_output("the cluster's records of " + minute_of(b->time_ms) +
+  job.add_output("the cluster's records of " + format_minute(b->time_ms) +
                  " were restored; this server is " + request.member_name);
   return ok();
 }

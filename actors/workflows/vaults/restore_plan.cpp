@@ -166,7 +166,7 @@ private:
             trial_.is_referred<instance>(by_uuid(copy_uuid)) ? node::make_uuid({0}) : copy_uuid;
       next.head.project = home_;
       std::erase_if(next.config, [](const auto& item) {
-        return state::volatile_scope_of(item.first) == state::volatile_scope::of_itself;
+        return state::volatile_scope_of(item.first) == state::volatile_scope::instance_only;
       });
       plan_.next = std::move(next);
     }

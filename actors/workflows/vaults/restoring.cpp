@@ -113,7 +113,7 @@ public:
       if (!begun) return begun.error();
       stage_ = *std::move(begun);
       into_.what = plan_.root;
-      into_.options["root"] = stage_->folder() + "/own";
+      into_.options["root"] = stage_->path() + "/own";
       paths.emplace_back("/rootfs");
     }
     if (auto done = repo.restore(id, into_, paths); !done) return done;
@@ -198,8 +198,8 @@ private:
     for (auto& one : staged_) {
       one.row.head.project = home_of(*current_view(), home_, "storage.volumes");
       one.is_submitted = true;
-      if (auto made =
-              make_filled(ctx_, by_, one.row, {}, [](const auto&, const auto&) { return ok(); });
+      if (auto made = create_volume_from_files(ctx_, by_, one.row, {},
+                                               [](const auto&, const auto&) { return ok(); });
           !made)
         return made;
     }
@@ -216,7 +216,7 @@ private:
     const auto here = current_view()->row<member>({}, {next.owner.value}).value_or(member{});
     if (!plan_.has_record) return create_with_files(ctx_, by_, next, {}, {files}, here, false);
     const instances::remake_request filled{.what = {key_of(next), next.head.modified, next},
-                                           .how = instances::remake_request::files::that_lie_ready,
+                                           .how = instances::remake_request::files::staged,
                                            .theirs = files};
     return ctx_.order(
         by_, key_of(next),
@@ -266,7 +266,7 @@ result<std::string> restore_locally(const context& ctx, const vault_job& job, co
   auto saved = read_saved_record(repo, request.id);
   auto plan = saved ? plan_restore(ctx, job.by(), v, request, *std::move(saved)) : saved.error();
   if (!plan) return plan.error();
-  const auto as_of = request.step.empty() ? "" : " (as of " + minute_of(request.time_ms) + ")";
+  const auto as_of = request.step.empty() ? "" : " (as of " + format_minute(request.time_ms) + ")";
   if (!plan->replaced_by.empty()) {
     const auto erased = request.is_dry_run ? ok() : erase_restore_step(ctx, job.by(), v, request);
     if (!erased) return erased.error();

@@ -75,7 +75,7 @@ public:
       shown.options["show:" + v.folder()] =
           *to + "/" + std::to_string(v.row.head.id.value) + "/files";
     if (sync->layout == "overlay")
-      if (auto there = ctx_.driver().bring_unpacked(c, c.id); !there) return there;
+      if (auto there = ctx_.driver().provide_unpacked_image(c, c.id); !there) return there;
     expose_root(c, *to + "/0/files", sync->layout == "overlay");
     return ok();
   }
@@ -96,7 +96,7 @@ private:
     if (auto there = ctx_.driver().check_pool(pool); !there) return there.error();
     const auto begun = staging_directory::begin(ctx_.server().data_dir(), pool);
     if (!begun) return begun.error();
-    return stages_.emplace_back(*begun)->folder();
+    return stages_.emplace_back(*begun)->path();
   }
 
   void expose_root(const instances::container& c, const std::string& files, bool is_over_image) {
@@ -153,10 +153,10 @@ private:
     if (!who) return who.error();
     const bool is_over_image = who->how == instances::layout::overlay;
     if (is_over_image)
-      if (auto there = ctx_.driver().bring_unpacked(c, c.id); !there) return there;
+      if (auto there = ctx_.driver().provide_unpacked_image(c, c.id); !there) return there;
     const auto to = stage_in(c.pool);
     if (!to) return to.error();
-    auto kept = later.copies.empty() ? ctx_.driver().keep(c, "own", {}, *to)
+    auto kept = later.copies.empty() ? ctx_.driver().copy_files(c, "own", {}, *to)
                                      : instances::vms::copy_disks(c, "own", *to, later.copies);
     if (!kept) return kept;
     expose_root(c, instances::files_in(*to + "/own"), is_over_image);
@@ -264,7 +264,7 @@ saving_outcome save_locally(const context& ctx, const vault_job& job, const vaul
 saving_outcome save_records(const context& ctx, const vault_job& job, const vault& v) {
   const auto place = staging_directory::begin(ctx.server().data_dir());
   if (!place) return {.error = place.error().detail};
-  const auto directory = (*place)->folder() + "/records";
+  const auto directory = (*place)->path() + "/records";
   ::mkdir(directory.c_str(), 0700);
   if (const auto written = write_records(ctx, directory + "/" + records_file_name); !written)
     return {.error = written.error().detail};

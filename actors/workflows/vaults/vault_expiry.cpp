@@ -63,8 +63,8 @@ std::map<std::string, std::vector<saved_backup>> backups_of_deleted(
 
 }  // namespace
 
-void drop_outdated_notes(const context& ctx, const caller& by, const state_view& s, const vault& v,
-                         const std::vector<vault_subject>& subjects) {
+void delete_outdated_status_records(const context& ctx, const caller& by, const state_view& s,
+                                    const vault& v, const std::vector<vault_subject>& subjects) {
   std::set<std::string> names;
   for (const auto& one : subjects) names.insert(one.name);
   if (const auto plan = plan_of(v); !plan || plan->saves_records) names.insert(records_note);
@@ -105,7 +105,7 @@ result<std::vector<std::string>> expired_backups(const context& ctx, const vault
     } else if (since.tried_ms + plan->expire_ms <= wall_ms()) {
       for (const auto& b : backups) ids.push_back(b.id);
       job.add_output("the backups of " + since.shown + " expire: it was deleted before " +
-                     minute_of(since.tried_ms));
+                     format_minute(since.tried_ms));
     }
   }
   return ids;

@@ -8,8 +8,8 @@ namespace muster::workflows {
 /// Deletes the backup status records (notes) of objects that the vault does not save any more;
 /// their backups stay. For an object that was lost with its member, stores an outstanding restore
 /// step instead. Blocks the calling thread.
-void drop_outdated_notes(const context& ctx, const caller& by, const state_view& s, const vault& v,
-                         const std::vector<vault_subject>& subjects);
+void delete_outdated_status_records(const context& ctx, const caller& by, const state_view& s,
+                                    const vault& v, const std::vector<vault_subject>& subjects);
 /// Records which saved objects have been deleted, and returns the ids of the backups of objects
 /// that have been deleted for longer than the vault's `expire` setting. Blocks the calling thread.
 result<std::vector<std::string>> expired_backups(const context& ctx, const vault_job& job,

@@ -40,13 +40,13 @@ void warn_of_vault(const context& ctx, const caller& by, const vault& v, const c
 
 class vault_run {
 public:
-  vault_run(const context& ctx, const vault_job& job, vault v, vault_plan plan, bool is_asked)
+  vault_run(const context& ctx, const vault_job& job, vault v, vault_plan plan, bool is_requested)
       : ctx_(ctx),
         job_(job),
         by_(job.by()),
         v_(std::move(v)),
         plan_(std::move(plan)),
-        is_asked_(is_asked) {}
+        is_asked_(is_requested) {}
 
   /// Backs up all instances and volumes that are due, then prunes old backups. The cluster state is
   /// saved last, because it describes what the vault holds.
@@ -60,7 +60,7 @@ public:
       record_problem("there is no " + name + ": muster vault set " + v_.name +
                      " changes what the vault backs up");
     const auto all = subjects_of(*s, plan_);
-    drop_outdated_notes(ctx_, by_, *s, v_, all);
+    delete_outdated_status_records(ctx_, by_, *s, v_, all);
     std::atomic<std::size_t> begun = 0;
     std::map<member_id, std::vector<vault_subject>> of_members;
     for (const auto& one : all) of_members[one.owner].push_back(one);
@@ -98,7 +98,7 @@ private:
   void record_problem(const std::string& text) {
     job_.add_output(text);
     const std::lock_guard guard(lock_);
-    complaints_.push_back(text);
+    problems_.push_back(text);
   }
 
   /// Returns whether an instance or volume is due for a backup. A retried run saves only the
@@ -200,10 +200,10 @@ private:
   status end() {
     auto n = note_in(*ctx_.server().local_view(), v_, run_note);
     n.tried_ms = began_ms_;
-    n.error = complaints_.empty() ? "" : complaints_.front();
-    if (complaints_.size() > 1)
+    n.error = problems_.empty() ? "" : problems_.front();
+    if (problems_.size() > 1)
       n.error +=
-          "; and " + std::to_string(complaints_.size() - 1) + " more: muster vault show " + v_.name;
+          "; and " + std::to_string(problems_.size() - 1) + " more: muster vault show " + v_.name;
     if (n.error.empty()) n.saved_ms = oldest_ms_;
     const auto noted = ctx_.submit(by_, note_vault{n});
     warn_of_vault(ctx_, by_, v_, vault_failed, n.error);
@@ -221,7 +221,7 @@ private:
   std::atomic<bool> has_saved_ = false;
   std::mutex lock_;
   std::uint64_t oldest_ms_ = began_ms_;
-  std::vector<std::string> complaints_;
+  std::vector<std::string> problems_;
 };
 
 /// Asks the owner of an instance or volume to verify its newest backup, which also shows that the
@@ -284,19 +284,19 @@ result<std::string> work_in_job(const context& ctx, const vault_job& job, const 
 
 /// Starts a backup run or a check, unless either is already in progress for this vault.
 void begin_vault_work(const context& ctx, const vault& v, bool is_check,
-                      const std::shared_ptr<std::atomic<bool>>& is_at) {
+                      const std::shared_ptr<std::atomic<bool>>& is_running) {
   if (const std::unique_lock free(vault_mutex(v.head.id), std::try_to_lock); !free) return;
-  if (is_at->exchange(true)) return;
+  if (is_running->exchange(true)) return;
   auto o = ctx.new_operation((is_check ? "Checking vault " : "Saving to vault ") + v.name);
   o.is_due = true;
-  const auto begun = begin_vault_job(ctx, internal_caller("vault"), std::move(o), v.head.id,
-                                     [&ctx, id = v.head.id, is_check, is_at](const vault_job& job) {
-                                       auto done = is_check ? check_vault(ctx, job, id)
-                                                            : run_vault(ctx, job, id, false);
-                                       *is_at = false;
-                                       return done;
-                                     });
-  if (!begun) *is_at = false;
+  const auto begun = begin_vault_job(
+      ctx, internal_caller("vault"), std::move(o), v.head.id,
+      [&ctx, id = v.head.id, is_check, is_running](const vault_job& job) {
+        auto done = is_check ? check_vault(ctx, job, id) : run_vault(ctx, job, id, false);
+        *is_running = false;
+        return done;
+      });
+  if (!begun) *is_running = false;
 }
 
 }  // namespace
@@ -326,13 +326,13 @@ status resume_vault(const context& ctx, const caller& by, object_id id) {
   return done ? ok() : status(done.error());
 }
 
-status run_vault(const context& ctx, const vault_job& job, object_id id, bool is_asked) {
+status run_vault(const context& ctx, const vault_job& job, object_id id, bool is_requested) {
   const auto alone = lock_vault(job, id);
   if (!alone) return alone.error();
-  if (auto awake = is_asked ? resume_vault(ctx, job.by(), id) : ok(); !awake) return awake;
+  if (auto awake = is_requested ? resume_vault(ctx, job.by(), id) : ok(); !awake) return awake;
   const auto v = current_vault(ctx, id);
   const auto plan = v ? plan_of(*v) : v.error();
-  return plan ? vault_run(ctx, job, *v, *plan, is_asked).run() : plan.error();
+  return plan ? vault_run(ctx, job, *v, *plan, is_requested).run() : plan.error();
 }
 
 status check_vault(const context& ctx, const vault_job& job, object_id id) {
@@ -416,14 +416,15 @@ periodic_settings make_vault_scheduler(const context& ctx, raft::stop_member sto
       advise_on_records(ctx, *s, v);
       const auto plan = plan_of(v);
       if (!plan || is_paused(*s, v)) continue;
-      auto& is_at = at_work[v.head.id];
-      if (!is_at) is_at = std::make_shared<std::atomic<bool>>(false);
+      auto& is_running = at_work[v.head.id];
+      if (!is_running) is_running = std::make_shared<std::atomic<bool>>(false);
       const auto run = note_in(*s, v, run_note);
       const bool is_run = is_run_due(*plan, run, wall_ms());
       const bool is_check = is_check_due(*plan, run, wall_ms());
       // If both are due, backup runs and checks alternate, so that long runs cannot starve checks.
       if (is_run || is_check)
-        begin_vault_work(ctx, v, is_check && (!is_run || run.checked_ms < run.tried_ms), is_at);
+        begin_vault_work(ctx, v, is_check && (!is_run || run.checked_ms < run.tried_ms),
+                         is_running);
     }
     return std::chrono::milliseconds(2000);
   };

@@ -25,9 +25,9 @@ result<vault> current_vault(const context& ctx, object_id id);
 status resume_vault(const context& ctx, const caller& by, object_id id);
 /// Runs the vault's backups, after waiting for a run or check that is in progress. Blocks the
 /// calling thread.
-/// @param is_asked true if a user requested the run, which then saves everything; a scheduled run
-/// saves only what was not yet saved in this period
-status run_vault(const context& ctx, const vault_job& job, object_id id, bool is_asked);
+/// @param is_requested true if a user requested the run, which then saves everything; a scheduled
+/// run saves only what was not yet saved in this period
+status run_vault(const context& ctx, const vault_job& job, object_id id, bool is_requested);
 /// Reads and verifies the backup that has waited longest for a check. Blocks the calling thread.
 status check_vault(const context& ctx, const vault_job& job, object_id id);
 /// Returns the vault's complete backups, the newest first. Blocks the calling thread.

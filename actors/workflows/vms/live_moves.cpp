@@ -70,11 +70,11 @@ public:
     if (done) done = copy_and_hand_over();
     // After a failure, end the incoming migration. If that request fails, the target ends it by
     // itself.
-    if (!done && !has_gone_ && done.error().code != errc::unknown_outcome && is_online())
+    if (!done && !is_handed_over_ && done.error().code != errc::unknown_outcome && is_online())
       (void)request_step("end").ok();
-    if (!done && !has_gone_ && done.error().code != errc::unknown_outcome) volumes_.abandon();
+    if (!done && !is_handed_over_ && done.error().code != errc::unknown_outcome) volumes_.abandon();
     // Stop the old QEMU after the handover. If that fails, the next reconciliation stops it.
-    if (has_gone_) (void)ctx_.driver().stop(box_, true, 0).ok();
+    if (is_handed_over_) (void)ctx_.driver().stop(box_, true, 0).ok();
     return done;
   }
 
@@ -150,8 +150,8 @@ private:
   /// and tells the target that the move is still active.
   status check_target() {
     if (!is_online()) return fail(errc::unavailable, "\"" + to_.name + "\" has gone offline");
-    if (clock::now() < next_word_) return ok();
-    next_word_ = clock::now() + word_every;
+    if (clock::now() < next_heartbeat_) return ok();
+    next_heartbeat_ = clock::now() + heartbeat_interval;
     const auto kept = keep_volumes();
     return kept ? request_step("wait") : kept;
   }
@@ -183,7 +183,7 @@ private:
     const auto memory = done ? connect_to_target("memory", carrier) : done.error();
     if (!memory) return memory.error();
     const storage::descriptor line(*memory);
-    next_word_ = clock::now() + word_every;
+    next_heartbeat_ = clock::now() + heartbeat_interval;
     return machines::send_memory(to, line.fd, nodes_, [this] { return check_target(); });
   }
 
@@ -204,11 +204,11 @@ private:
       fault_point("live.before_wake");
       done = request_step("wake&expected=" + std::to_string(last.head.modified.value));
       fault_point("live.after_wake");
-      has_gone_ = done.ok();
+      is_handed_over_ = done.ok();
       if (!done)
         if (auto known = resolve_unknown_outcome(); !known) return known;
     }
-    if (has_gone_)
+    if (is_handed_over_)
       return done ? done
                   : fail(errc::refused, "The instance was moved to \"" + to_.name +
                                             "\", and resumes when that member is able to run it: " +
@@ -232,23 +232,23 @@ private:
                   "The instance stays paused until the cluster confirms whether \"" + to_.name +
                       "\" has taken it over: " + state.error().detail);
     const auto is = state->state->row<instance>(row_.head.project, row_.head.id);
-    has_gone_ = !is || is->generation != row_.generation;
+    is_handed_over_ = !is || is->generation != row_.generation;
     return ok();
   }
 
-  static constexpr std::chrono::seconds word_every{3};
+  static constexpr std::chrono::seconds heartbeat_interval{3};
   const context& ctx_;
   const caller& by_;
   const instance row_;
   const member to_;
   const instances::container box_;
   const std::string directory_;
-  clock::time_point next_word_ = clock::now() + word_every;
+  clock::time_point next_heartbeat_ = clock::now() + heartbeat_interval;
   clock::time_point next_keep_ = clock::now();
   const device_map devices_ = expand(*ctx_.server().local_view(), row_).devices;
   live_volumes volumes_{ctx_, by_, to_};
   std::vector<std::string> nodes_;  ///< QEMU's block nodes for the disks that are mirrored
-  bool has_gone_ = false;
+  bool is_handed_over_ = false;
 };
 
 status resume_moved_vm(const context& ctx, const caller& by, const instance& i,
@@ -346,8 +346,8 @@ namespace {
 result<std::uint64_t> written_bytes(const std::string& run, const volumes::place& files,
                                     const instances::vms::hardware& has) {
   namespace machines = instances::vms;
-  for (const auto& [name, one] : has.parts)
-    if (value_in(one.fixed, "volume") == files.directory() && !one.is_read_only() &&
+  for (const auto& [name, one] : has.devices)
+    if (value_in(one.attributes, "volume") == files.directory() && !one.is_read_only() &&
         one.slot != machines::absent_slot) {
       machines::qmp qemu(run, "screen");
       return machines::node_bytes(qemu, machines::backend_id_of(name, one));

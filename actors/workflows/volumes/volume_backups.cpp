@@ -24,7 +24,7 @@ namespace {
 
 namespace fs = std::filesystem;
 /// The mode bit that marks a backup which expires at its modification time.
-constexpr mode_t ends_by_time = S_IXUSR;
+constexpr mode_t expiry_mode_bit = S_IXUSR;
 constexpr const char* unfinished_name = ".new";
 
 failure name_taken(const std::string& name) {
@@ -58,7 +58,7 @@ result<int> reserve_name(const std::string& directory, const std::string& name) 
 /// to disk.
 status finish_backup(storage::steady_file& file, const volume_backup& as) {
   const timespec ends[2]{{0, UTIME_OMIT}, {static_cast<time_t>(as.expires_ms / 1000), 0}};
-  const mode_t mode = (as.volume_only ? 0600 : 0400) | (as.expires_ms != 0 ? ends_by_time : 0);
+  const mode_t mode = (as.volume_only ? 0600 : 0400) | (as.expires_ms != 0 ? expiry_mode_bit : 0);
   if (::fchmod(file.fd(), mode) != 0 || ::futimens(file.fd(), ends) != 0)
     return backup_creation_failure(file.path());
   return file.sync();
@@ -155,7 +155,7 @@ std::optional<volume_backup> inspect_backup(const std::string& directory, const 
   volume_backup f{name, static_cast<std::uint64_t>(about.st_ctim.tv_sec) * 1000};
   // Earlier versions marked an expiring backup only by a modification time in the future.
   const bool is_later = about.st_mtim.tv_sec > about.st_ctim.tv_sec;
-  if (is_later || (about.st_mode & ends_by_time) != 0)
+  if (is_later || (about.st_mode & expiry_mode_bit) != 0)
     f.expires_ms = static_cast<std::uint64_t>(about.st_mtim.tv_sec) * 1000;
   f.volume_only = (about.st_mode & S_IWUSR) != 0;
   return f;

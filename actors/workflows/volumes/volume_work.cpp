@@ -162,8 +162,9 @@ status make_volume(const context& ctx, const caller& by, const volume& v) {
   return handle_commit_result(ctx, done, new_key(v, done), {place});
 }
 
-status make_filled(const context& ctx, const caller& by, const volume& v,
-                   const std::vector<volume_snapshot>& kept, const volume_filler& fill) {
+status create_volume_from_files(const context& ctx, const caller& by, const volume& v,
+                                const std::vector<volume_snapshot>& kept,
+                                const volume_filler& fill) {
   const auto now = ctx.server().local_view();
   volumes::places to{place_of(ctx, *now, v)};
   const auto old = now->row<volume>(v.head.project, v.head.id);

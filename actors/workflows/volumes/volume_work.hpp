@@ -40,8 +40,9 @@ status make_volume(const context& ctx, const caller& by, const volume& v);
 using volume_filler = std::function<status(const volumes::places&, const std::string& cluster)>;
 /// Creates a volume from the files that `fill` writes. If `v` is the record of an existing volume,
 /// replaces that volume's files.
-status make_filled(const context& ctx, const caller& by, const volume& v,
-                   const std::vector<volume_snapshot>& kept, const volume_filler& fill);
+status create_volume_from_files(const context& ctx, const caller& by, const volume& v,
+                                const std::vector<volume_snapshot>& kept,
+                                const volume_filler& fill);
 status snapshot_volume(const context& ctx, const caller& by, const volume& v,
                        const volume_snapshot& made);
 /// Restores the volume to one of its snapshots.

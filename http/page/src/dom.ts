@@ -28,7 +28,7 @@ export function table(columns: string[], rows: Child[][]): HTMLElement {
 }
 
 /** Asks the user to confirm a disruptive action in a dialog. Resolves to true if the user confirms. */
-export function sure(question: string, verb: string): Promise<boolean> {
+export function confirmAction(question: string, verb: string): Promise<boolean> {
   return new Promise((decide) => {
     const asked = el("dialog", {}, el("p", {}, question), el("div", { class: "row" },
       el("button", { click: () => asked.close("yes") }, verb),
@@ -43,7 +43,7 @@ export function sure(question: string, verb: string): Promise<boolean> {
 }
 
 /** Remembers the focused element, and returns a function that restores the focus after a redraw. */
-export function noteFocus(): () => void {
+export function saveFocus(): () => void {
   const nameOf = (e: Element): string => [e.tagName, e.textContent, e.closest("tr")?.querySelector("a")?.href].join();
   const was = document.activeElement;
   if (!was || was === document.body) return () => undefined;

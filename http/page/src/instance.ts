@@ -1,4 +1,4 @@
-import { el, size, sure, table } from "./dom.js";
+import { el, size, confirmAction, table } from "./dom.js";
 import { actionsOf, linkTo, statusOf } from "./instances.js";
 import { change, Instance, pathOf, read, text } from "./server.js";
 import { View } from "./view.js";
@@ -53,9 +53,9 @@ async function showScreen(i: Instance, view: View, kind: string): Promise<HTMLEl
   const { attach } = (await import("./terminal.js" as string)) as typeof import("./terminal.js");
   const begin = (): void => {
     if (!screen.isConnected) return;
-    const attached = attach(screen, i, kind, () => sure(`Another client is connected to the console of ${i.name}.`, "Take over"));
+    const attached = attach(screen, i, kind, () => confirmAction(`Another client is connected to the console of ${i.name}.`, "Take over"));
     // Register the cleanup even if attaching fails, so that a refresh does not try again.
-    view.atEnd(() => void attached.then((end) => end(), () => undefined));
+    view.onLeave(() => void attached.then((end) => end(), () => undefined));
     void view.work(`${kind} of ${i.name}`, () => attached.then(() => undefined));
   };
   setTimeout(begin);  // deferred until the element is on the page and has a size

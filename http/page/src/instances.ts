@@ -1,4 +1,4 @@
-import { el, mark, sure, table } from "./dom.js";
+import { el, mark, confirmAction, table } from "./dom.js";
 import { change, Instance, pathOf, read } from "./server.js";
 import { View } from "./view.js";
 
@@ -16,7 +16,7 @@ export function statusOf(i: Instance): HTMLElement {
 export function actionsOf(i: Instance, view: View): HTMLElement {
   const act = (verb: string, action: string, question = ""): HTMLElement => {
     const go = async (): Promise<void> => {
-      if (question && !(await sure(question, verb))) return;
+      if (question && !(await confirmAction(question, verb))) return;
       await view.work(`${verb} ${i.name}`, () => change("PUT", pathOf(i, "/state"), { action, timeout: 30, force: false }));
     };
     return el("button", { click: () => void go() }, verb);
@@ -27,20 +27,20 @@ export function actionsOf(i: Instance, view: View): HTMLElement {
 }
 
 /** Returns whether the instance matches every word of the search text. "on n2" matches instances on member n2. */
-function fits(i: Instance, wish: string): boolean {
-  const on = /(?:^|\s)on (\S+)/.exec(wish);
+function matchesSearch(i: Instance, searchText: string): boolean {
+  const on = /(?:^|\s)on (\S+)/.exec(searchText);
   if (on && i.location !== on[1]) return false;
   const said = `${i.name} ${i.project} ${i.status} ${i.location} ${i.description}`.toLowerCase();
-  return wish.replace(on?.[0] ?? "", "").toLowerCase().split(/\s+/).every((word) => said.includes(word));
+  return searchText.replace(on?.[0] ?? "", "").toLowerCase().split(/\s+/).every((word) => said.includes(word));
 }
 
-/** Renders the instance list. `wish` returns the search text; it is called after loading, as the user may have typed meanwhile. */
-export async function showInstances(view: View, wish: () => string): Promise<HTMLElement> {
+/** Renders the instance list. `searchText` returns the search text; it is called after loading, as the user may have typed meanwhile. */
+export async function showInstances(view: View, searchText: () => string): Promise<HTMLElement> {
   const all = await read<Instance[]>("/1.0/instances?recursion=1&all-projects=true");
   const found = el("div");
-  const search = el("input", { type: "search", placeholder: "Name, state, project; on n2", "aria-label": "Search", value: wish() }) as HTMLInputElement;
+  const search = el("input", { type: "search", placeholder: "Name, state, project; on n2", "aria-label": "Search", value: searchText() }) as HTMLInputElement;
   const fill = (): void => {
-    const some = all.filter((i) => fits(i, search.value));
+    const some = all.filter((i) => matchesSearch(i, search.value));
     found.replaceChildren(
       el("p", { class: "faint", role: "status" }, some.length > shownMax ? `The first ${shownMax} of ${some.length}` : `${some.length} of ${all.length}`),
       table(["Name", "State", "On", "Project", ""],

@@ -1,4 +1,4 @@
-import { el, mark, size, sure, table } from "./dom.js";
+import { el, mark, size, confirmAction, table } from "./dom.js";
 import { linkTo } from "./instances.js";
 import { change, Member, Overview, read, Replica, Verdict } from "./server.js";
 import { View } from "./view.js";
@@ -22,7 +22,7 @@ function buttonOf(m: Member, view: View): HTMLElement {
     ? ["Restore", `Move the evacuated instances back to ${m.name}?`]
     : ["Evacuate", `Move or stop all instances of ${m.name} for maintenance?`];
   const act = async (): Promise<void> => {
-    if (await sure(question, verb))
+    if (await confirmAction(question, verb))
       await view.work(`${verb} ${m.name}`, () =>
         change("POST", `/1.0/cluster/members/${encodeURIComponent(m.name)}/state`, { action: verb.toLowerCase() }));
   };
@@ -66,7 +66,7 @@ function showFailover(verdicts: Verdict[]): HTMLElement | null {
 /** Fetches the cluster overview, and shows the cluster's state in the page header. */
 export async function readOverview(view: View): Promise<Overview> {
   const o = await read<Overview>("/1.0/cluster/overview");
-  view.tellState(o.state === "well", o.state);
+  view.showClusterState(o.state === "well", o.state);
   return o;
 }
 

@@ -1,15 +1,15 @@
-import { el, mark, noteFocus } from "./dom.js";
+import { el, mark, saveFocus } from "./dom.js";
 import { showInstance } from "./instance.js";
 import { showInstances } from "./instances.js";
 import { readOverview, showOverview } from "./overview.js";
 import { Refusal, socket } from "./server.js";
 import { View } from "./view.js";
 
-const together = 200;  // minimum delay of a refresh in ms, so that a burst of events causes one refresh
-const rest = 4;  // the delay of a refresh is this many times the duration of the last refresh
-const restMost = 5_000;  // maximum delay of a refresh in ms
-const between = 60_000;  // ms between refreshes for changes without an event: disks, certificates
-const again = 1_000;  // ms before reconnecting to a member that does not answer
+const refreshDelayMinMs = 200;  // minimum delay of a refresh in ms, so that a burst of events causes one refresh
+const refreshDelayFactor = 4;  // the delay of a refresh is this many times the duration of the last refresh
+const refreshDelayMaxMs = 5_000;  // maximum delay of a refresh in ms
+const pollIntervalMs = 60_000;  // ms between refreshes for changes without an event: disks, certificates
+const reconnectDelayMs = 1_000;  // ms before reconnecting to a member that does not answer
 
 const state = el("span", { role: "status" });
 const told = el("div", { role: "alert" });
@@ -22,7 +22,7 @@ let turn = 0;
 let working = 0;
 let tookMs = 0;
 let settling = 0;
-let waitMs = again;  // polling delay; grows while the cluster is unhealthy
+let waitMs = reconnectDelayMs;  // polling delay; grows while the cluster is unhealthy
 let refusal: HTMLElement | null = null;
 
 const view: View = {
@@ -37,17 +37,17 @@ const view: View = {
       told.replaceChildren(refusal);
     }
     --working;
-    lookAgain();
+    scheduleRefresh();
   },
-  tellState(isGood, now) {
+  showClusterState(isGood, now) {
     state.replaceChildren(mark(isGood, now));
     clearTimeout(settling);
     // Poll while the cluster is unhealthy: no event reports that a leader was elected, or that a
     // member has caught up.
-    waitMs = isGood ? again : Math.min(2 * waitMs, now === "no quorum" ? restMost : between);
-    if (!isGood) settling = setTimeout(() => void lookAtMembers(), waitMs / 2) as unknown as number;
+    waitMs = isGood ? reconnectDelayMs : Math.min(2 * waitMs, now === "no quorum" ? refreshDelayMaxMs : pollIntervalMs);
+    if (!isGood) settling = setTimeout(() => void refreshClusterState(), waitMs / 2) as unknown as number;
   },
-  atEnd(end) {
+  onLeave(end) {
     ends.push(end);
   },
 };
@@ -62,14 +62,14 @@ function decoded(text: string): string {
 }
 
 /** Parses the URL fragment into the path segments after "#/" and the search text after "?". */
-function place(): { parts: string[]; wish: string } {
-  const [path = "", ...wish] = location.hash.replace(/^#\/?/, "").split("?");
-  return { parts: path.split("/").map(decoded), wish: decoded(wish.join("?")) };
+function parseLocation(): { parts: string[]; searchText: string } {
+  const [path = "", ...searchText] = location.hash.replace(/^#\/?/, "").split("?");
+  return { parts: path.split("/").map(decoded), searchText: decoded(searchText.join("?")) };
 }
 
 function choose(): Promise<HTMLElement> {
-  const { parts } = place();
-  if (parts[0] === "instances") return showInstances(view, () => place().wish);
+  const { parts } = parseLocation();
+  if (parts[0] === "instances") return showInstances(view, () => parseLocation().searchText);
   if (parts[0] === "instance") return showInstance(view, parts[1] ?? "", parts[2] ?? "", parts[3] ?? "");
   return showOverview(view);
 }
@@ -78,7 +78,7 @@ function choose(): Promise<HTMLElement> {
 function refused(why: unknown): HTMLElement | null {
   if (!(why instanceof Refusal)) return el("p", { class: "bad" }, `This member does not answer: ${String(why)}`);
   if (why.status !== 403) return el("p", { class: "bad" }, why.message);
-  if (place().parts[0] === "") {
+  if (parseLocation().parts[0] === "") {
     location.replace("#/instances");
     return null;
   }
@@ -97,39 +97,39 @@ async function show(isNew: boolean): Promise<void> {
   const made = await choose().then(seen).catch(refused);
   if (mine !== turn || !made) return;
   if (isNew) for (const end of ends.splice(0)) end();
-  const focusAgain = noteFocus();
+  const focusAgain = saveFocus();
   shown.replaceChildren(made);
-  const { parts } = place();
+  const { parts } = parseLocation();
   nav.replaceChildren(...Object.entries(links).map(([to, name]) =>
     el("a", { href: to, ...((to === "#/") === (parts[0] === "") && { "aria-current": "page" }) }, name)));
   focusAgain();
 }
 
 /** Returns whether refreshes are suspended, because a terminal or a dialog is open, or an action is running. */
-function isStill(): boolean {
+function isRefreshSuspended(): boolean {
   return ends.length > 0 || working > 0 || document.querySelector("dialog") !== null;
 }
 
 let due = 0;
-function lookAgain(): void {
+function scheduleRefresh(): void {
   if (due) return;
   due = setTimeout(() => {
     due = 0;
-    if (isStill()) return lookAgain();
+    if (isRefreshSuspended()) return scheduleRefresh();
     void show(false);
-  }, Math.max(together, Math.min(rest * tookMs, restMost))) as unknown as number;
+  }, Math.max(refreshDelayMinMs, Math.min(refreshDelayFactor * tookMs, refreshDelayMaxMs))) as unknown as number;
 }
 
 let isAsking = false;
 let hasNews = false;
 /** Refreshes the cluster's state at once, in any view. However many events arrive, one request runs at a time. */
-async function lookAtMembers(): Promise<void> {
+async function refreshClusterState(): Promise<void> {
   hasNews = true;
   if (isAsking) return;
   isAsking = true;
   while (hasNews) {
     hasNews = false;
-    if (place().parts[0] === "" && !isStill()) await show(false);
+    if (parseLocation().parts[0] === "" && !isRefreshSuspended()) await show(false);
     else await readOverview(view).catch(() => state.replaceChildren()); // not all may ask
   }
   isAsking = false;
@@ -141,20 +141,20 @@ function listen(): void {
   events.addEventListener("open", () => {
     wasOpen = true;
     told.replaceChildren();
-    if (place().parts[0] !== "") void lookAtMembers();
-    lookAgain();
+    if (parseLocation().parts[0] !== "") void refreshClusterState();
+    scheduleRefresh();
   });
   events.addEventListener("message", (said: MessageEvent<string>) => {
     const { metadata } = JSON.parse(said.data) as { metadata: { action?: string } };
     if (metadata.action?.startsWith("cluster-member-")) {
-      waitMs = again;
-      void lookAtMembers();
+      waitMs = reconnectDelayMs;
+      void refreshClusterState();
     }
-    lookAgain();
+    scheduleRefresh();
   });
   events.addEventListener("close", () => {
     if (wasOpen) told.replaceChildren(el("ul", { class: "told" }, el("li", {}, "The member that serves this page does not answer. Retrying every second; every other member also serves the web UI.")));
-    setTimeout(listen, again);
+    setTimeout(listen, reconnectDelayMs);
   });
 }
 
@@ -169,5 +169,5 @@ addEventListener("keydown", (key) => {
   key.preventDefault();
   search.focus();
 });
-setInterval(() => document.hidden || lookAgain(), between);
+setInterval(() => document.hidden || scheduleRefresh(), pollIntervalMs);
 void show(true).then(listen);

@@ -3,7 +3,7 @@ export interface View {
   /** Runs a long action, and shows its progress and any error to the user. */
   work(what: string, doing: () => Promise<void>): Promise<void>;
   /** Shows the cluster's state in the page header. */
-  tellState(isGood: boolean, state: string): void;
+  showClusterState(isGood: boolean, state: string): void;
   /** Registers a cleanup function that is called when the user navigates to another view. */
-  atEnd(end: () => void): void;
+  onLeave(end: () => void): void;
 }

@@ -17,10 +17,10 @@ namespace muster::http {
 
 namespace {
 
-constexpr const char* nobody_here = "Instance not found";
+constexpr const char* instance_not_found = "Instance not found";
 constexpr const char* no_screen = "VGA console is only supported by virtual machines";
 constexpr const char* showing = "Showing console";
-constexpr auto gone_within = std::chrono::seconds(5);
+constexpr auto disconnect_timeout = std::chrono::seconds(5);
 
 std::string channels_json(const exec_session& of) {
   json_writer w;
@@ -45,7 +45,7 @@ status take_over_console(api& a, const std::string& instance, bool by_force) {
     const auto end = std::make_shared<std::promise<void>>();
     auto ended = end->get_future();
     const auto waiter = all.when_ended(o.uuid, [end](const node::operation&) { end->set_value(); });
-    if (!waiter || ended.wait_for(gone_within) == std::future_status::ready) continue;
+    if (!waiter || ended.wait_for(disconnect_timeout) == std::future_status::ready) continue;
     all.forget(o.uuid, *waiter);
     return fail(errc::busy, "The console is still connected: try again");
   }
@@ -88,7 +88,7 @@ response open_console(api& a, const request& r) {
   const auto type = body->text("type", "console");
   if (type != "console" && type != "vga" && !type.empty())
     return error(400, "Unknown console type \"" + type + "\"");
-  return at_owner(a, r, nobody_here, [&](const state_view& s, const instance& i) {
+  return at_owner(a, r, instance_not_found, [&](const state_view& s, const instance& i) {
     if (type == "vga" && !is_machine(i)) return error(400, no_screen);
     if (i.wanted == power::frozen) return error(400, "Instance is frozen");
     if (a.driver().pid_of(i.head.id) == 0) return error(400, "Instance is not running");
@@ -98,7 +98,7 @@ response open_console(api& a, const request& r) {
 }
 
 response show_log(api& a, const request& r) {
-  return at_owner(a, r, nobody_here, [&](const state_view&, const instance& i) {
+  return at_owner(a, r, instance_not_found, [&](const state_view&, const instance& i) {
     if (r.parameter("type") == "vga") {
       if (!is_machine(i)) return error(400, no_screen);
       if (a.driver().pid_of(i.head.id) == 0) return error(400, "Instance is not running");
@@ -113,7 +113,7 @@ response show_log(api& a, const request& r) {
 }
 
 response clear_console_log(api& a, const request& r) {
-  return at_owner(a, r, nobody_here, [&](const state_view&, const instance& i) {
+  return at_owner(a, r, instance_not_found, [&](const state_view&, const instance& i) {
     for (const char* file : {console_log_before, console_log}) clear_log(a, i, file);
     if (!is_application(i.config)) return empty_sync();
     return answer_of(

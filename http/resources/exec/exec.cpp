@@ -169,7 +169,8 @@ response start_exec(api& a, const request& r, const std::string& name) {
   const auto c = instances::container_of(s, *i, a.server().data_dir());
   if (c.is_machine)
     if (auto there = instances::vms::check_agent(c); !there) return error(there.error());
-  if (!c.is_machine && !a.driver().fits(c))  // the command shall see what was changed before it
+  if (!c.is_machine &&
+      !a.driver().has_devices(c))  // the command shall see what was changed before it
     (void)a.order(r, key_of(*i), instances::orders::apply_devices{}).ok();
   constexpr std::string_view prefix = "environment.";
   for (const auto& [key, value] : c.config)

@@ -6,6 +6,7 @@
 #include "schemas/basic/units.hpp"
 #include "schemas/intent.hpp"
 #include "schemas/projects.hpp"
+#include "schemas/replica_policy.hpp"
 
 /// The routes of `muster replica`, and the route by which members exchange the facts needed to
 /// decide whether an instance can fail over.
@@ -75,6 +76,10 @@ response list_verdicts(api& a, const request& r) {
 response begin_sync(api& a, const request& r, const state_view& s, const instance& i,
                     member_id only) {
   if (awaits_promotion(i)) return error(needs_promotion(i));
+  if (i.holders.empty() && replica_policy_of(s, i).count != 0)
+    return error(400, "Instance \"" + i.name +
+                          "\" has no replicas yet: no member has been assigned to store one. "
+                          "Try again in a few seconds, or see: muster replica list");
   if (i.holders.empty())
     return error(400, "Instance \"" + i.name +
                           "\" has no replicas. Set cluster.replicas, and see: muster replica list");

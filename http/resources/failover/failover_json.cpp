@@ -16,7 +16,7 @@ void write_replica_status(json_writer& w, const state_view& s, const failover::r
   w.begin_object().field("member", member_name_in(s, r.on));
   w.field("lineage", lineages[static_cast<std::size_t>(r.data)]);
   w.field("usable", r.unusable.empty()).field("problem", r.problem());
-  if (r.data != failover::lineage::none) {
+  if (r.data != failover::replica_freshness::none) {
     w.field("generation", r.contents.generation).field("image", r.contents.image);
     w.field("age_ms", r.contents.age_ms).field("loss_seconds", failover::loss_seconds(r.loss_ms));
     w.field("volumes", std::uint64_t{r.contents.volumes.size()});

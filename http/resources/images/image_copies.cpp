@@ -19,7 +19,7 @@ response show_copies(api& a, const state_view& s) {
   for (const auto& [fingerprint, at] : images::holders_by_image(s)) {
     const auto count = workflows::count_copies(a.work(), s, at);
     w.begin_object().field("fingerprint", fingerprint).field("wanted", count.wanted);
-    w.field("here", count.here).key("members").begin_object();
+    w.field("here", count.present).key("members").begin_object();
     for (const auto& m : members) {
       std::string state = at.contains(m.id()) ? "there" : "-";
       if (at.contains(m.id()) && !online.contains(m.id())) state = "away";

@@ -38,7 +38,7 @@ std::optional<response> create_from_registry(api& a, const request& r, const sta
   quest->of_vm = quest->of_vm || body.text("type") == machine_type;
   const auto where = api::project_of(s, r, "images");
   const auto asked = requested_placement(a, r);
-  if (!where || asked.only_look) return std::nullopt;
+  if (!where || asked.is_dry_run) return std::nullopt;
   // A placeholder image, with which the request is validated before the pull.
   image unknown;
   unknown.properties["type"] = "oci";

@@ -200,7 +200,7 @@ response export_backup(api& a, const request& r, const state_view& s) {
 
 }  // namespace
 
-std::string backup_index(const indexed& what, const std::string& config) {
+std::string backup_index(const backup_index_fields& what, const std::string& config) {
   const auto quoted = [](const std::string& text) {
     json_writer w;
     w.begin_array().value(text).end_array();

@@ -7,7 +7,7 @@ namespace muster::http {
 /// @errors errc::bad_request
 result<std::string> backup_compression(const state_view& s, project_id in, const json_object& body);
 /// The metadata in backup/index.yaml of a backup file.
-struct indexed {
+struct backup_index_fields {
   std::string name;
   std::string driver;  ///< the pool's driver
   std::string pool;
@@ -15,7 +15,7 @@ struct indexed {
   std::vector<std::string> snapshots;
 };
 /// Returns the text of backup/index.yaml. `config` is JSON, which YAML parsers accept.
-std::string backup_index(const indexed& what, const std::string& config);
+std::string backup_index(const backup_index_fields& what, const std::string& config);
 /// Responds with a backup file, which the member `owner` stores at `path`. Blocks the calling
 /// thread.
 response send_backup(api& a, const request& r, member_id owner, const std::string& path);

@@ -62,7 +62,7 @@ result<instance> read_copy(const state_view& s, const request& r, const json_obj
   if (auto good = keep_volatile_keys(like.config, i.config, false); !good) return good.error();
   std::erase_if(i.config, [](const auto& item) {
     return item.first.starts_with("volatile.") &&
-           state::volatile_scope_of(item.first) != state::volatile_scope::of_files;
+           state::volatile_scope_of(item.first) != state::volatile_scope::follows_files;
   });
   for (auto& [name, device] : body.devices("devices").value_or(device_map{}))
     i.devices[name] = device;

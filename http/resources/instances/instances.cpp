@@ -207,7 +207,7 @@ response create_instance(api& a, const request& r) {
   const auto asked = requested_placement(a, r);
   auto target = workflows::choose_member(a.work(), by, s, *wish, asked);
   if (!target) return error(target.error());
-  if (asked.only_look) {
+  if (asked.is_dry_run) {
     json_writer w;
     w.begin_object().field("location", target->name);
     return sync(

@@ -5,7 +5,7 @@ namespace muster::http {
 workflows::placement_options requested_placement(const api& a, const request& r) {
   workflows::placement_options options;
   options.target = r.parameter("target");
-  options.only_look = r.parameter("explain") == "1";
+  options.is_dry_run = r.parameter("explain") == "1";
   options.source = json_at(r.body, "source").value_or("{}");
   options.start = json_at(r.body, "start") == "true";
   if (const auto why = r.parameter("placement"); !why.empty() && a.is_of_member(r))

@@ -115,13 +115,13 @@ void write_replicas(metric_page& page, api& a, const std::string& only_project) 
               "Age of a replica, on another member, of an instance of this member."});
   for (const auto& r : all)
     if (r.age_ms)
-      page.line({{"name", r.name}, {"project", r.project}, {"holder", r.holder}},
+      page.line({{"name", r.name}, {"project", r.project}, {"holder", r.replica_member}},
                 static_cast<double>(*r.age_ms) / second_ms);
   page.begin({"muster_replica_round_seconds", gauge,
               "Duration of the last sync of an instance of this member to another member."});
   for (const auto& r : all)
     if (r.took_ms != 0)
-      page.line({{"name", r.name}, {"project", r.project}, {"holder", r.holder}},
+      page.line({{"name", r.name}, {"project", r.project}, {"holder", r.replica_member}},
                 static_cast<double>(r.took_ms) / second_ms);
   page.begin({"muster_replicas_late", gauge,
               "Replicas of this member's instances that are missing, or much older than their sync "

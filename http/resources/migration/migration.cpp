@@ -9,7 +9,7 @@ namespace muster::http {
 
 namespace {
 
-constexpr const char* none_runs =
+constexpr const char* live_container_error =
     "Containers cannot be moved while they run: stop it first, or copy it with --stateless";
 
 constexpr const char* no_vms =
@@ -44,7 +44,7 @@ response receive_instance(api& a, const request& r, const instance& i, const jso
                           node::operation o) {
   const auto source = body.object("source");
   if (is_machine(i)) return error(400, no_vms);
-  if (source.flag("live")) return error(400, none_runs);
+  if (source.flag("live")) return error(400, live_container_error);
   const auto from = source_in(a, r, source);
   if (!from) return error(from.error());
   // Record the requestor, because the sender fetches the operation's secrets again.
@@ -59,7 +59,7 @@ response send_instance(api& a, const request& r, const state_view& s, const inst
                        const json_object& body, const std::optional<instance_snapshot>& at) {
   if (is_machine(i)) return error(400, no_vms);
   const bool runs = a.driver().pid_of(i.head.id) != 0;
-  if (runs && !at && body.flag("live")) return error(400, none_runs);
+  if (runs && !at && body.flag("live")) return error(400, live_container_error);
   const auto to = target_in(a, r, body.object("target"));
   if (!to) return error(to.error());
   return api::begun(workflows::send_instance(a.work(), a.for_whom(r), s, i, at, *to,

@@ -66,7 +66,7 @@ result<object_scope> scope_of_rules(const state_view& s, const request& r) {
 
 const object_kind<network_acl> acl_kind{
     .title = "Network ACL",
-    .place = scope_of_rules,
+    .scope = scope_of_rules,
     .write =
         [](json_writer& w, const network_acl& acl) {
           write_rules(w, "ingress", acl.ingress);
@@ -84,7 +84,7 @@ const object_kind<network_acl> acl_kind{
 
 const object_kind<address_set> set_kind{
     .title = "Network address set",
-    .place = scope_of_rules,
+    .scope = scope_of_rules,
     .write = [](json_writer& w, const address_set& set) { w.field("addresses", set.addresses); },
     .read =
         [](const json_object& body, address_set& set) {

@@ -70,8 +70,8 @@ status assign_forward_member(api& a, const request& r, const state_view& s, netw
 const object_kind<network_forward> forward_kind{
     .title = "Network forward",
     .key = "listen_address",
-    .found = "address",
-    .place = scope_of_network,
+    .path_parameter = "address",
+    .scope = scope_of_network,
     .write = write_ports,
     .read = read_ports,
     .write_more =
@@ -80,7 +80,7 @@ const object_kind<network_forward> forward_kind{
           w.field("location", at ? at->name : "");
           write_serving_members(w, s, f.name);
         },
-    .settle = assign_forward_member};
+    .apply_defaults = assign_forward_member};
 
 void write_balancer(json_writer& w, const load_balancer& b) {
   w.key("backends").begin_array();
@@ -111,8 +111,8 @@ void read_balancer(const json_object& body, load_balancer& b) {
 const object_kind<load_balancer> balancer_kind{
     .title = "Network load balancer",
     .key = "listen_address",
-    .found = "address",
-    .place = scope_of_network,
+    .path_parameter = "address",
+    .scope = scope_of_network,
     .write = write_balancer,
     .read = read_balancer,
     .write_more = [](json_writer& w, const state_view& s, const load_balancer& b, const caller&) {

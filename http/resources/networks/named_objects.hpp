@@ -16,10 +16,10 @@ struct object_scope {
 
 template <class Row>
 struct object_kind {
-  const char* title;           ///< the kind's name in error messages, such as "Network ACL"
-  const char* key = "name";    ///< JSON field that holds the name
-  const char* found = "name";  ///< path parameter that holds the name
-  result<object_scope> (*place)(const state_view&, const request&);
+  const char* title;         ///< the kind's name in error messages, such as "Network ACL"
+  const char* key = "name";  ///< JSON field that holds the name
+  const char* path_parameter = "name";  ///< path parameter that holds the name
+  result<object_scope> (*scope)(const state_view&, const request&);
   /// `write` serializes and `read` parses the user-writable fields that are specific to this kind.
   void (*write)(json_writer&, const Row&) = [](json_writer&, const Row&) {};
   void (*read)(const json_object&, Row&) = [](const json_object&, Row&) {};
@@ -30,8 +30,8 @@ struct object_kind {
   void (*write_more)(json_writer&, const state_view&, const Row&, const caller&) =
       [](json_writer&, const state_view&, const Row&, const caller&) {};
   /// Fills in the defaults of a new object.
-  status (*settle)(api&, const request&, const state_view&,
-                   Row&) = [](api&, const request&, const state_view&, Row&) { return ok(); };
+  status (*apply_defaults)(api&, const request&, const state_view&, Row&) =
+      [](api&, const request&, const state_view&, Row&) { return ok(); };
 };
 
 /// Returns the scope of the project that holds the request's objects: the requested project, or the
@@ -97,7 +97,7 @@ std::string whole(const object_kind<Row>& k, const state_view& s, const Row& row
 template <class Row>
 std::optional<Row> find(const object_kind<Row>& k, const state_view& s, const object_scope& at,
                         const request& r) {
-  return s.by_name<Row>(at.within, r.found.at(k.found));
+  return s.by_name<Row>(at.within, r.found.at(k.path_parameter));
 }
 
 template <class Row>
@@ -112,7 +112,7 @@ response list(api& a, const object_kind<Row>& k, const request& r, const state_v
     rows = s.all<Row>();
     drop_unseen(s, a.caller_of(r), rows);
   } else {
-    const auto at = k.place(s, r);
+    const auto at = k.scope(s, r);
     if (!at) return error(at.error());
     rows = s.all<Row>(at->within);
   }
@@ -127,7 +127,7 @@ response list(api& a, const object_kind<Row>& k, const request& r, const state_v
 
 template <class Row>
 response show(api& a, const object_kind<Row>& k, const request& r, const state_view& s) {
-  const auto at = k.place(s, r);
+  const auto at = k.scope(s, r);
   if (!at) return error(at.error());
   const auto row = find(k, s, *at, r);
   if (!row) return missing(k);
@@ -159,12 +159,12 @@ response create(api& a, const object_kind<Row>& k, const request& r) {
   if (row.name.empty()) return error(400, "No name provided");
   if (has_listen_address<Row>) workflows::refresh_host_reports(a.work());
   return a.changing(r, [&a, &k, row](const request& q, const state_view& s) -> api::change {
-    const auto at = k.place(s, q);
+    const auto at = k.scope(s, q);
     if (!at) return error(at.error());
     auto wanted = row;
     wanted.head.project = at->within;
     if constexpr (requires { wanted.home; }) wanted.home = at->home;
-    if (auto settled = k.settle(a, q, s, wanted); !settled) return error(settled.error());
+    if (auto settled = k.apply_defaults(a, q, s, wanted); !settled) return error(settled.error());
     auto done = created(state::path_of(s, wanted));
     return {create_object{wanted}, once_applied(a, wanted, std::move(done))};
   });
@@ -176,7 +176,7 @@ response change(api& a, const object_kind<Row>& k, const request& r) {
   if (r.method != "DELETE" && !*body) return error(body->error());
   if (has_listen_address<Row> && r.method != "DELETE") workflows::refresh_host_reports(a.work());
   const auto how = [&a, &k, body](const request& q, const state_view& s) -> api::change {
-    const auto at = k.place(s, q);
+    const auto at = k.scope(s, q);
     if (!at) return error(at.error());
     const auto row = find(k, s, *at, q);
     if (!row) return missing(k);
@@ -214,7 +214,7 @@ void add_named_objects(router& routes, api& a, const object_kind<Row>& k, const 
   routes.add("POST", path, [&a, &k](const request& r, const captures&) {
     return named_objects::create(a, k, r);
   });
-  const auto one = path + "/{" + k.found + "}";
+  const auto one = path + "/{" + k.path_parameter + "}";
   routes.add("GET", one,
              a.reading([&a, &k](const request& r, const captures&, const state_view& s) {
                return named_objects::show(a, k, r, s);

@@ -10,7 +10,7 @@ namespace {
 
 const object_kind<network_zone> zone_kind{
     .title = "Network zone",
-    .place = [](const state_view& s,
+    .scope = [](const state_view& s,
                 const request& r) { return scope_in_project(s, r, "networks.zones"); },
     .shown_config =
         [](const state_view& s, const network_zone& z, const caller& who) {
@@ -39,8 +39,8 @@ result<object_scope> scope_in_zone(const state_view& s, const request& r) {
 
 const object_kind<zone_record> record_kind{
     .title = "Network zone record",
-    .found = "record",
-    .place = scope_in_zone,
+    .path_parameter = "record",
+    .scope = scope_in_zone,
     .write =
         [](json_writer& w, const zone_record& r) {
           w.key("entries").begin_array();

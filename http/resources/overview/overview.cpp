@@ -64,6 +64,8 @@ instance_counts count_here(api& a) {
 std::string own_part(api& a) {
   json_writer w;
   w.begin_object().field("name", a.server().name());
+  w.field("address", a.server().address()).field("data_dir", a.server().data_dir());
+  w.field("version", build_version);
   std::error_code failed;
   const auto disk = std::filesystem::space(a.server().data_dir(), failed);
   w.key("disk").begin_object().field("total", failed ? 0 : std::uint64_t{disk.capacity});
@@ -93,7 +95,10 @@ std::string own_part(api& a) {
   std::size_t told = 0;
   for (const auto& r : workflows::local_replica_report(a.work())) {
     if (told++ == replicas_told_max) break;
-    w.begin_object().field("name", r.name).field("project", r.project).field("on", r.holder);
+    w.begin_object()
+        .field("name", r.name)
+        .field("project", r.project)
+        .field("on", r.replica_member);
     w.key("age_ms");
     r.age_ms ? w.value(*r.age_ms) : w.null();
     w.field("interval_ms", r.interval_ms).field("why", r.why).field("late", r.is_late());
@@ -139,6 +144,7 @@ public:
         .field("version", build_version);
     w.field("leader", name_of(board_.raft.leader)).field("term", board_.raft.term.value);
     w.field("commit", board_.raft.commit.value);
+    w.field("level", std::uint64_t{state_->only<cluster>().value_or(cluster{}).level});
     w.key("quorum").begin_object().field("voters", judged.voters);
     w.field("needed", judged.needed).field("reachable", judged.reachable);
     w.field("may_fail", judged.may_fail).end_object();
@@ -240,6 +246,9 @@ private:
     auto where = name_of(w.location);
     if (const auto about = state_->get(w.about)) {
       auto name = std::string(muster::name_of(*about));
+      if (w.about.where == table::storage_pool) name = "pool " + name;
+      if (w.about.where == table::network) name = "network " + name;
+      if (w.about.where == table::image) name = "image " + name.substr(0, 12);
       if (const auto in = state::project_of_warning(*state_, w);
           !in.empty() && in != default_project)
         name += " in project " + in;
@@ -279,9 +288,15 @@ private:
       const auto total = static_cast<std::uint64_t>(disk.number("total"));
       s.has_full_disk = total != 0 && static_cast<std::uint64_t>(disk.number("free")) <
                                           storage::reserve_of(total);
+      s.data_dir = part->second.text("data_dir");
+      s.actual_address = part->second.text("address");
     }
     for (const auto& i : state_->referring<instance>(by_id(table::member, m.id())))
-      if (i.status == instance_status::error) ++s.without_files;
+      if (i.status == instance_status::error && s.without_files++ == 0) {
+        const auto in = project_name(*state_, i.head.project);
+        s.one_without_files = i.name + (in == default_project ? "" : " --project " + in);
+      }
+    s.recorded_address = m.address;
     s.days_left = days_left(m.certificate);
     return s;
   }
@@ -304,7 +319,9 @@ private:
                                clock::now() - link->second.last_heard)
                                .count()});
     const auto part = parts_.find(m.name);
-    w.key("load");
+    w.field("version", part == parts_.end() ? "" : part->second.text("version"));
+    w.field("data_dir", s.data_dir).field("listen_address", s.actual_address);
+    w.field("wrong_certificate", s.has_other_certificate).key("load");
     part != parts_.end() && part->second.has("load") ? w.value(part->second.number("load"))
                                                      : w.null();
     w.key("disk");

@@ -18,18 +18,27 @@ std::vector<std::string> worries(const seen_member& m) {
   constexpr unsigned losses_usual = 2;  // it was restarted
   std::vector<std::string> all;
   if (m.has_other_certificate)
-    all.emplace_back(
+    all.push_back(
         "server.crt there is not the one that the cluster knows: put the old server.crt and "
-        "server.key back into its data directory, and restart it");
+        "server.key back into its data directory, and restart it. If they are lost, reset the "
+        "member and let it join again (muster token " +
+        m.name + " --replace)");
   if (m.has_full_disk)
-    all.emplace_back("its disk is full, so it gets no new instances: free some space there");
+    all.push_back("its disk is full, so it gets no new instances: free some space there" +
+                  (m.data_dir.empty() ? "" : ", on the file system of " + m.data_dir));
   if (m.times_lost > losses_usual)
     all.push_back("was lost " + std::to_string(m.times_lost) +
-                  " times in the last ten minutes: check its load, its disk and the network");
+                  " times in the last ten minutes: it stalls, or its network drops packets. Check "
+                  "its load, swap and disk, and whether musterd is being paused. Until it is "
+                  "repaired, move its instances away: incus cluster evacuate " +
+                  m.name);
   if (m.without_files != 0)
-    all.push_back(
-        std::to_string(m.without_files) +
-        " of its instances have no files there: restore or delete them (incus list status=error)");
+    all.push_back(std::to_string(m.without_files) +
+                  " of its instances have no files there, as after a join with an empty disk "
+                  "(incus list status=error). Restore each from a replica (muster replica list), "
+                  "a vault (muster vault list) or the old disk (incus admin recover). Without a "
+                  "copy, delete it: incus delete --force " +
+                  m.one_without_files);
   all.push_back(ends_soon("its server.crt", m.days_left,
                           "evacuate it, and let it join again (muster token NAME --replace)"));
   std::erase(all, "");
@@ -43,6 +52,10 @@ std::string wrong_with(const seen_member& m, bool has_quorum) {
   if (m.differs)
     return "its state differs from the leader's, and no majority of the voters confirms either: "
            "let one of the two join again (muster token NAME --replace)";
+  // With a quorum, a member corrects its recorded address by itself.
+  if (!has_quorum && !m.actual_address.empty() && m.actual_address != m.recorded_address)
+    return "it listens on " + m.actual_address + ", but the cluster knows it as " +
+           m.recorded_address;
   if (!has_quorum) return {};  // nobody can be online
   if (m.is_catching_up()) return m.role == "joining" ? "is joining" : "is back and catching up";
   return m.status == "Blocked" ? m.message : "";

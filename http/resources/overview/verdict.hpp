@@ -21,6 +21,10 @@ struct seen_member {
   bool has_other_certificate = false;  ///< whoever answers at its address
   bool has_full_disk = false;
   std::uint64_t without_files = 0;  ///< instances whose files are not there
+  std::string one_without_files{};  ///< arguments of the incus client that name such an instance
+  std::string data_dir{};           ///< empty if the member has not reported it
+  std::string recorded_address{};   ///< the address in the cluster's records
+  std::string actual_address{};     ///< the address that it listens on; empty if not reported
   std::int64_t days_left = 1000;    ///< of its own certificate; below 0: it has ended
   bool is_stalled = false;          ///< it answers, but accepts no log entries
   /// It is here, and has not got everything yet.

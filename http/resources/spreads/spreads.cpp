@@ -158,7 +158,7 @@ result<spread_wish> read_wish(api& a, const spread_noun& n, const request& r) {
 /// Whether the change can give the members a new route.
 bool may_add_routes(const spread_wish& w, bool is_new) {
   if (w.noun->where != table::network) return false;
-  if (is_new) return kind_of_network(w.kind).has_names;
+  if (is_new) return kind_of_network(w.kind).has_dhcp_and_dns;
   return w.is_whole || std::any_of(w.config.begin(), w.config.end(), [](const auto& item) {
            return item.first.starts_with("ipv") || item.first == "network";
          });

@@ -74,7 +74,7 @@ status check_generated_addresses(const state_view& s, const instance& i,
                                  const device_map& devices) {
   for (const auto& [name, device] : devices) {
     const auto wanted = text_rules::lower(value_in(device, "hwaddr"));
-    if (!wanted.starts_with(made_up_addresses)) continue;
+    if (!wanted.starts_with(generated_mac_prefix)) continue;
     const auto link = state::link_of(device);
     bool is_taken = false;
     const auto look = [&](const instance& other) {
@@ -107,13 +107,13 @@ status check_all_devices(const state_view& s, const instance* before, const inst
         errc::bad_request,
         "Invalid devices: Failed detecting root disk device: No root device could be found");
   if (auto good = check_disk_paths(devices); !good) return good;
-  const auto recreate = added_or_changed(&old, devices);
-  for (const auto& [name, device] : recreate)
+  const auto changed_devices = added_or_changed(&old, devices);
+  for (const auto& [name, device] : changed_devices)
     if (auto good = state::check_type_supports_device(s, i, name, device); !good) return good;
-  if (auto good = check_pools_and_networks(s, i.head.project, recreate); !good) return good;
-  if (auto good = check_generated_addresses(s, i, recreate); !good) return good;
+  if (auto good = check_pools_and_networks(s, i.head.project, changed_devices); !good) return good;
+  if (auto good = check_generated_addresses(s, i, changed_devices); !good) return good;
   if (auto good = check_forwards(devices); !good) return good;
-  return check_paths(s, i, recreate);
+  return check_paths(s, i, changed_devices);
 }
 
 }  // namespace
@@ -159,21 +159,21 @@ status check_identity(const state_view& s, const instance& now, const string_map
                                    in->name + "\", which is restricted");
 }
 
-status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_meant) {
+status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_explicit) {
   using state::volatile_scope;
   for (const auto& [key, value] : wanted) {
     const auto what = state::volatile_scope_of(key);
     if (what == volatile_scope::none || value_in(now, key) == value) continue;
     // Ignore a volatile key of another server that the client merely passes along.
-    if (what == volatile_scope::unknown && !is_meant) continue;
+    if (what == volatile_scope::unknown && !is_explicit) continue;
     if (what == volatile_scope::unknown)
       return fail(errc::bad_request, "Unknown configuration key: " + key);
-    if (is_meant)
+    if (is_explicit)
       return fail(errc::bad_request, key + " is managed by the server, and cannot be set");
   }
   const auto is_kept = [](const auto& item) {
     const auto what = state::volatile_scope_of(item.first);
-    return what == volatile_scope::of_files || what == volatile_scope::of_itself;
+    return what == volatile_scope::follows_files || what == volatile_scope::instance_only;
   };
   std::erase_if(wanted, is_kept);
   std::erase_if(wanted, [&](const auto& item) {
@@ -187,7 +187,7 @@ status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_mea
   // Restore the server's keys. Pending templates stay pending even if a client omits all volatile
   // keys.
   for (const auto& item : now)
-    if (is_kept(item) || (item.first == due_templates_key && !is_meant)) wanted.insert(item);
+    if (is_kept(item) || (item.first == due_templates_key && !is_explicit)) wanted.insert(item);
   return ok();
 }
 

@@ -21,9 +21,9 @@ status check_identity(const state_view& s, const instance& now, const string_map
 
 /// Resets the server-managed volatile keys in `wanted` to their values in `now`, so that writing
 /// back a configuration that was read changes nothing.
-/// @param is_meant whether the client set each key explicitly; otherwise the configuration may have
-/// been copied from an earlier time or from another instance
+/// @param is_explicit whether the client set each key explicitly; otherwise the configuration may
+/// have been copied from an earlier time or from another instance
 /// @errors errc::bad_request
-status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_meant);
+status keep_volatile_keys(const string_map& now, string_map& wanted, bool is_explicit);
 
 }  // namespace muster::http

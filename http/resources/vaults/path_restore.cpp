@@ -84,7 +84,7 @@ status restore_path(api& a, const request& r, const workflows::vault_job& job, c
     return fail(errc::bad_request, clean + " is in a volume, which is attached to " + i->name +
                                        " only while it runs: start the instance");
   const auto source =
-      " from backup " + step.id.substr(0, 8) + " of " + workflows::minute_of(step.time_ms);
+      " from backup " + step.id.substr(0, 8) + " of " + workflows::format_minute(step.time_ms);
   if (step.is_dry_run) {
     job.add_output(clean + " would be restored into " + step.step + source + left_out);
     return ok();
@@ -92,7 +92,7 @@ status restore_path(api& a, const request& r, const workflows::vault_job& job, c
   const auto place = workflows::staging_directory::begin(a.server().data_dir());
   if (!place) return place.error();
   std::error_code failed;
-  const auto directory = fs::canonical((*place)->folder(), failed).string();
+  const auto directory = fs::canonical((*place)->path(), failed).string();
   if (auto done = repo.restore(step.id, {{}, {{"written", directory}}, {}, {}}, {inside}); !done)
     return done;
   const fs::path from = directory + inside;

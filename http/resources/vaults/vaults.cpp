@@ -182,7 +182,7 @@ status become_member(api& a, const workflows::vault_job& job, const vault& given
   const auto wanted = a.addresses().is_fixed() || address.empty() ? result<addresses>(before)
                                                                   : for_join(before, address);
   if (!wanted) return wanted.error();
-  if (auto received = a.addresses().set(*wanted); !received) return received;
+  if (auto listening = a.addresses().set(*wanted); !listening) return listening;
   auto done = workflows::restore_records(a.work(), job, given, options);
   if (!done && !a.server().is_clustered()) (void)a.addresses().set(before).ok();
   return done;

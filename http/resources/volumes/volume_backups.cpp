@@ -242,10 +242,10 @@ response import_iso(api& a, const request& r, std::shared_ptr<storage::image_upl
   o.resources["storage_volumes"] = {state::path_of(*state->state, v)};
   return a.start_operation(
       std::move(o), [&a, by = a.for_whom(r), v, file = std::move(file)](node::operations::handle&) {
-        return workflows::make_filled(a.work(), by, v, {},
-                                      [&](const volumes::places& to, const std::string& cluster) {
-                                        return volumes::make_of_file(to[0], cluster, file->path());
-                                      });
+        return workflows::create_volume_from_files(
+            a.work(), by, v, {}, [&](const volumes::places& to, const std::string& cluster) {
+              return volumes::make_of_file(to[0], cluster, file->path());
+            });
       });
 }
 
@@ -283,10 +283,10 @@ response import_volume(api& a, const request& asked) {
   for (const auto& one : kept) names.push_back("backup/volume-snapshots/" + one.name);
   return a.start_operation(
       std::move(o), [=, &a, by = a.for_whom(r), v = *v](node::operations::handle&) {
-        return workflows::make_filled(a.work(), by, v, kept,
-                                      [&](const volumes::places& to, const std::string& cluster) {
-                                        return volumes::unpack(file->path(), names, to, cluster);
-                                      });
+        return workflows::create_volume_from_files(
+            a.work(), by, v, kept, [&](const volumes::places& to, const std::string& cluster) {
+              return volumes::unpack(file->path(), names, to, cluster);
+            });
       });
 }
 

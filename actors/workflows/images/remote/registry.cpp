@@ -85,7 +85,7 @@ std::string incus_architecture(const std::string& name) {
 
 /// Returns the directory of the layer caches. Each project has its own cache, so that knowing a
 /// layer's digest does not give access to another project's layer.
-std::string layers_folder(const std::string& data_dir) { return data_dir + "/layers"; }
+std::string layer_cache_directory(const std::string& data_dir) { return data_dir + "/layers"; }
 
 /// The parsed reference to an image in an OCI registry.
 struct registry_name {
@@ -206,7 +206,7 @@ public:
         query_(query),
         name_(std::move(name)),
         place_(std::move(place)),
-        blobs_(layers_folder(ctx.server().data_dir()) + "/" + std::to_string(where.value)),
+        blobs_(layer_cache_directory(ctx.server().data_dir()) + "/" + std::to_string(where.value)),
         architecture_(query.architecture.empty() ? node::machine() : query.architecture) {}
 
   /// Resolves the name, and pins the pull to the result. Returns the image's identifier.
@@ -231,7 +231,7 @@ public:
   }
 
   status make(storage::image_upload& into, image_request& w) {
-    ::mkdir(layers_folder(ctx_.server().data_dir()).c_str(), 0700);
+    ::mkdir(layer_cache_directory(ctx_.server().data_dir()).c_str(), 0700);
     ::mkdir(blobs_.c_str(), 0700);
     if (auto chosen = choose_manifest(); !chosen) return chosen;
     const auto config = download();
@@ -252,7 +252,7 @@ public:
   }
 
 private:
-  [[nodiscard]] std::string in(const char* name) const { return place_->folder() + "/" + name; }
+  [[nodiscard]] std::string in(const char* name) const { return place_->path() + "/" + name; }
   [[nodiscard]] std::string source() const {
     return "docker://" + name_.repository + name_.version;
   }
@@ -261,9 +261,9 @@ private:
   /// @param certificates skopeo's option for the directory with the registry's certificate
   result<std::string> skopeo(registry_arguments words, const char* certificates) const {
     words.push_back("--authfile=" + in("auth.json"));
-    if (!query_.from.certificate.empty()) words.push_back(certificates + place_->folder());
-    words.insert(words.begin(), "--tmpdir=" + place_->folder());
-    instances::helper_wish w{{}, {{"written", place_->folder()}}, {}, std::move(words)};
+    if (!query_.from.certificate.empty()) words.push_back(certificates + place_->path());
+    words.insert(words.begin(), "--tmpdir=" + place_->path());
+    instances::helper_wish w{{}, {{"written", place_->path()}}, {}, std::move(words)};
     w.options["bytes_max"] = std::to_string(traffic_max(manifest_));
     if (!query_.by.url.empty())
       w.environment = {{"HTTPS_PROXY", query_.by.url}, {"NO_PROXY", query_.by.ignored}};
@@ -334,7 +334,7 @@ private:
     if (manifest_.find("+zstd") == std::string::npos) return ok();
     if (::rename(in("oci").c_str(), in("zstd").c_str()) != 0 ||
         ::mkdir(in("gzip").c_str(), 0700) != 0)
-      return fail(errc::refused, "Failed to prepare the conversion in " + place_->folder() + ": " +
+      return fail(errc::refused, "Failed to prepare the conversion in " + place_->path() + ": " +
                                      std::strerror(errno));
     const auto converted =
         skopeo({"--insecure-policy", "copy", "--quiet", "--dest-compress-format=gzip",
@@ -380,7 +380,7 @@ private:
     const auto most =
         std::min(budget.bytes, (std::uint64_t{1} << 30) + budget.times * packed_bytes);
     const string_map options{
-        {"folder", place_->folder()}, {"blobs", blobs_}, {"bytes_max", std::to_string(most)}};
+        {"folder", place_->path()}, {"blobs", blobs_}, {"bytes_max", std::to_string(most)}};
     for (const registry_arguments& words :
          {registry_arguments{"raw", "unpack", "--image=/files/oci:it", "/files/rootfs"},
           registry_arguments{"raw", "runtime-config", "--image=/files/oci:it",
@@ -505,7 +505,8 @@ result<image> pull_for_instance(const context& ctx, const caller& by, const imag
 void drop_unused_layers(const context& ctx) {
   namespace fs = std::filesystem;
   std::error_code none;
-  for (const auto& of : fs::directory_iterator(layers_folder(ctx.server().data_dir()), none)) {
+  for (const auto& of :
+       fs::directory_iterator(layer_cache_directory(ctx.server().data_dir()), none)) {
     std::set<std::string> used;
     const project_id where{units::number(of.path().filename().string()).value_or(0)};
     const std::unique_lock alone(pull_mutex(where), std::try_to_lock);

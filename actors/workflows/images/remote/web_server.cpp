@@ -7,7 +7,7 @@ namespace muster::workflows {
 namespace {
 
 constexpr auto connect_time_max = std::chrono::seconds(10);
-constexpr int places_max = 4;
+constexpr int redirects_max = 4;
 constexpr std::string_view scheme = "https://";
 constexpr std::string_view host_letters =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]";
@@ -35,7 +35,7 @@ result<web_server> redirect_target(const web_server& here, const tls::http_respo
     same.path.clear();
     return same;
   }
-  auto next = server_at(there, {}, here.is_near);
+  auto next = server_at(there, {}, here.may_be_local);
   if (!next)
     return server_failure(here, errc::unavailable,
                           "redirected to a URL that does not begin with https://");
@@ -52,7 +52,7 @@ result<web_server> server_at(const std::string& url, const std::string& certific
   if (!url.starts_with(scheme))
     return fail(errc::bad_request, "the URL of the image server must begin with https://");
   web_server to;
-  to.is_near = may_be_near;
+  to.may_be_local = may_be_near;
   const auto slash = std::min(url.find('/', scheme.size()), url.size());
   to.host_port = url.substr(scheme.size(), slash - scheme.size());
   to.path = url.substr(slash);
@@ -73,7 +73,7 @@ result<std::shared_ptr<tls::stream>> connect_to_server(const web_server& where) 
   tls::dial_options to{where.host_port, "", where.pin, nullptr,
                        tls::clock::now() + connect_time_max};
   to.by_authority = where.pin.empty();
-  to.only_far = !where.is_near;
+  to.only_far = !where.may_be_local;
   to.by = proxy_for(where.by, where.host_port);
   auto stream = tls::dial(to);
   return stream ? stream : server_failure(where, errc::unavailable, stream.error().detail);
@@ -93,7 +93,7 @@ result<tls::http_response> request_from_server(const web_server& where, const st
     return server_failure(where, errc::unavailable,
                           "the file path contains characters that are not allowed in a request");
   ask.headers["User-Agent"] = "muster";
-  for (int places = 0; places < places_max; ++places) {
+  for (int places = 0; places < redirects_max; ++places) {
     auto stream = connect_to_server(at);
     if (!stream) return stream.error();
     ask.host = at.host_port.ends_with(":443") ? at.host_port.substr(0, at.host_port.size() - 4)

@@ -12,7 +12,7 @@ struct web_server {
   std::string path;  ///< prefix of all request targets, without a trailing slash
   /// The pinned certificate fingerprint; if empty, the CA and the host name are verified.
   std::string pin;
-  bool is_near = false;  ///< the server may be this host, or link-local
+  bool may_be_local = false;  ///< the server may be this host, or link-local
   web_proxy by{};
 };
 

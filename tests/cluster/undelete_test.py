@@ -45,7 +45,7 @@ class Undelete(Holding):
         self.assertEqual([s["name"] for s in client.get("/1.0/instances/c1/snapshots?recursion=1").metadata], ["s"])
         refused = self.member.muster("undelete", "c1", timeout=60)
         self.assertIn("another instance named", refused.stderr)
-        self.assertIn("volume v is back", self.undelete("v", "--type", "volume"))
+        self.assertIn("volume v was restored", self.undelete("v", "--type", "volume"))
         self.assertEqual(client.get(f"{VOLUMES}/v").metadata["config"]["user.a"], "b")
         wait_for(lambda: len(client.get(f"{VOLUMES}/v/snapshots").metadata) == 1)
         for path in ("/1.0/instances/c1", f"{VOLUMES}/v"):
@@ -124,14 +124,14 @@ class Undelete(Holding):
             refused = self.member.muster("undelete", "v", "--project", "small", timeout=60)
             self.assertIn("Reached maximum aggregate value", refused.stderr)
         client.done("DELETE", f"{VOLUMES}/w?project=small")
-        self.assertIn("volume v is back", self.undelete("v", "--project", "small"))
+        self.assertIn("volume v was restored", self.undelete("v", "--project", "small"))
         client.done("DELETE", f"{VOLUMES}/v?project=small")
         client.done("DELETE", "/1.0/projects/small")
         for _ in range(2):
             refused = self.member.muster("undelete", "v", "--project", "small", timeout=60)
             self.assertIn('Project "small" is missing', refused.stderr)
         client.done("POST", "/1.0/projects", {"name": "small"})
-        self.assertIn("volume v is back", self.undelete("v", "--project", "small"))
+        self.assertIn("volume v was restored", self.undelete("v", "--project", "small"))
 
     def test_moved_instance_is_not_listed_as_deleted(self) -> None:
         client = self.client()

@@ -133,7 +133,7 @@ status lxc_driver::check_pool(const std::string& pool) {
        here.st_dev == over.st_dev))
     why = "nothing is mounted on " + above + "/" + pool;
   if (why.empty() && known->second.has_mark && !storage::load_pool_mark(above + "/" + pool))
-    why = "the pool's disk is no longer mounted";
+    why = "the pool's disk is not mounted any more";
   if (why.empty()) return ok();
   return fail(errc::unavailable,
               "the storage pool \"" + pool + "\" is unavailable on this member: " + why);

@@ -16,8 +16,8 @@ constexpr std::size_t queued_events_max = 50'000;
 /// this member was offline or is catching up.
 constexpr std::uint64_t late_event_ms = 3'000;
 
-/// Adds the destination member to the event of an instance move. Clusters below format level 11 do
-/// not record the destination.
+/// Adds the destination member to the event of an instance move. The event lacks the destination
+/// while the cluster's format level is below 11, so the instance's current owner is used.
 void add_destination(const state_view& view, event& e) {
   if (e.action != "instance-migrated" || e.context.contains("location")) return;
   const auto in = view.by_name<project>({}, e.project);

@@ -15,12 +15,13 @@ namespace muster::events {
 /// @param location the name of the member that received the request
 void log_event(const event& e, std::string_view location);
 
-/// The member whose applied events are logged.
+/// The local member, whose events are logged as it applies Raft log entries.
 struct logging_member {
   /// The member's cluster state; null while no member is running.
   std::unique_ptr<state_view> view;
   member_id self;
-  /// The last Raft log entry whose events an earlier run of the daemon has logged.
+  /// The index of the last Raft log entry whose events an earlier run of the daemon has already
+  /// logged.
   log_index replayed_to;
 };
 
@@ -50,8 +51,8 @@ private:
   std::vector<event> queued_;
   std::size_t dropped_ = 0;
   bool is_stopping_ = false;
-  // Only the logging thread uses `first_logged_` and `names_`. Both stay valid when the member
-  // stops.
+  // Only the logging thread uses `first_logged_` and `names_`. Both fields stay valid when the
+  // local cluster member stops running.
   std::optional<log_index> first_logged_;
   std::map<member_id, std::string> names_;
   std::thread thread_;

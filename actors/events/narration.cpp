@@ -26,7 +26,8 @@ struct named_object {
 struct collection_kind {
   std::string_view collection;
   std::string_view kind;
-  /// Whether `kind` is appended to the parent's kind, as in "instance snapshot".
+  /// Whether `kind` is appended to the kind of the parent object: "snapshot" below an instance
+  /// becomes "instance snapshot".
   bool extends_parent = false;
 };
 constexpr collection_kind collection_kinds[]{{"instances", "instance"},
@@ -169,7 +170,7 @@ std::string role_text(const event& e) {
   const auto role = value_in(e.context, "role");
   const auto before = value_in(e.context, "old_role");
   const auto reason = value_in(e.context, "reason");
-  // A member without a former role has just joined.
+  // An event without an old role means that the member has just joined the cluster.
   if (before.empty() && role != "leader") return " starts as a " + role;
   return (role == "leader" ? " is now the leader" : " is now a " + role) +
          (before.empty() ? "" : " (was " + before + ")") + (reason.empty() ? "" : ": " + reason);

@@ -24,7 +24,8 @@ std::string describe_object(std::string_view url);
 std::string describe_requestor(const requestor& who);
 /// Returns `text` with quotes around it. Quotes, backslashes and control characters are escaped.
 std::string quoted_for_log(std::string_view text);
-/// Returns whether an event is about the object or member with this name, or about a part of it.
+/// Returns whether an event is about the object or member with this name, or about something that
+/// belongs to that object, such as a snapshot.
 bool concerns(const event& e, std::string_view name);
 
 }  // namespace muster::events

@@ -4,10 +4,13 @@
 /// Reads the fencing settings of members and instances from the cluster state. Does no I/O.
 namespace muster::fence {
 
-/// Hidden configuration key of a member: the longest duration of its fencing lease, in ms. The
-/// instances of a member without this key are not failed over.
+/// Hidden configuration key of a member: the longest duration of its fencing lease, in ms. A member
+/// whose lease expires stops its instances, so that they can start elsewhere. The instances of a
+/// member without this key are not failed over.
 constexpr const char* lease_key = "volatile.healing.lease";
-/// Configuration key of an instance: the generation for which its owner has confirmed fencing.
+/// Configuration key of an instance. The owner sets it to the instance's generation (a counter that
+/// rises when the owner changes) to confirm that it will stop the instance if it is cut off from
+/// the cluster.
 constexpr const char* guarded_key = "volatile.healing.guarded";
 
 /// Returns whether the instance should fail over to another member when its owner is lost. An

@@ -21,7 +21,8 @@ public:
   void close_stdin();
   void close_all();
   void resize(unsigned columns, unsigned rows) const;
-  /// Sends any signal to the command. The helper receives the number as the value of SIGRTMIN.
+  /// Sends any signal to the command. The signal number travels as the value of a SIGRTMIN to the
+  /// helper process, which then sends the actual signal.
   void signal(int number) const;
 };
 

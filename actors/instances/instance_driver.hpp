@@ -52,14 +52,15 @@ struct backup_request {
   /// The name and the directory of each snapshot.
   std::vector<std::pair<std::string, std::string>> snapshots;
   std::function<status(std::string_view)> take;  ///< receives the backup in chunks
-  /// The backup file to read. `snapshots` then maps directories in the file to their
-  /// destinations.
+  /// The backup file to unpack. If it is set, `snapshots` maps directories within the backup to
+  /// their destination directories.
   std::string file{};
-  /// Alternative to `file`: connects to another server's rsync, once for each directory.
+  /// Used instead of `file` if the files come from another server: connects to that server's rsync,
+  /// once for each directory.
   talker talk{};
   string_map rsync{};  ///< options that the two servers negotiated
-  /// Alternative to `file` and `talk`: a directory on the pool's disk that contains the finished
-  /// root file system.
+  /// Used instead of `file` and `talk` if the root file system is already complete: its directory,
+  /// on the pool's disk.
   std::string ready{};
 };
 
@@ -103,24 +104,27 @@ public:
   /// Creates an image from the instance.
   /// @errors errc::refused: the instance is running
   virtual status publish(const container& c, const publish_request& what) = 0;
-  /// Copies the instance's current files, or its subdirectory `from`, to its subdirectory `to`. A
+  /// Copies a root file system of the instance to the subdirectory `to` of the instance's
+  /// directory. The source is the subdirectory `from`, or the current files if `from` is empty. A
   /// running instance is frozen during the copy, unless the file system needs to copy no data: see
   /// `make_like`.
   /// @errors errc::unavailable: not enough free space
-  /// @param into another directory in which to create `to`
+  /// @param into if not empty, `to` is created in this directory instead
   virtual status copy_files(const container& c, const std::string& to, const std::string& from = {},
                             const std::string& into = {}) = 0;
-  /// Makes the unpacked image of the local instance `from` available where `c` needs it.
+  /// Makes the unpacked image that the local instance `from` uses available to the instance `c`
+  /// too.
   virtual status provide_unpacked_image(const container& c, object_id from) = 0;
   /// Creates the directory `c.tree` with a fresh root file system. The volumes that the image of an
   /// application container declares are copied from `before`.
   virtual status create_fresh_root(const container& c, const container& before) = 0;
   /// Copies a stopped container and its snapshots to another pool. `next` describes the same
-  /// container in that pool. `create` activates the copies once the instance's record names the new
-  /// pool.
+  /// container in that pool. A later call of `create` puts the copies into use, once the cluster
+  /// state says that the instance is in the new pool.
   virtual status copy_to_pool(const container& now, const container& next,
                               const std::vector<std::string>& snapshots) = 0;
-  /// Unpacks the root file systems of a backup file into the instance's directory.
+  /// Unpacks the root file systems of the instance and its snapshots from a backup file into the
+  /// instance's directory.
   virtual status unpack_backup(const container& c, const backup_request& what) = 0;
   /// `send_to_server` sends directories of the instance to another server. `receive` receives such
   /// directories from another server.
@@ -130,21 +134,22 @@ public:
   virtual status drop(const container& c, const std::vector<std::string>& trees) = 0;
   /// Writes a tarball of the instance and its snapshots. The instance may be running.
   virtual status back_up(const container& c, const backup_request& what) = 0;
-  /// Sends directories of a stopped instance to the same driver on another member.
-  /// @param trees each directory with its name on the receiver
-  /// @param receive_transfer receives the stream in chunks
+  /// Sends directories of a stopped instance to another member.
+  /// @param trees pairs of a local directory and the name that it gets on the receiver
+  /// @param take called with each chunk of the stream
   virtual status send(const container& c,
                       const std::vector<std::pair<std::string, std::string>>& trees,
                       const std::function<status(std::string_view)>& take) = 0;
-  /// Returns the layout that an incoming container's files would have in its pool.
+  /// Returns how the root file system of a container from another member would be stored in its
+  /// pool here: as an overlay on the image, or as a full copy.
   virtual result<layout> layout_for(const container& c) = 0;
-  /// Receives the stream of `send` for a container whose record does not name this member as owner
-  /// yet. A later `create` activates the files.
+  /// Receives the stream of `send` for a container that is moving to this member and is not owned
+  /// by it yet. A later call of `create` puts the files into use.
   /// @param carried the value of `instance::carried` in the container's record
   virtual status receive_transfer(const container& c, layout how, std::uint64_t carried,
                                   const part_source& give) = 0;
-  /// Receives the stream of `send` and stores it next to the files of a local container, whose
-  /// files an `orders::remake` then replaces.
+  /// Receives the stream of `send` and stores it next to the files of a local container. A later
+  /// `orders::remake` operation replaces the container's files with the received files.
   /// @param own_tree name of the first directory in the stream
   virtual status receive_replacement(const container& c, layout how, const std::string& own_tree,
                                      const part_source& give) = 0;
@@ -158,8 +163,9 @@ public:
   /// Moves the files of a stopped instance to the trash.
   virtual status remove(const container& c) = 0;
   virtual void sweep_trash() = 0;
-  /// Opens an SFTP connection to the instance's files, running or not, with the rights of its root
-  /// user. The connection ends when the container is started, stopped or removed.
+  /// Opens an SFTP connection to the instance's files, whether or not the instance is running, with
+  /// the rights of the instance's root user. The connection ends when the container is started,
+  /// stopped or removed.
   /// @errors errc::refused: "its files are not on this member"
   /// @errors errc::busy: the files are being moved to another member
   virtual result<int> files(const container& c) = 0;
@@ -193,8 +199,9 @@ public:
   /// blocked
   virtual void remove_unpacked(const std::string& image, bool for_good,
                                const std::function<bool()>& is_free) = 0;
-  /// Records the status of a pool, as reported by the pool reconciler. Nothing is created in an
-  /// unavailable pool, whose path would be the bare mount point.
+  /// Records whether a pool is usable, as reported by the code that sets up pools. Nothing is
+  /// created in an unavailable pool, because the files would land in the directory beneath the
+  /// pool's mount point.
   virtual void set_pool_status(const std::string& pool, const status& in_place,
                                bool is_mounted) = 0;
 

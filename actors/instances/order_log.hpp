@@ -10,8 +10,8 @@ std::string logged_name(const instances_settings& with, const order& what);
 /// Logs the result of an operation that a client has requested.
 void log_order(const instances_settings& with, const std::string& name, const order& what,
                const status& how);
-/// Logs the failure of an operation that the instances actor issued itself, unless the last failure
-/// logged for that instance had the same reason.
+/// Logs the failure of an operation that the instances actor started by itself, without a client's
+/// request. Logs nothing if the last failure logged for that instance had the same reason.
 void log_own_failure(instances_state& state, const order& what, const failure& why);
 
 }  // namespace muster::instances

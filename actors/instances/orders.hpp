@@ -21,29 +21,34 @@ struct remake_request {
   };
   remake_object what;
   files how = files::of_image;
-  instance from{};  ///< for `from_instance`: the source instance, which may be running
-  std::vector<std::pair<std::string, std::string>> trees{};  ///< source and destination directories
-  /// The source of the files for `of_another_server` and `staged`.
+  instance from{};  ///< the instance to copy if `how` is `from_instance`; it may be running
+  /// Pairs of a source directory and its destination.
+  std::vector<std::pair<std::string, std::string>> trees{};
+  /// The source of the files if `how` is `of_another_server` or `staged`.
   std::shared_ptr<const backup_request> theirs = nullptr;
 };
 
 /// A request to send an instance's files to another member. The set of files is determined when the
 /// queued operation starts.
 struct transfer_request {
-  /// The instance as it was when the transfer was prepared; no other instance is sent.
+  /// The instance's record from when the transfer was prepared. No other instance is sent in its
+  /// place.
   instance of;
-  /// The receiver's name for the directory with the instance's current files; empty keeps the name.
+  /// The receiver's name for the directory with the instance's current files. If empty, the
+  /// directory keeps its name.
   std::string own_tree;
   bool with_snapshots = true;
   /// The new owner; unset if the instance stays on this member, where it may be running.
   member_id owner{};
   std::function<status(std::string_view)> take;  ///< receives the stream in chunks
-  std::function<status()> is_there{};            ///< checks that the receiver still has the files
-  /// Alternative to `take`: stages the files on the receiver. Returns the instance's volumes in the
-  /// form that `carry_instance` takes.
+  /// Checks that the receiving member still has the files that were sent.
+  std::function<status()> is_there{};
+  /// Used instead of `take`: a function that puts the files on the receiver, ready for the move. It
+  /// returns the directories of the instance's volumes, as the Raft command `carry_instance`
+  /// expects them.
   std::function<result<string_map>()> bring{};
-  /// For an instance that stays on this member: the path of a list of the files that the receiver
-  /// already has. Only the differences are sent.
+  /// Only for an instance that stays on this member: the path of a file that lists the files which
+  /// the receiver already has. Only the differences are sent.
   std::string list{};
   /// Alternative to sending files: live-migrates a running VM.
   std::function<status()> live{};
@@ -84,7 +89,7 @@ struct restore {
   instance_snapshot from;
 };
 struct back_up {
-  /// The backup request, whose instance and snapshot directories are not filled in yet.
+  /// The backup request. The directories of the instance and its snapshots are not filled in yet.
   std::shared_ptr<const backup_request> files;
   /// The backup to create; unset if the files are sent to another server.
   std::optional<backup> made{};
@@ -95,7 +100,8 @@ struct delete_files {
 };
 /// Runs the pending maintenance of an instance's snapshots, backups and leftover files.
 struct maintain {};
-/// Freezes the instance and `others`, if they are running, while `meanwhile` works on their data.
+/// Runs the function `meanwhile`, which works on the data of this instance and of the instances in
+/// `others`. Those of them that are running are frozen during the call.
 struct run_frozen {
   std::function<status()> meanwhile;
   std::vector<row_key> others{};
@@ -141,8 +147,10 @@ struct order {
   bool is_own = false;
   /// If `is_own`: how long the operation has been failing, by a monotonic clock.
   std::uint64_t failing_for_ms = 0;
-  bool may_be_done = false;  ///< a concurrent operation may already have stopped the instance
-  /// How often fencing had killed this member's instances when the operation began.
+  /// The instance may already have been stopped by a concurrent operation.
+  bool may_be_done = false;
+  /// The number of times that fencing had killed this member's instances before the operation
+  /// began.
   std::uint64_t forced_ends = 0;
 };
 using order_ptr = std::shared_ptr<order>;

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-/// The definitions that storage drivers and network types share. Each driver or type is a value in
-/// a table.
+/// The definitions that storage drivers and network types share. Each driver or type is described
+/// by a struct in a static list.
 namespace muster::keeper {
 
 /// A request to create, update or remove a storage pool on this server.
@@ -19,11 +19,13 @@ struct pool_request {
   std::string name;
   string_map config;                 ///< cluster-wide and member-specific keys, merged
   std::optional<string_map> before;  ///< the configuration that was last applied
-  bool was_made = false;   ///< the cluster state says that the pool exists, so it is not recreated
-  std::string cluster{};   ///< the cluster's UUID
-  std::string server{};    ///< this member's name
-  bool has_mark = false;   ///< the pool's ownership marker was written before: see pool_places.hpp
-  bool is_in_use = false;  ///< the cluster state has objects in this pool on this member
+  /// The cluster state says that the pool was already created, so it must not be created again.
+  bool was_made = false;
+  std::string cluster{};  ///< the cluster's UUID
+  std::string server{};   ///< this member's name
+  /// The file that marks the pool as this server's was written earlier: see pool_places.hpp.
+  bool has_mark = false;
+  bool is_in_use = false;             ///< the cluster state has objects in this pool on this member
   std::vector<std::string> others{};  ///< names of all other pools
   [[nodiscard]] std::string value(const std::string& key, const std::string& otherwise = {}) const {
     const auto at = config.find(key);
@@ -44,7 +46,7 @@ struct driver {
   /// @errors errc::bad_request
   std::function<status(const string_map& before, const string_map& config)> check =
       [](const auto&...) { return ok(); };
-  /// The lowest cluster format level at which all members know the driver.
+  /// The lowest format level of the cluster that guarantees that all members know the driver.
   std::uint32_t since_level = 0;
 };
 

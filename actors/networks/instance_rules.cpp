@@ -106,7 +106,7 @@ std::optional<result<device_rules>> rules_from_records(const acting_member& me,
 }
 
 /// Locks the instance's stored rules and reads them again, because a helper process may have
-/// changed them meanwhile.
+/// changed the rules since they were read without the lock.
 result<stored_rules> lock_and_read(const acting_member& me, const std::string& data_dir,
                                    instance_with_rules& one) {
   one.rules.clear();

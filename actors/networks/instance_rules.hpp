@@ -9,8 +9,9 @@
 namespace muster::networks {
 
 /// Keeps the NIC filters and the NAT rules of proxy devices of this member's running instances in
-/// the kernel. It restores what the instances' helper processes have stored, under their lock, so
-/// it never undoes a stop or a device change. Not thread-safe.
+/// the kernel. It reloads the rules that the instances' helper processes have stored on disk, and
+/// takes the same lock as those processes, so it never undoes a stop or a device change. Not
+/// thread-safe.
 class instance_rules {
 public:
   explicit instance_rules(std::string data_dir) : data_dir_(std::move(data_dir)) {}

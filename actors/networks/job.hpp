@@ -3,15 +3,15 @@
 #include "schemas/acting_member.hpp"
 #include "schemas/commands.hpp"
 
-/// The units of work of the networks actor. Each job runs on a worker, never twice at once, and
-/// keeps its own state between runs.
+/// The units of work of the networks actor. A job runs on a worker thread, never concurrently with
+/// itself, and keeps its own state between runs.
 namespace muster::networks {
 
 /// What jobs need from the rest of the server. Every function may be called by any thread.
 struct member_access {
   std::string data_dir;
   /// Returns this member's view of the cluster state. Returns nothing while the view may be older
-  /// than a state that the member has already acted on.
+  /// than a cluster state that this member has already put into effect.
   std::function<std::optional<acting_member>()> acting;
   /// Waits until the local cluster state is current, by a Raft read index.
   std::function<status()> readable;
@@ -26,8 +26,8 @@ struct job_request {
   /// The cluster state has changed; if false, only the kernel's state may have changed.
   bool has_new_records = false;
   bool is_periodic = false;
-  /// Whether a quorum has confirmed the local cluster state since musterd started. Before that, a
-  /// job only maintains what exists: it creates, removes and reports nothing.
+  /// Whether a quorum has confirmed the local cluster state since musterd started. Until then, a
+  /// job only repairs existing networks: it creates, removes and reports nothing.
   bool is_confirmed = false;
   bool is_awaited = false;
   /// Whether the job may write to the cluster state. Without a leader, a write would block for
@@ -40,7 +40,8 @@ struct job_result {
   /// false if the job was skipped, because this server is not an active member.
   bool has_run = false;
   bool has_failed = false;  ///< the job failed, so its periodic runs back off
-  /// The cluster state has a warning for everything that the job could not apply.
+  /// True if, for every setting that the job could not apply, a warning is stored in the cluster
+  /// state.
   bool is_reported = false;
   bool is_blocked = false;   ///< another network of the same name has to be removed first
   bool is_finished = false;  ///< the network has been removed, so the job is no longer needed

@@ -73,8 +73,8 @@ std::vector<std::pair<job_queue::waiter_id, bool>> job_queue::finish(const row_k
   }
   if (!result.is_finished) return answered;
   if (!one.pending) entries_.erase(key);
-  // Rerun the jobs that were blocked by the removed network's name, and running jobs, which
-  // may be about to find that name taken.
+  // Rerun the jobs that were blocked because the removed network had the name they need. Also rerun
+  // the jobs that are running now, because they may be about to find that name still taken.
   for (const auto& [other, blocked] : entries_)
     if (blocked.is_blocked || blocked.is_running) request(other, {});
   return answered;

@@ -5,7 +5,8 @@
 
 namespace muster::networks {
 
-/// Decides which jobs run next, and when a waiter's jobs have all run. Does no I/O.
+/// Decides which jobs run next, and when all the jobs that a caller waits for have run. Does no
+/// I/O.
 ///
 /// A project's networks take at most `project_workers_max` workers, and the job that has waited
 /// longest goes first, so one tenant cannot delay another. A job that fails skips more and more of
@@ -19,14 +20,16 @@ public:
   using waiter_id = std::uint64_t;  ///< identifies a caller that waits for jobs; 0 means no waiter
 
   [[nodiscard]] std::vector<row_key> keys() const;
-  /// Schedules a run of the job that starts after this call and covers at least this request.
+  /// Schedules a run of the job `key`. The run starts after this call, and does at least what
+  /// `what` asks for.
   void request(const row_key& key, const job_request& what, waiter_id waiter = 0);
   /// Requests a periodic run of every job that is not backing off.
   void request_periodic();
   /// Marks the jobs that may start now as running, and returns them with their requests.
   std::vector<std::pair<row_key, job_request>> start_due();
-  /// Records the end of a job's run. Returns the waiters that have no more jobs to wait for, each
-  /// with a flag that tells whether all of its jobs have reported their warnings.
+  /// Records the end of a job's run. Returns the waiting callers whose jobs have now all run. Each
+  /// comes with a flag that tells whether all of those jobs stored their warnings in the cluster
+  /// state.
   std::vector<std::pair<waiter_id, bool>> finish(const row_key& key, const job_result& result);
   [[nodiscard]] bool contains(const row_key& key) const { return entries_.contains(key); }
 

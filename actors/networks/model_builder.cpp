@@ -91,7 +91,7 @@ private:
       const auto has_policy = [](const auto& device) {
         return state::has_own_policy(device.second);
       };
-      // A bridge needs to know only the NICs that its rules treat differently.
+      // The model of a bridge network lists only the NICs that need firewall rules of their own.
       const bool is_local = user.owner == model_.self;
       const bool is_filtered_here =
           is_local && (is_isolated || !model_.policy.acls.empty() || !removed_nics_.empty());
@@ -114,8 +114,8 @@ private:
   void add_application_name(const instance& user, const network_port& port) {
     const auto id = units::number(value_in(user.config, replica_of_key));
     const auto application = id ? s_.row<profile>(user.head.project, {*id}) : std::nullopt;
-    // Skip application names with a dot: such a name could stand for an instance of another
-    // project.
+    // Skip application names with a dot: such a name could be the same as the DNS name of an
+    // instance in another project.
     if (!application || application->name.find('.') != std::string::npos || !is_serving(s_, user))
       return;
     auto named = user;
@@ -241,9 +241,9 @@ private:
     }
   }
 
-  /// Exempts the forwards of a bridge from isolation if they listen on a member's address. Such a
-  /// forward exists on one member, and is reachable only if that member has the listen address or
-  /// is the member that the packet leaves from.
+  /// Lets isolated NICs reach the forwards of a bridge that listen on a member's address. A forward
+  /// that is tied to one member is exempted only if that member has the listen address, or is this
+  /// member, from which the packets leave.
   void add_bridge_exceptions(const network& bridge) {
     if (kind_of_network(bridge.type).is_cluster_wide) return;
     for (const auto& forward : s_.all<network_forward>(project_id{bridge.head.id.value})) {
@@ -268,7 +268,8 @@ private:
         of_members.insert(own.host);
         ranges.push_back(net::range::of(own.host));
         if (own.length + 1 >= own.host.bit_count()) continue;
-        // A member also receives at its link's broadcast address, or its anycast address in IPv6.
+        // A member also receives packets at the broadcast address of its IPv4 subnet, and at the
+        // subnet-router anycast address of its IPv6 subnet.
         const auto link = own.addresses();
         ranges.push_back(net::range::of(own.host.is_v4() ? link.last : link.first));
       }

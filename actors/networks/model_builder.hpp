@@ -5,9 +5,11 @@
 namespace muster::networks {
 
 /// Returns the model of the network `row` as the member `self` has to configure it.
-/// @param offline_backends targets that load balancers leave out, as `text_of(backend_check)`
-/// @param still_plugged interfaces of NICs that were isolated. NICs that were removed from the
-/// cluster state stay isolated, because the instance's worker unplugs them later.
+/// @param offline_backends the backends that load balancers must not use, each formatted by
+/// `text_of(backend_check)`
+/// @param still_plugged the host-side interfaces of previously isolated NICs that are still
+/// attached. A NIC that was removed from the cluster state stays isolated, because it is unplugged
+/// only later.
 network_model build_model(const state_view& s, const network& row, member_id self,
                           const std::set<std::string>& offline_backends = {},
                           const std::set<std::string>& still_plugged = {});

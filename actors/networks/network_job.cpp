@@ -24,8 +24,8 @@ using steady_time = std::chrono::steady_clock::time_point;
 constexpr auto absence_tolerated = std::chrono::minutes(1);
 constexpr auto repair_reported_every = std::chrono::minutes(1);
 
-/// Returns the network's locally stored record, with this member's keys merged into its
-/// configuration.
+/// Returns the network as this member stored it locally, with the member-specific configuration
+/// keys merged into the network's configuration.
 network with_own_keys(const keeper::made& built) {
   auto row = std::get<network>(built.row);
   for (const auto& [id, own] : row.across.parts)
@@ -152,8 +152,8 @@ private:
   }
 
   /// Records in a local file that this member has built the given version of the network.
-  /// @param version 0: the network is about to be built, and has to be torn down later even if the
-  /// build fails
+  /// @param version 0 means that the network is about to be built, and has to be torn down later
+  /// even if the build fails
   status store(const acting_member& me, network row, std::uint64_t version,
                const string_map& chosen) const {
     auto own = row.across.parts[me.self].config;
@@ -163,8 +163,9 @@ private:
     return context_.built.store({me.cluster, row});
   }
 
-  /// Returns the interfaces that the current model isolates and `next` does not, if they are still
-  /// attached to the network. An interface that cannot be read counts as attached.
+  /// Returns the interfaces that are isolated now, would no longer be isolated with the
+  /// configuration `next`, and are still attached to the network. An interface that cannot be read
+  /// counts as attached.
   [[nodiscard]] std::set<std::string> still_plugged(const network_model& next) const {
     std::set<std::string> plugged;
     if (!model_) return plugged;
@@ -277,8 +278,8 @@ private:
     logged_failure_ = why;
     const auto status = outcome.built ? part_state::created : part_state::errored;
     const auto own = row.across.parts.find(me.self);
-    // A member that was restored from a backup has a different tunnel key than the cluster state
-    // says.
+    // The WireGuard public key is compared too, because a member that was restored from a backup
+    // has a different key than the cluster state lists.
     const auto key = value_in(outcome.member_config, public_tunnel_key);
     if (!is_due(row.across, me.self) && own != row.across.parts.end() &&
         own->second.state == status && own->second.reason == why &&

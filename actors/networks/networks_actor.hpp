@@ -8,8 +8,9 @@
 
 #include <future>
 
-/// Builds, checks and tears down the networks of this member. The actor only schedules: each
-/// network, the host and the zones are jobs that run on workers and report back by message.
+/// Builds, checks and tears down the networks of this member. The actor only schedules jobs: one
+/// for each network, one for the host's shared settings, and one for the DNS zones. The jobs run on
+/// worker threads and report back by message.
 namespace muster::networks {
 
 struct networks_settings {
@@ -20,9 +21,10 @@ struct networks_settings {
   bool is_simulated = false;
 };
 
-/// Message: the cluster state has changed. A sender that sets `done` must have read the current
-/// state itself. `done` is fulfilled when the jobs in the scope have run; its value says whether
-/// every setting that is not in effect is reported by a warning.
+/// Message: the cluster state has changed. A sender that sets the promise `done` must first have
+/// made sure that the local cluster state is current. `done` is fulfilled when the jobs for the
+/// networks in `scope` have run. Its value is true if a warning was stored for every setting that
+/// could not be applied.
 struct records_changed {
   reconcile_scope scope{};
   std::shared_ptr<std::promise<bool>> done{};

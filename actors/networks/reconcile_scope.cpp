@@ -25,7 +25,7 @@ std::optional<reconcile_scope> scope_of(const row_changes& changes) {
   reconcile_scope scope{false, {}, false};
   for (const auto where : {table::instance, table::network_lease, table::network_zone,
                            table::zone_record, table::network_acl, table::address_set}) {
-    // Leases have their network's id in place of a project.
+    // In the key of an address lease, the field `project` holds the id of the lease's network.
     for (auto at = changes.rows.lower_bound({where, {}, {}});
          at != changes.rows.end() && at->first.where == where; ++at)
       scope.ids.insert(at->first.project.value);

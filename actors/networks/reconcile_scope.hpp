@@ -5,8 +5,9 @@
 
 namespace muster::networks {
 
-/// The networks that a change can affect. The host and the shared networks are always included, so
-/// a tenant waits for them and for its own networks, but never for another tenant's networks.
+/// The networks that a change can affect. The host's settings and the networks that belong to no
+/// project are always included. So a tenant's request waits for those and for the tenant's own
+/// networks, but never for another tenant's networks.
 struct reconcile_scope {
   bool is_everything = true;
   std::set<std::uint64_t> ids{};  ///< ids of the affected projects and networks
@@ -21,8 +22,8 @@ struct reconcile_scope {
   }
 };
 
-/// Returns the URL query that asks another member to reconcile one project's scope, or everything.
-/// Members of an earlier release ignore it.
+/// Returns the URL query that asks another member to reconcile either the networks that one project
+/// can affect, or all networks. Members that run an earlier release ignore the query.
 std::string query_of(const reconcile_scope& scope);
 /// Parses the query parameters "scope" and "zones" into a scope.
 reconcile_scope scope_in_query(std::string_view project, std::string_view zones);

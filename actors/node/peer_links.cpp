@@ -22,8 +22,9 @@ result<std::shared_ptr<tls::stream>> node::dial_member(const std::string& addres
 
 result<tls::way> node::way_to(const member& to, clock::time_point deadline) const {
   const auto r = now();
-  // Cached connections are keyed by the member's incarnation. After a power cut, a connection to
-  // the earlier run looks intact, and must never be used again.
+  // Cached connections are keyed by the member's incarnation, which changes each time the member
+  // starts. After the member loses power, a connection to its earlier process looks intact, but
+  // must never be used again.
   auto run = r ? (*r)->peers().run_of(to.id()) : incarnation{};
   if (r && !run) run = recorded_run(*(*r)->view(), to.id());
   const auto who = to.address + " " + to.fingerprint + " " + std::to_string(run.value);
@@ -40,8 +41,8 @@ result<tls::way> node::way_to(const member& to, clock::time_point deadline) cons
 
 result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
                                                      const link::dial_patience& timeouts) {
-  // Wait until the member runs: the first dials begin slightly earlier, and their claims need the
-  // cluster state.
+  // Wait until the local member has started. The first connection attempts begin slightly earlier,
+  // and the identity claim that they send needs the cluster state.
   while (!now() && !timeouts.stop.stop_requested() && clock::now() < timeouts.reached_by)
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   if (const auto r = now(); !r) return r.error();
@@ -66,7 +67,8 @@ result<std::shared_ptr<tls::stream>> node::dial_link(const link::peer& to,
   if (up.error().code != errc::forbidden) return up.error();
   if (up.error().detail.starts_with("refused with 503"))
     return fail(errc::unavailable, up.error().detail);
-  // The answer to `knock` says whether this server is removed or excluded.
+  // `knock` sends this server's identity claim. The answer says whether this server was removed or
+  // excluded from the cluster.
   if (knock(to) != 409) note_refusal(to);
   return up.error();
 }
@@ -84,8 +86,8 @@ link::links_settings node::link_settings() {
   return links;
 }
 
-/// Logs, once per member, that the member `of` has another epoch: the cluster was recovered without
-/// that member or without this member.
+/// Logs, once per member, that the member `of` is in a different epoch. That means that the cluster
+/// was recovered, and that either `of` or this member was left out.
 void node::note_epoch(const link::peer& of, const codec::hello& own, const codec::hello& theirs) {
   {
     const std::lock_guard guard(refused_lock_);

@@ -18,8 +18,9 @@ public:
     bool is_large = false;
     raft::configuration members;
     std::vector<member_id> others;
-    /// For a joining member that has not applied its own membership yet: the members that the
-    /// cluster named, leader and voters first. The entries that it replays until then are outdated.
+    /// The members that the cluster listed when this member joined, the leader and the voters
+    /// first. The list is used until this member has applied the log entry that adds it, because
+    /// the older entries describe an outdated membership.
     std::vector<member_id> named_first;
   };
   void set_records(records applied);

@@ -21,8 +21,8 @@ context::context(services with)
 
 context::~context() = default;
 
-/// The write's deadline counts from this call, because an operation may write long after its
-/// request arrived.
+/// The deadline of the write is measured from this call, because an operation may write long after
+/// its request arrived.
 result<outcome> context::submit(const caller& by, command_body body) const {
   return server().write(std::move(body), by.who, by.trace, by.deadline_for(limits::write_deadline));
 }

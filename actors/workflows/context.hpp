@@ -25,8 +25,8 @@ struct services {
   /// Calls the callback once all image files already due for deletion have been deleted.
   std::function<void(std::function<void()>)> when_files_dropped;
   std::function<void(const std::string& level, const std::string& line)> log;
-  /// Runs `instances.placement.scriptlet`. Returns the member that it chose, or none if it leaves
-  /// the choice to the scheduler.
+  /// Runs `instances.placement.scriptlet`. Returns the member that the scriptlet chose, or an unset
+  /// id if the scriptlet leaves the choice to the scheduler.
   std::function<result<member_id>(const state_view&, const placement_request&)> choose_by_script;
   /// Blocks until this member's networks match the cluster state or have warnings. Returns false on
   /// timeout.
@@ -61,8 +61,8 @@ public:
 
   // --- records, instances and operations of this member
   [[nodiscard]] result<outcome> submit(const caller& by, command_body body) const;
-  /// Sends a command for one instance (an order) to this member's instances actor, and waits for
-  /// the result.
+  /// Queues an operation on one instance with this member's instances actor, and waits for the
+  /// result.
   [[nodiscard]] status order(const caller& by, const row_key& of,
                              instances::orders::any what) const;
   [[nodiscard]] node::operation new_operation(std::string description,
@@ -72,8 +72,8 @@ public:
   result<node::operation> begin(node::operation what,
                                 std::function<status(node::operations::handle&)> work,
                                 std::function<void()> on_cancel = {}) const;
-  /// Creates the links that let users find the files of the instance at `url` by name, or removes
-  /// the links if the instance is deleted.
+  /// Creates the symbolic links that let users find an instance's files by its name, or removes the
+  /// links if the instance is deleted. `url` is the instance's API path.
   void update_name_links(const std::string& project, const std::string& url) const;
 
   /// Returns the migration operations that other servers may connect to.
@@ -99,9 +99,9 @@ public:
   /// Waits until every other online member has applied this member's writes, so that the next
   /// request may go to any member. Blocks the calling thread; use it for rare changes only.
   void wait_until_replicated() const;
-  /// Waits until all online members have applied this member's writes, and network rules, forwards
-  /// and routes are in effect on them and on this member. Returns the names of the online members
-  /// that have not confirmed: see networks/applied_changes.hpp.
+  /// Waits until all online members have applied this member's writes, and until network rules,
+  /// forwards and routes are in effect on all those members and on this member. Returns the names
+  /// of the online members that have not sent a confirmation. See networks/applied_changes.hpp.
   [[nodiscard]] std::vector<std::string> wait_for_networks(
       const networks::reconcile_scope& scope = {}) const;
   [[nodiscard]] bool reconcile_local_networks(const networks::reconcile_scope& scope = {}) const {

@@ -4,7 +4,8 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-// The kernel's headers must come after netinet/in.h, so that they omit the definitions that it has.
+// The kernel's headers must come after netinet/in.h, so that they skip what netinet/in.h already
+// defines.
 #include <linux/inet_diag.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nfnetlink.h>

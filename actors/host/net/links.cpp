@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <net/if.h>
-// The kernel's headers must come after net/if.h, so that they omit the definitions that it has.
+// The kernel's headers must come after net/if.h, so that they skip what net/if.h already defines.
 #include <linux/rtnetlink.h>
 
 namespace muster::host_net {

@@ -8,7 +8,8 @@
 #include <cstring>
 #include <mutex>
 #include <netinet/in.h>
-// The kernel's headers must come after netinet/in.h, so that they omit the definitions that it has.
+// The kernel's headers must come after netinet/in.h, so that they skip what netinet/in.h already
+// defines.
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nf_tables_compat.h>
@@ -90,8 +91,8 @@ result<std::vector<firewall_chain>> chains_of(const ruleset_part& part) {
   return chains;
 }
 
-/// Returns the names of the sets in the ruleset part. Anonymous sets are skipped by default,
-/// because they cannot change unless their rule changes.
+/// Returns the names of the nftables sets that `part` selects. Anonymous sets are skipped by
+/// default, because they cannot change unless their rule changes.
 result<std::vector<std::string>> set_names_of(const ruleset_part& part,
                                               bool with_anonymous = false) {
   auto request = nftables_request(NFT_MSG_GETSET, NLM_F_DUMP, part.table.family);
@@ -277,8 +278,9 @@ result<bool> maintained_ruleset::load(const ruleset_part& part, const std::strin
   const auto digest = digest_of(part);
   const auto after = ruleset_generation(part.where);
   if (!digest || !after) return digest ? after.error() : digest.error();
-  // If another transaction ran between the load and the digest, the digest may describe altered
-  // rules. `definition_` then stays unset, so that the next call loads the definition again.
+  // If another nftables transaction ran between loading the rules and hashing them, the hash may
+  // describe rules that someone else has altered. `definition_` then stays unset, so that the next
+  // call loads the definition again.
   if (*after == *generation + (has_work ? 1 : 0) || definition.empty()) definition_ = definition;
   digest_ = definition.empty() ? std::string{} : *digest;
   generation_ = definition.empty() ? *generation : *after;

@@ -52,20 +52,21 @@ struct ruleset_part {
   /// suffix selects the whole table.
   std::string suffix{};
 };
-/// Returns a hash of the selected chains, their rules and the set elements; empty if the kernel has
-/// none of them.
+/// Returns a hash of the chains that `part` selects, their rules, and the elements of the selected
+/// sets; empty if the kernel has none of them.
 result<std::string> digest_of(const ruleset_part& part);
-/// Returns the nft commands that delete the selected chains and sets; empty if none exist.
+/// Returns the nft commands that delete the chains and sets that `part` selects; empty if none
+/// exist.
 result<std::string> deletion_of(const ruleset_part& part);
 
 /// Keeps a part of the nftables ruleset equal to a definition in nft syntax. Not thread-safe.
 class maintained_ruleset {
 public:
   enum class outcome : unsigned char { unchanged, updated, repaired };
-  /// Reloads the ruleset part if `definition` is new, or if another program has changed the part.
-  /// Costs one netlink request while the ruleset has not changed. A definition that fails to load
-  /// is retried with exponential backoff.
-  /// @param definition commands that create the part; empty: the part must not exist
+  /// Reloads the chains and sets that `part` selects if `definition` is new, or if another program
+  /// has changed them. Costs one netlink request while the ruleset has not changed. A definition
+  /// that fails to load is retried with exponential backoff.
+  /// @param definition commands that create the chains and sets; if empty, they are deleted
   result<outcome> reconcile(const ruleset_part& part, const std::string& definition);
 
 private:

@@ -119,8 +119,8 @@ bool is_variable_name(const std::string& name) {
 }
 
 /// Writes the files of `oci.files.*` to a tmpfs, so that no snapshot or image of the container
-/// holds them, and adds the liblxc configuration lines that mount them. The tmpfs is unmounted
-/// together with the container's disks.
+/// contains the files, and adds the liblxc configuration lines that mount the files. The tmpfs is
+/// unmounted together with the container's disks.
 status add_configured_files(const container& c, const id_range& ids, lxc_lines& lines) {
   const auto files = configured_files_of(c.config);
   if (!files || files->empty()) return files ? ok() : status(files.error());

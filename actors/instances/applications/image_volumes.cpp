@@ -117,7 +117,8 @@ status copy_image_volume(int old_root, int new_root, const std::string& path,
 }  // namespace
 
 status seed_volumes(const container& c, layout how) {
-  // Both the unpacked image and the container's own files store owners unshifted, as a volume does.
+  // The unpacked image, the container's root file system and a volume all store user and group ids
+  // without the container's id shift, so the ids need no translation.
   const auto root =
       how == layout::overlay
           ? unpacked_directory(c.data_dir, pool_of(c.data_dir, c.id), c.image) + "/rootfs"

@@ -12,8 +12,8 @@ namespace muster::instances {
 /// the volume's mount path. The volume gets the owner and mode of that image directory.
 status seed_volumes(const container& c, layout how);
 /// Copies the directories that the old image declares as volumes into the new root file system of a
-/// rebuilt instance. `w.command` lists the directories; the options `old_image` and `old_tree`
-/// locate the old root file system.
+/// rebuilt instance. `w` is the request to the helper process: `w.command` lists the directories,
+/// and the options `old_image` and `old_tree` locate the old root file system.
 status copy_image_volumes(const helper_wish& w, layout how, const std::function<void()>& report);
 
 }  // namespace muster::instances

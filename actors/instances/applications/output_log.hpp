@@ -27,8 +27,9 @@ struct output_record {
 /// The size at which `console.log` and `output.log` are rotated. One earlier file of each is kept.
 inline constexpr std::size_t output_file_bytes = std::size_t{1} << 20;
 
-/// Appends the console output since the last call to the log.
-/// @param takes_all copy an unfinished line at once, not after a second
+/// Appends to `output.log` what the container has written to its console since the last call.
+/// @param takes_all if true, a line without a line break is copied at once instead of after a
+/// second
 status collect_output(const std::string& directory, bool takes_all = false);
 /// Returns the stored records whose number is greater than `after`. Returns all records if `after`
 /// is beyond the last number, which means that the log was restarted.
@@ -38,8 +39,8 @@ status clear_output(const std::string& directory);
 
 /// Returns the stored records in the form that `import_output` takes.
 result<std::string> export_output(const std::string& directory);
-/// Installs the result of `export_output` as the output log and the console log of a container that
-/// has not run on this member yet.
+/// Writes `exported`, a result of `export_output`, to both the output log and the console log of a
+/// container that has not run on this member yet.
 status import_output(const std::string& directory, const std::string& exported);
 
 }  // namespace muster::instances

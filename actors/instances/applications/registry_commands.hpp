@@ -7,9 +7,9 @@ namespace muster::instances {
 
 /// Runs skopeo. The option `written` names its output directory.
 status run_skopeo(const helper_wish& w);
-/// Runs umoci in a sandbox. The sandbox contains only the directory in the option `folder`, as
-/// /files, with the directory in the option `blobs` mounted at /files/oci/blobs. umoci may read and
-/// write at most `bytes_max` bytes.
+/// Runs umoci in a sandbox. The sandbox shows only two directories, which options of `w` name:
+/// `folder` at /files, and `blobs` at /files/oci/blobs. umoci may read and write at most
+/// `bytes_max` bytes.
 status run_umoci(const helper_wish& w);
 /// Writes an image to stdout, built from the root file system in the option `folder` and the
 /// options `metadata` and `config`. `w.command` lists directories that the image must contain.

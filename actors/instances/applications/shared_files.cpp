@@ -42,8 +42,8 @@ bool are_identical(int one, const struct stat& a, int other, const struct stat& 
 }
 
 /// Replaces the file at `path` with a hard link to the identical file of another image.
-/// @param taken the inodes of other images that this image already links to. Each is used only
-/// once, so that distinct files stay distinct
+/// @param taken the inodes of other images that this image already links to. Each inode is linked
+/// only once, so that two files of this image never become hard links to each other
 void link_identical_file(const std::filesystem::path& path, int other_image,
                          std::set<ino_t>& taken) {
   constexpr const char* spare_name = "shared";  // a temporary link next to the root file system

@@ -57,7 +57,8 @@ void resume_interrupted(const instances_settings& with, const acting_member& me,
         (!stopped_by.empty() && is_maintenance_in_progress(*me.view)))
       continue;
     auto unmarked = row;
-    unmarked.config.erase(was_running_key);  // the next reconcile pass then starts the instance
+    // Without this key, the next reconciliation starts the instance.
+    unmarked.config.erase(was_running_key);
     const auto done =
         stopped_by.empty()
             ? with.write(want_instance{key_of(row), row.resume, {}}, {}, "reconcile")

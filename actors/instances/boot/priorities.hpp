@@ -6,8 +6,9 @@
 /// restore.
 namespace muster::instances {
 
-/// Returns the instance's position in a `boot_order`. An instance without `boot.autostart.priority`
-/// and `boot.autostart.delay` has the priority `boot_order::before_all`.
+/// Returns the settings that determine when the instance starts during the member's boot. An
+/// instance without `boot.autostart.priority` and `boot.autostart.delay` has the priority
+/// `boot_order::before_all`.
 boot_wish boot_position(const state_view& s, const instance& row);
 /// Groups instances by the `boot.stop.priority` of their expanded configurations, the highest
 /// priority first. Each group holds indices into `configs`.

@@ -16,8 +16,8 @@ namespace muster::instances {
 
 namespace {
 
-/// How long the migrations are repeated. Instance starts come in bursts, and one migration keeps
-/// the following ones fast for only some milliseconds.
+/// For how long this process keeps moving itself into its own cgroup. Instance starts come in
+/// bursts, and each move speeds up later cgroup migrations for only some milliseconds.
 constexpr auto ready_for = std::chrono::seconds(1);
 constexpr auto moves_every = std::chrono::milliseconds(3);
 

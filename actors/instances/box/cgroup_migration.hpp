@@ -2,9 +2,10 @@
 
 namespace muster::instances {
 
-/// Speeds up upcoming cgroup migrations. The first migration of a process waits until each CPU has
-/// scheduled (10 to 20 ms); those soon after it do not. This function overlaps that wait with other
-/// work by repeatedly moving this process into its current cgroup for a second. Returns at once.
+/// Speeds up upcoming moves of processes between cgroups. In the kernel, the first such move waits
+/// until every CPU has run the scheduler (10 to 20 ms), but moves that follow soon do not wait.
+/// This function takes that wait in the background, by repeatedly moving this process into its
+/// current cgroup for a second. Returns at once.
 void prepare_cgroup_migration();
 
 }  // namespace muster::instances

@@ -34,8 +34,9 @@ std::uint64_t io_bytes_of(int processes, pid_t child) {
   return all;
 }
 
-/// Writes progress characters to stdout until the child exits. Returns an error if the child has to
-/// be killed: the caller is gone, a disk is nearly full or the I/O limit is exceeded.
+/// Until the child exits, writes a dot to stdout whenever the child has made progress, and a space
+/// while it has not. Returns an error if the child has to be killed: the caller is gone, a disk is
+/// nearly full or the I/O limit is exceeded.
 status watch_external(int processes, pid_t child, const external_program& what) {
   constexpr int poll_interval_ms = 200;
   // The least I/O that counts as progress; an idle program does less.

@@ -44,8 +44,9 @@ std::string table_deletion(const host_net::table_name& table) {
   return "add table " + name + "\ndelete table " + name + "\n";
 }
 
-/// Returns the nft commands that delete the rules. Returns none for an invalid filter label, which
-/// an earlier release may have stored although nftables never accepted it.
+/// Returns the nft commands that delete the rules. Returns no commands for a NIC filter whose label
+/// (the suffix of its chain names) is invalid. An earlier release may have stored such a label,
+/// although nftables never accepted it.
 std::string rules_deletion(const std::string& directory, const device_rules& rules) {
   if (rules.of == rules_kind::forward) return table_deletion(table_of(directory, rules));
   return is_filter_label(rules.subject) ? filter_deletion(rules.subject) : std::string{};
@@ -89,7 +90,8 @@ status delete_flows(const device_rules& rules, bool keeps_correct_flows) {
 }
 
 /// Returns the masquerade rules for hairpin NAT. A client on the instance's own bridge must get its
-/// replies through the host, or they would come from another address than the one it connected to.
+/// replies through the host, or the replies would not come from the address that the client
+/// connected to.
 std::string hairpin_rules(const container& c, const net::address& target) {
   const auto rest = "ip daddr " + target.text() + " ct status dnat masquerade\n";
   auto rules = "ip saddr " + target.text() + " " + rest;

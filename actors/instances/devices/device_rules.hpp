@@ -14,7 +14,8 @@ struct device_rules {
   enum class kind : unsigned char { filter, forward };
   kind of = kind::filter;
   std::string device;
-  std::string subject{};  ///< a filter's label, or a proxy's "LISTEN CONNECT"
+  /// For a NIC filter, the suffix of its chain names; for a proxy device, "LISTEN CONNECT".
+  std::string subject{};
   /// The nft commands that create or replace the rules; empty in files of earlier releases.
   std::string commands{};
 };

@@ -12,7 +12,8 @@ namespace muster::instances {
 
 struct nic_filter {
   net::mac_address hwaddr;
-  /// The allowed IPv4 source prefixes; unset allows any, and an empty list blocks all IPv4.
+  /// The allowed IPv4 source prefixes; if unset, any source is allowed, and an empty list blocks
+  /// all IPv4.
   std::optional<std::vector<net::prefix>> v4{};
   std::optional<std::vector<net::prefix>> v6{};
   bool is_in_vlan = false;
@@ -25,7 +26,7 @@ struct nic_filter {
 /// Returns the filter's nft rules, with `%` as a placeholder for the interface's name.
 std::string filter_rules(const nic_filter& filter);
 /// Returns the suffix of the names of a NIC's filter chains, such as "c1.eth0". A suffix that
-/// nftables would reject, or that two NICs could share, is replaced by `digest`.
+/// nftables would reject, or that two NICs could share, is replaced by a suffix made from `digest`.
 /// @param project empty for the default project
 std::string filter_label(const std::string& project, const std::string& instance,
                          const std::string& device, const std::string& digest);

@@ -34,7 +34,8 @@ struct routed_nic {
   unsigned mtu = 0;
   std::vector<net::address> addresses;
   std::vector<net::prefix> routes;
-  std::optional<net::prefix> static_address;  ///< set only for application containers
+  /// The address to configure in the container; set only for application containers.
+  std::optional<net::prefix> static_address;
   std::optional<net::address> static_gateway;
 
   [[nodiscard]] std::optional<net::address> address_of(int family) const {
@@ -157,8 +158,9 @@ status add_overlay_ipv6(host_net::batch& to, const routed_nic& r, const netns& i
   const auto settings = "ipv6/conf/" + r.name;
   const auto disabled = host_net::sysctl(inside, settings + "/disable_ipv6");
   if (!address || !disabled || *disabled != "0") return ok();
-  // Autoconfiguration is disabled unless it yields the assigned address. A different autoconfigured
-  // address would be preferred as source address, but would not be routed.
+  // IPv6 autoconfiguration (SLAAC) is disabled unless it would produce the address that the cluster
+  // assigned. The container would prefer any other autoconfigured address as its source address,
+  // but the router has no route to it.
   const net::prefix own{*address, subnet_length};
   const bool is_derived = net::eui64(own, r.hwaddr) == *address;
   if (auto set = host_net::set_sysctl(inside, settings + "/autoconf", is_derived ? "1" : "0"); !set)
@@ -239,8 +241,8 @@ status create_routed_nic(const container& c, const nic& n, pid_t init) {
   if (!r) return r.error();
   if (auto deleted = delete_interface(r->host_side, r->host_name); !deleted) return deleted;
   const auto mtu = std::to_string(r->mtu);
-  // On an overlay, the router's end gets the maximum MTU, so that the router receives an oversized
-  // packet and can answer it with an ICMP error.
+  // On an overlay network, the router's end of the veth pair gets the maximum MTU, so that the
+  // router receives an oversized packet and can answer it with an ICMP error.
   host_net::arguments pair{"link",       "add", "dev",
                            r->host_name, "mtu", r->is_overlay ? "65535" : mtu};
   if (r->is_overlay) pair.insert(pair.end(), {"address", r->gateway_hwaddr.text()});

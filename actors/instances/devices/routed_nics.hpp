@@ -20,8 +20,9 @@ status route_to_tap(const container& c, const nic& n);
 /// Applies a new MTU, IPv6 address or gateway MAC address to a container's overlay NIC.
 status update_overlay_nic(const container& c, const nic& was, const nic& n, pid_t init);
 
-/// Returns a line "proxy ADDRESS dev PARENT" for each address that the host answers for on the
-/// NIC's parent. These neighbour entries outlive the NIC's interface.
+/// Returns a line "proxy ADDRESS dev PARENT" for each address of the NIC for which the host answers
+/// ARP or NDP requests on the parent interface. These neighbour entries outlive the NIC's
+/// interface.
 std::string proxy_entries_of(const nic& n);
 /// Removes the proxy neighbour entries that `lines` lists in the format of `proxy_entries_of`.
 /// Words before "proxy" and after the parent are ignored, because earlier releases stored the lines

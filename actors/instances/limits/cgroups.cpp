@@ -112,8 +112,8 @@ processors host_processors() {
   return here;
 }
 
-/// Adds `one` (1 or -1) to the usage count of each CPU in a container's cpuset. Does nothing if the
-/// cpuset has all online CPUs.
+/// Adds `one`, which is 1 or -1, to the usage count of each CPU in the container's cpuset `its`.
+/// Does nothing if the cpuset has all online CPUs.
 void count(processors& server, const cpu_list& its, int one) {
   if (its != server.online)
     for (const auto cpu : its) server.taken[cpu] += one;

@@ -12,8 +12,9 @@
 /// own cgroup subtree, named after its data directory.
 namespace muster::instances {
 
-/// Returns the possible base paths of cgroup trees, given the content of /proc/1/cgroup: "" for the
-/// root, or "a/b".
+/// Returns the root cgroup and the cgroups of PID 1, below which liblxc may create the cgroups of
+/// containers. `groups_of_init` is the content of /proc/1/cgroup. Each path is relative, such as
+/// "a/b", or "" for the root cgroup.
 std::set<std::string> cgroup_bases(const std::string& groups_of_init);
 /// Returns a container's cgroup path, relative to the root of each hierarchy.
 std::string cgroup_tree(const std::string& data_dir, object_id id);
@@ -43,8 +44,8 @@ std::uint64_t cpu_ns_in(const std::string& cpu_stat);
 std::uint64_t memory_total_bytes();
 /// Returns all cgroup limits of a container on this host.
 std::vector<group_limit> all_limits(const container& c);
-/// Rebalances the running containers whose CPUs are chosen automatically, after others have started
-/// or stopped.
+/// Reassigns CPUs to the running containers whose CPUs muster chooses. Called after containers have
+/// started or stopped.
 /// @param all the configuration of each container
 void spread_over_cpus(const std::string& data_dir, const std::map<object_id, string_map>& all);
 /// Unfreezes a container. Frozen processes do not exit even when they are killed.

@@ -24,8 +24,8 @@ void write_record_after(const instances_settings& with, const order& what) {
     write_record_of(*me, *row, with.data_dir);
 }
 
-/// Skips instances with queued operations. The periodic maintenance writes their record files
-/// later.
+/// Instances with queued operations are skipped. The periodic maintenance later writes their
+/// `record` files, the local copies of their cluster records.
 void write_changed_records(instances_state& state, const acting_member& me,
                            const std::map<object_id, instance>& rows) {
   const auto since = std::exchange(state.records_written_at, me.view->applied());

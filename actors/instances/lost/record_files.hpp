@@ -7,8 +7,8 @@ namespace muster::instances {
 
 /// Writes the record file of an instance, if this member owns it.
 void write_record_of(const acting_member& me, const instance& row, const std::string& data_dir);
-/// Writes the record file of the instance that an operation (`order`) has worked on. Called before
-/// the operation is acknowledged.
+/// Writes the file `record` of the instance that the queued operation `what` has worked on. Called
+/// before the operation's result is reported to its requester.
 void write_record_after(const instances_settings& with, const order& what);
 /// Writes the record files of the instances and volumes that changed since the last call.
 void write_changed_records(instances_state& state, const acting_member& me,

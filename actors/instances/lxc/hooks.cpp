@@ -19,8 +19,9 @@ namespace muster::instances {
 
 namespace {
 
-/// The file that passes data to the hooks: an encoded `helper_wish` with the NICs, the sysctls in
-/// `config`, and the removed NICs in `options`.
+/// The file that passes data to liblxc's hooks. It holds an encoded `helper_wish` (a request to the
+/// helper process) with the container's NICs. The field `config` holds the sysctls, and `options`
+/// lists the NICs that were removed.
 constexpr const char* hook_file = "/hook";
 constexpr const char* hook_failure_file = "/hook.error";
 

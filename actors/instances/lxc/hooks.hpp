@@ -20,8 +20,9 @@ status run_hook(const std::vector<std::string>& arguments);
 /// Returns why the start hook failed; empty if it did not.
 std::string hook_failure(const std::string& directory);
 
-/// Updates a routed NIC in the hooks' data file, so that a reboot of the container creates the NIC
-/// with its current settings. Does nothing unless the container started with a NIC of that name.
+/// Updates a routed NIC in the hooks' data file, so that the hooks create the NIC with its current
+/// settings when the container reboots. Does nothing unless the container started with a NIC of
+/// that name.
 status update_hooked_nic(const container& c, const nic& n);
 /// Marks a NIC as removed in the hooks' data file, so that a reboot of the container does not
 /// create it.

@@ -52,7 +52,8 @@ status run_btrfs(names words) {
                                  : "btrfs failed to transfer the changes");
 }
 
-/// Parses the replica member's list of its subvolumes (parts) into a map from name to origin UUID.
+/// Parses the list of btrfs subvolumes that the receiving member has. Returns a map from each
+/// subvolume's name to the UUID of the subvolume that it was originally sent from.
 std::map<std::string, std::string> parse_remote_parts(const std::string& text) {
   std::map<std::string, std::string> held;
   std::istringstream lines(text);
@@ -61,7 +62,8 @@ std::map<std::string, std::string> parse_remote_parts(const std::string& text) {
 }
 
 /// Returns the path of the newest read-only subvolume of the instance, or of `volume`, that both
-/// members have. It is the parent for an incremental send. Empty if there is none.
+/// members have. `btrfs send` uses that subvolume as the parent of an incremental stream. Returns
+/// an empty string if there is no such subvolume.
 std::string common_base(const std::string& store, const std::map<std::string, std::string>& held,
                         std::uint64_t volume) {
   std::string base;
@@ -77,12 +79,13 @@ std::string common_base(const std::string& store, const std::map<std::string, st
   return base;
 }
 
-/// Decides which btrfs subvolumes (parts) a sync sends, and against which parent.
+/// Decides which btrfs subvolumes an update of a replica sends, and which parent `btrfs send` uses
+/// for each.
 struct send_plan {
   std::string store;
   std::map<std::string, std::string> held;
-  /// Send a full copy: no subvolume of the replica member is used as a parent, and the current
-  /// files are sent without any parent.
+  /// If true, a full copy is sent: no subvolume that the receiving member has is used as a parent,
+  /// and the instance's current files are sent without any parent.
   bool is_full = false;
   std::optional<storage::subvolume_facts> live{};  ///< the instance's writable subvolume
   std::vector<names> commands{};
@@ -93,8 +96,8 @@ struct send_plan {
     return !is_full && here && there != held.end() && there->second == here->origin;
   }
 
-  /// Returns whether the instance was restored from `snapshot` after the sync whose subvolume is
-  /// `base`.
+  /// Returns whether the instance was restored from `snapshot` after the replica update that
+  /// created the subvolume `base`.
   [[nodiscard]] bool was_restored_from(const std::string& snapshot, const std::string& base) const {
     const auto synced = storage::inspect_subvolume(base);
     const auto saved = storage::inspect_subvolume(snapshot);
@@ -102,10 +105,11 @@ struct send_plan {
            saved->parent == live->parent;
   }
 
-  /// Adds a `btrfs send` command for each subvolume of the chain that the replica member lacks. The
-  /// parent is the last common sync, or a closer instance snapshot that was taken or restored
-  /// since. Snapshots of a volume are copies with other inode numbers, so they are parents only if
-  /// there is no common sync.
+  /// Adds a `btrfs send` command for each subvolume of `chain` that the receiving member lacks. The
+  /// parent is the subvolume of the last replica update that both members have, or else a more
+  /// similar instance snapshot that was taken or restored since that update. Snapshots of a custom
+  /// volume are copies with different inode numbers, so they serve as parents only if the members
+  /// have no update in common.
   status add(const part_chain& chain) {
     const auto last_sync = is_full ? std::string{} : common_base(store, held, chain.volume);
     auto all = chain.snapshots;
@@ -153,9 +157,9 @@ status send_planned(const std::string& store, const std::string& directory, bool
   return ok();
 }
 
-/// Marks the subvolumes that this member created as the instance's former owner as received, so
-/// that an incremental stream can use them as parents. If marking fails, the stream fails too, and
-/// the owner sends a full copy.
+/// Sets the btrfs "received" mark on the subvolumes that this member created while it owned the
+/// instance, so that an incremental stream from the new owner can use them as parents. If marking
+/// fails, receiving the stream fails too, and the owner sends a full copy.
 void offer_own_syncs_as_parents(const std::string& store) {
   for (const auto& [name, origin] : complete_parts(store))
     if (!name.starts_with(snapshot_part("")))
@@ -163,20 +167,22 @@ void offer_own_syncs_as_parents(const std::string& store) {
         storage::write_all(STDERR_FILENO, marked.error().detail + "\n");
 }
 
-/// Deletes the subvolumes of the store that `should_drop` selects. After a failure, the next sync
-/// tries again.
+/// Deletes the subvolumes in the replica's directory `store` that `should_drop` selects. A failed
+/// deletion is tried again by the next update of the replica.
 void drop_if(const std::string& store, const std::function<bool(const std::string&)>& should_drop) {
   for (const auto& name : parts_in(store))
     if (should_drop(name)) (void)storage::drop_subvolume(store + "/" + name).ok();
 }
 
-/// Deletes the subvolumes that an interrupted sync has left in the store.
+/// Deletes the subvolumes that an interrupted update of the replica has left in the directory
+/// `store`.
 void drop_unfinished(const std::string& store) {
   const auto whole = complete_parts(store);
   drop_if(store, [&](const std::string& name) { return !whole.contains(name); });
 }
 
-/// Verifies a received sync and makes it durable. The data is not yet on disk when btrfs exits.
+/// Checks that all subvolumes of a replica update have arrived, and flushes them to disk, which
+/// `btrfs receive` does not do.
 status commit_sync(const std::string& store, const sync_manifest& note,
                    const storage::write_error_watch& disk) {
   for (const auto& name : parts_of(note))
@@ -230,7 +236,7 @@ status begin_sync(const std::string& store, const std::string& directory, bool i
   if (!alone) return alone.error();
   const auto volumes = volumes_directory_of(store) + "/";
   const auto leave_out_lost = [&](std::vector<std::string>& all, const std::string& above) {
-    // Skip snapshots that have a record but no files.
+    // Skip snapshots that exist in the cluster state but have no files on this member.
     std::erase_if(all, [&](const std::string& uuid) {
       return ::access((above + uuid).c_str(), F_OK) != 0 &&
              ::access((store + "/" + snapshot_part(uuid)).c_str(), F_OK) != 0;
@@ -280,8 +286,8 @@ status receive_sync(const std::string& store, const std::string& received_ms) {
 
 namespace {
 
-/// Creates a volume's directory from a subvolume (part) of the replica. The directory counts as a
-/// leftover until a volume record names it.
+/// Creates a volume's directory from the replica's subvolume `part`. The directory counts as
+/// orphaned until a volume in the cluster state refers to it.
 status install_volume(const std::string& store, const std::string& part,
                       const container_identity& who, const std::string& data_dir) {
   const auto there = volumes_directory_of(store) + "/" + who.instance;
@@ -294,7 +300,8 @@ status install_volume(const std::string& store, const std::string& part,
   return install_volume_directory(incoming, there, who, data_dir);
 }
 
-/// Creates the directories of a sync's volumes. Snapshots taken after the sync are not included.
+/// Creates the directories of the custom volumes that the replica's manifest `note` lists.
+/// Snapshots that were taken after the replica's last update are not included.
 status install_volumes(const std::string& store, const sync_manifest& note,
                        const std::string& data_dir) {
   const auto names_there = uuids_after_failover(note);

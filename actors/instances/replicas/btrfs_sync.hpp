@@ -4,35 +4,38 @@
 #include <string>
 #include <vector>
 
-/// Replica syncs on btrfs. Runs in helper processes. A store is an instance's directory below
-/// `replicas` in its pool, on the owner and on each replica member. It holds read-only subvolumes
-/// (parts), named as in replicas_core.hpp. On a replica member, the manifest file `round` lists the
-/// complete subvolumes.
+/// Replicates instances on btrfs. Runs in helper processes. A sync is one update of a replica. The
+/// parameter `store` is the instance's directory below `replicas` in its pool, which exists on the
+/// owner and on each member with a replica. That directory holds read-only subvolumes, which are
+/// named as in replicas_core.hpp. On a member with a replica, the manifest file `round` lists the
+/// subvolumes that have arrived completely.
 namespace muster::instances {
 
-/// Creates read-only snapshots of the instance in `directory` and of its volumes in the store. The
-/// message passed to the helper process is the sync's manifest, which is stored in the file `sent`.
+/// Begins an update of the replicas: takes read-only snapshots of the instance in `directory` and
+/// of its volumes, and puts them in the directory `store`. The message passed to the helper process
+/// is the manifest that describes the update, and is stored in the file `sent`.
 /// @param is_running if true, the instance is frozen meanwhile, so that all snapshots are
 /// consistent
 status begin_sync(const std::string& store, const std::string& directory, bool is_running);
-/// Writes a sync to stdout, as changes since the newest state that both members have. The message
-/// passed to the helper process begins with the sync's manifest; if it has none, the store's file
-/// `sent` is used. The message then has a line for each subvolume that the replica member holds:
-/// its name and the UUID of its origin.
+/// Writes an update of a replica to stdout, as changes since the newest state that both members
+/// have. The message passed to the helper process begins with the update's manifest; if the message
+/// has no manifest, the file `sent` in `store` is used. The message then has a line for each
+/// subvolume that the replica member holds: the subvolume's name and the UUID of the subvolume that
+/// it was originally sent from.
 /// @param directory the instance's directory, used to find out which snapshot the instance was
 /// restored from
 status send_sync(const std::string& store, const std::string& directory);
-/// Writes a full sync to stdout, which depends on no data of the replica member. Expects the same
-/// message as `send_sync`.
+/// Writes a full copy of the instance to stdout, as a replica update that depends on no data of the
+/// receiving member. Expects the same message as `send_sync`.
 status send_full_sync(const std::string& store);
-/// Receives a sync from stdin. Once the sync is completely on disk, it becomes the valid replica
-/// and earlier syncs are deleted.
+/// Receives an update of the replica from stdin. Once the received data is completely on disk, it
+/// becomes the replica, and the data of earlier updates is deleted.
 /// @param received_ms the current time, by this member's clock
 status receive_sync(const std::string& store, const std::string& received_ms);
-/// Prepares a failover: places the files of the sync with this number in `directory`, as if another
-/// member had sent the instance. The sync's volumes become directories named by
-/// `uuid_after_failover`, whose records are written later.
-/// @errors errc::changed: another sync has replaced the requested sync
+/// Prepares a failover: places the replica's files, as of the update (sync) with this number, in
+/// `directory`, as if another member had sent the instance. The replicated volumes become
+/// directories named by `uuid_after_failover`, and are added to the cluster state later.
+/// @errors errc::changed: a newer update has replaced the requested one
 status open_sync(const std::string& store, const std::string& directory, const std::string& number);
 status drop_parts(const std::string& store, const std::vector<std::string>& names);
 

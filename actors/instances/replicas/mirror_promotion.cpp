@@ -14,9 +14,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// Ends the use of the mirror (a replica in plain directories) as a replica, and returns the
-/// manifest that `open_mirror` stored. A later sync of the same lineage may have arrived since, and
-/// is accepted too.
+/// Begins to turn a plain-directory replica into the instance's files, after which it no longer
+/// counts as a replica. Returns the manifest that `open_mirror` stored. The replica may have
+/// received a later update since `open_mirror`. That is accepted if the update has the same
+/// `file_lineage`, that is, the same owner and root file system.
 result<sync_manifest> begin_promotion(const std::string& store) {
   if (auto finished = finish_journal(store); !finished) return finished.error();
   if (const auto sync = load_sync_manifest(store, manifest_name)) {
@@ -35,8 +36,8 @@ result<sync_manifest> begin_promotion(const std::string& store) {
   return load_sync_manifest(store, opened_name);
 }
 
-/// Moves a directory of the replica to `to`, or copies it if `to` is on another file system. That
-/// can happen only in the pool `default`.
+/// Moves a directory of the replica to `to`, or copies it if `to` is on another file system. Only
+/// the pool `default` can span file systems.
 status move_tree(const std::string& part, const std::string& to,
                  const std::function<void()>& report) {
   const auto from = storage::is_counted(part) ? part : part + "/files";
@@ -51,8 +52,9 @@ status move_tree(const std::string& part, const std::string& to,
   return std::rename(unfinished.c_str(), to.c_str()) == 0 ? ok() : creation_failure(to);
 }
 
-/// Moves the directories of the instance and its volumes out of the replica store. Skips
-/// directories that were already moved, and snapshots that a later sync has deleted.
+/// Moves the directories of the instance and its volumes out of the replica's directory `store`.
+/// Skips directories that were already moved, and snapshots that a later update of the replica has
+/// deleted.
 status move_parts(const std::string& store, const std::string& directory, bool only_volumes,
                   const std::function<void()>& report) {
   const auto note = begin_promotion(store);

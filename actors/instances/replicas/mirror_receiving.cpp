@@ -22,8 +22,9 @@ namespace {
 
 bool is_in_store(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
 
-/// Creates a directory (part) of the replica and returns the path for its files. The directory's
-/// disk usage is accounted from the start, so that a size limit can apply once the instance runs.
+/// Creates the subdirectory `name` of the replica, and returns the path for its files. The file
+/// system tracks the subdirectory's disk usage from the start, so that a size limit can be enforced
+/// if the instance later runs from it.
 result<std::string> begin_part(const std::string& store, const std::string& name) {
   constexpr mode_t passage = 0711;
   const auto part = store + "/" + name;
@@ -36,8 +37,8 @@ result<std::string> begin_part(const std::string& store, const std::string& name
   return part + "/files";
 }
 
-/// Applies the changes of a sync to the replica. Directories that the sync does not contain are
-/// deleted first, to free their space.
+/// Applies a received update to the replica. Directories that the update's manifest does not list
+/// are deleted first, to free their space.
 status replay_sync(const std::string& store, const sync_manifest& note, int from, bool is_again) {
   const auto parts = mirror_parts(note);
   const auto is_part = [&](const std::string& name) {
@@ -55,8 +56,8 @@ status replay_sync(const std::string& store, const sync_manifest& note, int from
                   "the received replica sync contains a directory that its manifest does not list");
     return begin_part(store, name);
   };
-  // Free space is checked only for a stream from stdin; for a journal, it was checked when the
-  // journal was stored.
+  // Free space is checked only if the update comes from stdin. For an update that is replayed from
+  // the journal file, the space was checked when that file was stored.
   const auto keep_going = [&] {
     auto room = from == STDIN_FILENO ? storage::check_room(store, 0) : ok();
     return room ? disk.sync() : room;
@@ -145,9 +146,9 @@ bool can_share_blocks(const std::string& store) {
   return ::statfs(store.c_str(), &disk) == 0 && storage::shares_blocks(disk);
 }
 
-/// Seeds the replica on a former owner with a copy of the instance's old files, if the disk has
-/// space for the copy. The owner then gets a list of the copied files, and the next sync corrects
-/// them.
+/// Fills the replica on the instance's former owner with a copy of the instance's old files, if the
+/// disk has space for the copy. The current owner then gets a list of the copied files, and its
+/// next update sends only the differences.
 void seed_mirror(const std::string& store, const std::string& directory) {
   const auto had = load_sync_manifest(store, sent_name);
   if (!had) return;
@@ -157,7 +158,8 @@ void seed_mirror(const std::string& store, const std::string& directory) {
   std::map<std::string, std::string> sources;
   std::uint64_t bytes = 0;
   for (const auto& part : mirror_parts(*had)) {
-    // Volume snapshots are skipped, because they have been renamed since.
+    // Volume snapshots are skipped, because their directories have been renamed since this member
+    // owned the instance.
     if (part.is_volume && part.is_snapshot) continue;
     const auto former = part.is_volume
                             ? find_former_directory(volumes_directory_of(store) + "/" + part.dir,
@@ -194,9 +196,9 @@ result<bool> copy_part(const std::string& store, const std::string& source,
 
 }  // namespace
 
-/// The replica's version file (`mark`) is deleted first and rewritten last, so after any failure
-/// the owner requests a list of the whole replica. The replica stays complete meanwhile, and a
-/// failover may kill this process.
+/// The file `mark`, which identifies the replica's version, is deleted first and rewritten last. So
+/// after any failure, the owner requests a new list of all the replica's files. The replica stays
+/// complete throughout, so a failover may kill this process at any time.
 status seed_snapshots(const std::string& store, const std::string& request) {
   const auto alone = lock_store(store);
   if (!alone) return alone.error();

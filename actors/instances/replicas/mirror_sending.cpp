@@ -14,8 +14,8 @@ namespace muster::instances {
 
 namespace {
 
-/// Returns the directories to send in a sync. Removes snapshots that have a record but no files
-/// from the manifest.
+/// Returns the directories to send in an update of the replica. Removes from the manifest `note`
+/// the snapshots that exist in the cluster state but have no files.
 std::vector<storage::scan_root> trees_to_mirror(sync_manifest& note, const std::string& directory,
                                                 const std::string& volumes) {
   const auto leave_out_lost = [](std::vector<std::string>& all, const std::string& above) {
@@ -45,8 +45,8 @@ status store_list(const storage::tree_list& list, const std::string& path) {
   return is_kept ? ok() : creation_failure(path);
 }
 
-/// Removes the replica that this member held before it received the instance by another kind of
-/// transfer.
+/// Removes the replica that this member still has from before the instance was moved here by a
+/// transfer that did not use the replica.
 void drop_own_mirror(const std::string& store) {
   const auto alone = container_lock::take(store, container_lock::when_held::refuse);
   if (!alone || parts_in(store).empty()) return;
@@ -98,7 +98,8 @@ status send_changes(const std::string& store, const std::string& directory,
   any_sync.number = 1;
   const bool has_other_parts = std::exchange(list->about, text_of(any_sync)) != text_of(any_sync);
   if (has_other_parts)
-    // `list_mirror` reads this file to seed a replica, if this member later stops being the owner.
+    // If this member later stops being the owner, `list_mirror` reads this file to fill a replica
+    // from the instance's old files.
     (void)storage::write_passing_file(store + sent_name, list->about).ok();
   note->base = list->mark;
   note->mark = storage::new_list_id();

@@ -18,7 +18,7 @@ status copy_replica(const std::string& store, const std::string& to,
   if (auto finished = finish_journal(store); !finished) return finished;
   const auto note = load_sync_manifest(store, manifest_name);
   if (!note) return fail(errc::not_found, "the instance has no complete replica");
-  // The replica's directory of the instance, then those of its volumes.
+  // The subdirectories of the replica to copy: first the instance's, then one for each volume.
   std::vector<std::string> parts;
   for (const auto& chain : chains_of(*note))
     if (note->mark.empty()) parts.push_back(chain.last);

@@ -135,8 +135,8 @@ std::string prefix_of(std::uint64_t volume) {
                      : std::string(volume_prefix) + std::to_string(volume) + "-";
 }
 
-/// Returns the number of the sync that created the subvolume (part) with this name, which may
-/// belong to the instance or to any volume.
+/// Returns the number of the replica update that created the subvolume with this name. The
+/// subvolume may belong to the instance or to any of its volumes.
 std::optional<sync_number> sync_of_part(const std::string& name) {
   if (!name.starts_with(volume_prefix)) return number_of_part(name);
   const auto id = std::string_view(name).substr(volume_prefix.size());
@@ -273,7 +273,8 @@ std::vector<member_id> choose_replica_members(std::size_t wanted,
                         [](const current_replica_member& h) { return h.is_seeded; });
   const bool has_enough = able.size() >= wanted && able[wanted - 1].is_seeded;
   if (has_enough) able.resize(wanted);
-  // Surplus and offline members keep their replicas until enough others are complete.
+  // Members that are offline or no longer needed keep their replicas until enough other members
+  // have complete replicas.
   std::vector<member_id> all;
   for (const auto& h : now)
     if (!has_enough || h.is_home ||

@@ -13,8 +13,9 @@
 /// repeated syncs. Does no I/O.
 namespace muster::instances {
 
-/// Identifies one continuous history of an instance's files. A new lineage begins when the instance
-/// gets another owner or other files. Syncs of different lineages are unrelated.
+/// Identifies one continuous history (lineage) of an instance's files. A new history begins when
+/// the instance gets another owner, or when its files are replaced. Replica updates from different
+/// histories are unrelated.
 struct file_lineage {
   std::uint64_t generation = 0;
   std::string tree;  ///< the value of `instance::tree`, which names the directory of the files
@@ -29,8 +30,9 @@ struct synced_volume {
   bool operator==(const synced_volume&) const = default;
 };
 
-/// The owner's description of one sync: all files of an instance at one point in time. The sync is
-/// valid once the replica member has stored this manifest in the file `round`.
+/// The owner's description of one update (sync) of a replica, which covers all files of an instance
+/// at one point in time. The update counts as complete once the receiving member has stored this
+/// manifest in the file `round`.
 struct sync_manifest {
   std::string cluster;   ///< the cluster's UUID
   std::string instance;  ///< the instance's UUID
@@ -43,14 +45,16 @@ struct sync_manifest {
   std::vector<synced_volume> volumes{};
   std::uint64_t incoming = 0;     ///< the number of subvolumes that follow in the stream
   std::uint64_t received_ms = 0;  ///< start of the transfer, by the replica member's clock
-  /// For a plain-directory replica: the identifier (mark) of its version before the sync.
+  /// For a replica in plain directories: the identifier of the replica's version before this
+  /// update.
   std::string base{};
   /// The identifier of a plain-directory replica's version after the sync; empty for a btrfs sync.
   std::string mark{};
-  /// The sync is a pre-copy for a move, so it is inconsistent and never a valid replica.
+  /// The update only copies files ahead of a move. Its data is inconsistent, so it never counts as
+  /// a usable replica.
   bool is_ahead = false;
-  /// Fingerprint of the base image. Empty if no image is needed, or if an older build wrote the
-  /// manifest.
+  /// Fingerprint of the base image. Empty if no image is needed, or if an older release of muster
+  /// wrote the manifest.
   std::string image{};
   bool operator==(const sync_manifest&) const = default;
 };
@@ -61,8 +65,8 @@ inline constexpr std::string_view sync_end = "end\n";
 /// @errors errc::corrupt
 result<sync_manifest> parse_sync_manifest(std::string_view text);
 
-/// These functions return the names of a sync's btrfs subvolumes (parts), which are the same on all
-/// members.
+/// These functions return the names of the btrfs subvolumes that a replica update consists of. The
+/// names are the same on all members.
 std::string instance_part(const sync_manifest& note);
 std::string snapshot_part(const std::string& uuid);
 std::string volume_part(const sync_manifest& note, std::uint64_t volume);
@@ -74,12 +78,12 @@ struct sync_number {
   std::uint64_t number = 0;
   auto operator<=>(const sync_number&) const = default;
 };
-/// Parses the sync number from the name of a subvolume (part) of the instance, or of `volume`.
-/// Returns nothing for the name of a snapshot or any other name.
+/// Parses the number of the replica update from the name of a subvolume that holds the instance's
+/// files, or those of `volume`. Returns nothing for the name of a snapshot or any other name.
 std::optional<sync_number> number_of_part(const std::string& name, std::uint64_t volume = 0);
 
-/// The btrfs subvolumes (parts) of one root file system or volume in a sync. They are sent as
-/// differences from a subvolume that both members have.
+/// The btrfs subvolumes that a replica update contains for one root file system or volume. They are
+/// sent as differences from a subvolume that both members have.
 struct part_chain {
   std::uint64_t volume = 0;            ///< the volume's id; 0 for the instance's root file system
   std::vector<std::string> snapshots;  ///< the subvolumes of the snapshots, oldest first
@@ -100,8 +104,8 @@ struct mirror_part {
 /// first, because the other directories keep changing.
 std::vector<mirror_part> mirror_parts(const sync_manifest& note);
 
-/// Returns whether the sync `next` may replace the one that a replica member holds. A sync from a
-/// former owner may arrive late.
+/// Returns whether the update `next` is newer than the update `held` that a replica already has. An
+/// update from a former owner may arrive late.
 bool may_follow(const std::optional<sync_manifest>& held, const sync_manifest& next);
 
 /// A complete replica, as its member reports it.
@@ -115,8 +119,8 @@ struct reported_replica {
 /// The names of the subvolumes that a replica member may have, as far as the owner knows. Unset if
 /// the owner has not asked the member yet.
 using known_parts = std::optional<std::vector<std::string>>;
-/// Returns the owner's subvolumes (parts) that no replica member needs as the base of an
-/// incremental sync.
+/// Returns the owner's subvolumes that no replica member needs as the base of an incremental
+/// update.
 /// @param have the names of all local subvolumes
 /// @param snapshots the snapshots of the instance and its volumes
 std::vector<std::string> unneeded_parts(const std::vector<std::string>& have,

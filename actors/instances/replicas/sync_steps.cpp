@@ -66,8 +66,9 @@ status print_sizes(const std::vector<std::string>& directories) {
   return ok();
 }
 
-/// Commits the current btrfs transaction before copying, because `btrfs send` treats inodes of two
-/// subvolumes as identical if they have the same number and were created in the same transaction.
+/// The current btrfs transaction is committed before the copy is made, because `btrfs send` treats
+/// inodes of two subvolumes as identical if they have the same number and were created in the same
+/// transaction.
 status copy_into_subvolume(const std::string& plain, const std::string& tree) {
   if (auto committed = storage::write_error_watch(plain).sync(); !committed) return committed;
   const auto files = begin_files(tree);

@@ -2,8 +2,8 @@
 #include "actors/instances/container_files.hpp"
 #include "actors/instances/replicas/replicas_core.hpp"
 
-/// Steps that replica syncs of btrfs subvolumes and of plain directories share. Runs in helper
-/// processes (muster-box).
+/// Steps of a replica update (sync) that are the same for btrfs subvolumes and for plain
+/// directories. Runs in helper processes (muster-box).
 namespace muster::instances {
 
 /// Returns the data directory that contains an instance's directory.
@@ -25,8 +25,9 @@ status copy_into_subvolume(const std::string& plain, const std::string& tree);
 /// Ends the sessions that access the instance's files, because later writes would not be sent.
 status end_file_sessions(const std::string& directory);
 
-/// Locks a replica store on the replica member. If the lock's holder is still waiting for the rest
-/// of a sync, kills that process, because its sender has given up or is lost.
+/// Locks the replica directory `store` on the receiving member. If the process that holds the lock
+/// is still waiting for the rest of an update, that process is killed, because its sender has given
+/// up or is lost.
 result<container_lock> lock_store(const std::string& store);
 /// Records whether this process, which holds the replica store's lock, is waiting for the data of a
 /// sync. `lock_store` may kill a waiting process.
@@ -34,8 +35,8 @@ void record_waiting(const std::string& store, bool waits);
 /// Reads a sync's manifest from stdin, and returns it if that sync may replace the stored sync.
 result<sync_manifest> accept_sync(const std::string& store, const std::string& received_ms);
 
-/// Renames the directory `incoming` to `there`, and gives it the identity of a volume or volume
-/// snapshot.
+/// Renames the directory `incoming` to `there`, and records that it belongs to the volume or volume
+/// snapshot `who`.
 status install_volume_directory(const std::string& incoming, const std::string& there,
                                 container_identity who, const std::string& data_dir);
 

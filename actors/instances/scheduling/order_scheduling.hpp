@@ -1,9 +1,9 @@
 #pragma once
 #include "actors/instances/instances_actor.hpp"
 
-/// How a new operation (order) on an instance is scheduled. Operations on one instance run in
-/// sequence, but a forced stop does not wait for operations that also stop the container, or that
-/// only read its files.
+/// How a new operation on an instance is scheduled. Operations on one instance run in sequence, but
+/// a forced stop does not wait for operations that also stop the container, or that only read its
+/// files.
 namespace muster::instances {
 
 enum class order_schedule : unsigned char {

@@ -18,15 +18,16 @@ namespace muster::instances {
 namespace {
 
 namespace fs = std::filesystem;
-/// The file that stores the version identifier (mark) of the file list that was sent to the source.
+/// The file that stores the version identifier of the file list that this member sent to the source
+/// of the refresh.
 constexpr const char* offered_mark = "/mark";
 
 std::string offered_trees_path(const std::string& directory) {
   return directory + "/" + offered_name;
 }
 
-/// Creates `to` as a copy of the directory `tree`. The copy is empty if the instance has never run,
-/// and so has no files of its own.
+/// Creates `to` as a copy of the directory `tree`. An instance that has never run has no files of
+/// its own, so its copy is empty.
 status copy_base_tree(const std::string& tree, const std::string& to) {
   if (storage::make_like(tree, to)) return ok();
   const auto files = begin_files(to);

@@ -6,15 +6,16 @@
 
 /// Refreshes a copy of an instance on another member with the differences from its source. Runs in
 /// helper processes (muster-box). A tree is a subdirectory of an instance's directory that holds a
-/// root file system. `pairs` lists each local tree, followed by its name in the transfer.
+/// root file system. The parameter `pairs` alternates between the name of a local tree and the name
+/// that this tree has in the transfer.
 namespace muster::instances {
 
-/// The subdirectory of the target instance that holds the base copies while the source prepares the
-/// transfer.
+/// The subdirectory of the target instance that holds copies of its existing files while the source
+/// prepares the transfer. The differences are later applied to these copies.
 inline constexpr const char* offered_name = "arrived.offered";
 
-/// On the target: copies the directories in `pairs` as the base of the transfer, and writes the
-/// list of their files to stdout.
+/// On the target: copies the directories in `pairs`, so that the source's differences can be
+/// applied to the copies, and writes the list of their files to stdout.
 status offer_trees(const std::string& directory, const std::vector<std::string>& pairs);
 /// On the source: writes to stdout how its files differ from the target's file list, which is at
 /// the path `list`.

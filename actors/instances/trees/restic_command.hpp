@@ -3,8 +3,8 @@
 
 namespace muster::instances {
 
-/// Paths that exist only in the mount namespace of the helper process and its restic, so that files
-/// have the same path in each backup.
+/// Paths that exist only in the mount namespace of the helper process that runs restic, so that
+/// files have the same path in each backup.
 inline constexpr const char* restic_files = "/run/muster-vault/files";
 inline constexpr const char* restic_secrets = "/run/muster-vault/secrets";
 
@@ -16,7 +16,7 @@ inline constexpr const char* restic_secrets = "/run/muster-vault/secrets";
 /// - secret:NAME: a file with this content, but in `restic_secrets`
 /// - show:NAME: a directory that restic reads
 /// - fill:NAME: an empty directory that restic writes to
-/// - below: an unpacked image, over which `show:rootfs` is the container's overlay
+/// - below: an unpacked image, the lower layer of an overlay whose upper layer is `show:rootfs`
 /// - root: a new directory, in which `rootfs` is restored with the owners that the container needs
 /// - written: another directory that restic writes to
 /// - sparse: zeros in the files that restic writes become holes

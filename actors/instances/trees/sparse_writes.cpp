@@ -31,7 +31,8 @@ constexpr std::size_t sparse_block_bytes = 4096;
 /// Installs the seccomp filter that intercepts large writes. Returns the descriptor on which the
 /// intercepted calls arrive, or -1 if the kernel does not support that.
 int install_write_filter() {
-  // The offsets below, and the arguments of both calls, are those of 64-bit little-endian systems.
+  // The offsets below, and the arguments of pwrite and fallocate, are those of 64-bit little-endian
+  // systems.
   if (sizeof(long) != 8 || std::endian::native != std::endian::little) return -1;
   constexpr std::uint32_t arguments = offsetof(seccomp_data, args);
   constexpr std::uint16_t load = BPF_LD | BPF_W | BPF_ABS;

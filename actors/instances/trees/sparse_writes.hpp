@@ -3,8 +3,9 @@
 
 namespace muster::instances {
 
-/// Keeps the files sparse that the calling thread's child processes write. restic 0.14 allocates
-/// every file in full and writes its zeros out, so a thin disk would not fit the pool it came from.
+/// Makes the child processes of the calling thread write sparse files. restic 0.14 allocates every
+/// file in full and writes its zeros out, so a restored sparse disk might not fit into the pool
+/// that it was backed up from.
 ///
 /// A seccomp filter hands large `fallocate` and `pwrite` calls to a thread, which sets the size
 /// instead of allocating it, and writes only the blocks that are not zero. The resulting content is

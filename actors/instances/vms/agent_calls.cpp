@@ -154,7 +154,8 @@ int run_in_vm(const helper_wish& w) {
   const auto line = call_agent(w.what, message_type::command, command_of(w));
   if (!line) return report_to_client(line.error().detail, not_run);
   send_terminal_size(*line);
-  // Limits the unacknowledged input messages, so that a signal never waits behind input.
+  // The most stdin messages that the agent may leave unacknowledged, so that a forwarded signal
+  // never has to wait behind queued input.
   constexpr int pieces_ahead = 2;
   int untaken = 0;
   for (bool has_input = true;;) {

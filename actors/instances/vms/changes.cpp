@@ -25,7 +25,7 @@ std::vector<std::string> next_start_keys(const container& c, const std::string& 
   if (!has_same_type(running, wanted)) return {"type"};
   std::vector<std::string> keys;
   for (const auto& [attribute, key] : next_start_attributes) {
-    // Earlier releases did not record the priority.
+    // A VM that an earlier release started has no recorded boot priority to compare with.
     const bool is_known =
         std::string_view(attribute) != "priority" || running.attributes.contains(attribute);
     if (is_known &&

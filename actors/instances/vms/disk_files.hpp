@@ -3,8 +3,8 @@
 
 #include <functional>
 
-/// Converts the files of a VM to and from images and backups in the Incus format. Runs in the
-/// helper process (muster-box).
+/// Converts between a VM's files and the Incus formats for images and backups. Runs in the helper
+/// process (muster-box).
 namespace muster::instances::vms {
 
 /// A callback that reports progress.

@@ -19,8 +19,8 @@ namespace muster::instances::vms {
 
 namespace {
 
-/// Returns the description of a volume snapshot that is taken with the instance snapshot `of`. The
-/// description is what links the two snapshots.
+/// Returns the description of a volume snapshot that is taken with the instance snapshot `of`. Only
+/// this description links the volume snapshot to the instance snapshot.
 std::string description_for(const instance_snapshot& of) {
   return "Taken with instance snapshot " + of.uuid;
 }
@@ -114,8 +114,8 @@ private:
 }  // namespace
 
 status snapshot_disks(const subject& of, instance_snapshot made) {
-  // Report and delete the outcome of an earlier copy first, so that it is not attributed to this
-  // snapshot.
+  // If an earlier disk copy has left an unreported result (whether the guest was frozen), report
+  // and delete that result first, so that it is not attributed to this snapshot.
   update_vm_warnings(of.with, of.row, of.box);
   return vm_snapshot(of, std::move(made)).take();
 }

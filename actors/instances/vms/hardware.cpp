@@ -231,8 +231,8 @@ std::vector<std::string> arguments_for(const base_hardware& of, const container&
   };
   add("-name", c.host_name);
   add("-uuid", c.uuid);
-  // Announce the NoCloud data source by SMBIOS, because cloud-init decides whether to run before
-  // the guest may have loaded the CD-ROM driver.
+  // Announce the NoCloud data source by SMBIOS, because the guest may not have loaded its CD-ROM
+  // driver yet when cloud-init decides whether to run.
   if (wants_cloud_init(c)) add("-smbios", "type=1,serial=ds=nocloud");
   add("-display", "none");
   add("-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
@@ -248,8 +248,8 @@ std::vector<std::string> arguments_for(const base_hardware& of, const container&
   add("-cpu", of.processor);
   add("-smp", "1,sockets=1,threads=1,cores=" + to_string(of.cpus_max) +
                   ",maxcpus=" + to_string(of.cpus_max));
-  // An emulated VM gets 8 KiB more, because QEMU 7.2 misses writes during a live migration if the
-  // memory size is a multiple of 256 KiB.
+  // An emulated VM gets 8 KiB of extra memory, because QEMU 7.2 misses writes during a live
+  // migration if the memory size is a multiple of 256 KiB.
   const auto kib = (of.first_mib << 10) + (of.has_kvm ? 0 : 8);
   add("-m", to_string(kib) + "K,slots=" + to_string(memory_slots) +
                 ",maxmem=" + to_string(of.most_mib) + "M");

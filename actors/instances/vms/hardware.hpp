@@ -4,8 +4,8 @@
 /// Derives the hardware of a virtual machine from its configuration. Does no I/O.
 namespace muster::instances::vms {
 
-/// The base hardware of a VM. All but the last three fields are fixed from start to stop, even
-/// across moves.
+/// The hardware of a VM other than its disks and NICs. Only `cpus`, `mib` and `added_mib` change
+/// while the VM runs; the other fields stay the same even across live migrations.
 struct base_hardware {
   bool has_kvm = false;
   std::string processor;  ///< CPU model
@@ -17,7 +17,7 @@ struct base_hardware {
   std::uint64_t most_mib = 0;
   std::vector<std::string> raw{};  ///< the extra QEMU arguments from `raw.qemu`
   std::uint64_t cpus = 1;
-  std::uint64_t mib = 0;  ///< memory that the guest may use; a balloon holds the rest
+  std::uint64_t mib = 0;  ///< the memory that the guest may use; the balloon device takes the rest
   std::vector<std::uint64_t> added_mib{};  ///< sizes of hot-plugged memory modules
 };
 
@@ -54,7 +54,8 @@ struct host_facts {
 };
 
 constexpr std::uint64_t memory_slots = 16;
-/// The slot of a disk that is not required and does not exist.
+/// The placeholder slot of a disk with `required=false` whose source is missing, so that the disk
+/// is not attached.
 constexpr std::uint64_t absent_slot = 999;
 constexpr const char* agent_part = "/agent";
 constexpr const char* cloud_init_part = "/cloud-init";
@@ -68,7 +69,8 @@ bool wants_cloud_init(const container& c);
 
 /// Returns the VM's disks and NICs, without slots.
 vm_device_map vm_devices_of(const container& c);
-/// Assigns the device `one` a slot that no device of `there` uses.
+/// Assigns the device `one` a slot (a PCI Express port or a SCSI id) that no device in the hardware
+/// `there` uses.
 /// @errors errc::refused: all slots are taken
 status find_slot(const hardware& there, vm_device& one);
 /// Returns the hardware with which the VM starts.
@@ -77,8 +79,8 @@ result<hardware> plan_hardware(const container& c, const host_facts& on, bool ha
 /// Returns whether the slot of the device `one` is unused among the devices of `there`.
 bool is_slot_free(const hardware& there, const vm_device& one);
 /// Returns the key in `container::config` that holds a NIC's MAC address for the next start, if
-/// that address differs from the current address. While a VM runs, the NICs in its `container` have
-/// the addresses that the guest uses.
+/// that address differs from the current address. The key is needed because, while a VM runs, the
+/// NICs in its `container` struct keep the MAC addresses that the guest currently uses.
 std::string next_hwaddr_key(const std::string& device);
 
 /// Returns QEMU's arguments, except those for descriptors. The VM begins paused, with one CPU and

@@ -221,8 +221,9 @@ status set_memory(qmp& to, base_hardware& has, std::uint64_t mib) {
     if (auto added = add_memory(to, has.added_mib.size(), more); !added) return added;
     has.added_mib.push_back(more);
   }
-  // The surplus of a new module stays available. A guest that has not brought the module online yet
-  // would otherwise lose that amount from its other memory.
+  // A new memory module may be larger than requested, and the balloon does not take the excess. If
+  // the guest had not brought the module online yet, the balloon would take that amount from the
+  // guest's other memory.
   auto set = to.execute("balloon", {{"value", (mib > there ? has.most_mib : mib) << 20}});
   if (set) has.mib = mib;
   return set;
@@ -245,7 +246,8 @@ std::map<std::string, failure> apply_forwards(const container& c) {
                                        : apply_forward(c, p);
         !set)
       failed.emplace(p.device, set.error());
-  // Without this file, the forwards are applied again at the next change.
+  // If this file is not written, the proxy devices' NAT rules are just applied again at the next
+  // change.
   if (failed.empty()) (void)storage::write_passing_file(applied, forwards_of(c)).ok();
   return failed;
 }
@@ -258,7 +260,8 @@ status unplug_device(const hotplug_context& w, const std::string& name, vm_devic
                      std::chrono::seconds timeout) {
   if (one.kind() == "root")
     return fail(errc::refused, "the root disk can only be changed while the instance is stopped");
-  // An unplug request cannot be withdrawn, and a paused guest would obey it when it resumes.
+  // Refuse while the guest is paused: an unplug request cannot be withdrawn, so the guest would
+  // still release the device when it resumes.
   if (value_in(one.attributes, "bus") != "virtio-scsi" &&
       is_halted(container_directory(w.c.data_dir, w.c.id)))
     return fail(errc::refused,

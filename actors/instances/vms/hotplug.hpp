@@ -37,10 +37,11 @@ result<int> open_disk(const container& c, const std::string& name, const vm_devi
                       const std::string& own_file);
 /// Returns the arguments of `device_add` for a NIC, except for its id and its tap.
 arguments nic_device(const vm_device& one);
-/// Returns the NIC with the MTU that a bridge port needs for the running guest.
+/// Returns `n`. For a bridged NIC, the MTU is replaced by the MTU that the running guest uses.
 nic with_running_mtu(nic n, const vm_device& running);
 
-/// Adds a device. A disk that is not required and does not exist gets `absent_slot`.
+/// Adds a device to the VM. A disk with `required=false` whose source is missing is skipped, and
+/// its slot is set to `absent_slot`.
 status plug_device(const hotplug_context& w, const std::string& name, vm_device& one);
 /// Asks QEMU whether the device exists.
 result<bool> is_plugged(qmp& to, const std::string& name, const vm_device& one);

@@ -22,8 +22,8 @@ namespace {
 /// A marker file in the data directory, which records that KVM has worked on this member.
 constexpr const char* kvm_worked_name = "/kvm-has-worked";
 
-/// Returns the hardware of a small test VM with the same CPU model and SMM setting as `like`. A
-/// BIOS writes nothing to the serial port, so UEFI is used in its place.
+/// Returns the hardware of a small test VM with the same CPU model and SMM setting as `like`. The
+/// test VM uses UEFI even if `like` uses a BIOS, because a BIOS writes nothing to the serial port.
 base_hardware probe_hardware(const base_hardware& like) {
   base_hardware b;
   b.has_kvm = true;

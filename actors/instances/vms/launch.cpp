@@ -86,8 +86,8 @@ void inherit_cpus(const std::filesystem::path& group) {
   }
 }
 
-/// Moves this process to cgroups like those of liblxc. Stopping musterd's service may kill the
-/// processes in its cgroups.
+/// Moves this process into the instance's own cgroups, which are laid out like those that liblxc
+/// creates. In musterd's cgroups, the process might be killed when the musterd service stops.
 /// @param which "monitor" or "container"
 void join_cgroups(const container& c, const char* which) {
   namespace fs = std::filesystem;

@@ -32,7 +32,8 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr int killed_within_ms = 10'000;
-/// File in an incoming VM's run directory: its QEMU process and the identity of its disk file.
+/// A file in the run directory of a VM that is arriving by live migration. It identifies the VM's
+/// QEMU process and its disk file.
 constexpr const char* waiting_name = "/waiting";
 constexpr const char* whole_name = "/whole";
 
@@ -67,8 +68,9 @@ status kill_leftover_processes(const container& c) {
   return ok();
 }
 
-/// Checks the root disk against its configured size, which project limits count. A backup or a
-/// changed profile may specify less than the disk has.
+/// Checks that the root disk is not larger than its configured size, because project limits count
+/// only the configured size. A backup or a changed profile may specify a smaller size than the disk
+/// has.
 status check_root_size(const container& c) {
   constexpr std::uint64_t rounded_by = 16U << 20;  // pools of other servers round sizes up
   std::error_code none;
@@ -138,8 +140,9 @@ std::optional<incoming_vm> find_incoming_vm(const std::string& directory) {
   return is_alive(one.qemu) ? std::optional(one) : std::nullopt;
 }
 
-/// Returns the QEMU of a completely received VM, if it uses the current disk file. The files may
-/// have been replaced by another transfer since.
+/// Returns the QEMU process of a VM that has completely arrived by live migration, provided that
+/// the process still uses the VM's current disk file. Another transfer may have replaced the files
+/// in the meantime.
 std::optional<process_mark> completed_incoming_vm(const container& c) {
   const auto directory = directory_of(c) + incoming_name;
   const auto one = find_incoming_vm(directory);
@@ -183,8 +186,8 @@ result<std::string> content_fingerprint(const container& c, const std::string& n
   return std::to_string(::lseek(file.fd, 0, SEEK_END)) + " " + sha256_hex(head);
 }
 
-/// Adapts a device of an incoming VM to this member's volumes and host-side settings. The
-/// attributes that the guest sees do not change.
+/// Adapts a device of a VM that is arriving by live migration to this member's volumes and
+/// host-side settings. The attributes that the guest sees do not change.
 status localize(const container& c, const std::string& name, vm_device& one, const vm_device& here,
                 const string_map& moved) {
   const auto mark = value_in(one.limits, "content");

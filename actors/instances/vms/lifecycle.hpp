@@ -20,8 +20,8 @@ status pause_vm(const helper_wish& w);
 status resume_vm(const helper_wish& w);
 status reconfigure_vm(const helper_wish& w);
 
-/// Records a fingerprint of each read-only disk in `all`, so that the target of a move can compare
-/// its own copy of the disk.
+/// Records a fingerprint of each read-only disk in `all`, so that the target of a live migration
+/// can check that its own copy of the disk is the same.
 status mark_read_only_disks(const container& c, hardware& all);
 /// Starts a QEMU that waits for the disks and the memory of a live move. The VM's hardware
 /// description and empty disks must already have arrived.
@@ -38,7 +38,8 @@ string_map moved_volumes_in(const std::string& dir);
 result<int> incoming_socket(const std::string& directory, bool for_memory);
 /// Succeeds if the incoming VM has arrived completely, so that a start would resume it.
 status confirm_incoming(const std::string& directory);
-/// Kills an incoming VM that waits in the directory. Its files are kept.
+/// Kills the QEMU process in this directory that is waiting for an incoming live migration, or to
+/// be resumed after one. The VM's files are kept.
 void kill_incoming(const std::string& directory);
 
 }  // namespace muster::instances::vms

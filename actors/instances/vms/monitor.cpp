@@ -102,8 +102,9 @@ private:
       const auto said = json_object::parse(events_.substr(0, end));
       events_.erase(0, end + 1);
       const auto event = said ? said->text("event") : "";
-      // After a reset or a closed port, the agent's session is dropped. The port may be open again
-      // by now, in which case the running agent answers the new hello.
+      // After the guest resets or closes the virtio port, the session with the agent is dropped.
+      // The port may be open again by now, in which case the running agent answers the `hello`
+      // frame that starts a new session.
       const bool has_gone =
           event == "RESET" || (event == "VSERPORT_CHANGE" && !said->object("data").flag("open"));
       const bool has_come = event == "RESUME" && !std::exchange(has_begun_, true) && is_incoming_;
@@ -112,7 +113,8 @@ private:
         if (has_come || event != "RESET") agent_.send_frame(channels::kind::hello);
       }
       if (event == "RESET" && said->object("data").flag("guest")) deflate_for_boot();
-      if (has_come) is_balloon_due_ = true;  // the VM may have been moved while booting
+      // The VM may have been migrated while booting, with an empty balloon.
+      if (has_come) is_balloon_due_ = true;
       if (event == "DEVICE_DELETED" && said->object("data").has("device"))
         (void)storage::write_passing_file(directory_ + run_name + unplugged_name, "").ok();
       if (event == "BLOCK_IO_ERROR" && said->object("data").text("action") == "stop" &&
@@ -127,8 +129,8 @@ private:
   }
 
   /// Empties the balloon while a guest with hot-plugged memory boots. Until the agent has brought
-  /// the added modules online, the balloon would take their share from the guest's remaining
-  /// memory.
+  /// the added modules online, an inflated balloon would take all of its pages from the memory that
+  /// the guest started with.
   void deflate_for_boot() {
     const auto has = load_hardware(directory_ + run_name);
     if (!has || has->base.added_mib.empty()) return;

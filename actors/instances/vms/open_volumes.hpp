@@ -2,8 +2,8 @@
 #include "schemas/attached_volumes.hpp"
 
 /// Finds the volumes that running VMs have open. A new `source` of a disk takes effect at the next
-/// start. Until then QEMU keeps a volume open that no record names, so only the VM's member knows
-/// that the volume is in use.
+/// start. Until then QEMU keeps a volume open that no device in the cluster state names, so only
+/// the member that runs the VM knows that the volume is in use.
 namespace muster::instances::vms {
 
 /// Returns the volumes that the VM writes to although its devices no longer name them.

@@ -55,8 +55,9 @@ result<bool> has_mirror_status(const result<json_object>& job, const char* wante
   return job->text("status") == wanted;
 }
 
-/// Pauses an emulated VM that has hot-plugged memory modules. During a migration, QEMU would miss
-/// writes to memory of the modules' size: see `arguments_for`.
+/// Pauses an emulated VM that has hot-plugged memory modules. During a live migration, QEMU 7.2
+/// misses writes to memory blocks whose size is a multiple of 256 KiB, which the modules' size is:
+/// see `arguments_for`.
 status stop_if_writes_are_missed(qmp& of) {
   const auto kvm = of.query("query-kvm");
   const auto modules = kvm ? of.query("query-memory-devices") : kvm;
@@ -129,7 +130,8 @@ status end_mirrors(qmp& to, const std::vector<std::string>& nodes) {
   for (const auto& node : nodes) {
     const auto is_ready = has_mirror_status(query_mirror_job(to, node), "ready");
     if (!is_ready) return is_ready.error();
-    // Cancelling a job that is ready completes it.
+    // Cancelling a mirror job in the state "ready" makes QEMU finish the copy instead of aborting
+    // it.
     auto ended = to.execute("block-job-cancel", {{"device", job_of(node)}});
     if (ended)
       ended =

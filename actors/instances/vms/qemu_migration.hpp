@@ -11,7 +11,8 @@ std::string copy_node_of(const std::string& node);
 /// Returns the size of a block node.
 result<std::uint64_t> node_bytes(qmp& of, const std::string& node);
 
-/// Called while a copy makes progress. A failure aborts the copy.
+/// A callback that is called while a copy makes progress. If it returns a failure, the copy is
+/// aborted.
 using progress = std::function<status()>;
 
 /// Starts mirroring each block node to the node named by `copy_node_of`, and waits until the copies

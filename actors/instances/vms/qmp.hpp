@@ -21,8 +21,8 @@ struct argument {
 };
 using arguments = std::vector<argument>;
 
-/// A QMP client. Each socket serves one client at a time; others wait. The socket "qmp" is for the
-/// holder of the instance's lock.
+/// A QMP client. Each QMP socket of a VM serves one client at a time, and other clients wait. The
+/// socket named "qmp" is reserved for the process that holds the instance's lock.
 class qmp {
 public:
   /// Connects to a QMP socket of a VM.

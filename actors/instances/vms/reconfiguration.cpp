@@ -67,7 +67,7 @@ private:
 
   /// Returns how long to wait for the guest to release a device or vCPU. The timeout is short if
   /// the last attempt failed, so that a guest that ignores the request does not delay every later
-  /// edit.
+  /// configuration change.
   [[nodiscard]] std::chrono::seconds release_timeout(const std::string& subject) const {
     return std::chrono::seconds(failed_before_.contains(subject) ? 1 : 20);
   }

@@ -38,7 +38,8 @@ status connect_by_routes(const container& c, const nic& n) {
 }
 
 /// Returns the MTU for a tap on a bridge. The configured values take precedence over the bridge's
-/// current MTU, because the bridge may get a new `bridge.mtu` a moment later than its ports.
+/// current MTU, because a new `bridge.mtu` may be applied to the bridge a moment later than to its
+/// ports.
 std::string mtu_of_port(const nic& n) {
   if (!n.mtu.empty() || !n.bridge_mtu.empty()) return n.mtu.empty() ? n.bridge_mtu : n.mtu;
   const auto bridge = read_interface_settings(n.link);

@@ -11,8 +11,8 @@ result<int> open_tap(const container& c, const nic& n);
 status connect_tap(const container& c, const nic& n);
 /// Takes the tap out of its network. The guest keeps its NIC.
 status disconnect_tap(const container& c, const nic& n);
-/// Disconnects the tap of the NIC `was`, and gives the tap the network namespace and the name that
-/// the NIC `n` needs.
+/// Disconnects a NIC's tap interface, and gives the tap the network namespace and the name that the
+/// new configuration `n` needs. `was` is the NIC's previous configuration.
 status move_tap(const container& c, const nic& was, const nic& n);
 /// Applies the tap's filter, rate limits, queue length and MTU.
 status apply_tap_settings(const container& c, const nic& n);

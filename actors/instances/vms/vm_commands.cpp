@@ -47,9 +47,10 @@ status make_first_tree(const helper_wish& w) {
   return made ? grow_root(files_of(c), bytes) : made;
 }
 
-/// Copies the VM's subdirectory in the option `from`, or by default its current files, to the
-/// option `to`, unless `to` is empty. `w.command` lists volumes to copy at the same point in time:
-/// pairs of a volume's directory and the copy's `files` directory.
+/// Copies a VM's files. The option `from` names the source subdirectory, and defaults to the VM's
+/// current files. The option `to` names the destination; if it is empty, only volumes are copied.
+/// `w.command` lists the volumes to copy at the same point in time, as pairs of a volume's
+/// directory and the copy's `files` directory.
 status copy_vm_tree(const helper_wish& w) {
   auto c = w.what;
   const auto directory = container_directory(c.data_dir, c.id);
@@ -106,7 +107,8 @@ status check_command_owns_files(const helper_wish& w) {
   return own ? Verb(w) : own;
 }
 
-/// Cleans up a VM before the container command discards its files.
+/// Cleans up a VM before its files are discarded by the helper command that containers and VMs
+/// share.
 status clean_up_before_removal(const helper_wish& w) {
   if (is_of_another(w.what)) return ok();
   if (qemu_of(w.what)) return fail(errc::refused, "The instance is running");
@@ -125,7 +127,7 @@ int print_kvm_status(const std::string& data_dir) {
 std::optional<int> run_vm_command(const std::string& command, const helper_wish& w, locker locked) {
   if (command == "try-kvm") return print_kvm_status(w.what.data_dir);
   const auto directory = container_directory(w.what.data_dir, w.what.id);
-  // A VM that no longer has a record is recognized by its files.
+  // For an instance that is no longer in the cluster state, the files tell whether it is a VM.
   if (w.what.uuid.empty() ? !has_run_here(directory) : !w.what.is_machine) return std::nullopt;
   if (command == "exec") return run_in_vm(w);
   if (command == "console") return attach_vm_console(w);

@@ -27,13 +27,14 @@ public:
 /// @errors errc::refused says why KVM cannot be used
 status check_kvm(const std::string& data_dir = {});
 
-/// Copies a VM's files, as `instance_driver::keep` does, and its volumes at the same point in time.
-/// The caller must be the instance's running operation, and must hold the volumes' locks.
+/// Copies a VM's files, as `instance_driver::copy_files` does, and its volumes at the same point in
+/// time. Must be called from the operation that is currently running on the instance. The caller
+/// must hold the volumes' locks.
 /// @param to if empty, only the volumes are copied
 status copy_disks(const container& c, const std::string& to, const std::string& into,
                   const volume_copies& volumes);
-/// Locks a volume from within an operation on an instance. The lock's holder may itself be waiting
-/// for that operation, so the wait times out after 30 s to avoid a deadlock.
+/// Locks a volume from within an operation on an instance. Whoever holds the volume's lock may be
+/// waiting for that same operation, so the wait times out after 30 s to avoid a deadlock.
 /// @errors errc::timed_out
 result<container_lock> lock_volume(const std::string& directory, const std::string& name);
 /// Returns whether the VM runs and has the volume in that directory open for writing.

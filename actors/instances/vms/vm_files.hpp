@@ -17,13 +17,14 @@ constexpr const char* root_name = "/root.img";
 constexpr const char* run_name = "/machine";
 /// The run directory of a VM that is arriving by a live move and has not been resumed yet.
 constexpr const char* incoming_name = "/arrived-machine";
-/// A directory among the files that are sent before a live move. The target turns it into
-/// `incoming_name`.
+/// A directory among the files that are sent before a live migration. The target member makes it
+/// the run directory of the arriving VM (`incoming_name`).
 constexpr const char* precopy_directory_name = "/ahead";
 
 /// Marker in the run directory: QEMU mirrors the disk for the holder of the instance's lock.
 constexpr const char* mirrored_name = "/mirrored";
-/// Marker in the run directory: a device was unplugged since the last comparison with QEMU.
+/// A marker file in the run directory. It says that QEMU has unplugged a device since the recorded
+/// hardware was last compared with QEMU's.
 constexpr const char* unplugged_name = "/unplugged";
 /// File in the run directory: a `copy_outcome` that musterd has not reported yet.
 constexpr const char* last_copy_name = "/last-copy";

@@ -20,10 +20,12 @@ namespace {
 /// How long a volume directory without a record is kept. After this time, no write of its record
 /// can still be pending.
 constexpr std::uint64_t orphan_min_age_ms = 20'000;
-/// How long a received volume directory is kept while its announced record is missing.
+/// How long a volume directory that was received from another member is kept while the volume has
+/// not appeared in the cluster state.
 constexpr std::uint64_t arrived_least_ms = 900'000;
 constexpr std::uint64_t minute_ms = 60'000;
-/// A new owner puts the files of a moved volume in place just after the commit.
+/// How long to wait for the new owner of a moved volume to confirm that it has the files. The new
+/// owner puts the files in place just after the move is committed.
 constexpr auto confirmation_timeout = std::chrono::seconds(5);
 constexpr auto confirmation_interval = std::chrono::milliseconds(50);
 
@@ -35,8 +37,8 @@ void resolve_deferred_snapshot(const instances_settings& with, member_id self, c
   (void)with.write(settle_warning{snapshot_waits, self, key_of(v)}, {}, "schedule").ok();
 }
 
-/// Returns whether a snapshot is due: by its schedule, or because an earlier version deferred one
-/// until no running instance used the volume.
+/// Returns whether a snapshot is due: by its schedule, or because an earlier release postponed a
+/// snapshot until no running instance used the volume.
 bool should_take_snapshot(const instances_settings& with, const acting_member& me, const volume& v,
                           std::uint64_t began_ms, std::uint64_t now_ms) {
   const bool owed = has_deferred_snapshot(me, v);
@@ -47,19 +49,21 @@ bool should_take_snapshot(const instances_settings& with, const acting_member& m
 
 /// A directory without a record, and how long it must be kept.
 struct orphaned_directory {
-  /// Identifies the directory and its transfer; changes when the sender announces another transfer.
+  /// Identifies the directory and the transfer that brought it. The value changes when the sender
+  /// begins another transfer.
   std::string seen_as;
   std::uint64_t least_ms;
 };
 
-/// Returns the identity and the minimum retention time of a volume directory without a record.
-/// @param behind the directories of volumes that still have a record but now live on another member
+/// Describes a volume directory that no volume in the cluster state refers to, and how long the
+/// directory must be kept.
+/// @param behind the local directories of volumes that still exist but are now on another member
 orphaned_directory describe_orphan(const volumes::place& place,
                                    const std::set<std::string>& behind) {
   const auto directory = place.directory();
   const auto was = storage::load_provenance(place.data_dir, directory);
-  // A volume that was in use on this member may still be marked as newly received. That mark is
-  // ignored.
+  // A directory may still carry the token of the transfer that brought it, although its volume has
+  // since been in use on this member. The token is ignored in that case.
   const auto last =
       behind.contains(directory) ? read_last_record(directory) : fail(errc::not_found, "");
   const auto* used = last ? std::get_if<volume>(&last->row) : nullptr;
@@ -82,7 +86,7 @@ result<volumes::volume_lock> try_lock_volume(const volumes::place& place) {
   return volumes::volume_lock::take(place.directory(), container_lock::when_held::refuse);
 }
 
-/// Claims the directories of a volume and its snapshots for this server.
+/// Records that the directories of a volume and its snapshots belong to this server.
 void claim_directories(const state_view& s, const volume& v, volumes::place files) {
   volumes::own(files);
   for (const auto& one : s.all<volume_snapshot>(project_id{v.head.id.value})) {
@@ -100,8 +104,8 @@ std::optional<volume> volume_with_uuid(const state_view& s, const std::string& u
   return std::nullopt;
 }
 
-/// Keeps the former files of a moved volume permanently. The volume was lost before its new owner
-/// confirmed the files, so they may be the only copy.
+/// Keeps the old local files of a moved volume permanently. The volume was lost on its new member
+/// before that member confirmed that it had the files, so the local files may be the only copy.
 void keep_permanently(const instances_settings& with, const volumes::place& files) {
   storage::remove_provenance(with.data_dir, files.directory());
   with.log(files.directory() +
@@ -187,7 +191,7 @@ void remove_orphaned_volumes(const instances_settings& with, const acting_member
   const auto all = volumes::left_over(*me->view, with.data_dir);
   const auto behind = superseded_directories(*me->view, all);
   for (const auto& directory : behind)
-    // Without this marker, the trash would keep the directory for only an hour.
+    // With this marker file, the trash keeps the directory for longer than the usual hour.
     (void)storage::write_passing_file(directory + lost_name, "").ok();
   for (const auto& place : all) {
     const auto alone = try_lock_volume(place);
@@ -204,7 +208,7 @@ void release_moved_volumes(const instances_settings& with) {
   const auto me = with.acting();
   if (!me) return;
   auto moved = volumes::moved_away(with.data_dir);
-  // The periodic pass decides about moves that are not committed.
+  // Moves that are not committed to the cluster state are left to the periodic maintenance.
   std::erase_if(moved, [&](const auto& one) { return !volume_with_uuid(*me->view, one.uuid); });
   if (!moved.empty()) discard_moved_files(with, moved, confirmation_timeout);
 }

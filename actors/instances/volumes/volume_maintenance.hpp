@@ -4,7 +4,8 @@
 /// Periodic maintenance of this member's custom volumes.
 namespace muster::instances {
 
-/// Removes volume files that have had no record for several passes.
+/// Removes volume directories that no volume in the cluster state has referred to for several
+/// consecutive calls.
 void remove_orphaned_volumes(const instances_settings& with, const acting_member& before,
                              volume_rounds& rounds);
 

@@ -6,8 +6,8 @@ namespace muster::keeper {
 
 /// A storage driver. `make` and `remove` run programs; both block and are idempotent.
 struct pool_driver : driver {
-  /// The configuration keys whose values `make` may choose. If the user unsets such a key, it keeps
-  /// the chosen value.
+  /// The configuration keys whose values `make` may choose. If the user unsets such a key, the
+  /// value that `make` chose stays in effect.
   std::vector<std::string_view> chosen{};
   /// Creates, verifies or updates the pool. Returns the member-specific keys that it chose.
   std::function<result<string_map>(const pool_request&)> make;

@@ -57,7 +57,8 @@ status resize_tmpfs(const pool_request& w, const std::string& place) {
   return mount_tmpfs("remount," + size_option(w, held), place);
 }
 
-/// Claims the pool. An empty tmpfs is treated as new, whatever was recorded before the reboot.
+/// Marks the pool's directory as belonging to this server. An empty tmpfs is treated as a new pool,
+/// even if the pool existed before a reboot.
 status claim_tmpfs(pool_request w, const std::string& place) {
   std::error_code failed;
   if (fs::is_empty(place, failed)) {

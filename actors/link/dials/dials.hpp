@@ -11,8 +11,9 @@
 /// time out. Does no I/O.
 namespace muster::link {
 
-/// Limits the number of concurrent TLS handshakes, the costly part of connecting. A slot is freed
-/// when its attempt ends, or after a second, when the attempt is only waiting for the peer.
+/// Limits the number of concurrent TLS handshakes, the costly part of connecting. Each connection
+/// attempt takes a slot. The slot is freed when the attempt ends, or after a second at most,
+/// because by then the attempt is only waiting for the peer.
 class handshake_slots {
 public:
   using time = std::chrono::steady_clock::time_point;

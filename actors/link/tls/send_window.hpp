@@ -5,8 +5,8 @@
 namespace muster::tls {
 
 /// Returns how many bytes a connection may have in flight so that it uses the link fully but adds
-/// only about 10 ms to its queue. A fixed minimum makes competing connections converge on equal
-/// shares.
+/// only about 10 ms of queueing delay. The result has a fixed minimum, which makes competing
+/// connections converge on equal shares.
 std::uint64_t window_bytes(std::uint64_t bytes_per_second, std::chrono::microseconds idle_rtt,
                            std::uint64_t segment_bytes);
 

@@ -77,8 +77,8 @@ public:
     if (::geteuid() != 0) return ok();  // without root, the bridge was never created
     const bridge_link link(data_dir_, built.name);
     if (auto gone = link.remove(); !gone) return gone;
-    // If an interface of this name belongs to someone else, the chains in the shared table may be
-    // theirs too, and are not deleted.
+    // If an interface of this name was not created by this member, the chains for that name in the
+    // shared nftables table may belong to its creator too, so they are not deleted.
     if (link.find())
       for (const auto which :
            {bridge_table::filter, bridge_table::nat4, bridge_table::nat6, bridge_table::ports})

@@ -65,8 +65,8 @@ result<std::optional<host_net::link>> bridge_link::find() const {
   return found;
 }
 
-/// Reads the addresses and ports that muster may have added to the bridge. Their file is written
-/// before each addition and after each removal.
+/// Reads the addresses and ports that muster may have added to the bridge. The file that lists them
+/// is written before each addition and after each removal, so it never misses one.
 bridge_link::additions bridge_link::recorded() const {
   additions added;
   const auto text = storage::read_file(network_directory(data_dir_, name_) + "/added");
@@ -99,7 +99,8 @@ status bridge_link::create(const network_task& task) const {
   host_net::batch commands;
   if (::if_nametoindex(unmarked.c_str()) != 0) commands.add({"link", "del", "dev", unmarked});
   commands.add({"link", "add", "dev", unmarked, "address", default_hwaddr(task), "type", "bridge"});
-  // Until its MTU is changed once, a bridge follows the smallest MTU of its ports.
+  // A bridge follows the smallest MTU of its ports until its own MTU has been changed once, so the
+  // MTU is changed here and then changed back.
   commands.add({"link", "set", "dev", unmarked, "alias", mark, "mtu",
                 std::to_string(default_bridge_mtu + 1)});
   commands.add({"link", "set", "dev", unmarked, "mtu", std::to_string(default_bridge_mtu)});
@@ -132,8 +133,8 @@ status bridge_link::set_properties(const network_task& task, const host_net::lin
     set({"type", "bridge", "nf_call_iptables", filters ? "1" : "0", "nf_call_ip6tables",
          filters ? "1" : "0"});
   }
-  // A bridge that the first release created keeps its MAC address until `bridge.hwaddr` is
-  // configured.
+  // A bridge that muster's first release created keeps its existing MAC address until
+  // `bridge.hwaddr` is configured.
   const bool needs_default =
       previous_config(task).hwaddr || (task.previous && task.previous->name != name_);
   const auto hwaddr = config.hwaddr   ? config.hwaddr

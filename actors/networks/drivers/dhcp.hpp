@@ -8,7 +8,7 @@ namespace muster::networks {
 class dhcp_server {
 public:
   /// Refers to the dnsmasq of a network, without starting it.
-  /// @param place the network's name on this member
+  /// @param place the name that identifies the network's files on this member
   dhcp_server(std::string data_dir, std::string place);
 
   [[nodiscard]] bool is_running() const { return program_.pid() != 0; }

@@ -1,7 +1,8 @@
 #pragma once
 #include "schemas/basic/result.hpp"
 
-/// Kernel settings that apply to the whole host, and the alias that marks this member's interfaces.
+/// Kernel settings that apply to the whole host, and the interface alias (ifalias) that marks the
+/// interfaces which this member created.
 namespace muster::networks {
 
 /// Returns the interface alias that marks a bridge or uplink as this member's. It differs between

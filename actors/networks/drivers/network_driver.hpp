@@ -4,8 +4,9 @@
 
 #include <memory>
 
-/// The network types. Each has a file in this directory and an entry in network_drivers.cpp. What
-/// the Raft log and instances need to know about a type is in schemas/network_kinds.hpp.
+/// The network types. Each has a file in this directory and an entry in network_drivers.cpp. The
+/// properties of a type that the state machine and the instance code need are in
+/// schemas/network_kinds.hpp.
 namespace muster::networks {
 
 class wireguard;

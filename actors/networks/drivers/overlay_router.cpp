@@ -48,8 +48,8 @@ status set_gateway_link(const overlay_router& router) {
   return commands.run(router.space);
 }
 
-/// Adds the router's missing routes to this member's running NICs. A NIC gets its routes when it is
-/// plugged in, but they may have been lost since.
+/// Adds the routes to this member's running NICs that are missing in the overlay network's router.
+/// The routes are added when a NIC is plugged in, but may have been lost since.
 status restore_nic_routes(const overlay_router& router,
                           const std::vector<host_net::route>& actual) {
   std::set<net::prefix> routed;

@@ -24,7 +24,7 @@ status reconcile_host_routes(const overlay_router& router);
 /// if there is no other member.
 /// @param carrier the namespace that carries the tunnel's packets: the host's, or WireGuard's
 status reconcile_tunnel(const overlay_router& router, const host_net::netns& carrier);
-/// Deletes the tunnel unless it is encrypted.
+/// Deletes the VXLAN interface to the other members, unless its packets go through WireGuard.
 status remove_plain_tunnel(const overlay_router& router);
 /// Updates the router's routes.
 /// @param applied the routes of the last call; updated by this call

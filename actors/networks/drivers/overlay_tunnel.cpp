@@ -136,9 +136,9 @@ private:
     return read ? commands.run(router_.space) : read;
   }
 
-  /// Reconciles the policy rules that select a member's return route table by packet mark. The
-  /// first rule sends unmarked packets to the main table, so that they skip the rules of all
-  /// members.
+  /// Reconciles the policy rules that route replies back through the member by which a connection
+  /// came. A packet mark selects that member's routing table. The first rule sends unmarked packets
+  /// to the main table, so that they skip the per-member rules.
   [[nodiscard]] status return_rules() const {
     constexpr unsigned first_priority = 100;
     std::set<host_net::mark_rule> wanted;

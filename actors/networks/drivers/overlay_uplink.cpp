@@ -28,7 +28,8 @@ status set_uplink_pair(const overlay_router& router, const uplink& link) {
   if (*outside && (*outside)->alias != uplink_mark(router))
     return fail(errc::refused, "The uplink needs the interface name " + link.host_name +
                                    ", which another interface of this member has: rename it");
-  // The interface belongs to a former router of this network, which some process keeps alive.
+  // The host's end of the veth pair is left from an earlier router namespace of this network, which
+  // some process keeps alive.
   if (*outside) commands.add({"link", "del", "dev", link.host_name});
   if (auto gone = commands.run({}); !gone) return gone;
   return host_net::run({}, {"ip", "link", "add", "dev", link.host_name, "type", "veth", "peer",
@@ -51,8 +52,9 @@ status set_uplink_end(const host_net::netns& where, const std::string& name,
   return commands.run(where);
 }
 
-/// Returns the prefixes that the host routes into the uplink: the subnets without NAT, the external
-/// routes of NICs, and the internal addresses of forwards and load balancers.
+/// Returns the prefixes that the host routes into the veth pair that leads to the network's router:
+/// the subnets without NAT, the external routes of NICs, and the internal addresses of forwards and
+/// load balancers.
 std::set<net::prefix> uplink_destinations(const network_model& model) {
   const auto routed = net::host_routes_of(model.row);
   std::set<net::prefix> all(routed.begin(), routed.end());
@@ -65,9 +67,9 @@ std::set<net::prefix> uplink_destinations(const network_model& model) {
   return all;
 }
 
-/// Returns why the host must not route `destination` into the uplink; empty if it may. The state
-/// machine has checked this against the members' host reports, but a report can be outdated, and a
-/// network can be older than those checks.
+/// Returns why the host must not route `destination` to the network's router; empty if it may. The
+/// state machine has checked this against the addresses and routes that the members report, but a
+/// report can be outdated, and the network may have been created before that check existed.
 std::string host_route_conflict(const network_model& model, const net::prefix& destination,
                                 const std::vector<host_net::route>& others) {
   for (const auto& host : model.hosts)
@@ -83,8 +85,8 @@ std::string host_route_conflict(const network_model& model, const net::prefix& d
   return {};
 }
 
-/// Returns whether another member on this host routes the destination into its router of the
-/// network.
+/// Returns whether another member that runs on the same host already routes the destination to its
+/// own router for this network.
 bool is_routed_by_sibling(const overlay_router& router, const net::prefix& destination,
                           const std::vector<host_net::route>& others) {
   const auto id = ":" + std::to_string(router.model.row.head.id.value);

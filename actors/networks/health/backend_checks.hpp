@@ -17,8 +17,9 @@ struct backend_check {
   std::chrono::milliseconds timeout{30'000};
   unsigned successes = 3;  ///< consecutive successes until the backend is online
   unsigned failures = 3;   ///< consecutive failures until the backend is offline
-  /// Set for an application's replicas: the load balancer port that leads to them. A replica gets
-  /// no traffic until it has answered a check, provided that another replica of this port answers.
+  /// Set only if the backend is a replica of an application: the load balancer port that leads to
+  /// the application's replicas. A replica gets no traffic until it has answered a check, provided
+  /// that another replica behind this port answers.
   std::string among{};
   bool operator==(const backend_check&) const = default;
 };

@@ -17,7 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr auto looked_at_every = 50ms;
-/// A UDP backend counts as healthy if no error arrives within this time. The probe is an empty
+/// A UDP backend counts as healthy if no ICMP error arrives within this time. The probe is an empty
 /// datagram, which gets no reply.
 constexpr auto silence_of_udp = 1s;
 

@@ -28,7 +28,8 @@ public:
   /// Replaces the set of checks.
   /// @param all the checks, keyed by the namespace file of their router
   void watch(const std::map<std::string, std::vector<backend_check>>& all);
-  /// Returns the backends of a router that must not get traffic, formatted by `text_of`.
+  /// Returns the backends behind this router that must not get traffic, each as the `text_of` its
+  /// check.
   [[nodiscard]] std::set<std::string> offline_backends(
       const std::string& router, const std::vector<backend_check>& among) const;
 
@@ -39,7 +40,8 @@ private:
     std::chrono::steady_clock::time_point due{};
     int socket = -1;  ///< open while a probe is in flight
   };
-  /// The router's namespace file and the `text_of` the check.
+  /// Identifies a check: the path of the router's namespace file, and the check formatted by
+  /// `text_of`.
   using key = std::pair<std::string, std::string>;
 
   void run();

@@ -85,8 +85,8 @@ private:
     return {.has_run = true, .has_failed = !done};
   }
 
-  /// Reconciles the host's side of all networks. Returns false if the host report still has to be
-  /// written to the cluster state.
+  /// Reconciles the host settings that all networks share. Returns false if the report of the
+  /// host's addresses, routes and ports still has to be written to the cluster state.
   bool reconcile_host(const acting_member& me, const job_request& request,
                       const std::vector<network>& networks, warning_set& found) {
     std::vector<network> overlays;
@@ -138,8 +138,8 @@ private:
 
   void probe_tunnels(const acting_member& me, const std::vector<network>& overlays,
                      warning_set& found) {
-    // One probe for all plain networks and one for all encrypted networks, because their tunnels
-    // take the same path.
+    // The tunnels are tested through one unencrypted and one encrypted network, because the tunnels
+    // of all networks of the same kind take the same path.
     tunnel_probes probes;
     for (const auto& row : overlays)
       if (router_of(row).exists())

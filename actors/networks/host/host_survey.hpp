@@ -12,7 +12,8 @@ constexpr std::size_t reported_items_max = 512;  ///< the most entries in each l
 std::vector<net::prefix> foreign_addresses(const std::string& data_dir, const state_view& s,
                                            const host_links& host, const shared_addresses& shared);
 
-/// Returns this member's host report, without its `head`.
+/// Returns the report of this host's addresses, routes and listening ports. The field `head`, which
+/// identifies the record in the cluster state, is not filled in.
 /// @param resolves_name whether to look up the member's host name again, which can take seconds
 result<host_report> survey_host(const std::string& data_dir, const acting_member& me,
                                 const host_links& host, const shared_addresses& shared,

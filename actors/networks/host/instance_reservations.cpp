@@ -44,8 +44,9 @@ void instance_reservations::read_records(const acting_member& me, bool is_whole)
   for (const auto& i : me.view->referring<instance>(by_id(table::member, me.self))) {
     if (i.owner != me.self || (!is_whole && i.head.modified <= seen_)) continue;
     const auto c = instances::container_of(*me.view, i, data_dir_);
-    // Do not write reservations for an overlay NIC without a lease: the instance's start may have
-    // leased and reserved an address since these records were read.
+    // Do not write DHCP reservations while a NIC on an overlay network has no address lease in this
+    // view of the cluster state. A concurrent start of the instance may have leased and reserved an
+    // address since the view was taken.
     const auto is_veth = [](const instances::nic& n) { return n.type == instances::wire_type; };
     if (std::none_of(c.nics.begin(), c.nics.end(), is_veth) || state::has_leases(*me.view, i))
       instances::reserve(c);

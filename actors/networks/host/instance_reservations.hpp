@@ -14,8 +14,9 @@ class instance_reservations {
 public:
   explicit instance_reservations(std::string data_dir) : data_dir_(std::move(data_dir)) {}
   /// Updates the reservations and routes.
-  /// @param is_whole check all instances, not only those that have changed
-  /// @errors errc::refused: the host has another route to one of the ranges
+  /// @param is_whole if true, all instances are checked, not only those that have changed
+  /// @errors errc::refused: the host already has a foreign route to a subnet that should be routed
+  /// to an instance
   status reconcile(const acting_member& me, bool is_whole);
 
 private:
@@ -25,7 +26,8 @@ private:
 
   std::string data_dir_;
   std::map<net::prefix, std::string> routes_{};  ///< interface name by destination
-  std::set<std::string> links_{};   ///< interfaces on which muster's routes belong to this member
+  /// The interfaces on which this member manages the routes that muster has added.
+  std::set<std::string> links_{};
   log_index seen_{};                ///< log index of the last pass
   std::set<std::string> strays_{};  ///< reservation files that were unused in the last pass
 };

@@ -39,8 +39,8 @@ firewall_openings openings_for(const acting_member& me, const std::vector<networ
   return openings;
 }
 
-/// Returns the internal address to which the host's NAT rules translate the connection, or nothing
-/// if no forward or load balancer matches it.
+/// Returns the address to which the host's NAT rules redirect the connection on its way to an
+/// overlay network's router. Returns nothing if no forward or load balancer matches the connection.
 std::optional<net::address> inner_for(const std::vector<network_service>& services,
                                       const host_net::tracked_connection& connection) {
   for (const auto& [published, inner] : services) {
@@ -68,7 +68,7 @@ status overlay_host::delete_stale_connections(const host_model& model) {
   auto wanted = model.on_members;
   for (auto& service : wanted) service.published.default_target.reset();
   for (auto service : model.on_shared_addresses) {
-    // A shared address is translated for all ports.
+    // For a listen address that is not a member's own address, all ports are translated.
     service.published.default_target = service.inner;
     wanted.push_back(std::move(service));
   }

@@ -35,7 +35,8 @@ private:
   host_net::maintained_ruleset ruleset_;
   other_firewalls others_;
   shared_addresses shared_;
-  /// The forwards and load balancers that the host's table translates to the uplinks.
+  /// The forwards and load balancers that the host's NAT rules redirect to the routers of overlay
+  /// networks.
   std::vector<network_service> translated_;
   std::map<net::address, std::chrono::steady_clock::time_point> held_twice_since_;
 };

@@ -46,9 +46,10 @@ std::optional<net::address> lowest_on_link(const state::member_host& host,
   return lowest;
 }
 
-/// Returns a warning text if the address is on the link of some member, but of no candidate for
-/// holding it; empty otherwise. An address on no member's link is no problem: a router sends its
-/// traffic to any member, and no member has to hold it.
+/// Returns a warning text if the address is in the subnet of some member, but not in the subnet of
+/// any member that is allowed to hold it by VRRP. Returns an empty string otherwise. An address
+/// outside all members' subnets needs no warning: an external router sends its traffic to any
+/// member, and no member has to hold it.
 std::string unreachable_reason(const shared_addresses::task& wanted,
                                const std::vector<const state::member_host*>& candidates,
                                const net::address& address) {
@@ -64,8 +65,9 @@ std::string unreachable_reason(const shared_addresses::task& wanted,
          ": give that role to a member that is, such as " + able->name;
 }
 
-/// Moves the IPv6 addresses of each link into that link's IPv4 VRRP instance. Members of an earlier
-/// release have only one VRRP instance for each link, which uses IPv4.
+/// Moves the IPv6 addresses of each link into that link's IPv4 VRRP instance. This is for
+/// compatibility: members that run an earlier release have only one VRRP instance for each link,
+/// which uses IPv4.
 void join_ipv6_to_ipv4(std::vector<vrrp_instance>& instances) {
   for (auto& v6 : instances)
     for (auto& v4 : instances)

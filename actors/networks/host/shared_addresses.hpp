@@ -16,9 +16,9 @@ struct host_links {
   [[nodiscard]] const host_net::link* by_index(unsigned index) const;
 };
 
-/// Runs keepalived, which assigns each listen address that no member owns to one of the candidates
-/// by VRRP. The candidates are the members with the role ovn-chassis, or all members if none has
-/// that role. Not thread-safe.
+/// Runs keepalived, which uses VRRP to assign the listen addresses of forwards and load balancers
+/// to members, except addresses that are a member's own. The candidates for such an address are the
+/// members with the role ovn-chassis, or all members if none has that role. Not thread-safe.
 class shared_addresses {
 public:
   struct task {

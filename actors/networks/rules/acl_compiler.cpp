@@ -189,8 +189,8 @@ private:
   }
 
   /// Returns a jump to a chain that accepts the packets that an ingress rule of the receiving NIC
-  /// allows. As in Incus, such a rule takes precedence over the sender's default action, unless
-  /// that default is configured explicitly.
+  /// allows. As in Incus, such a rule takes precedence over the sender's default action, unless the
+  /// sender's default action is configured explicitly.
   std::string jump_to_receiver_rules() {
     if (receiver_rules_jump_) return *receiver_rules_jump_;
     std::string lines;

@@ -19,15 +19,16 @@ struct acl_dialect {
   std::string to_network;  ///< matches packets on their way to a NIC of this network
   /// True: NICs are matched by their interface names. False: by their addresses.
   bool selects_by_interface = false;
-  /// Allow rules are evaluated first if the default action is to allow. True: the defaults of both
-  /// directions must allow. False: only the default of the rule's direction counts.
+  /// If the default action is to allow, allow rules are evaluated before reject and drop rules. If
+  /// this flag is true, that requires the default actions of both directions to be "allow". If it
+  /// is false, only the default action of the rule's own direction counts.
   bool orders_by_both_defaults = false;
 };
 
 /// Returns the nftables sets and chains for the network's ACLs; empty if neither the network nor a
-/// NIC has an ACL. The entry chains are "egress" and "ingress", with the dialect's suffix. They
-/// give the final verdict for NICs with a policy of their own. For other NICs they apply the
-/// network's ACLs, and return to the caller if no rule matches.
+/// NIC has an ACL. The entry chains are "egress" and "ingress", with the dialect's suffix. These
+/// chains give the final verdict for NICs that have ACLs or default actions of their own. For other
+/// NICs the chains apply the network's ACLs, and return to the caller if no rule matches.
 std::string compile_acls(const network_model& model, const acl_dialect& dialect);
 
 /// Returns the nftables statements for the network's default action. They apply to a packet that no

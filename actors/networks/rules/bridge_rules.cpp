@@ -55,8 +55,8 @@ struct bridge_writer {
            nft::chain("aclfwd" + suffix, "filter hook forward priority filter",
                       established + discovery + evaluate(from, "egress") +
                           evaluate("iifname != " + name + " " + to, "ingress")) +
-           // Between two ports of the bridge, the receiver's ingress rules run after the sender's
-           // egress rules.
+           // For a packet between two ports of the bridge, this chain evaluates the receiver's
+           // ingress rules, after the sender's egress rules have run.
            nft::chain("aclport" + suffix, "filter hook forward priority filter + 1",
                       established + discovery + from + to + "jump ingress" + suffix + "\n" + from +
                           to + ingress_default);

@@ -10,8 +10,8 @@ struct host_model {
   /// Forwards and load balancers that listen on a member's own address. Only their listed ports are
   /// redirected.
   std::vector<network_service> on_members;
-  /// Forwards and load balancers at other addresses. Their traffic never reaches the host's
-  /// services.
+  /// Forwards and load balancers whose listen address is not a member's own. Their traffic never
+  /// reaches the host's services.
   std::vector<network_service> on_shared_addresses;
 };
 

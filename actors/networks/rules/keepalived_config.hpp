@@ -12,7 +12,8 @@ struct vrrp_instance {
   net::address source;              ///< this member's address on the link
   std::vector<net::address> peers;  ///< addresses of the other candidates; empty: multicast
   std::vector<net::address> addresses;
-  /// IPv6 addresses that follow an IPv4 instance, as members of an earlier release expect.
+  /// IPv6 addresses that this IPv4 VRRP instance moves together with its own addresses, as members
+  /// that run an earlier release expect.
   std::vector<net::address> followers{};
 };
 

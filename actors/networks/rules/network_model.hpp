@@ -51,7 +51,8 @@ struct network_port {
 /// A forward or load balancer of the network.
 struct network_service {
   state::published_address published;
-  /// On overlay networks, the address that stands for the listen address on the uplink.
+  /// Only on overlay networks: the internal address to which the host translates the listen address
+  /// when it passes packets to the network's router.
   net::address inner;
   bool operator==(const network_service&) const = default;
 };
@@ -59,7 +60,7 @@ struct network_service {
 /// The destinations that an isolated NIC cannot connect to.
 struct protected_addresses {
   std::vector<net::range> ranges;
-  /// Forwarded ports at the members' own addresses, which stay reachable.
+  /// Forwarded ports at the members' own addresses, which isolated NICs may still connect to.
   std::vector<state::published_address> exceptions;
 };
 
@@ -85,7 +86,8 @@ struct network_model {
   /// replica.
   std::vector<std::pair<net::dns_name, net::address>> application_names;
   state::isolation isolated = state::isolation::nobody;
-  /// The host-side interfaces of this member's isolated NICs.
+  /// The host-side interfaces of this member's isolated NICs, which must not reach the members'
+  /// services or other projects' networks.
   std::set<std::string> isolated_interfaces;
   /// Whether some isolated interfaces belong to NICs that were removed from the cluster state but
   /// are still plugged in.

@@ -18,24 +18,28 @@ struct uplink {
     return family == 4 ? router4 : router6;
   }
 };
-/// Returns the uplink of an overlay network. The data directory shifts all slots by the same
-/// offset, so that members that share a host rarely collide.
+/// Returns the veth pair between the host and an overlay network's router. The pair's name and
+/// addresses derive from a number that the cluster allocated to the network. A hash of the data
+/// directory is added to that number, so that members that share a host rarely collide.
 uplink uplink_of(const std::string& data_dir, const network& overlay);
 /// Returns the subnet of all uplink addresses of a family.
 net::prefix uplink_subnet(int family);
 
-/// Returns the address that stands for a forward or load balancer between the host and the router.
+/// Returns the internal address to which the host translates the listen address of a forward or
+/// load balancer when it passes packets to the network's router.
 net::address inner_address(const object& published, int family);
 net::prefix inner_subnet(int family);
 
 /// Returns the MAC address of a member's end of the tunnels.
 net::mac_address tunnel_mac(member_id of);
-/// Returns the address of a member's router in the tunnels, which is the same for all networks.
+/// Returns the next-hop address by which other members reach the router of the member `of` through
+/// the tunnels. The address is the same in all networks.
 net::address hop_address(member_id of, int family);
 net::prefix hop_subnet4();
 /// Returns the id of the kernel's next hop object for a member.
 unsigned next_hop_id(member_id of, int family);
-/// Return the connection mark and the routing table that route replies back through a member.
+/// These two functions return the connection mark and the routing table with which replies are
+/// routed back through the member `of`.
 unsigned return_mark(member_id of);
 unsigned return_table(member_id of);
 constexpr unsigned return_mark_mask = 0xffff0000;

@@ -30,8 +30,8 @@ struct route_changes {
 };
 /// Returns the changes that turn the `actual` routes into the `wanted` routes.
 /// @param is_of_nic whether a route leads to a NIC of this member. Such a route is replaced only by
-/// a route that is not among `applied`, because the instance may have arrived before the local
-/// cluster state shows its move.
+/// a newly wanted route, one that is not in `applied`. An older wanted route may be outdated,
+/// because an instance can arrive here before the local cluster state shows its move.
 route_changes compare_routes(const std::vector<host_net::route>& actual,
                              const std::vector<host_net::route>& wanted,
                              const std::set<host_net::route>& applied,

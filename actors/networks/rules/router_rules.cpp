@@ -117,7 +117,7 @@ std::string filter_chains(const network_model& model) {
   if (!acls.empty()) {
     sender += "iifname \"c*\" jump egress\niifname \"c*\" " +
               network_default(model, dialect, direction::egress) + "\n";
-    // Health checks come from the routers of the other members.
+    // Accept the load balancer health checks, which come from the routers of the other members.
     receiver = "iifname \"tun0\" ip saddr " + hop_subnet4().text() + " accept\n" + to_nic +
                "jump ingress\n" + to_nic + network_default(model, dialect, direction::ingress) +
                "\n";
@@ -126,8 +126,8 @@ std::string filter_chains(const network_model& model) {
   const auto is_allowed = "ct mark & 0xffff == " + version + " accept\n";
   const auto remember = "ct mark set ct mark & 0xffff0000 | " + version + "\n";
   const std::string replies = "ct direction reply accept\nct state related accept\n";
-  // A reply to a connection of another member's NIC may enter through this member's uplink. This
-  // router does not track that connection.
+  // A reply for a NIC on another member may enter through this member's uplink to the host. This
+  // router has not seen that connection, so conntrack marks the reply as invalid.
   const std::string transit = "iifname \"out0\" oifname \"tun0\" ct state invalid ";
   const auto first =
       "iifname \"tun0\" oifname \"tun0\" drop\n"  // two members disagree about a NIC's place

@@ -16,8 +16,8 @@ namespace muster::node {
 
 namespace {
 
-/// Timeout for probing a member's recorded address: half of the time that the claiming server waits
-/// for its answer.
+/// The timeout for asking which server answers at a member's recorded address. It is half of the
+/// time for which a server that claims to be that member waits for the decision.
 constexpr auto occupant_probe_timeout = std::chrono::milliseconds(limits::dial_deadline) / 2;
 constexpr auto exclusion_reported_every = std::chrono::seconds(10);
 constexpr auto identity_warning_renewed_every = std::chrono::seconds(60);
@@ -95,8 +95,9 @@ void identity_guard::exclude(const std::string& reason) {
       reporter_, std::jthread([this](const std::stop_token& stop) { report_exclusion(stop); }));
 }
 
-/// Stores the exclusion on disk, closes the links to other members, and repeats this server's claim
-/// so that the cluster's warning stays open.
+/// Stores on disk that this server is excluded from the cluster, and closes its links to other
+/// members. Then keeps sending this server's identity claim, so that the cluster's warning about
+/// the rejected server stays open.
 void identity_guard::report_exclusion(const std::stop_token& stop) {
   std::unique_lock guard(lock_);
   const auto history = history_;
@@ -162,12 +163,14 @@ status identity_guard::check_recorded_address(const state_view& view) {
   return fail(errc::conflict, duplicate_server_reason(recorded));
 }
 
-/// Has the cluster record this run's incarnation. Any write does that; the write used here also
-/// resolves the warning about an outdated disk.
+/// Has the cluster record the incarnation, the number that identifies this run of musterd. Any
+/// write to the cluster state does that. The write used here also resolves the warning that this
+/// member's disk is an outdated copy.
 void identity_guard::record_run() const {
   if (is_run_recorded_->exchange(true)) return;
   const auto r = server_.now();
-  // The run is recorded when another member joins.
+  // A cluster of one member records nothing now. The incarnation is recorded when a second member
+  // joins.
   if (!r || (*r)->facts()->members.size() < 2) return;
   server_.begin_write(settle_warning{state::log_went_back, (*r)->who().member, {}}, {}, "start",
                       clock::now() + limits::write_deadline,
@@ -211,7 +214,7 @@ identity_guard::address_occupant identity_guard::occupant_of_address(const membe
   tls::http_request ask;
   ask.target = "/internal/status";
   const auto answer = tls::ask(**stream, ask, {deadline, limits::answer_bytes_max, {}});
-  // The server at that address was reset.
+  // Status 403 means that the server at that address was reset and is no longer a member.
   if (answer && answer->status == 403) return {kind::nobody};
   if (!answer || answer->status != 200) return {kind::unknown};
   const auto field = [&](const std::string& name) {
@@ -228,7 +231,8 @@ status identity_guard::admit(member_id who, const std::string& header,
   const auto view = (*r)->view();
   const auto m = view->row<member>({}, {who.value});
   const auto claim = parse_claim(header);
-  // Servers of another epoch are refused later by the link's handshake, which explains why.
+  // A claim from another epoch is not checked here (a recovery of the cluster begins a new epoch).
+  // The link's handshake refuses such a server later, with an explanation.
   const bool is_comparable =
       claim && claim->member == who && claim->epoch == (*r)->who().epoch_random;
   if (is_comparable && claim->receiver == (*r)->who().member) check_run(claim->receiver_run);
@@ -237,17 +241,18 @@ status identity_guard::admit(member_id who, const std::string& header,
   if (is_comparable)
     return check_claim(*m, *claim, recorded_run(*view, who), (*r)->peers().run_of(who));
   if (claim || new_address.empty() || new_address == m->address) return ok();
-  // The sender is an older build, so a newer build at the recorded address must be a different
-  // server.
+  // The sender sent no claim, so it runs an older release. If a server with a newer release answers
+  // at the member's recorded address, the two must be different servers.
   const auto recorded = recorded_address(*m);
   if (!occupant_of_address(*m, recorded).run) return ok();
   return reject(*m, state::identity_duplicated,
                 duplicate_server_reason(recorded) + ", and this one is at " + new_address);
 }
 
-/// Checks that the claim comes from the member `m`, and not from a duplicate or an outdated copy of
-/// its disk.
-/// @param linked the incarnation of that member that has a link to this server; 0 if there is none
+/// Checks that an identity claim comes from the member `m`, and not from a duplicate or an outdated
+/// copy of that member's disk.
+/// @param linked the incarnation (run number) of the server that is currently connected to this
+/// server as that member; 0 if there is none
 status identity_guard::check_claim(const member& m, const member_claim& claim, incarnation recorded,
                                    incarnation linked) {
   using kind = address_occupant::kind;
@@ -275,9 +280,9 @@ status identity_guard::check_claim(const member& m, const member_claim& claim, i
   return ok();
 }
 
-/// Records the claimed address as the member's address. A copy of the member may have recorded its
-/// own address while the member was cut off. The member cannot learn that, because the others dial
-/// the copy.
+/// Stores the address `claimed` as the member's address in the cluster state. A clone of the member
+/// may have stored the clone's address while the real member was cut off. The real member cannot
+/// find that out, because the other members connect to the clone.
 void identity_guard::correct_address(const member& m, const std::string& claimed) const {
   if (!is_dialable(claimed)) return;
   server_.begin_write(relocate_member{m.id(), claimed}, {m.name, "cluster", claimed}, "address",
@@ -302,7 +307,8 @@ failure identity_guard::reject(const member& m, const char* warning_type,
   server_.begin_write(raise_warning{warning_type, m.id(), {}, message, severity::high}, {},
                       "identity", now + limits::write_deadline,
                       [name = m.name, message](const result<outcome>& done) {
-                        // After a successful write, the warning's event is logged instead.
+                        // Log only if the warning could not be stored. Otherwise the event of the
+                        // new warning is logged.
                         if (!done)
                           log_line(log_part::server, log_level::error,
                                    "Cluster member " + in_quotes(name) + ": " + message);

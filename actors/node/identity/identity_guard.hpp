@@ -13,9 +13,10 @@ namespace muster::node {
 
 class node;
 
-/// Keeps a copy of a member's disk from acting as that member. The guard checks the identity claims
-/// of other servers, and excludes this server if it turns out to be such a copy. An excluded server
-/// has no links, so it does not vote, and it serves nothing. Thread-safe.
+/// Keeps a server that was started from a copy of a member's disk from acting as that member. The
+/// guard checks the identity claims of other servers, and excludes this server if it turns out to
+/// be such a copy. An excluded server has no connections to members, so it does not vote, and it
+/// serves no requests. Thread-safe.
 class identity_guard {
 public:
   /// Creates the guard of `server`.
@@ -28,30 +29,34 @@ public:
   void stop();
 
   // --- checks of this server's own identity
-  /// Returns why this server must not act as its member, and what to do about it.
+  /// Returns why this server must not act as the cluster member whose data it has, and what to do
+  /// about that. Returns nothing if the server is not excluded.
   [[nodiscard]] std::optional<failure> exclusion() const;
   [[nodiscard]] bool is_excluded() const { return is_excluded_; }
-  /// Excludes this server until it is reset or recovers the cluster. Does not block.
+  /// Excludes this server from the cluster until the server is reset, or is used to recover the
+  /// cluster. Does not block.
   void exclude(const std::string& reason);
-  /// Excludes this server if the cluster state records a run of this member that did not start from
-  /// this disk.
+  /// Excludes this server if the cluster state says that this member has run with an incarnation
+  /// (run number) that this disk does not know. The disk is then an outdated copy.
   void check_recorded_run(const state_view& view);
   void check_recorded_run(const row_changes& changes);
   /// Excludes this server if another server answers at this member's recorded address. Blocks the
   /// calling thread.
   /// @errors errc::conflict if this server was excluded; errc::busy if the result is not known yet
   status check_recorded_address(const state_view& view);
-  /// Has the cluster record the incarnation of this run, once per run. Does not block.
+  /// Has the cluster record the incarnation, the number that identifies this run of musterd. Writes
+  /// only once per run. Does not block.
   void record_run() const;
-  /// Sends a request with this server's claim, and excludes this server if the receiver rejects the
-  /// claim permanently.
+  /// Sends a request with the header in which this server claims its identity. Excludes this server
+  /// from the cluster if the receiver rejects the claim permanently.
   result<tls::http_response> request_with_claim(tls::stream& on, member_id receiver,
                                                 tls::http_request request,
                                                 const tls::http_options& options);
   [[nodiscard]] std::string claim_for(member_id receiver) const;
 
   // --- checks of other servers' claims
-  /// Decides whether the sender of a claim may act as the member `who`. Blocks the calling thread.
+  /// Decides whether the server that sent the identity claim in `header` may act as the member
+  /// `who`. Blocks the calling thread.
   /// @param new_address the address that the sender asks to have recorded, if any
   /// @errors errc::conflict: rejected permanently, with a warning; errc::busy, errc::unavailable:
   /// try again later
@@ -64,7 +69,7 @@ private:
   struct address_occupant {
     enum class kind : std::uint8_t { nobody, unknown, server };
     kind found = kind::nobody;
-    incarnation run{};  ///< the server's incarnation; 0 for an older build
+    incarnation run{};  ///< the number of the server's current run; 0 if it runs an older release
     std::string address{};
   };
   [[nodiscard]] address_occupant occupant_of_address(const member& m, const std::string& at) const;
@@ -90,7 +95,8 @@ private:
 
 /// Returns whether other members could connect to this address.
 bool is_dialable(const std::string& address);
-/// Returns the incarnation of a member's last write; 0 if the member has never written.
+/// Returns the incarnation (run number) with which a member last wrote to the cluster state; 0 if
+/// the member has never written.
 incarnation recorded_run(const state_view& view, member_id of);
 
 }  // namespace muster::node

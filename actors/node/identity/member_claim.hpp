@@ -14,11 +14,15 @@ inline constexpr const char* excluded_header = "x-muster-excluded";
 /// certificate alone does not distinguish a member from a copy of its disk.
 struct member_claim {
   member_id member;
-  std::uint64_t epoch = 0;  ///< the sender's `identity::epoch_random`
-  std::string address;      ///< the address at which the sender listens
-  run_history history;      ///< the sender's runs; an exclusion is sent without its reason
+  /// The sender's `identity::epoch_random`, which changes when the cluster is recovered.
+  std::uint64_t epoch = 0;
+  std::string address;  ///< the address at which the sender listens
+  /// The incarnations of the sender's recent runs. If the sender is excluded, that fact is sent
+  /// without the reason.
+  run_history history;
   member_id receiver;
-  incarnation receiver_run;  ///< the receiver's last run according to the sender's cluster state
+  /// The incarnation that the sender's cluster state records for the receiver.
+  incarnation receiver_run;
 };
 
 std::string to_header(const member_claim& claim);

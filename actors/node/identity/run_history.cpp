@@ -8,8 +8,9 @@ namespace muster::node {
 namespace {
 
 constexpr std::size_t runs_kept = 64;
-/// The largest step between two incarnations. Request numbers keep only 24 bits of the incarnation,
-/// and these bits must differ between successive runs.
+/// The largest difference between the incarnations (run numbers) of two successive runs. Request
+/// numbers contain only 24 bits of the incarnation, and these bits must differ between successive
+/// runs.
 constexpr std::uint64_t incarnation_step_max = 1U << 22;
 
 constexpr std::string_view incarnation_field = "incarnation: ";

@@ -6,18 +6,18 @@
 
 namespace muster::node {
 
-/// The runs of a member that began from this disk; the file `identity` keeps them. Each start
-/// raises the incarnation by a random step, so two copies of a disk give their runs different
-/// numbers. The cluster records the incarnation of each member's last write. A disk that does not
-/// know that run is an outdated copy.
+/// The runs of musterd that were started from this disk, as stored in the file `identity`. A run is
+/// identified by a number, its incarnation. Each start raises the incarnation by a random step, so
+/// two copies of a disk give their runs different numbers. The cluster records the incarnation of
+/// each member's last write. A disk whose history lacks that incarnation is an outdated copy.
 struct run_history {
   /// The most recent runs in ascending order; the last is the current run.
   std::vector<incarnation> runs;
   /// Why this disk must not act as the member any more; empty if the disk is not excluded.
   std::string exclusion;
 
-  /// Returns whether the run `recorded` began from this disk, or is older than all runs that are
-  /// kept.
+  /// Returns whether the run with the incarnation `recorded` was started from this disk, or is
+  /// older than all runs in this history.
   [[nodiscard]] bool contains_or_predates(incarnation recorded) const;
 };
 

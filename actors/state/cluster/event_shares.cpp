@@ -12,7 +12,8 @@ namespace {
 
 project_id project_of_share(const event_share& share) { return {share.head.id.value}; }
 
-/// Decides whether to drop the oldest event in a project's share of the event history.
+/// Decides whether to drop the oldest event of a project, based on the part of the event history
+/// that the project is entitled to (its share).
 class share_rule {
 public:
   share_rule(const state_view& s, std::size_t shares, std::uint64_t now_ms)
@@ -23,8 +24,8 @@ public:
   [[nodiscard]] bool drops(const event_share& share, const event& oldest) const {
     return share.bytes > share_bytes_ || retention_.has_expired(oldest, now_ms_);
   }
-  /// Returns whether any reserved event of the share may have to be dropped. If not, the events
-  /// need not be read.
+  /// Returns whether any of the project's reserved events, those kept beyond the common history,
+  /// may have to be dropped. If not, the events need not be read.
   [[nodiscard]] bool may_drop_reserved(const event_share& share) const {
     return share.reserved_bytes != 0 && (share.bytes > share_bytes_ || retention_.age_ms);
   }

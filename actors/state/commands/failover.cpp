@@ -25,8 +25,8 @@ status check_requested_promotion(const transaction& tx, const instance& row,
   return fail(errc::changed, "The instance has moved, or its cluster member is back");
 }
 
-/// Detaches the volumes that the replica lacks from the instance, and returns them. The volumes
-/// stay on their member.
+/// Detaches from the instance the volumes that its replica does not contain, and returns those
+/// volumes. The volumes stay on their member.
 std::vector<volume> detach_missing_volumes(const state_view& s, instance& row,
                                            const string_map& present) {
   std::vector<volume> detached;
@@ -46,8 +46,8 @@ std::vector<volume> detach_missing_volumes(const state_view& s, instance& row,
 
 }  // namespace
 
-/// Makes a replica member the owner of an instance. The lost owner becomes a replica member,
-/// because it has nearly all of the data.
+/// Makes a member that holds a replica the owner of an instance. The lost owner is assigned a
+/// replica in turn, because it has nearly all of the data.
 outcome handle(transaction& tx, const requestor& who, const heal_instance& b) {
   auto row =
       b.key.where == table::instance ? tx.row<instance>(b.key.project, b.key.id) : std::nullopt;

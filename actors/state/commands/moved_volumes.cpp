@@ -8,8 +8,8 @@ namespace muster::state {
 
 namespace {
 
-/// Replaces the record's uuid with the name of its directory on the target member. Returns false if
-/// no such directory has arrived.
+/// Replaces the uuid of a volume or volume snapshot with the name that its directory has on the
+/// target member. Returns false if `directories` has no entry for it.
 template <class Row>
 bool set_target_uuid(Row& row, const string_map& directories) {
   const auto at = directories.find(row.uuid);

@@ -6,7 +6,8 @@ namespace muster::state {
 
 /// Moves the records of an instance's custom volumes to the member that received the instance's
 /// files. Changes nothing on failure. Call it before the instance's owner changes.
-/// @param directories the volumes' directories, as in `carry_instance`
+/// @param directories maps the uuid of each volume and volume snapshot to the name of its directory
+/// on the target
 /// @param must_go if false, the instance may use the target's volumes of the same names instead
 /// @errors errc::changed, errc::conflict
 status move_volumes_with_instance(transaction& tx, const requestor& who, const instance& i,

@@ -22,8 +22,9 @@ void change_owner(transaction& tx, instance& row, member_id owner) {
       stored.stored_on = on == owner ? member_id{} : on;
       tx.put(stored);
     }
-  // Carry the fencing confirmation over to the new generation. That is safe because the new owner
-  // sets up fencing for such an instance before starting it.
+  // The old owner has confirmed that it fences the instance, that is, stops it when cut off from
+  // the cluster. That confirmation stays valid for the new owner, because the new owner sets up
+  // fencing for such an instance before starting it.
   const auto mark = row.config.find(fence::guarded_key);
   if (tx.level() >= levels::sixth && mark != row.config.end() &&
       mark->second == std::to_string(row.generation))

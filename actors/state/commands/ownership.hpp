@@ -3,11 +3,12 @@
 
 namespace muster::state {
 
-/// Checks that the instance may still fail over: its member may be back, or a user may have stopped
-/// the instance since the leader decided.
+/// Checks that the instance may still fail over. Since the leader decided on the failover, the
+/// instance's member may have come back, or a user may have stopped the instance.
 status check_lost(const transaction& tx, const instance& row, std::uint64_t generation);
-/// Makes another member the owner of the instance, and begins a new generation, which has no
-/// replica yet. The instance's backups stay on the former owner. The caller stores the record.
+/// Makes another member the owner of the instance, and increments the instance's generation. No
+/// replica counts as complete for the new generation yet. The instance's backups stay on the former
+/// owner. The caller stores the record.
 void change_owner(transaction& tx, instance& row, member_id owner);
 /// Restores the power state that the instance had before a restart or a move stopped it
 /// temporarily. Used when a lost member could not finish that operation.

@@ -48,7 +48,8 @@ result<parsed_acl> parse_acl(const network_acl& acl);
 /// The most named subjects in one source or destination.
 constexpr std::size_t rule_names_max = 64;
 constexpr std::size_t acl_items_max = 16'384;  ///< the most subjects and port ranges in one ACL
-/// The most subjects, port ranges and set addresses in one restricted project.
+/// The most subjects, port ranges and address set entries that all ACLs and address sets of one
+/// restricted project may have together.
 constexpr std::size_t project_acl_items_max = 65'536;
 
 /// Checks the syntax and the size of a new or changed ACL or address set.

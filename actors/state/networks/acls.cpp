@@ -71,8 +71,8 @@ struct rule_check {
     return families;
   }
 
-  /// Returns whether a subject is a valid name. Incus's `@NETWORK/PEER` is invalid, because muster
-  /// has no network peers.
+  /// Returns whether a source or destination of a rule is "@internal", "@external" or the name of
+  /// an ACL. Incus's `@NETWORK/PEER` is invalid, because muster has no network peers.
   [[nodiscard]] bool is_name(const std::string& one) const {
     if (one.starts_with('@') || one.starts_with('#'))
       return one.substr(1) == "internal" || one.substr(1) == "external";

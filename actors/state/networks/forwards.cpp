@@ -21,8 +21,8 @@ failure forward_failure(std::string text) { return fail(errc::bad_request, std::
 
 constexpr std::size_t ports_max = 1000;
 
-/// Parses a port list leniently, as clusters at every level do. port_mappings.hpp has the stricter
-/// check that applies from level 11 on.
+/// Parses a port list leniently. This check applies at every format level of the cluster.
+/// port_mappings.hpp has a stricter check, which applies from format level 11 on.
 result<std::vector<net::port_range>> parse_port_list(const std::string& text) {
   return net::parse_ports(text, net::number_syntax::lenient);
 }

@@ -29,9 +29,9 @@ std::string address_conflict(const std::vector<member_host>& hosts, const net::r
   return {};
 }
 
-/// Returns whether a forward or load balancer of `other` listens within `subnet`. Always false for
-/// two shared networks: the operator may publish an address of one on the other, but a project may
-/// not.
+/// Returns whether a forward or load balancer of `other` listens within `subnet`. Always false if
+/// neither network belongs to a project, because the operator may use an address of one network as
+/// a listen address of another. A project may not.
 bool has_listen_address_in(const state_view& s, const network& other, const network& next,
                            const net::prefix& subnet) {
   bool is_found = false;
@@ -64,8 +64,9 @@ status check_other_networks(const state_view& s, const network& next, const net:
   return ok();
 }
 
-/// Returns why the address cannot be a listen address on the members' links; empty if the address
-/// is free or belongs to a member.
+/// Returns why the address cannot be the listen address of a forward or load balancer, for example
+/// because it is a member's gateway. Returns an empty string if the address is unused, or is a
+/// member's own address.
 std::string listen_conflict(const std::vector<member_host>& hosts, const net::address& listen) {
   if (const auto use = net::reserved_use(net::range::of(listen)); !use.empty())
     return "it is a " + std::string(use) + " address";

@@ -3,7 +3,8 @@
 #include "schemas/net/ports.hpp"
 #include "schemas/state_view.hpp"
 
-/// The members' host reports in the cluster state, as typed values. Does no I/O.
+/// The addresses, routes and listening ports that each member has reported about its host, read
+/// from the cluster state as typed values. Does no I/O.
 namespace muster::state {
 
 /// A listening socket of a service on the host, or of muster itself.

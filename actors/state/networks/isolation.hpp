@@ -12,11 +12,11 @@ isolation isolation_of(const state_view& s, const network& on);
 /// @errors errc::forbidden
 status check_isolation_change(const state_view& s, const requestor& who, const network* old,
                               const network& next);
-/// Raises or resolves the "Network is not isolated" warning of a network that was created below
-/// level 11.
+/// Raises or resolves the "Network is not isolated" warning of a network that was created while the
+/// cluster's format level was below 11.
 void update_isolation_warning(transaction& tx, const network& row);
-/// Marks the existing networks as predating isolation when the cluster reaches level 11, so that
-/// their instances can still reach the same destinations.
+/// When the cluster's format level reaches 11, marks the existing networks as not isolated, so that
+/// their instances can still reach the same destinations as before.
 void mark_networks_without_isolation(transaction& tx);
 
 }  // namespace muster::state

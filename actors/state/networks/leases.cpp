@@ -123,7 +123,8 @@ void release_unused_leases(transaction& tx, const instance& of) {
   if (leases.empty()) return;
   const auto wants = lease_requests_of(tx, of);
   for (const auto& lease : leases) {
-    // An instance that is not stopped keeps using its old address until it gets the new lease.
+    // If a NIC asks for a different address, an instance that is not stopped keeps using the old
+    // address, so the old lease stays until the new one is granted.
     const auto is_used = [&](const lease_request& w) {
       return satisfies(lease, w) ||
              (of.status != instance_status::stopped && lease.device == w.device &&

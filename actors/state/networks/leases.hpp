@@ -5,12 +5,13 @@
 /// are unique, and last as long as the NIC exists. Does no I/O.
 namespace muster::state {
 
-/// Volatile key of an instance: the addresses that a bridge's DHCP server had leased to others on
-/// the member where the instance was started. Those leases are not in the Raft log.
+/// Volatile key of an instance: the addresses that a bridge's DHCP server had leased to other
+/// clients on the member where the instance was started. The key is needed because DHCP leases are
+/// not in the cluster state.
 inline constexpr const char* lent_key = "volatile.ipv4.lent";
-/// Volatile key of an instance: the addresses that a bridge's DHCP server had leased to it when one
-/// of its NICs began to need a lease from the Raft log. The new lease reuses such an address if it
-/// is free.
+/// Volatile key of an instance: the addresses that the instance had from a bridge's DHCP server
+/// when one of its NICs began to need a lease in the cluster state. The new lease reuses such an
+/// address if it is free.
 inline constexpr const char* held_key = "volatile.ipv4.held";
 
 /// Returns whether each NIC of the instance has the lease that its configuration asks for.

@@ -26,8 +26,8 @@ bool needs_number(const state_view& s, const object& row) {
   return on && kind_of_network(on->type).is_cluster_wide;
 }
 
-/// Allocates either the uplink numbers of networks, or the inner address numbers of forwards and
-/// load balancers.
+/// Allocates one of two kinds of numbers: those that select the veth pair between the host and a
+/// network's router, or those that select the internal address of a forward or load balancer.
 class number_pool {
 public:
   number_pool(const state_view& s, bool of_uplinks)
@@ -42,8 +42,8 @@ public:
         return true;
       });
   }
-  /// Allocates the slot derived from the id if it is free, or else the next free slot. Returns the
-  /// slot plus 1, or 0 if all tried slots are taken.
+  /// Allocates the number that is derived from the id if it is free, or else the next free number.
+  /// Numbers start at 1. Returns 0 if the first `slots_to_try` candidates are all taken.
   std::uint32_t take(object_id id, std::size_t slots_to_try) {
     for (std::size_t i = 0; i < std::min(slots_to_try, is_taken_.size()); ++i) {
       const auto slot = (id.value + i) % is_taken_.size();

@@ -39,11 +39,13 @@ result<published_address> parse_published(const network_forward& forward);
 /// @param by_port if true, every mapping has one listen port, and every target names its port
 result<published_address> parse_published(const load_balancer& balancer, bool by_port = false);
 
-/// The unit for measuring the size of a forward or load balancer. A listen range costs
-/// `entries_per_rule` entries, and so does each port of each backend that is health-checked or
-/// mapped to a list of ports. A forwarded port that is mapped to a list costs 1 entry.
+/// The size of a forward or load balancer is measured in entries, and this is the cost of one
+/// firewall rule. Each range of listen ports costs one rule. So does each port of each backend that
+/// is health-checked or mapped to a list of ports. A forwarded port that is mapped to a list costs
+/// 1 entry.
 constexpr std::uint64_t entries_per_rule = 32;
-/// The most entries of one forward or load balancer, and of all in a restricted project.
+/// The size limit of one forward or load balancer, and of all those in a restricted project
+/// together. The unit is explained at `entries_per_rule`.
 constexpr std::uint64_t published_entries_max = 65'536;
 constexpr std::size_t project_listen_addresses_max = 256;
 

@@ -29,8 +29,8 @@ constexpr std::size_t zone_name_servers_max = 32;
 constexpr std::size_t zone_entries_max = 5000;
 constexpr std::size_t zone_bytes_max = 1U << 20;
 
-/// Returns whether the cluster's level lets the state machine check the full names and the total
-/// size of a zone.
+/// Returns whether the cluster's format level is high enough for the state machine to check the
+/// fully qualified record names and the total size of a zone.
 bool checks_expanded_zones(const state_view& s) {
   return s.only<cluster>().value_or(cluster{}).level >= levels::sixth;
 }
@@ -201,8 +201,9 @@ struct zone_size {
   }
 };
 
-/// Checks that the zone stays within its size limits with the record `r`. A zone of an earlier
-/// release that exceeds the limits may still shrink.
+/// Checks that the zone stays within its size limits with the record `r`. A zone that already
+/// exceeds the limits, because an earlier release created it, accepts changes that do not make it
+/// larger.
 status check_zone_size(const state_view& s, const network_zone& z, const zone_record& r) {
   zone_size before;
   zone_size after;

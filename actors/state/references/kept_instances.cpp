@@ -10,8 +10,8 @@ namespace muster::state {
 
 namespace {
 
-/// Returns the replica members that can stand in as the instance's owner. Members with a current
-/// replica come first.
+/// Returns the members that hold a replica of the instance and can become its owner in place of the
+/// member `gone`. Members with a current replica come first.
 std::vector<member> surviving_replica_members(const state_view& s, const instance& i,
                                               member_id gone) {
   const auto volumes = volumes_of(s, i);

@@ -69,8 +69,8 @@ bool is_in_pool(const object& row, const object& target) {
   return std::get<volume>(row).pool == head_of(target).id;
 }
 
-/// Returns whether `row` belongs to `target`. Snapshots and backups have the id of their instance
-/// or volume in place of a project.
+/// Returns whether `row` belongs to `target`. In a snapshot or a backup, the field `project` holds
+/// the id of its instance or volume.
 bool is_child_of(const object& row, const object& target) {
   return head_of(row).project.value == head_of(target).id.value;
 }
@@ -189,8 +189,8 @@ void follow_rename(transaction& tx, const object& before, const object& renamed)
       retarget_all(tx, reference, before, &renamed);
 }
 
-/// Instances and volumes are not erased by this function: they have snapshots and events, so the
-/// caller has dealt with them before.
+/// This function does not erase the member's instances and volumes. Their deletion involves
+/// snapshots and events, so the caller handles them first.
 void release_member(transaction& tx, const member& gone, const member* successor) {
   if (tx.level() < levels::sixth) return;
   const object target = gone;

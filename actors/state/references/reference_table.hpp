@@ -7,7 +7,9 @@
 namespace muster::state {
 
 enum class reaction : unsigned char {
-  none,    ///< the event cannot happen to this target, or the reference is an id and stays valid
+  /// Nothing to do: the change cannot happen to this kind of target, or the reference is an id that
+  /// stays valid.
+  none,
   follow,  ///< the reference points to the new name, or to the member that replaces the target
   refuse,  ///< the change of the target is refused
   clear,   ///< the reference is dropped, and the record stays
@@ -21,13 +23,14 @@ struct declared_reference {
   table from;
   table to;
   reaction on_rename;
-  /// The reaction when the target is deleted. A forced removal of a member turns `refuse` into
-  /// `erase`, except for instances with replicas.
+  /// The reaction when the target is deleted. If a member is removed by force, `refuse` is treated
+  /// as `erase`, except for instances that have replicas.
   reaction on_removal;
   reaction on_replacement;  ///< the reaction when a new server joins in place of the target member
   bool (*refers)(const object& row, const object& target);
-  /// Points the reference at `next`, or drops the reference if `next` is null. This pointer is null
-  /// if the rules of the target's table carry out the reactions.
+  /// Changes the reference in `row` to point at `next`, or drops the reference if `next` is null.
+  /// The function pointer itself is null if the state machine's rules for the target's table update
+  /// the reference instead.
   void (*retarget)(object& row, const object& target, const object* next);
 };
 

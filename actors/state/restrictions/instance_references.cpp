@@ -26,7 +26,8 @@ struct instance_change {
   expanded now;
   expanded was;
   bool is_renamed = false;
-  /// The new version of a profile, if the change is to that profile.
+  /// If the instance changes because one of its profiles changes: the new version of that profile.
+  /// Otherwise null.
   const profile* under = nullptr;
 };
 
@@ -46,7 +47,8 @@ status check_profiles(const state_view& s, const instance* old, const instance& 
   return ok();
 }
 
-/// Checks that the volume is on the instance's member: volumes are not accessible over the network.
+/// Checks that the volume of a disk device exists on the instance's member, because volumes are not
+/// accessible over the network.
 status check_volume(const state_view& s, const instance_change& i, const std::string& name,
                     const string_map& device) {
   const auto source = value_in(device, "source");
@@ -97,7 +99,8 @@ bool is_taken(const state_view& s, const instance_change& i, const std::string& 
 
 /// Checks that a NIC's addresses are unique. DHCP gives an address to only one NIC, which it
 /// identifies by MAC address.
-/// @param before the device before the change; unchanged values block no other change
+/// @param before the device before the change. Addresses that have not changed are not checked, so
+/// an existing duplicate does not block other changes
 status check_addresses(const state_view& s, const instance_change& i, const std::string& name,
                        const string_map& device, const string_map& before) {
   const auto link = link_of(device);

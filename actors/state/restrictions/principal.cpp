@@ -8,7 +8,7 @@ namespace muster::state {
 
 namespace {
 
-/// The rights that a principal has at the time when its command is applied.
+/// The rights that the sender of a command has at the time when the command is applied.
 struct current_rights {
   principal_kind kind = principal_kind::untrusted;
   std::vector<std::string> projects{};
@@ -18,7 +18,8 @@ bool lists_project(const std::vector<std::string>& projects, const std::string& 
   return std::find(projects.begin(), projects.end(), name) != projects.end();
 }
 
-/// Derives the rights of a principal that states only its identity.
+/// Looks up the rights of a command's sender, for a command that says only who the sender is and
+/// not which rights it had.
 current_rights rights_by_identity(const state_view& s, const requestor& who) {
   if (who.protocol != "tls" || who.username.empty()) return {principal_kind::system};
   if (const auto client = s.by_name<certificate>({}, who.username)) {
@@ -33,8 +34,9 @@ current_rights rights_by_identity(const state_view& s, const requestor& who) {
   return {is_member ? principal_kind::system : principal_kind::untrusted};
 }
 
-/// Returns whether a certificate grants fewer rights than its client had when the request was
-/// admitted. A project that was deleted or renamed in the meantime does not count as a lost right.
+/// Returns whether a client's certificate now grants fewer rights than it did when the client's
+/// request was accepted. A project that was deleted or renamed in the meantime does not count as a
+/// lost right.
 bool has_lost_rights(const state_view& s, const requestor& who, const certificate& now) {
   if (now.type != "client") return true;
   if (!now.restricted) return false;

@@ -10,8 +10,8 @@ struct project_quota {
   table where;
   std::string_view key;
   std::string_view noun;  ///< plural name of the objects, for error messages
-  /// The limit for restricted projects that do not set the key. Changing a value requires a new
-  /// cluster level.
+  /// The limit for restricted projects that do not set the key. All members must apply the same
+  /// limit, so changing it requires a new format level of the cluster.
   std::uint64_t restricted_default;
 };
 

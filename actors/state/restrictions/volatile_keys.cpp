@@ -42,8 +42,8 @@ constexpr std::array of_devices{".apply_quota", ".ceph_rbd", ".created",    ".dr
                                 ".host_name",   ".hwaddr",   ".id",         ".mtu",
                                 ".name",        ".uuid",     ".spoofcheck", ".vlan"};
 
-/// Returns a snapshot's devices `then` with the pool of the current root disk, because a restore
-/// leaves the files in that pool.
+/// Returns a snapshot's devices `then`, but with the root disk in the pool that the current devices
+/// `now` name. Restoring a snapshot leaves the instance's files in their current pool.
 device_map with_root_of(const device_map& now, device_map then) {
   const auto is_root = [](const auto& device) { return value_in(device.second, "path") == "/"; };
   const auto own = std::find_if(now.begin(), now.end(), is_root);

@@ -33,9 +33,9 @@ status may_erase_profile(const state_view& s, const object& row) {
   return is_used ? status(fail(errc::bad_request, "Profile is currently in use")) : ok();
 }
 
-/// Checks that a project is empty, as the first release did. If the project has its own profiles,
-/// only those profiles count: the member that received the request has checked for instances and
-/// images.
+/// Checks that a project is empty, in the same way as muster's first release did. If the project
+/// has its own profiles, only those profiles count, because the member that received the request
+/// has already checked for instances and images.
 status may_erase_project(const state_view& s, const object& row) {
   if (is_default(row)) return fail(errc::forbidden, "The 'default' project cannot be deleted");
   bool is_empty = true;
@@ -75,8 +75,8 @@ status may_create_instance(const state_view& s, const object& row) {
   return ok();
 }
 
-/// Preserves an instance's server-managed fields in an update, except the time of the last use,
-/// which the first release took from the update.
+/// Copies the fields that the server manages from the old instance record to its update. The time
+/// of the last use is not copied, because muster's first release took that time from the update.
 void keep_instance(const object& old, object& next) {
   const auto used = std::get<instance>(next).last_used_ms;
   rules_of(table::instance).keep(old, next);

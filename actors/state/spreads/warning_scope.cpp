@@ -13,8 +13,8 @@ constexpr std::string_view advisory_warning_types[]{
     network_not_isolated, too_few_voters, "Image could not be updated",
     "Vault for part of the cluster holds all its secrets"};
 
-/// Types of warnings about faults that are caused by the configuration or the programs of the
-/// warning's own object.
+/// The types of warnings whose cause lies in the object that the warning is about: in its
+/// configuration, or in the programs that it runs.
 constexpr std::string_view workload_warning_types[]{"Application container ends by itself",
                                                     "Application container is unhealthy",
                                                     "Application is not as its profile says",

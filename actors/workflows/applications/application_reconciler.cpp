@@ -48,7 +48,8 @@ public:
     const bool was_empty = profiles_.empty();
     if (has_changed) read_profiles(ctx);
     if (profiles_.empty()) return 1s;
-    // Act only in the next call, after `wait_readable` has confirmed the state.
+    // When the first application appears, act on it only in the next call, after `wait_readable`
+    // has confirmed that the local cluster state is current.
     if (was_empty) return 1ms;
     for (const auto& [p, settings] : profiles_)
       if (auto& one = rollouts_.try_emplace(p.head.id, ctx).first->second;
@@ -68,7 +69,8 @@ private:
         seen.insert(p.head.id);
         profiles_.emplace_back(std::move(p), *settings);
       } else if (!open_warning(*s, application_degraded_warning, key_of(p)).empty()) {
-        // The former application's instances stay, and are not reconciled any more.
+        // The profile is no longer an application, so its warning is resolved. Its instances stay,
+        // and are not reconciled any more.
         rollout(ctx).report(p, "");
         read_at_ = {};  // makes the next call check that the warning is resolved
       }

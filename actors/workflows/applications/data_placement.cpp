@@ -124,7 +124,8 @@ public:
   }
 
   [[nodiscard]] const exclusive_resources& needs() const { return needs_; }
-  /// Returns the rank that the most recent lost data would have, or 0 if no data was lost.
+  /// Returns how recent the newest lost copy of the data was, on the scale of `data_site::rank`; 0
+  /// if no data was lost.
   [[nodiscard]] std::size_t lost_rank() const { return lost_rank_; }
 
   /// Evaluates the member `on` as the place for the new replica. Returns nothing if the member
@@ -143,7 +144,8 @@ public:
       site.rank = recency + 1;
     else if (std::ranges::any_of(*volumes, [&](auto id) { return replaces_deleted_volume(id); }))
       site.rank = 1;
-    // Applications that already share the data, as earlier releases allowed, keep doing so.
+    // Conflicts with other applications count only on a member where this application has no data
+    // yet. Applications that already share data, as earlier releases allowed, keep doing so.
     const bool is_new_here = recency == 0;
     for (const auto& i : s_.referring<instance>(by_id(table::member, on)))
       consider_instance(i, is_new_here, site);
@@ -196,8 +198,9 @@ private:
   }
 
   /// Updates `site` for an instance that uses the same data but is not managed by this application.
-  /// A former replica, detached or restored from a backup, shows that the member has the data. An
-  /// instance that may run again becomes the site's rival.
+  /// If the instance is a former replica, which was detached or restored from a backup, it shows
+  /// that the member has the data. If the instance may run again, it is recorded in `site.rival` as
+  /// a competing writer.
   void consider_instance(const instance& i, bool is_new_here, data_site& site) const {
     const auto keeper = application_managing(s_, i);
     if (keeper && keeper->head.id == application_.head.id) return;
@@ -214,9 +217,9 @@ private:
       site.rival = named("instance", i);
   }
 
-  /// Returns whether the application `other` has a claim to the data on the member. An application
-  /// keeps its claim while it replaces a replica. If two applications both wait for their first
-  /// replica, the older application wins.
+  /// Returns whether the application `other` has priority for using the data on the member. An
+  /// application that has used the data keeps that priority even while it is replacing a replica.
+  /// If two applications both wait for their first replica, the older application wins.
   [[nodiscard]] bool claims(const profile& other, member_id on,
                             const std::vector<std::uint64_t>& volumes) const {
     const auto revisions = revisions_of(s_, other);
@@ -325,8 +328,8 @@ result<std::vector<member_id>> unsuitable_members(const state_view& s, const pro
     if (auto site = survey.site_on(m.id(), others)) vacant.push_back(*std::move(site));
   }
   if (vacant.empty()) return no_vacant_member(needs);
-  // Only the most recent data is acceptable: a replica on older data would seem to have lost
-  // writes.
+  // Only a member with the most recent data is acceptable. With older data, the application would
+  // seem to have lost writes.
   const auto best = std::ranges::max(vacant, {}, &data_site::rank);
   if (best.rank < survey.lost_rank()) return lost_data(s, application, latest, needs);
   const auto allowed = std::erase_if(unsuitable, [&](member_id m) {

@@ -5,15 +5,18 @@
 /// run. Does no I/O.
 namespace muster::workflows {
 
-/// Removes the volumes and members that no longer exist from the revision's data locations. While a
-/// lost location is listed, no replica starts on older or empty data instead.
+/// Removes the volumes and members that no longer exist from the revision's list of where the
+/// application's data is. As long as a lost location stays in that list, no replica is started on
+/// older or empty data.
 void forget_lost_data(const state_view& s, application_revision& revision);
-/// Copies the data locations to a new revision. If the revision is a restart or changes the disks,
-/// lost locations are dropped, which accepts the loss of their data.
+/// Copies the list of where the application's data is from the revision `before` to the new
+/// revision `next`. If `next` restarts the application or changes its disks, locations that no
+/// longer exist are dropped, which accepts the loss of their data.
 void inherit_data(const state_view& s, const application_revision& before,
                   application_revision& next);
-/// Moves the volumes and members that the replicas write to to the end of the revision's data
-/// locations, which marks them as the most recent.
+/// Updates the revision's lists of the volumes and members that hold the application's data. Those
+/// that the replicas currently write to move to the end of the lists, which marks them as the most
+/// recent.
 void record_data_locations(const state_view& s, const profile& application,
                            const std::vector<instance>& replicas, application_revision& latest);
 /// Describes a former replica that runs, or starts at boot, on the data of a current replica.

@@ -11,8 +11,8 @@ namespace muster::workflows {
 /// Returns "POOL/VOLUME" or "/PATH" for a writable disk, and an empty text for any other device.
 std::string written_source(const string_map& device);
 
-/// The resources that a replica cannot share. Each of the first four fields names the device or key
-/// that uses such a resource, and is empty if there is none.
+/// The resources that a replica cannot share. The fields `volume`, `directory`, `port` and
+/// `address` each name the device or key that uses such a resource, and are empty if there is none.
 struct exclusive_resources {
   /// A writable storage volume, which allows one replica on each member that has the volume.
   std::string volume;

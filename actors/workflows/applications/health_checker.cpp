@@ -32,7 +32,8 @@ struct checked_run {
   std::string health = "starting";
   clock::time_point began = clock::now();
   clock::time_point due{};
-  clock::time_point last_counted = began;  ///< when a failure was last counted during the start
+  /// When a failed check was last counted while the container was still starting.
+  clock::time_point last_counted = began;
   std::uint64_t failures = 0;
   std::future<status> answer{};
   readiness ready{"it is starting"};
@@ -108,8 +109,8 @@ public:
   }
 
 private:
-  /// Restores the health and readiness of a running container from its record, after a restart of
-  /// musterd.
+  /// Restores the health and readiness of a running container from the cluster state, after a
+  /// restart of musterd.
   static checked_run run_from_record(const instance& row, pid_t init) {
     checked_run run{init};
     if (value_in(row.config, health_key) == "healthy") run.health = "healthy";

@@ -11,7 +11,8 @@ namespace {
 
 struct fetched_logs {
   struct entry {
-    std::uint64_t generation = 0;  ///< the generation that the instance has after the move
+    /// The instance's generation after the move. The generation rises with each change of owner.
+    std::uint64_t generation = 0;
     std::string text;
   };
   std::mutex lock;

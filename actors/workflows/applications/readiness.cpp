@@ -19,7 +19,7 @@ readiness_probes readiness_probes_of(const state_view& s, const instance& replic
     const auto own = with_only(s, balancer, replica);
     if (own.backends.empty()) continue;
     const auto published = state::parse_published(own, true);
-    if (!published) continue;  // the network's model reports the invalid load balancer
+    if (!published) continue;  // an invalid load balancer is reported when its network is set up
     for (const auto& mapping : published->ports)
       for (const auto& target : mapping.targets)
         if (const std::pair port{target.address.text(), target.port};

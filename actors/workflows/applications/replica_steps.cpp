@@ -59,8 +59,8 @@ status check_successor(const context& ctx, const profile& p, const application_r
   auto others = replicas_of(*s, p);
   std::erase_if(others, [&](const instance& i) { return i.head.id == predecessor.head.id; });
   auto next = replica_from(*s, p, latest);
-  // The scheduler is not asked, because it would still count the memory and disk of the
-  // predecessor.
+  // The scheduler is not asked, because it would still count the memory and disk of the replica
+  // that is to be replaced.
   const auto unsuitable = next ? unsuitable_members(*s, p, latest, others, *next) : next.error();
   if (unsuitable) return ok();
   return fail(unsuitable.error().code,
@@ -134,7 +134,8 @@ bool holds_application_data(const state_view& s, const instance& i) {
 
 status await_replacement(const context& ctx, const instance& replica) {
   using namespace std::chrono_literals;
-  // Grace period, because an open warning may describe an earlier situation.
+  // The application's warning is ignored for this long at first, because it may still describe the
+  // situation before the evacuation.
   constexpr auto for_new_warning = 2s;
   const auto began = clock::now();
   for (;; std::this_thread::sleep_for(100ms)) {
@@ -147,7 +148,8 @@ status await_replacement(const context& ctx, const instance& replica) {
       return fail(errc::refused, "the instance is no longer a replica of an application");
     const auto revisions = revisions_of(*s, *application);
     const auto problem = open_warning(*s, application_degraded_warning, key_of(*application));
-    // After a failed rollout, successors are created from the last good revision.
+    // A warning about a failed rollout does not prevent the replacement, because new replicas are
+    // then created from the last revision that worked.
     const bool is_about_rollout = !revisions.empty() && !revisions.back().failure.empty() &&
                                   problem.find(revisions.back().failure) != std::string::npos;
     const bool is_retired = now->config.contains(replica_leaves_key);

@@ -18,8 +18,9 @@ status check_successor(const context& ctx, const profile& p, const application_r
 /// Takes the replica out of the load balancers, waits for `drain`, then stops and deletes it.
 status retire_replica(const context& ctx, const caller& by, const instance& replica,
                       std::chrono::seconds drain);
-/// Finds one replica that an earlier release created, and stores the settings of its revision in
-/// the replica's record. The replica keeps running. Returns whether there was such a replica.
+/// Finds one replica that an earlier release created, and copies the settings of `revision` into
+/// the replica's own configuration. The replica keeps running. Returns whether there was such a
+/// replica.
 result<bool> pin_earlier_replica(const context& ctx, const std::vector<instance>& replicas,
                                  const application_revision& revision);
 
@@ -29,7 +30,7 @@ status reconcile_replica(const context& ctx, const caller& by, const row_key& ke
 status request_replica_reconcile(const context& ctx, const caller& by, const instance& replica);
 
 /// Returns whether an evacuation waits for the leader to replace this instance with a new replica.
-/// The evacuation does not wait if the requested mode is to stop.
+/// The evacuation does not wait if it was asked only to stop instances.
 bool waits_for_successor(const state_view& s, const instance& i, const evacuation_step& step);
 /// Returns whether the instance is a replica whose volumes hold its application's data.
 bool holds_application_data(const state_view& s, const instance& i);

@@ -39,7 +39,8 @@ instance with_profiles_of(const profile& p) {
   return i;
 }
 
-/// Returns the version hash that earlier releases, which store no revisions, give to a replica.
+/// Returns the version hash that an earlier release would give to a replica of this revision. Such
+/// releases do not store revisions.
 std::string version_without_revision(const application_revision& revision) {
   auto text = revision.image;
   for (const auto& [key, value] : revision.config)
@@ -73,8 +74,9 @@ application_revision revision_with_image(const state_view& s, const profile& p,
   return revision;
 }
 
-/// Adds to `own` each entry of `then` that is missing or different in `now`. If `now` has a key
-/// that `then` lacks, returns that key instead, because an override cannot remove a key.
+/// Makes the map `now` look like `then` through overrides: adds to `own` each entry of `then` that
+/// is missing or different in `now`, and returns an empty string. If `now` has a key that `then`
+/// lacks, returns that key instead, because an override cannot remove a key.
 template <class Map>
 std::string override_differences(const Map& then, const Map& now, Map& own) {
   for (const auto& [name, value] : now)

@@ -24,10 +24,12 @@ std::optional<application_settings> settings_of(const profile& p);
 /// Returns the application that manages this instance as a replica, or nothing.
 std::optional<profile> application_managing(const state_view& s, const instance& i);
 
-/// Returns the revision that the profile describes now, without a number.
+/// Returns the revision that the profile's current settings describe. The revision has no number
+/// yet.
 /// @errors errc::not_found: `application.image` names no image
 result<application_revision> described_revision(const state_view& s, const profile& p);
-/// Returns whether the replica was created from a revision with the same version.
+/// Returns whether the replica was created from a revision with the same version hash as
+/// `revision`.
 bool has_version(const instance& replica, const application_revision& revision);
 /// Copies a revision's settings into the instance's own configuration and devices, so that changes
 /// of profiles no longer affect those settings.
@@ -38,7 +40,8 @@ result<instance> replica_from(const state_view& s, const profile& p,
                               const application_revision& revision);
 
 /// Returns the profile with the image and the settings of an earlier revision.
-/// @param number 0: the last revision that has served and differs from the profile
+/// @param number the revision's number; 0 selects the latest revision that differs from the profile
+/// and whose replicas have served requests
 /// @errors errc::bad_request, errc::not_found
 result<profile> rolled_back_profile(const state_view& s, const profile& p, std::uint64_t number);
 

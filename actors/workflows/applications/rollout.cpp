@@ -41,8 +41,8 @@ bool is_on_evacuated_member(const state_view& s, const instance& i) {
   return !may_receive(s.row<member>({}, {i.owner.value}).value_or(member{}));
 }
 
-/// Returns whether a user has stopped the replica. False with `boot.autorestart=false`, where the
-/// program may have exited by itself and a successor would exit as well.
+/// Returns whether a user has stopped the replica. Always false with `boot.autorestart=false`,
+/// because the program may then have exited by itself, and a replacement would exit as well.
 bool was_stopped(const state_view& s, const instance& i) {
   return intent_of(i) == power::stopped && i.status == instance_status::stopped &&
          !has_never_run(i) && !i.config.contains(was_running_key) &&
@@ -74,9 +74,10 @@ bool is_update_step(const rollout_step& step, std::size_t wanted,
          });
 }
 
-/// Returns an earlier revision with `has_served` set, if no revision has served yet but a replica
-/// of that revision is serving. An update may arrive before the first replicas have served for
-/// `application.min_healthy`, and there would be no other revision to fall back to.
+/// Finds a revision to fall back to if no revision is marked as `has_served` yet. Returns an
+/// earlier revision that has a serving replica, with `has_served` set. This case arises if an
+/// update arrives before the application's first replicas have served for
+/// `application.min_healthy`.
 std::optional<application_revision> overtaken_revision(const state_view& s,
                                                        std::vector<application_revision> stored,
                                                        const std::vector<instance>& replicas) {
@@ -94,15 +95,16 @@ std::optional<application_revision> overtaken_revision(const state_view& s,
   return std::nullopt;
 }
 
-/// Returns whether a replica that held the application's data has lost its files. The replica's
-/// record may be the only reference to the data's last copy, in a failover replica or a backup
-/// vault.
+/// Returns whether a replica that held the application's data has lost its files. Such an instance
+/// must stay in the cluster state, because it may be the only reference to the last copy of the
+/// data, which is on another member or in a backup vault.
 bool has_lost_its_data(const state_view& s, const profile& application, const instance& i) {
   return i.status == instance_status::error &&
          exclusive_resources_of(s, application, i).holds_data();
 }
 
-/// Describes a replica that does not run, and is not replaced because it holds data or an address.
+/// Returns a message about a replica that does not serve, but is not replaced because it holds the
+/// application's data or its fixed address. Returns an empty string if there is no such replica.
 std::string stranded_replica(const state_view& s, const profile& application,
                              const std::vector<instance>& replicas) {
   for (const auto& i : replicas) {
@@ -191,7 +193,7 @@ bool rollout::collect_step_result() {
 }
 
 /// Returns the revision that the replicas are to have, and stores it first if it is new. While the
-/// profile names no image, the replicas keep the latest stored revision.
+/// profile's image does not exist, the replicas keep the latest stored revision.
 std::optional<application_revision> rollout::target_revision(const state_view& s, const profile& p,
                                                              const application_settings& settings,
                                                              std::string& problem) {
@@ -221,7 +223,8 @@ std::optional<application_revision> rollout::target_revision(const state_view& s
 }
 
 /// Fills in the state of each replica in `seen`. A new replica counts as serving only after it has
-/// served for a while, because without a health check it may be about to exit.
+/// been ready for a while, because a replica without a health check looks ready even if it is about
+/// to exit.
 void rollout::observe_replicas(observation& seen) {
   decltype(serving_since_) still;
   decltype(awaited_since_) awaited;
@@ -258,7 +261,8 @@ void rollout::observe_replicas(observation& seen) {
                    value_in(i.config, health_key) == "unhealthy" ||
                    (exits && exits->count >= exits_max) ||
                    (has_never_run(i) && failed_steps_ >= failed_steps_max);
-    // Backdate the wait, so that the replica stays overdue.
+    // Move the recorded start of the wait far into the past, so that the replica still counts as
+    // overdue in later calls.
     if (r.is_overdue) awaited[r.id] = clock::time_point{} - seen.settings.timeout;
   }
   serving_since_ = std::move(still);
@@ -281,8 +285,8 @@ std::string rollout::stall_reason(const observation& seen) const {
                                                                                  : "";
 }
 
-/// Stores in the revision whether it has served or failed, and where the data is. Returns whether
-/// the stored revision was already up to date.
+/// Stores in the revision whether its replicas have served, whether its rollout has failed, and
+/// where the application's data is. Returns whether the stored revision was already up to date.
 bool rollout::store_progress(const observation& seen, const std::string& stall) {
   if (seen.target.number() == 0) return true;
   auto next = seen.target;
@@ -324,7 +328,8 @@ rollout::step_work rollout::work_for(const observation& seen, const rollout_step
     const auto& i = seen.rows[n];
     const auto& r = seen.replicas[n];
     if (step.retires == i.head.id) {
-      // Check that a successor can be placed while this replica still runs.
+      // If a serving replica has to stop before its replacement is created, first check that some
+      // member can take the replacement.
       const bool frees_space = seen.policy.stops_first && r.serves && !r.is_current &&
                                seen.serving.size() <= seen.settings.replicas && !r.is_displaced;
       return [&ctx, p, i, frees_space, latest = seen.target,

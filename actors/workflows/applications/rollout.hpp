@@ -49,8 +49,9 @@ private:
   std::size_t failed_steps_ = 0;  ///< number of consecutive failed steps
   bool adds_last_good_ = false;   ///< the current step adds a replica of the last good revision
   bool lacks_last_good_ = false;  ///< a replica of the last good revision could not be created
-  bool lacks_image_ = false;      ///< the image is missing, and the warning is raised
-  /// The revision's version and the replica count that the failure fields above refer to.
+  bool lacks_image_ = false;      ///< the application's image is missing, and a warning says so
+  /// The version hash of the revision, together with the replica count, that the failure counters
+  /// and flags of this class refer to.
   std::string version_;
   std::map<std::pair<object_id, std::uint64_t>, clock::time_point> serving_since_;
   std::map<object_id, clock::time_point> awaited_since_;

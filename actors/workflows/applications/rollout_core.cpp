@@ -15,8 +15,9 @@ struct replica_counts {
   std::size_t whole = 0;
   std::size_t serving = 0;
   std::size_t current = 0;
-  std::size_t proven = 0;      ///< replicas of the wanted version that serve
-  std::size_t dependable = 0;  ///< replicas that serve, or are of the last good version
+  std::size_t proven = 0;  ///< replicas of the wanted version that serve
+  /// Replicas that serve, or have the most recent earlier version that worked.
+  std::size_t dependable = 0;
   std::map<member_id, std::size_t> by_member;
 
   explicit replica_counts(const replica_list& all) {
@@ -65,8 +66,8 @@ rollout_step start_first(std::size_t wanted, const replica_list& all,
     if (r.serves) return n.serving > wanted;
     if (r.is_current && has_several_unproven && (falls_back || (is_in_doubt && has_surplus)))
       return true;
-    // Wait for a replica whose member has just come back online. Once it serves, a replica can be
-    // retired on a member that has more of them.
+    // Wait for a replica whose member has just come back online. Once that replica serves, a
+    // surplus replica can be retired on a member that has more replicas.
     if (r.is_current) return n.current > wanted && (r.is_overdue || n.on(r.on) == largest);
     if (r.is_last_good && falls_back) return n.serving >= wanted;
     return n.serving >= wanted || n.proven != 0 || (has_surplus && !has_several_unproven);

@@ -19,7 +19,8 @@ struct application_replica {
   bool is_overdue = false;  ///< the replica did not serve in time, and is not waited for any longer
   /// The replica's member is evacuated, or a user has stopped the replica.
   bool is_displaced = false;
-  bool is_last_good = false;  ///< the replica has the most recent other version that has served
+  /// The replica has the last good version: the most recent earlier version whose replicas served.
+  bool is_last_good = false;
 };
 
 struct rollout_policy {
@@ -29,7 +30,9 @@ struct rollout_policy {
   bool holds_exclusive_resources = false;
   bool has_last_good = false;  ///< replicas of the last good version can be created
   bool has_failed = false;     ///< the rollout of the wanted version has failed
-  bool rolls_back = true;      ///< a failed stop-first rollout returns to the last good version
+  /// If a rollout that stops replicas before replacing them fails, it returns to the last version
+  /// that worked.
+  bool rolls_back = true;
 };
 
 struct rollout_step {

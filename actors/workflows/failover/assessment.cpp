@@ -31,7 +31,8 @@ void add_verdicts(const state_view& s, const std::vector<instance>& all, const f
 
 }  // namespace
 
-/// Most instances ask for no protection, which the keys show without expanding the profiles of each
+/// Most instances ask for neither replicas nor failover. That can be seen from the keys of the
+/// instances, profiles and projects, which is cheaper than expanding the configuration of each
 /// instance.
 std::vector<instance> instances_with_protection(const state_view& s, member_id owner) {
   std::set<std::uint64_t> projects;

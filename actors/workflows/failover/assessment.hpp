@@ -2,8 +2,8 @@
 #include "actors/workflows/context.hpp"
 #include "actors/workflows/failover/verdict.hpp"
 
-/// Gathers the facts about instances, and decides whether they can fail over. These functions block
-/// the calling thread.
+/// Asks the members about their replicas and hosts, and decides from the answers whether instances
+/// can fail over. These functions block the calling thread.
 namespace muster::failover {
 
 struct assessed {
@@ -14,7 +14,8 @@ struct assessed {
 /// Returns the instances that have replicas, or ask for replicas or a failover.
 /// @param owner limits the result to this member's instances; unset for all members
 std::vector<instance> instances_with_protection(const state_view& s, member_id owner = {});
-/// Returns the failover verdicts for instances that are assumed to be lost at the same time.
+/// Decides for each instance whether and to which member it can fail over, assuming that all these
+/// instances are lost at the same time.
 result<std::vector<assessed>> assess(const workflows::context& ctx, const state_view& s,
                                      const std::vector<instance>& all, const outage& assumed);
 /// Returns the failover verdict for each instance, assuming that only the instance's own member is

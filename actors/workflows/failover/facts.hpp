@@ -8,12 +8,12 @@
 /// these facts and on the cluster state.
 namespace muster::failover {
 
-/// The last complete sync of a replica.
+/// Describes the data that a replica received with its last complete update (sync).
 struct replica_contents {
   std::uint64_t generation = 0;
   std::string tree;
   std::uint64_t sync = 0;    ///< number of the sync, which rises within a generation
-  std::uint64_t age_ms = 0;  ///< time since the owner last confirmed the sync
+  std::uint64_t age_ms = 0;  ///< time since the owner last confirmed that this data was current
   /// Fingerprint of the base image; empty if there is none or it was not reported.
   std::string image{};
   bool has_image = true;
@@ -40,8 +40,8 @@ struct facts {
   std::set<member_id> silent{};  ///< the members that were asked and have not answered
   /// The scheduler's view of the members; filled only if an instance needs a placement.
   scheduler::fleet fleet{};
-  /// The target members already chosen for instances whose ports or placement group can exclude
-  /// other instances from the same target.
+  /// The failover targets that were already chosen for other instances. Only instances are listed
+  /// whose ports or placement group can keep another instance off the same member.
   std::vector<std::pair<row_key, member_id>> reserved{};
 };
 

@@ -41,8 +41,8 @@ bool has_local_kvm() {
   return has_kvm;
 }
 
-/// Returns the JSON description of this member's replica of an instance. A replica from before the
-/// instance moved to another pool cannot be opened, so its description is "{}".
+/// Returns the JSON description of this member's replica of an instance. A replica that was made
+/// before the instance moved to another pool cannot be used, so its description is "{}".
 std::string usable_description(const context& ctx, const state_view& s, object_id id) {
   auto description = workflows::describe_replica(ctx, id);
   const auto rows = s.referring<instance>(by_id(table::instance, id));
@@ -115,8 +115,8 @@ void ask_in_pages(const context& ctx, std::vector<member> waiting, const fact_re
   }
 }
 
-/// Asks a member of an older release for its facts. Such a member describes one replica per
-/// request, and cannot check its host.
+/// Asks a member that runs an older release about its replicas. Such a member describes one replica
+/// per request, and cannot check whether its host could start an instance.
 void ask_older_member(const context& ctx, const member& m, const fact_request& asked,
                       facts& known) {
   member_facts host;
@@ -137,7 +137,7 @@ fact_requests fact_requests_for(const state_view& s, const inquiry& about,
   fact_requests all;
   const auto ask_about_start = [&](const instance& i, member_id id) {
     all[id].starts.push_back(i.head.id);
-    // The owner's answer shows whether the VM would lose KVM.
+    // The VM's owner is asked too, to find out whether the VM would go from KVM to emulation.
     if (is_machine(i)) all[id].about_vms = all[i.owner].about_vms = true;
   };
   for (const auto& i : about.replicated) {

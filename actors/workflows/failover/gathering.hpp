@@ -11,7 +11,7 @@ struct fact_request {
   /// Instances for which the member is to check whether it could start them.
   std::vector<object_id> starts{};
   bool about_vms = false;
-  /// A member for which the time since it was last heard is to be reported.
+  /// If set, the answer says how long ago the answering member last heard from `about_member`.
   member_id about_member{};
 };
 constexpr std::size_t ids_per_request = 200;
@@ -26,9 +26,10 @@ std::uint64_t own_silent_ms(const workflows::context& ctx, member_id other);
 std::uint64_t reported_silent_ms(const workflows::context& ctx, member_id other);
 
 struct inquiry {
-  std::vector<instance> replicated{};  ///< instances whose replica members are asked
-  std::vector<instance> placed{};      ///< instances that any member may receive
-  std::set<member_id> lost{};          ///< members that are assumed to be lost, and are not asked
+  /// Instances about whose replicas the members that hold them are asked.
+  std::vector<instance> replicated{};
+  std::vector<instance> placed{};  ///< instances that any member may receive
+  std::set<member_id> lost{};      ///< members that are assumed to be lost, and are not asked
 };
 /// Asks the members for the facts about the instances in `about`. Blocks the calling thread; a
 /// member that does not answer delays it by two seconds.

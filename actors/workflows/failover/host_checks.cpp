@@ -19,8 +19,9 @@ namespace muster::failover {
 
 namespace {
 
-/// Binds the address without listening, and returns errno, or 0 on success. With SO_REUSEADDR such
-/// a socket cannot keep a real listener from starting at the same time.
+/// Binds a socket to the address without listening, and returns errno, or 0 on success. Because of
+/// SO_REUSEADDR, this test does not prevent a real TCP listener from binding the port at the same
+/// time.
 int bind_error(const instances::proxy_address& at, std::uint16_t port) {
   const bool is_udp = at.how == instances::proxy_address::kind::udp;
   const int fd = ::socket(at.is_v6() ? AF_INET6 : AF_INET,

@@ -80,8 +80,8 @@ status open_replica_on(const context& ctx, const caller& by, const instance& i, 
                                    "&round=" + std::to_string(sync));
 }
 
-/// Commits the change of the instance's owner to the replica's member, which must have opened the
-/// replica already.
+/// Makes the member that holds the replica the instance's owner in the cluster state. That member
+/// must already have prepared the replica's files for the failover.
 status commit_promotion(const context& ctx, const caller& by, const state_view& s,
                         const instance& i, const replica_status& from, const promotion& how) {
   const auto on = s.row<member>({}, {from.on.value}).value_or(member{});
@@ -102,8 +102,9 @@ status commit_promotion(const context& ctx, const caller& by, const state_view& 
   return ok();
 }
 
-/// Checks that the cluster's level supports this promotion. Members of an older release apply only
-/// the promotion of a running instance from a current replica.
+/// Checks that the cluster's format level supports this promotion of a replica. Members that run an
+/// older release can only promote a complete, current replica of an instance that is supposed to
+/// run.
 status check_level_allows(const state_view& s, const instance& i, const replica_status& from) {
   const bool is_plain = i.wanted != power::stopped && from.data != replica_freshness::outdated &&
                         from.volumes.size() == volumes_of(s, i).size();
@@ -114,8 +115,8 @@ status check_level_allows(const state_view& s, const instance& i, const replica_
 
 }  // namespace
 
-/// Each replica member is tried twice: a member that is asked to open one sync may complete a later
-/// sync first.
+/// Each member with a replica is tried twice. A member that is asked to start from one version of
+/// its replica may receive a newer version first, which makes the attempt fail.
 status promote_replica(const context& ctx, const caller& by, assessed what, const promotion& how) {
   constexpr std::size_t attempts_per_member = 2;
   std::multiset<member_id> failed;

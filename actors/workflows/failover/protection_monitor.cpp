@@ -13,7 +13,8 @@ using namespace std::chrono_literals;
 using workflows::clock;
 using workflows::context;
 constexpr std::chrono::milliseconds placement_interval = 2s;
-/// Time between verdicts; in effect, they run in every second placement pass.
+/// The least time between two checks of whether instances can fail over. In effect, the check runs
+/// with every second pass of replica placement.
 constexpr auto verdict_interval = 3s;
 /// How long an instance may be unprotected before a warning is raised. A launch, a move or a
 /// restore interrupts the protection until the next sync, which needs no warning.

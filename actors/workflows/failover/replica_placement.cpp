@@ -49,9 +49,9 @@ public:
   }
 
 private:
-  /// Returns `next`, or the current replica members if `next` would drop a complete replica while
-  /// too few others are usable. The members are asked now, because a member that has just died
-  /// still counts as present.
+  /// Returns the proposed list `next` of members that hold replicas. Returns the current list
+  /// instead if `next` would drop a complete replica while too few other replicas are usable. The
+  /// members are asked at this moment, because a member that has just died still counts as online.
   std::vector<member_id> keep_reachable(const instance& i, std::size_t wanted,
                                         const std::vector<member_id>& next) {
     const auto is_in = [](const std::vector<member_id>& all, member_id id) {
@@ -75,8 +75,8 @@ private:
     std::size_t storing = 0;
     for (const auto id : i.holders) {
       const auto m = state_.row<member>({}, {id.value});
-      // A member that the project may not use gets no more data. The member keeps its replica until
-      // a replacement is complete.
+      // A member that the instance's project may not use gets no more replica updates. The member
+      // keeps its replica until a replacement is complete.
       if (!m || !group_obstacle(state_, i, *m).empty()) continue;
       const bool stores = can_store(i, *m);
       storing += stores ? 1U : 0U;
@@ -137,7 +137,8 @@ private:
     asked.bounds.away_from = i.owner;
     asked.bounds.must_fit = true;
     const auto seen = workflows::rank_members(ctx_, asked);
-    if (!seen) return {};  // the verdict reports the missing replica, and the next pass tries again
+    // The failover check reports the missing replica, and the next pass tries again.
+    if (!seen) return {};
     std::vector<member> candidates;
     auto probe = i;
     probe.holders.clear();

@@ -4,9 +4,9 @@
 
 namespace muster::failover {
 
-/// On the leader: gives each instance as many replica members as it asks for, and replaces members
-/// on which the instance could not start. Blocks the calling thread.
-/// @param known the facts that were gathered for the last verdicts
+/// On the leader: assigns each instance as many members to hold replicas as it asks for, and
+/// replaces assigned members on which the instance could not start. Blocks the calling thread.
+/// @param known what the members reported for the last failover check
 void place_replicas_of(const workflows::context& ctx, const state_view& s,
                        const std::vector<instance>& all, const facts& known);
 

@@ -41,7 +41,8 @@ bool is_strictly_spread(const scheduler::wish& request) {
   return !request.takes.beside.empty() && request.near.is_strict && !request.near.is_compact;
 }
 
-/// Returns the host addresses that the instance's proxy devices bind, if it is to run.
+/// Returns the host addresses that the instance's proxy devices bind; none if the instance is
+/// supposed to be stopped.
 std::vector<instances::proxy_address> listen_addresses(const state_view& s, const instance& i) {
   std::vector<instances::proxy_address> all;
   const auto devices = intent_of(i) == power::stopped ? device_map{} : expand(s, i).devices;
@@ -73,7 +74,8 @@ bool listens_on_any(const state_view& s, const instance& i,
 }
 
 /// Returns the other instances that the member is about to start, such as those that have just
-/// failed over to the member. The host does not show their ports and memory as used yet.
+/// failed over to the member. The member's host does not report the ports and memory of those
+/// instances as used yet.
 std::vector<instance> pending_starts(const state_view& s, const instance& i, member_id on) {
   auto all = s.referring<instance>(by_id(table::member, on));
   std::erase_if(all, [&](const instance& other) {

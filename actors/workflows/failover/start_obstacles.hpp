@@ -30,10 +30,10 @@ using obstacle_of_member = std::function<std::string(const member&)>;
 /// instance cannot start.
 scheduler::placement rank_targets(const state_view& s, const instance& i, const facts& known,
                                   const obstacle_of_member& further);
-/// Accounts for the instance's resources on the target in `known`, so that later decisions take
-/// them into account.
+/// Records in `known` that the instance will use resources on the member `target`, so that later
+/// decisions take those resources into account.
 void reserve_start(const state_view& s, const instance& i, member_id target, facts& known);
-/// Describes a ranking in one line.
+/// Describes in one line how the scheduler ranked the members.
 std::string describe_ranking(scheduler::placement ranked);
 
 }  // namespace muster::failover

@@ -21,7 +21,8 @@ public:
                                       const std::set<member_id>& lost);
   /// Chooses the target member for one instance, and reserves the instance's resources on that
   /// member.
-  /// @errors errc::unavailable with each member's obstacle; the error of the scriptlet
+  /// @errors errc::unavailable with the reason why each member was rejected; any error of the
+  /// placement scriptlet
   result<planned_start> choose(const instance& i, const obstacle_of_member& further);
 
 private:

@@ -80,9 +80,9 @@ replica_status replica_on(const state_view& s, const instance& i, const member& 
 }
 
 /// Excludes the replicas beyond `cluster.replicas` from automatic failover. While the owner is
-/// online, the leader may drop a surplus replica at any moment, so no verdict relies on it. As in
-/// `choose_replica_members`, the first complete replicas stay, and so does the replica on the
-/// instance's original member.
+/// online, the leader may drop a surplus replica at any moment, so no failover decision relies on
+/// such a replica. As in `choose_replica_members`, the first complete replicas stay, and so does
+/// the replica on the member that the instance left in an evacuation or a failover.
 void reject_surplus_replicas(const state_view& s, const instance& i,
                              std::vector<replica_status>& all) {
   const auto wanted = replica_policy_of(s, i).count;

@@ -3,24 +3,24 @@
 #include "schemas/state_view.hpp"
 
 /// Decides whether an instance can fail over now, to which member, and how much data it would lose.
-/// Status, metrics, warnings, `what-if`, member removal and the failover itself all use these
-/// functions, which do no I/O.
+/// Status, metrics, warnings, the command `what-if`, member removal and the failover itself all use
+/// these functions, which do no I/O.
 namespace muster::failover {
 
 /// The failure that a verdict assumes. The instance's owner always counts as lost.
 struct outage {
   std::set<member_id> lost{};
-  /// How long the owner has been silent; the owner has written nothing in that time.
+  /// How long the owner has been unreachable. The owner has written nothing in that time.
   std::uint64_t silent_ms = 0;
   bool has_quorum = false;  ///< true if the remaining members are known to have a quorum
-  /// Whether an operator requests the failover. Then no fencing, threshold or policy is required,
-  /// and any usable replica is accepted.
+  /// Whether an operator requests the failover. In that case the failover requires no confirmed
+  /// fencing, no minimum offline time and no failover policy, and any usable replica is accepted.
   bool is_requested = false;
 };
 
 /// How a replica's data relates to the instance's current files.
 enum class replica_freshness : unsigned char {
-  none,      ///< no sync has completed
+  none,      ///< the replica has never been updated completely
   current,   ///< the data is from the current owner
   previous,  ///< the data is from the previous owner
   outdated,  ///< the data predates a snapshot restore, a rebuild or several changes of the owner
@@ -53,13 +53,13 @@ struct verdict {
 };
 
 verdict judge(const state_view& s, const instance& i, const facts& known, const outage& assumed);
-/// Returns the verdicts for instances that are lost at the same time. Each verdict accounts for the
-/// resources of the instances that start before it. Lost members fail over in any order, so each
-/// member is judged as if it were the last.
+/// Decides for instances that are lost at the same time whether each can fail over. Each decision
+/// accounts for the resources of the instances that start before. The instances of several lost
+/// members may fail over in any order, so each member's instances are judged as if they came last.
 std::vector<verdict> judge_together(const state_view& s, const std::vector<instance>& all,
                                     const facts& known, const outage& assumed);
-/// Returns whether the instance keeps as many replicas for an automatic failover as it asks for, if
-/// only the members in `kept` keep theirs.
+/// Returns whether the instance would still have as many replicas as it asks for, all usable for an
+/// automatic failover, if only the members in `kept` kept their replicas.
 bool has_enough_replicas(const state_view& s, instance i, const facts& known,
                          std::vector<member_id> kept);
 /// Returns whether a failover recreates the instance from its image, so that its verdict needs a

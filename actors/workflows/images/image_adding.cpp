@@ -61,7 +61,8 @@ result<bool> repair_image(const context& ctx, storage::image_upload& file) {
   if (ctx.images().is_whole_somewhere(fingerprint)) return false;
   if (auto kept = file.keep(); !kept) return kept.error();
   if (auto noted = ctx.images().fetch_file(fingerprint, {}); !noted) return noted.error();
-  // A second check deletes the damaged copies, which were kept while they were the only copies.
+  // Check the copies again. This deletes the damaged copies, which were kept as long as there was
+  // no intact copy.
   (void)ctx.images().is_whole_somewhere(fingerprint);
   return true;
 }

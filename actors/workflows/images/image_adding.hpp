@@ -30,8 +30,8 @@ struct image_request {
 
 /// Removes the properties whose value is empty.
 void drop_empty(string_map& properties);
-/// Sets the image's update source from the request, as far as the cluster's level supports those
-/// fields.
+/// Sets the image's update source from the request, as far as the cluster's format level supports
+/// those fields.
 void record_origin(const state_view& s, const image_request& w, image& i);
 /// Gives the image the requested aliases.
 status add_aliases(const context& ctx, const caller& by, const image_request& w,

@@ -4,7 +4,8 @@ namespace muster::workflows {
 
 image_body::image_body(const std::string& content_type, storage::image_upload& into) : into_(into) {
   if (!multipart_reader::is_multipart(content_type)) return;
-  // The qcow2 magic bytes that are still expected.
+  // The part of the qcow2 magic number that has not arrived yet, while the start of a VM disk is
+  // being checked.
   const auto to_come = std::make_shared<std::string_view>();
   const auto begin_file = [this, to_come](const std::string& name, const std::string& file) {
     if (name == storage::disk_name) *to_come = "QFI\xfb";

@@ -30,9 +30,9 @@ status download(const remote_image& from, storage::image_upload& into,
   });
 }
 
-/// Returns whether the request may set the image's update source. Caching an image for an instance
-/// does not fix the source for later requests, and a restricted client never replaces the source
-/// that an unrestricted client named.
+/// Returns whether the request may set the image's update source. A source that was set when the
+/// image was merely cached for an instance may be replaced by a later request. But a restricted
+/// client never replaces the source that an unrestricted client named.
 bool may_set_origin(const image_request& w, const image& there) {
   if (w.origin.server.empty() || (there.origin_is_trusted && !w.is_trusted)) return false;
   return there.cached || there.origin.server.empty() || !there.origin_is_trusted;

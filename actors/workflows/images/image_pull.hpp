@@ -28,8 +28,8 @@ status copy_image(const context& ctx, const caller& by, const remote_image& from
 status copy_from_registry(const context& ctx, const caller& by, const image_query& query,
                           image_request w, node::operations::handle& h);
 /// Ensures that this member has the file of an instance's image, and that the project has the
-/// image's record. Fetches from other members, or else from the server that `query` names. Blocks
-/// the calling thread.
+/// image's record. Fetches the file from other members, or else from the server that `query` names.
+/// Blocks the calling thread.
 /// @param in the instance's project
 status ensure_image(const context& ctx, const caller& by, const image_query& query, project_id in,
                     const std::string& fingerprint, node::operations::handle& h);

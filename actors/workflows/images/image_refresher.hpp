@@ -15,8 +15,8 @@ namespace muster::workflows {
 
 class context;
 
-/// Periodic image maintenance: downloads newer versions, and deletes cached images that have long
-/// been unused.
+/// The settings of the periodic image maintenance, which downloads newer versions, and deletes
+/// cached images that have long been unused.
 struct refresher_settings {
   std::function<bool()> leads;
   std::function<std::vector<image>()> all;
@@ -43,8 +43,9 @@ using refresher_handle =
                      caf::reacts_to<images_updated>>;
 
 struct refresher_state {
-  /// Time of each image's last update check. Must precede `is_busy`: CAF tries to initialize the
-  /// first field with the actor's address, and a bool would accept that pointer.
+  /// Time of each image's last update check. This field must be declared before `is_busy`: the
+  /// actor framework (CAF) tries to initialize the first field with a pointer to the actor, and a
+  /// bool would accept that pointer.
   std::map<row_key, std::chrono::steady_clock::time_point> seen;
   bool is_busy = false;
   /// Requests that the running update answers.

@@ -54,8 +54,9 @@ status inherit(const context& ctx, const caller& by, const image& from, image to
   return done ? ok() : status(done.error());
 }
 
-/// Returns whether a cached image is the image of its source alias for `architecture`. An
-/// alias of an Incus server, or one like "debian/12/arm64", means one image for all architectures.
+/// Returns whether a cached image is the one that its source alias refers to for `architecture`. An
+/// alias on an Incus server, or an alias that names an architecture such as "debian/12/arm64",
+/// refers to the same image whichever architecture is asked for.
 bool is_cached_for(const image& cached, const std::string& architecture) {
   if (cached.architecture == architecture) return true;
   if (is_from_registry(cached.origin)) return false;
@@ -134,7 +135,8 @@ bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms) {
 bool has_restricted_source(const state_view& s, const image& i) {
   if (i.origin_is_trusted) return false;
   const auto clients = s.all<certificate>();
-  // The image may be stored in another project than its users.
+  // The projects that use the image are checked too, because they may differ from the project that
+  // stores it.
   const auto is_restricted = [&](project_id id) {
     const auto in = s.row<project>({}, {id.value}).value_or(project{});
     return state::is_restricted(in) ||

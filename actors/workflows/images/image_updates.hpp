@@ -27,8 +27,8 @@ bool is_unused(const state_view& s, const image& i, std::uint64_t now_ms);
 /// @errors errc::not_found if the source is unknown; errc::unavailable
 result<bool> refresh_image(const context& ctx, const caller& by, const image& old,
                            node::operations::handle& h);
-/// Returns a cached, auto-updated image with the same name from the same server. Such an image
-/// counts as that server's current version.
+/// Returns a cached, auto-updated image that was downloaded from the server and under the name that
+/// `from` specifies. Such an image is assumed to be that server's current version.
 std::optional<image> find_cached_image(const state_view& s, project_id where,
                                        const image_origin& from, bool of_vm,
                                        const std::string& architecture);

@@ -20,15 +20,17 @@ namespace muster::instances {
 namespace {
 
 constexpr const char* lent_name = "lent.";
-/// Name prefix of the bind mount that pins the network namespace of a lent interface.
+/// Name prefix of the bind mount that pins the network namespace that holds a host interface which
+/// was lent to a container.
 constexpr const char* held_name = "held.";
 
 std::string borrowed_interface_file(const container& c, const std::string& device) {
   return container_directory(c.data_dir, c.id) + "/" + lent_name + device;
 }
 
-/// The state of a host interface before it was lent to a container. The container can rename it and
-/// reuse its name, so it is identified by its indexes.
+/// The state of a host interface before it was lent to a container. The container can rename the
+/// interface and give the old name to another one, so the interface is identified by its interface
+/// indexes.
 struct borrowed_interface {
   std::string name;
   interface_settings was;
@@ -70,7 +72,8 @@ status move_to_host(const std::string& name, const netns& network, const std::st
   return set_interface(network, name, {"name", as, "netns", host_file});
 }
 
-/// Moves the interface out of its pinned namespace, if it is still there, and unpins the namespace.
+/// Moves the interface back to the host if it is still in the container's network namespace, which
+/// the bind mount `held` keeps alive. Then removes that bind mount.
 void unpin_network_namespace(const borrowed_interface& link, const std::string& held) {
   if (::access(held.c_str(), F_OK) != 0) return;
   if (const auto name = name_in_container(link, netns(held)))

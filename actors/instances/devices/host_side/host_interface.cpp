@@ -63,7 +63,8 @@ bool owns_host_interface(const std::string& uuid, const nic& n) {
   const auto end = read_interface({}, n.host_name);
   if (!end) return false;
   if (!end->alias.empty() || n.link.empty()) return end->alias == ownership_alias(uuid, n);
-  // Earlier releases set no alias, so an interface on the NIC's bridge counts as the container's.
+  // Earlier releases did not mark interfaces with an alias, so an interface without one counts as
+  // the container's if it is a port of the NIC's bridge.
   return end->master != 0 && end->master == interface_index({}, n.link);
 }
 

@@ -11,17 +11,18 @@ namespace muster::instances {
 /// Returns whether muster generated the name: `veth` and 8 digits, or `inc` and 10. No other
 /// interface has such a name.
 bool is_generated_name(const std::string& host_name);
-/// Returns whether a generated name derives from the MAC address rather than from the instance.
+/// Returns whether muster generated this interface name from the NIC's MAC address, rather than
+/// from the instance's UUID.
 bool is_named_by_address(const std::string& host_name);
-/// Returns the name that the host-side interface has before it is renamed to the configured name.
-/// liblxc knows only this initial name, and deletes any interface of that name when the container
-/// reboots.
+/// Returns the name with which the host-side interface is created, before muster gives it the
+/// configured name. liblxc knows only this initial name, and deletes any interface of that name
+/// when the container reboots.
 std::string initial_name(const std::string& uuid, const nic& n);
 /// Generates the name of a host-side interface that has no configured name, from the instance and
 /// the device or from the MAC address.
 std::string generate_host_name(const std::string& uuid, const nic& n, bool by_address);
-/// Returns every name that the host-side interface of a bridged NIC can have, whatever
-/// `instances.nic.host_name` was when its instance started.
+/// Returns every name that the host-side interface of a bridged NIC can have, for any value that
+/// the naming setting `instances.nic.host_name` may have had when the instance started.
 std::set<std::string> possible_host_names(const std::string& uuid, const nic& n);
 /// Returns whether the interface that currently has the NIC's host name belongs to this container.
 /// @param uuid the instance's UUID
@@ -29,7 +30,8 @@ bool owns_host_interface(const std::string& uuid, const nic& n);
 /// Returns whether the name or the alias of the host-side interface proves that it belongs to this
 /// container. Used for stopped containers, where ownership must not be guessed.
 bool provably_owns_host_interface(const std::string& uuid, const nic& n);
-/// Checks that no interface of the host has the NIC's `host_name`.
+/// Checks that no interface of the host already has the name that the NIC's host-side interface is
+/// to get.
 /// @errors errc::refused: the host has an interface of that name
 status check_name_is_free(const std::string& uuid, const nic& n);
 /// Sets the alias that marks a host-side interface as belonging to the container. The interface

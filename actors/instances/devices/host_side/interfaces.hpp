@@ -9,7 +9,8 @@ namespace muster::instances {
 
 using host_net::netns;
 
-/// Returns the namespace of a NIC's host-side interface: the overlay's router, or the host's.
+/// Returns the network namespace of a NIC's host-side interface: that of the network's router for a
+/// NIC on an overlay network, and the host's otherwise.
 netns host_side_of(const container& c, const nic& n);
 /// Returns the index of the named interface, or 0 if the namespace has no such interface.
 unsigned interface_index(const netns& where, const std::string& name);

@@ -70,15 +70,15 @@ void channels::handle_frame(kind what, std::uint32_t channel, std::string_view c
   if (at == ends_.end()) return;
   auto& one = at->second;
   if (what == kind::data && one.waiting.size() + content.size() > window_bytes)
-    one.is_closed = true;  // the peer exceeded its window; a guest is not trusted
+    one.is_closed = true;  // the peer sent more than flow control allows; the guest is not trusted
   else if (what == kind::data && !one.is_closed)
     one.waiting += content;
   if (what == kind::credit) one.may_send = std::min(one.may_send + credit_bytes, window_bytes);
   if (what == kind::close) one.is_closed = true;
 }
 
-/// Parses the received frames, and stops after the first control frame, because later frames may
-/// belong to a channel that the control frame opens.
+/// Parses the received frames, but stops after the first control frame. That frame may open a
+/// channel, which the caller must add before the following frames are parsed.
 void channels::read_port(std::vector<control_frame>& received) {
   std::size_t at = 0;
   while (received.empty()) {

@@ -7,9 +7,10 @@
 
 namespace muster::instances::vms {
 
-/// Multiplexes connections over the single port between a VM's monitor and its agent. Both ends use
-/// this class. Either end may restart in the middle of a frame, and the port keeps unread data, so
-/// frames have a checksum and a session id. A stalled connection does not block the others.
+/// Multiplexes connections over the single virtio serial port between a VM's monitor process and
+/// the agent in the guest. Both ends use this class. Either end may restart in the middle of a
+/// frame, and the port keeps unread data, so frames have a checksum and a session id. A stalled
+/// connection does not block the others.
 class channels {
 public:
   enum class kind : std::uint16_t {
@@ -17,7 +18,7 @@ public:
     greeting,  ///< from the agent: the session has started
     open,
     data,
-    credit,  ///< the receiver has consumed another `credit_bytes`
+    credit,  ///< flow control: the receiver has consumed another `credit_bytes` bytes
     close
   };
   /// A control frame that the caller must handle: hello, greeting or open.

@@ -15,14 +15,16 @@ enum class message_type : char {
   /// thaws them.
   freeze = 'z',
   wake = 'w',  ///< bring hot-plugged CPUs and memory online
-  ping = 'p',  ///< tests the agent, which closes the connection, as it does for any unknown type
+  /// Tests the agent. The agent responds by closing the connection, as it does for any unknown
+  /// message type.
+  ping = 'p',
   /// Runs a command; carries user, group, directory, terminal, variable count, variables and
   /// command.
   command = 'c',
   input = '0',  ///< data for the command's stdin; an empty message ends the input
   output = '1',
   errors = '2',
-  taken = 't',  ///< acknowledges the last input
+  taken = 't',  ///< from the agent: the last `input` message was consumed
   size = 'x',   ///< sets the terminal size; carries columns and rows
   signal = 'k',
   ended = 'e'  ///< carries the exit code, or the answer to another request
@@ -35,9 +37,9 @@ struct message {
 
 /// The first byte that the monitor sends on a connection that it has forwarded to the agent.
 constexpr char agent_is_there = '+';
-/// A file on the agent's CD-ROM that lists files for the agent to write once per start. It holds an
-/// id of the start, then for each file: path, whether to write it only if missing, user, group,
-/// mode and content.
+/// A file on the agent's CD-ROM that lists files which the agent writes into the guest once after
+/// each start of the VM. It holds an id that is unique to this start, and then for each file: path,
+/// whether to write it only if missing, user, group, mode and content.
 constexpr const char* first_files_name = "first-files";
 
 /// These two functions send and receive one message. Both block, and return false or nothing if the
